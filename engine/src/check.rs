@@ -11,11 +11,11 @@ mod tasks;
 mod variables;
 mod walk;
 
-use crate::graph::check::has_template;
-use crate::inventory::Inventory;
-use crate::playbook::Loader;
+use inventory::Inventory;
 use language::diagnostic::Diagnostic;
 use language::template::Templates;
+use playbook::Loader;
+use run::graph::check::has_template;
 use std::collections::HashSet;
 use std::path::{Path, PathBuf};
 use variables::VariableUse;

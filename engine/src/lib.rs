@@ -1,23 +1,19 @@
 //! The controller: reads inventories and playbooks, plans and applies them through agents on the
 //! hosts, and reports the results.
+//!
+//! This crate contains the command line. Everything else is re-exported from internal crates.
 
-// All output must go through `report::output`, which escapes control characters.
+// All output must go through `terminal::output`, which escapes control characters.
 #![warn(clippy::print_stdout, clippy::print_stderr)]
 
-pub mod apply;
 pub mod check;
 pub mod cli;
 mod compat;
-pub mod event;
-pub mod graph;
-pub mod install;
-pub mod inventory;
-pub mod plan;
-pub mod playbook;
-pub mod remote;
-pub mod report;
-pub mod transport;
-pub mod vars;
+
+pub use galaxy as install;
+pub use plan::event;
+pub use run::{apply, graph, vars};
+pub use {inventory, plan, playbook, remote, report, transport};
 
 #[doc(hidden)]
 pub use crate::compat::*;

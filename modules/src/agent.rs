@@ -21,9 +21,9 @@ mod runner;
 pub mod undo;
 pub(crate) mod work;
 
-use crate::module::Module;
 use crate::registry;
 use contents::{Brought, Contents, Data, PIECES, Piece};
+use contract::module::Module;
 use handover::{Download, Handover, Successor};
 use host::files::sync_directories;
 use host::packages::installed_files;

@@ -1,37 +1,30 @@
-//! The modules by subject, their registry, and the agent that runs them on a host.
+//! The registry of all modules, and the agent that runs them on a host. The modules themselves are
+//! in internal crates, and are re-exported here by subject.
 #![cfg_attr(
     test,
     expect(
         clippy::disallowed_methods,
-        reason = "tests look at the real system beside the host they test"
+        reason = "tests inspect the real system, not only the test host"
     )
 )]
 
-pub mod accounts;
 pub mod agent;
-pub mod certificates;
-pub mod commands;
+mod arguments_macro;
 mod compat;
-pub mod containers;
-pub mod databases;
-pub mod facts;
-pub mod files;
-pub mod module;
-pub mod network;
-pub mod packages;
 pub mod registry;
-pub mod selinux;
-pub mod services;
-pub mod shared_arguments;
-pub mod source_control;
-pub mod storage;
-pub mod system;
 #[cfg(test)]
 mod tests;
-pub mod web;
 
-pub use host;
+pub use ::system::{
+    accounts, commands, facts, files, network, packages, selinux, services, settings as system,
+    source_control, storage, web,
+};
+// The `arguments!` macro refers to this crate.
+#[doc(hidden)]
+pub use contract;
+pub use contract::{module, shared_arguments};
 pub use protocol::{self, choices};
+pub use {certificates, containers, databases, host};
 
 #[doc(hidden)]
 pub use crate::compat::*;

@@ -135,7 +135,7 @@ impl Diagnostic {
     /// Adds a "did you mean" hint if one of the `known` names is similar to `wrong`.
     #[must_use]
     pub fn nearest<'a>(self, wrong: &str, known: impl IntoIterator<Item = &'a str>) -> Diagnostic {
-        match modules::shared_arguments::nearest(wrong, known) {
+        match protocol::arguments::nearest(wrong, known) {
             Some(name) => self.hint(format!("did you mean `{name}`?")),
             None => self,
         }

@@ -4,7 +4,7 @@ use std::process::ExitCode;
 
 fn main() -> ExitCode {
     if std::env::args_os().nth(1).is_some_and(|argument| argument == "--build-id") {
-        println!(env!("ENGINE_AGENT_BUILD_ID"));
+        println!("{}", remote::AGENT_BUILD_ID);
         return ExitCode::SUCCESS;
     }
     modules::agent::program::full()

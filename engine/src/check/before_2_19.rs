@@ -1,14 +1,14 @@
 //! Finds variable uses whose meaning changed in ansible-core 2.19. Conditions are checked in
 //! `conditions`.
 
-use crate::playbook::composed_templates::{
-    DIFF_ON_REQUEST, DIFF_ON_REQUEST_HINT, EMPTY_IS_NULL, EMPTY_IS_NULL_HINT, STRING_STAYS,
-    STRING_STAYS_HINT, diff_readers, is_composed, lone_variable,
-};
-use crate::playbook::{Task, Vars, short_name};
 use language::diagnostic::Diagnostic;
 use language::source::Place;
 use language::yaml::Node;
+use playbook::composed_templates::{
+    DIFF_ON_REQUEST, DIFF_ON_REQUEST_HINT, EMPTY_IS_NULL, EMPTY_IS_NULL_HINT, STRING_STAYS,
+    STRING_STAYS_HINT, diff_readers, is_composed, lone_variable,
+};
+use playbook::{Task, Vars, short_name};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Filters that need a list or dictionary.

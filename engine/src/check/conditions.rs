@@ -1,11 +1,11 @@
 //! Finds non-boolean conditions, which ansible-core 2.19 and later reject when they are evaluated.
 
 use super::{Finding, Severity};
-use crate::inventory::Inventory;
-use crate::playbook::Vars;
+use inventory::Inventory;
 use language::diagnostic::Diagnostic;
 use language::template::{Kind, Templates};
 use language::yaml::{Data, Node};
+use playbook::Vars;
 use std::collections::BTreeMap;
 
 /// Strings commonly used for true and false.
@@ -77,7 +77,7 @@ impl Conditions {
         for (name, var) in hosts.chain(groups) {
             self.learn_one(
                 name,
-                if let crate::inventory::Var::Source(node) = var { kind_of(node) } else { None },
+                if let inventory::Var::Source(node) = var { kind_of(node) } else { None },
             );
         }
     }

@@ -3,11 +3,11 @@
 
 use super::tasks::argument;
 use super::walk::{PlayScope, SearchPath, Walk, folders};
-use crate::playbook::{Task, short_name};
 use language::diagnostic::Diagnostic;
 use language::source::Source;
 use language::yaml::Node;
-use modules::shared_arguments::FromValue;
+use playbook::{Task, short_name};
+use protocol::arguments::FromValue;
 
 /// A file whose entire content a task writes.
 pub(super) struct WrittenFile {

@@ -4,9 +4,9 @@
 use super::known_values::{absolute, loop_variable, strings};
 use super::tasks::argument;
 use super::walk::{PlayScope, SearchPath, Walk, folders, missing};
-use crate::playbook::{Keywords, Task, short_name};
 use language::diagnostic::Diagnostic;
 use language::yaml::{Data, Node};
+use playbook::{Keywords, Task, short_name};
 use std::path::{Path, PathBuf};
 
 /// Lookups that fail if their file is missing, and the directory that each searches.

@@ -2,11 +2,11 @@
 //! inventory, facts or earlier tasks can change is unknown.
 
 use super::walk::{PlayScope, SearchPath, Walk};
-use crate::graph::check::has_template;
-use crate::playbook::Task;
 use language::template::{Binding, Scope};
 use language::yaml::{Data, Node};
+use playbook::Task;
 use protocol::value::Value;
+use run::graph::check::has_template;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;

@@ -3,11 +3,11 @@
 use super::known_values::Resolved;
 use super::tasks::argument;
 use super::walk::{PlayScope, SearchPath, Walk, files_below, folder, with_folders};
-use crate::graph::check::has_template;
-use crate::playbook::{Role, RoleUse, Task};
 use language::diagnostic::{Diagnostic, Result};
 use language::source::Place;
 use language::yaml::{Data, Node};
+use playbook::{Role, RoleUse, Task};
+use run::graph::check::has_template;
 use std::collections::HashSet;
 use std::path::Path;
 use std::sync::Arc;

@@ -4,12 +4,12 @@
 use super::files::FileUse;
 use super::known_values::loop_variable;
 use super::walk::{PlayScope, SearchPath, Walk, folder, folders, missing, with_folders};
-use crate::graph::check::{has_template, may_have_defaults, mistakes, refused_unless_omitted};
-use crate::playbook::{Item, Task, known_module, library, short_name, unknown_module};
 use language::diagnostic::Diagnostic;
 use language::source::{Place, Source};
 use language::yaml::Node;
-use modules::shared_arguments::FromValue;
+use playbook::{Item, Task, known_module, library, short_name, unknown_module};
+use protocol::arguments::FromValue;
+use run::graph::check::{has_template, may_have_defaults, mistakes, refused_unless_omitted};
 use std::path::Path;
 use std::sync::Arc;
 

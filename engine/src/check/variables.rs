@@ -1,13 +1,13 @@
 //! Finds variables that are used but not defined anywhere.
 
-use crate::inventory::Inventory;
-use crate::playbook::{Role, Vars};
-use crate::vars::MAGIC;
+use inventory::Inventory;
 use language::diagnostic::Diagnostic;
 use language::plugins::Kind;
 use language::source::Place;
 use language::template::{Templates, missing};
 use language::yaml::{Data, Node};
+use playbook::{Role, Vars};
+use run::vars::MAGIC;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Names that are defined in every template.

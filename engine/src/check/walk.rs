@@ -6,14 +6,14 @@ use super::files::{FileUse, runs_on_controller};
 use super::tasks::argument;
 use super::variables::VariableNames;
 use super::{Finding, Severity, is_role};
-use crate::graph::check::{has_template, readable_variables};
-use crate::playbook::{
-    Item, Keywords, Loader, Play, PlayItem, Role, Task, Vars, playbook_file, search, short_name,
-};
 use language::diagnostic::Diagnostic;
 use language::source::Place;
 use language::template::Templates;
 use language::yaml::Node;
+use playbook::{
+    Item, Keywords, Loader, Play, PlayItem, Role, Task, Vars, playbook_file, search, short_name,
+};
+use run::graph::check::{has_template, readable_variables};
 use std::collections::{HashMap, HashSet};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;

@@ -10,31 +10,31 @@ use super::setup::options::{
     TargetOptions,
 };
 use super::setup::session::{Session, runtime};
-use crate::apply::{HostExit, Prune, Run};
-use crate::event::{Observer, Observers};
-use crate::plan::Recorder;
-use crate::plan::compare::{Deviation, Guard};
-use crate::plan::fingerprint::Fingerprinter;
-use crate::plan::saved::{Extras, Saved, is_saved};
-use crate::plan::unreported::Unreported;
-use crate::report::live::Live;
-use crate::report::output::{print, tell};
-use crate::report::paint::Paint;
-use crate::report::plan::html::{Timed, Timeline};
-use crate::report::plan::text::Style;
-use crate::report::plan::{html, settled, text};
-use crate::report::resume_hint;
-use crate::report::terminal::Terminal;
 use indexmap::IndexMap;
 use language::diagnostic::{
     Diagnostic, EXIT_DONE, EXIT_INTERRUPTED, EXIT_STALE, EXIT_UNREACHABLE, Kind,
 };
 use language::files::checkout;
 use language::files::trust::doubt;
+use plan::Recorder;
+use plan::compare::{Deviation, Guard};
+use plan::event::{Observer, Observers};
+use plan::fingerprint::Fingerprinter;
+use plan::saved::{Extras, Saved, is_saved};
+use plan::unreported::Unreported;
+use report::live::Live;
+use report::plan::html::{Timed, Timeline};
+use report::plan::text::Style;
+use report::plan::{html, settled, text};
+use report::resume_hint;
+use run::apply::{HostExit, Prune, Run};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use terminal::output::{print, tell};
+use terminal::paint::Paint;
+use terminal::prompt::Terminal;
 use tokio::signal::unix::{SignalKind, signal};
 
 /// Examples that `--help` prints after the options.
@@ -297,9 +297,8 @@ impl Apply {
         }
         // Mark the plan as applied before making any change, so that it cannot be reused whatever
         // the outcome.
-        let applied_by = Some(crate::remote::somebody());
-        let used =
-            Saved { applied: Some(crate::plan::saved::now()), applied_by, digest: None, ..saved };
+        let applied_by = Some(remote::somebody());
+        let used = Saved { applied: Some(plan::saved::now()), applied_by, digest: None, ..saved };
         used.write_with(&checkout::typed(path), &extras).map_err(|e| vec![*e])?;
         let unreported =
             extras.unreported.as_deref().map(|unreported| used.unreported_here(unreported));
@@ -409,7 +408,7 @@ impl Apply {
 /// A plan that a user has reviewed.
 #[derive(Clone)]
 struct Reviewed {
-    plan: crate::plan::Plan,
+    plan: plan::Plan,
     /// `None` if the plan does not list unreported actions.
     unreported: Option<Vec<Unreported>>,
     /// True if the user confirmed the plan at the terminal, and can be asked about further changes.
@@ -533,8 +532,8 @@ fn summary(run: &Run, live: &Live) -> String {
         }
         false => "The same command with `--resume` goes on from there.\n",
     };
-    let left = crate::report::plan::leftovers::told(&run.left())
-        .map(|left| format!("{}\n", crate::report::legible::line(&left)))
+    let left = report::plan::leftovers::told(&run.left())
+        .map(|left| format!("{}\n", terminal::legible::line(&left)))
         .unwrap_or_default();
     format!("{}{left}{undone}{way}", live.finish(&counts))
 }
@@ -543,7 +542,7 @@ fn summary(run: &Run, live: &Live) -> String {
 fn report(
     path: &Path,
     session: &Session,
-    plan: &crate::plan::Plan,
+    plan: &plan::Plan,
     timeline: Timed,
 ) -> Result<(), Vec<Diagnostic>> {
     let playbooks: Vec<String> =
@@ -553,7 +552,7 @@ fn report(
         playbooks.join(", "),
         session.sources.join(", "),
         env!("CARGO_PKG_VERSION"),
-        crate::plan::saved::now()
+        plan::saved::now()
     );
     let page =
         html::Page { plan, about, graph: super::graph::small(session), timeline: Some(timeline) }

@@ -5,12 +5,12 @@ pub(super) mod enroll;
 
 use super::exit::Done;
 use super::setup::session::runtime;
-use crate::report::output::{print, tell};
-use crate::transport::bus::{
-    BusAddress, BusFolder, Reach, WorkerOptions, checked_name, permissions, serve,
-};
 use language::diagnostic::EXIT_DONE;
 use std::path::PathBuf;
+use terminal::output::{print, tell};
+use transport::bus::{
+    BusAddress, BusFolder, Reach, WorkerOptions, checked_name, permissions, serve,
+};
 
 /// Run a worker that connects to hosts on behalf of controllers.
 ///

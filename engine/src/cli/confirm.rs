@@ -1,17 +1,18 @@
 //! Confirmation prompts shown during an apply.
 
-use crate::plan::compare::Confirm;
-use crate::plan::unreported::Unreported;
-use crate::plan::{Plan, PlannedPlay, PlannedTask};
-use crate::report::live::Live;
-use crate::report::output::{lost, print};
-use crate::report::paint::Paint;
-use crate::report::plan::{text, unreported};
-use crate::report::terminal::{self, Terminal};
-use crate::vars::lock;
 use language::diagnostic::{Diagnostic, Kind};
+use language::locks::lock;
+use plan::compare::Confirm;
+use plan::unreported::Unreported;
+use plan::{Plan, PlannedPlay, PlannedTask};
+use report::live::Live;
+use report::plan::{text, unreported};
 use std::io::IsTerminal;
 use std::sync::{Arc, Mutex};
+use terminal::output::{lost, print};
+use terminal::paint::Paint;
+use terminal::prompt;
+use terminal::prompt::Terminal;
 
 /// Asks a question on the terminal, and returns true only for the answer `yes`. Returns false if
 /// there is no terminal.
@@ -64,7 +65,7 @@ pub(super) fn unreviewed_changes(live: Arc<Live>) -> Confirm {
         let changes =
             text::changes(&Plan { plays: vec![play], ..Plan::default() }, Paint::stderr());
         live.without_progress(|| {
-            terminal::prompt(&format!(
+            prompt::prompt(&format!(
                 "\nThis was not in the plan that you confirmed:\n\n{}\n",
                 changes.trim_end()
             ));

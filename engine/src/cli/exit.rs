@@ -1,11 +1,11 @@
 //! Error reporting and exit codes for commands.
 
-use crate::report::output::{print, tell};
-use crate::report::paint::Paint;
 use language::diagnostic::{
     Diagnostic, EXIT_DONE, EXIT_FAILED, EXIT_INPUT, EXIT_STALE, EXIT_UNREACHABLE, Kind,
 };
 use std::process::ExitCode;
+use terminal::output::{print, tell};
+use terminal::paint::Paint;
 
 /// Prints errors to stderr.
 pub(super) fn complain(errors: &[Diagnostic]) {
@@ -14,7 +14,7 @@ pub(super) fn complain(errors: &[Diagnostic]) {
 
 /// Returns an error if writing to stdout has failed, so that the output is incomplete.
 pub(super) fn unprinted() -> Option<Diagnostic> {
-    let why = crate::report::output::lost()?;
+    let why = terminal::output::lost()?;
     Some(
         Diagnostic::new(
             Kind::System,

@@ -4,9 +4,9 @@
 //! arguments, variables, results, command lines, or the path or query of a URL, because any of
 //! those can be a secret.
 
-use crate::report::output::tell_painted;
 use language::diagnostic::Diagnostic;
 use std::io;
+use terminal::output::tell_painted;
 use tracing::Metadata;
 use tracing_subscriber::filter::{EnvFilter, filter_fn};
 use tracing_subscriber::layer::SubscriberExt;
@@ -14,7 +14,23 @@ use tracing_subscriber::util::SubscriberInitExt;
 
 /// The targets that are logged. Dependencies are left out, since they may log credentials and
 /// payloads.
-const OWN_TARGETS: [&str; 6] = ["agent", "engine", "host", "language", "modules", "services"];
+const OWN_TARGETS: &[&str] = &[
+    "agent",
+    "engine",
+    "galaxy",
+    "host",
+    "inventory",
+    "language",
+    "modules",
+    "plan",
+    "playbook",
+    "remote",
+    "report",
+    "run",
+    "services",
+    "system",
+    "transport",
+];
 
 /// Starts logging to standard error if `ENGINE_LOG` is set.
 ///
@@ -24,14 +40,13 @@ pub(super) fn start() -> Result<(), Box<Diagnostic>> {
     let Some(directives) = std::env::var_os("ENGINE_LOG").filter(|value| !value.is_empty()) else {
         return Ok(());
     };
-    let filter =
-        EnvFilter::builder().parse(directives.to_string_lossy()).map_err(|error| {
-            let invalid =
-                Diagnostic::input("`ENGINE_LOG` is not a valid log filter").note(error.to_string());
-            Box::new(invalid.hint(
-                "use `debug`, or targets with levels such as `engine::remote=debug,agent=debug`",
-            ))
-        })?;
+    let filter = EnvFilter::builder().parse(directives.to_string_lossy()).map_err(|error| {
+        let invalid =
+            Diagnostic::input("`ENGINE_LOG` is not a valid log filter").note(error.to_string());
+        Box::new(
+            invalid.hint("use `debug`, or targets with levels such as `remote=debug,agent=debug`"),
+        )
+    })?;
     let output = tracing_subscriber::fmt::layer().with_writer(|| EscapedStderr);
     // A program that embeds this crate may have installed its own subscriber, which then receives
     // the events.

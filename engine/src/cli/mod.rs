@@ -21,14 +21,14 @@ use inspection::{check, facts, graph, inventory, schema};
 
 use records::{drift, history, project};
 
-use crate::report::output::print;
-use crate::transport::bus::Reach;
 use ansible::{adhoc, program_name};
 use clap::{CommandFactory, Parser, Subcommand};
 use exit::{code_of, complain, explained, unprinted};
 use language::diagnostic::{Diagnostic, EXIT_DONE, EXIT_INPUT, Kind};
 use std::path::PathBuf;
 use std::process::ExitCode;
+use terminal::output::print;
+use transport::bus::Reach;
 
 const EXIT_CODES: &str = "\
 Exit codes:

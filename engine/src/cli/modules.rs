@@ -4,15 +4,15 @@
 mod markdown;
 
 use super::exit::Done;
-use crate::playbook::controller_actions::{Action, documented};
-use crate::playbook::{action_arguments, controller_actions};
-use crate::report::output::print;
-use ::modules::module::Module;
+use ::contract::module::Module;
 use ::modules::registry::{MODULES, find};
 use language::diagnostic::{Diagnostic, EXIT_DONE};
-use modules::shared_arguments::Argument;
+use playbook::controller_actions::{Action, documented};
+use playbook::{action_arguments, controller_actions};
+use protocol::arguments::Argument;
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
+use terminal::output::print;
 
 /// List the built-in modules, or show a module's documentation.
 #[derive(Debug, clap::Args)]
@@ -66,7 +66,7 @@ impl Known {
     /// Looks up a controller action or, failing that, a module by its short or fully qualified
     /// name.
     pub(in crate::cli) fn named(name: &str) -> Option<Known> {
-        let short = crate::playbook::short_name(name);
+        let short = playbook::short_name(name);
         controller_actions::find(short)
             .map(Known::Action)
             .or_else(|| find(short).map(Known::Module))

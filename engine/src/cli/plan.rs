@@ -7,22 +7,22 @@ use super::setup::options::{
     TargetOptions,
 };
 use super::setup::session::{Session, runtime};
-use crate::apply::{HostExit, Run};
-use crate::event::{Observer, Observers};
-use crate::plan::Recorder;
-use crate::plan::saved::{Commits, Extras, Saved};
-use crate::report::legible;
-use crate::report::live::Live;
-use crate::report::output::{print, tell};
-use crate::report::paint::Paint;
-use crate::report::plan::text::Style;
-use crate::report::plan::{html, junit, markdown, text, unreported};
-use crate::transport::quote;
 use language::diagnostic::{
     Diagnostic, EXIT_DONE, EXIT_FAILED, EXIT_PENDING, EXIT_STALE, EXIT_UNREACHABLE,
 };
+use plan::Recorder;
+use plan::event::{Observer, Observers};
+use plan::saved::{Commits, Extras, Saved};
+use report::live::Live;
+use report::plan::text::Style;
+use report::plan::{html, junit, markdown, text, unreported};
+use run::apply::{HostExit, Run};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use terminal::legible;
+use terminal::output::{print, tell};
+use terminal::paint::Paint;
+use transport::quote;
 
 /// Examples that `--help` prints after the options.
 const EXAMPLES: &str = "\
@@ -179,7 +179,7 @@ impl Plan {
 }
 
 /// Describes what applying the newly saved plan would do.
-fn saved_message(path: &Path, plan: &crate::plan::Plan) -> String {
+fn saved_message(path: &Path, plan: &plan::Plan) -> String {
     let command = format!("`engine apply {}`", legible::line(&quote(&path.display().to_string())));
     let (totals, hosts) = (plan.totals(), plan.hosts().len());
     if hosts == 0 {
@@ -204,7 +204,7 @@ fn saved_message(path: &Path, plan: &crate::plan::Plan) -> String {
 pub(super) fn observed<T>(
     session: &Session,
     profile: &ProfileOptions,
-    show: impl FnOnce(crate::plan::Plan, Extras) -> Result<T, Vec<Diagnostic>>,
+    show: impl FnOnce(plan::Plan, Extras) -> Result<T, Vec<Diagnostic>>,
 ) -> Result<(T, Arc<Run>), Vec<Diagnostic>> {
     let recorder = Arc::new(Recorder::default());
     let live = Arc::new(Live::new(session.verbosity, true));
@@ -224,7 +224,7 @@ pub(super) fn observed<T>(
         done
     });
     recorder.contests().into_iter().for_each(|contest| run.warn(contest));
-    let plan = crate::plan::Plan { left: run.left(), ..recorder.take_plan() };
+    let plan = plan::Plan { left: run.left(), ..recorder.take_plan() };
     let commits = Commits { commit: run.commit.get(), last_applied: run.last_commits() };
     let shown = done.and_then(|()| {
         show(plan, Extras { unreported: Some(recorder.take_unreported()), whole: false, commits })

@@ -8,18 +8,18 @@ use super::setup::options::{
     VaultOptions,
 };
 use super::setup::session::{Session, runtime};
-use crate::plan::compare::{Comparison, Deviation};
-use crate::plan::fingerprint::Fingerprinter;
-use crate::plan::saved::{Command, Extra, Extras, FORMAT, Saved, VERSION};
-use crate::plan::staleness;
-use crate::report::output::{print, tell};
-use crate::report::paint::Paint;
 use language::diagnostic::{Diagnostic, EXIT_DONE, Kind};
 use language::files::project::Project;
 use language::files::{checkout, inputs};
 use language::vault::Vault;
+use plan::compare::{Comparison, Deviation};
+use plan::fingerprint::Fingerprinter;
+use plan::saved::{Command, Extra, Extras, FORMAT, Saved, VERSION};
+use plan::staleness;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use terminal::output::{print, tell};
+use terminal::paint::Paint;
 
 /// Show a saved plan.
 #[derive(Debug, clap::Args)]
@@ -87,12 +87,12 @@ fn here() -> String {
 }
 
 /// Wraps a plan for saving, with its command line, its key and the inputs read so far.
-pub(super) fn of(plan: crate::plan::Plan, command: Command, key: &str) -> Saved {
+pub(super) fn of(plan: plan::Plan, command: Command, key: &str) -> Saved {
     Saved {
         format: FORMAT.into(),
         version: VERSION,
         program: env!("CARGO_PKG_VERSION").into(),
-        made: crate::plan::saved::now(),
+        made: plan::saved::now(),
         applied: None,
         applied_by: None,
         key: key.into(),
@@ -202,7 +202,7 @@ fn extra(option: &str, sealer: Option<&Fingerprinter>) -> Result<Extra, Vec<Diag
             file: format!("@{}", checkout::short(Path::new(file)).display()),
         });
     }
-    let names = crate::vars::extra_vars(option, &Vault::new(Vec::new())).map_err(|e| vec![*e])?;
+    let names = run::vars::extra_vars(option, &Vault::new(Vec::new())).map_err(|e| vec![*e])?;
     Ok(Extra::Sealed {
         names: names.into_keys().collect(),
         seal: sealer.map(|sealer| sealer.secret(option.into())).unwrap_or_default(),
@@ -214,7 +214,7 @@ pub(super) struct ReviewedPlan {
     pub(super) saved: Saved,
     pub(super) extras: Extras,
     /// The plan, adapted to this clone.
-    pub(super) plan: crate::plan::Plan,
+    pub(super) plan: plan::Plan,
     pub(super) session: Session,
     /// Hosts whose state no longer matches the reviewed plan.
     pub(super) stale: Vec<String>,
@@ -241,7 +241,7 @@ pub(super) fn review(
     }
     // Include the content in the key, so that an edited plan counts as a different plan.
     let key = format!("{} {}", saved.key, serde_json::to_string(&saved.plan).unwrap_or_default());
-    let reviewed = crate::apply::ReviewedPlan { path: path.to_owned(), key };
+    let reviewed = run::apply::ReviewedPlan { path: path.to_owned(), key };
     if let Some(when) = saved.applied.as_ref().filter(|_| !resumes) {
         return Err(vec![reviewed.applied_before(
             when,
@@ -472,7 +472,7 @@ fn check_extra_vars(
     match given.next() {
         Some(option) => {
             let names =
-                crate::vars::extra_vars(option, &Vault::new(Vec::new())).map_err(|e| vec![*e])?;
+                run::vars::extra_vars(option, &Vault::new(Vec::new())).map_err(|e| vec![*e])?;
             let names: Vec<String> = names.into_keys().collect();
             Err(vec![Diagnostic::input(format!(
                 "the plan was made without `-e` for {}",

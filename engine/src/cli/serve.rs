@@ -6,8 +6,6 @@ mod takeover;
 
 use super::exit::Done;
 use super::setup::session::runtime;
-use crate::report::output::tell;
-use crate::transport::bus::{BusAddress, BusFolder};
 use figures::Figures;
 use jobs::{Job, Work};
 use language::diagnostic::{Diagnostic, EXIT_DONE, EXIT_INPUT, EXIT_STALE, EXIT_UNREACHABLE, Kind};
@@ -17,10 +15,12 @@ use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
+use terminal::output::tell;
 use tokio::io::{AsyncBufReadExt, AsyncRead, BufReader};
 use tokio::net::TcpListener;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::watch;
+use transport::bus::{BusAddress, BusFolder};
 
 /// Run jobs on a schedule and export Prometheus metrics.
 ///

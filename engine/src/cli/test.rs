@@ -5,17 +5,17 @@ use super::exit::Done;
 use super::plan::{code, observed};
 use super::setup::options::{ConnectionOptions, InventoryOptions, PlaybookOptions, ProfileOptions};
 use super::setup::session::{Session, runtime};
-use crate::apply::{Disturbed, Prune, Run};
-use crate::event::{Observer, Observers};
-use crate::plan::{Plan, Recorder};
-use crate::report::live::Live;
-use crate::report::output::{print, tell};
-use crate::report::paint::Paint;
-use crate::report::plan::text;
-use crate::report::terminal::Terminal;
 use language::diagnostic::{Diagnostic, EXIT_DONE, EXIT_FAILED, EXIT_INTERRUPTED};
+use plan::event::{Observer, Observers};
+use plan::{Plan, Recorder};
+use report::live::Live;
+use report::plan::text;
+use run::apply::{Disturbed, Prune, Run};
 use std::path::PathBuf;
 use std::sync::Arc;
+use terminal::output::{print, tell};
+use terminal::paint::Paint;
+use terminal::prompt::Terminal;
 
 /// Test playbooks on disposable hosts (destructive).
 ///

@@ -13,7 +13,6 @@ use super::exit::Done;
 use super::setup::config::Config;
 use super::setup::options::VaultOptions;
 use super::setup::passwords::ask;
-use crate::report::output::print_bytes;
 use language::diagnostic::{Diagnostic, Kind, Result};
 use language::source::{Place, Source};
 use language::vault::{DEFAULT_ID, Secret, Vault as Secrets};
@@ -21,6 +20,7 @@ use std::io::{Read, Write};
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use terminal::output::print_bytes;
 
 /// Encrypt and decrypt files and values in the Ansible Vault format.
 #[derive(Debug, clap::Args)]

@@ -103,7 +103,7 @@ fn methods_are_still_there() {
     let _ = (engine::inventory::PlaybookVars::read,);
     let _ = (
         engine::plan::compare::Guard::new,
-        engine::plan::compare::Guard::watch,
+        engine::plan::compare::Guard::watch as fn(&_, &std::sync::Arc<engine::apply::Run>),
         engine::plan::compare::Guard::found,
     );
     let _ = (

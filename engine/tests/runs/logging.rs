@@ -68,7 +68,7 @@ fn the_log_explains_a_run_without_its_data() {
 fn the_filter_selects_targets() {
     let project = Project::with_tasks("\n    - ping:\n");
     assert_eq!(log_of(&project, ""), "");
-    let log = log_of(&project, "engine::remote=debug");
+    let log = log_of(&project, "remote=debug");
     assert!(log.contains("sending a request") && !log.contains("running a module"), "{log}");
     let refusal = project.run_with(1, "apply --yes site.yaml", &[("ENGINE_LOG", "agent=loud")]);
     assert!(refusal.contains("`ENGINE_LOG` is not a valid log filter"), "{refusal}");

@@ -1,34 +1,34 @@
 //! The modules of the core agent: those that most playbooks start with. Each module added here
 //! slows down the first connection to every host.
 
-use crate::module::Module;
+use contract::module::Module;
 use protocol::messages::Request;
 
 const CORE: &[Module] = &[
-    crate::accounts::authorized_key::MODULE,
-    crate::accounts::group::MODULE,
-    crate::accounts::user::MODULE,
-    crate::commands::command::MODULE,
-    crate::commands::ping::MODULE,
-    crate::commands::shell::MODULE,
-    crate::facts::setup::MODULE,
-    crate::files::copy::MODULE,
-    crate::files::edit::blockinfile::MODULE,
-    crate::files::edit::lineinfile::MODULE,
-    crate::files::edit::replace::MODULE,
-    crate::files::file::MODULE,
-    crate::files::slurp::MODULE,
-    crate::files::stat::MODULE,
+    system::accounts::authorized_key::MODULE,
+    system::accounts::group::MODULE,
+    system::accounts::user::MODULE,
+    system::commands::command::MODULE,
+    system::commands::ping::MODULE,
+    system::commands::shell::MODULE,
+    system::facts::setup::MODULE,
+    system::files::copy::MODULE,
+    system::files::edit::blockinfile::MODULE,
+    system::files::edit::lineinfile::MODULE,
+    system::files::edit::replace::MODULE,
+    system::files::file::MODULE,
+    system::files::slurp::MODULE,
+    system::files::stat::MODULE,
     // Tasks for one package manager may be batched, and a handover must not split a batch. So
     // include either all of these or none.
-    crate::packages::apk::MODULE,
-    crate::packages::apt::MODULE,
-    crate::packages::dnf::MODULE,
-    crate::packages::package::MODULE,
-    crate::packages::pacman::MODULE,
-    crate::packages::zypper::MODULE,
-    crate::services::service::MODULE,
-    crate::services::systemd::MODULE,
+    system::packages::apk::MODULE,
+    system::packages::apt::MODULE,
+    system::packages::dnf::MODULE,
+    system::packages::package::MODULE,
+    system::packages::pacman::MODULE,
+    system::packages::zypper::MODULE,
+    system::services::service::MODULE,
+    system::services::systemd::MODULE,
 ];
 
 /// Returns the core module with this short name.

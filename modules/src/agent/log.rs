@@ -37,7 +37,10 @@ struct StderrLog;
 
 impl Subscriber for StderrLog {
     fn enabled(&self, metadata: &Metadata<'_>) -> bool {
-        let is_own = matches!(metadata.target().split("::").next(), Some("host" | "modules"));
+        let is_own = matches!(
+            metadata.target().split("::").next(),
+            Some("certificates" | "containers" | "databases" | "host" | "modules" | "system")
+        );
         metadata.is_event() && *metadata.level() <= Level::DEBUG && is_own
     }
 

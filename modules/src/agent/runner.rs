@@ -3,7 +3,6 @@
 use super::handover::{FullAgent, Handover};
 use super::work::{self, Log, answer, may_run};
 use super::{AtWork, Event, Find, claimed, core_modules, ending};
-use crate::packages::later::{await_others, wanted_later};
 use host::Host;
 use host::files::sync_directories;
 use host::rollback;
@@ -16,6 +15,7 @@ use std::io;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{Receiver, Sender, sync_channel};
 use std::time::{Duration, Instant};
+use system::packages::later::{await_others, wanted_later};
 
 /// The state of the runner thread.
 #[derive(Default, Serialize, Deserialize)]

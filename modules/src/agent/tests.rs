@@ -1,7 +1,7 @@
 //! Tests the agent over pipes, with purpose-built modules.
 
 use super::*;
-use crate::module::Effects;
+use contract::module::Effects;
 use host::Command;
 use host::files::{Content, Desired, Entry};
 use protocol::messages::{QueuePosition, Request, Response, Status};
@@ -28,7 +28,7 @@ fn find(name: &str) -> Option<&'static Module> {
             arguments: || &[],
             check: |_| Ok(()),
             converge,
-            foresight: crate::module::Foresight::Declares,
+            foresight: contract::module::Foresight::Declares,
             tells_facts: false,
         }
     }

@@ -3,9 +3,8 @@
 
 use super::Find;
 use crate::agent::{disturb, panics};
-use crate::commands::command;
-use crate::module::{Effects, Foresight, Module};
 use crate::registry;
+use contract::module::{Foresight, Module};
 use host::Host;
 use host::files::sync_new_files;
 use host::ledger::{self, RunLog, TaskSecrets, TrackedTask};
@@ -22,6 +21,7 @@ use protocol::value::{GAP, Map, Value};
 use serde::{Deserialize, Serialize};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::Duration;
+use system::commands::command;
 
 /// The record of this run, for the ledger and for resuming.
 #[derive(Default, Serialize, Deserialize)]
@@ -488,7 +488,7 @@ pub(crate) fn run(
     name: &str,
     args: &Map,
 ) -> Result<Outcome, ModuleError> {
-    let done = run_with_guesses(find, host, name, args);
+    let done = run_by_name(find, host, name, args);
     match sync_new_files() {
         Err(why) if done.is_ok() => {
             Err(ModuleError::failed(format!("not all that was written is on the disk: {why}")))
@@ -497,9 +497,7 @@ pub(crate) fn run(
     }
 }
 
-/// Runs a module by name. If a plan cannot know the current state, runs it again on the assumption
-/// that the module declares; a failure that earlier tasks may prevent becomes `Unknown`.
-fn run_with_guesses(
+fn run_by_name(
     find: Find,
     host: &mut Host,
     name: &str,
@@ -510,27 +508,7 @@ fn run_with_guesses(
             .hint("`engine modules` lists them")
             .into());
     };
-    let first = attempt(module, host, args);
-    match first {
-        // The previous state is unknown, but the final state is known, so the plan can show it.
-        Err(ModuleError::Unknown(why)) => {
-            let guessed = module
-                .foresight
-                .guess()
-                .and_then(|how| host.guess(how, |host| attempt(module, host, args)).ok());
-            guessed.ok_or(ModuleError::Unknown(why))
-        }
-        // A read-only module may wait a long time for an unresponsive host, so do not run it twice.
-        Err(ModuleError::Failed(failure))
-            if module.foresight != Foresight::Reads || module.effects == Effects::Local =>
-        {
-            match host.may_succeed(|host| attempt(module, host, args)) {
-                Some(why) => Err(ModuleError::Unknown(why)),
-                None => Err(ModuleError::Failed(failure)),
-            }
-        }
-        first => first,
-    }
+    module.run_with_guesses(host, |host| attempt(module, host, args))
 }
 
 /// Plans a task whose condition is unknown, and records in the overlay that what it would create

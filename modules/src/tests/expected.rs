@@ -1,7 +1,7 @@
 //! How plans show files that a pending package may install.
 
-use crate::module::Module;
-use crate::tests::bench::Bench;
+use contract::module::Module;
+use contract::test_support::Bench;
 use host::overlay::makers::PossibleEffects;
 use protocol::change::Change;
 use protocol::outcome::ModuleError;
@@ -35,7 +35,7 @@ fn planned(bench: &mut Bench, module: &Module, args: serde_json::Value) -> Vec<S
 fn what_a_task_declares_is_shown_whatever_a_package_brings() {
     let mut bench = bench();
     let site = json!({"dest": "/scratch/etc/conf.d/site.conf", "content": "a\n", "mode": "0640", "owner": "0", "group": "0"});
-    let [change] = planned(&mut bench, &crate::files::copy::MODULE, site.clone())
+    let [change] = planned(&mut bench, &system::files::copy::MODULE, site.clone())
         .try_into()
         .expect("one change, and no folder");
     assert!(
@@ -44,25 +44,25 @@ fn what_a_task_declares_is_shown_whatever_a_package_brings() {
     );
     assert!(change.contains("content: (known after apply) -> a\n"), "{change}");
     assert_eq!(
-        planned(&mut bench, &crate::files::copy::MODULE, site),
+        planned(&mut bench, &system::files::copy::MODULE, site),
         Vec::<String>::new(),
         "the plan remembers it"
     );
     let other = json!({"dest": "/scratch/other/site.conf", "content": "a\n"});
     assert!(
-        bench.plan(&crate::files::copy::MODULE, other).result.is_err(),
+        bench.plan(&system::files::copy::MODULE, other).result.is_err(),
         "the package does not bring that folder"
     );
     let gone = planned(
         &mut bench,
-        &crate::files::file::MODULE,
+        &system::files::file::MODULE,
         json!({"path": "/scratch/etc/default", "state": "absent"}),
     );
     assert_eq!(gone, ["Delete file (the package shop) state: (known after apply) -> absent"]);
     assert_eq!(
         planned(
             &mut bench,
-            &crate::files::file::MODULE,
+            &system::files::file::MODULE,
             json!({"path": "/scratch/etc/default", "state": "absent"})
         ),
         Vec::<String>::new()
@@ -73,8 +73,8 @@ fn what_a_task_declares_is_shown_whatever_a_package_brings() {
 fn of_a_file_to_come_the_lines_are_shown_that_will_be_there() {
     let mut bench = bench();
     let mut edit = |more: serde_json::Value| {
-        let args = crate::tests::bench::merged(json!({"path": "/scratch/etc/shop.conf"}), &more);
-        planned(&mut bench, &crate::files::edit::lineinfile::MODULE, args)
+        let args = contract::test_support::merged(json!({"path": "/scratch/etc/shop.conf"}), &more);
+        planned(&mut bench, &system::files::edit::lineinfile::MODULE, args)
     };
     assert_eq!(
         edit(json!({"regexp": "^a=", "line": "a=1"})),
@@ -93,15 +93,15 @@ fn of_a_file_to_come_the_lines_are_shown_that_will_be_there() {
     );
     let mode = |mode: &str| json!({"path": "/scratch/etc/shop.conf", "mode": mode});
     assert_eq!(
-        planned(&mut bench, &crate::files::file::MODULE, mode("0644")),
+        planned(&mut bench, &system::files::file::MODULE, mode("0644")),
         ["Update file (sure) mode: (known after apply) -> 0644"]
     );
     assert_eq!(
-        planned(&mut bench, &crate::files::file::MODULE, mode("0600")),
+        planned(&mut bench, &system::files::file::MODULE, mode("0600")),
         ["Update file (sure) mode: 0644 -> 0600"]
     );
     let stat = bench
-        .run(false, &crate::files::stat::MODULE, json!({"path": "/scratch/etc/shop.conf"}))
+        .run(false, &system::files::stat::MODULE, json!({"path": "/scratch/etc/shop.conf"}))
         .result
         .expect("there");
     let stat = stat.returns.get("stat").cloned().expect("told");
@@ -110,7 +110,7 @@ fn of_a_file_to_come_the_lines_are_shown_that_will_be_there() {
     assert_eq!(told, ["True", "True", "0600", "(known after apply)", "(known after apply)"]);
     assert!(matches!(
         bench
-            .run(false, &crate::files::slurp::MODULE, json!({"src": "/scratch/etc/shop.conf"}))
+            .run(false, &system::files::slurp::MODULE, json!({"src": "/scratch/etc/shop.conf"}))
             .result,
         Err(ModuleError::Unknown(_))
     ));
@@ -205,13 +205,18 @@ fn below_what_a_task_brings_nothing_fails_the_plan() {
             bench.write("new/.keep", "");
             std::fs::remove_file(bench.path("new/.keep")).expect("there");
             if brings.to_string().contains("to-come") {
-                bench.as_agent("shell", json!({"_raw_params": "curl -o /scratch/to-come https://files.example.org/x"})).expect("planned");
+                super::plan_with_agent(
+                    &mut bench,
+                    "shell",
+                    json!({"_raw_params": "curl -o /scratch/to-come https://files.example.org/x"}),
+                )
+                .expect("planned");
             }
-            if let Err(why) = bench.as_agent(bringer, brings.clone()) {
+            if let Err(why) = super::plan_with_agent(&mut bench, bringer, brings.clone()) {
                 failed.push(format!("{bringer} {brings}: {why}"));
                 break;
             }
-            if let Err(why) = bench.as_agent(follower, follows.clone()) {
+            if let Err(why) = super::plan_with_agent(&mut bench, follower, follows.clone()) {
                 failed.push(format!("{follower} {follows} after {bringer} {brings}: {why}"));
             }
         }
@@ -226,18 +231,18 @@ fn what_is_mounted_hides_what_was_there() {
     bench.write("new/old.conf", "a\n");
     let copy = |name: &str| json!({"dest": format!("/scratch/new/{name}"), "content": "a\n"});
     assert_eq!(
-        planned(&mut bench, &crate::files::copy::MODULE, copy("old.conf")),
+        planned(&mut bench, &system::files::copy::MODULE, copy("old.conf")),
         Vec::<String>::new()
     );
     let mount =
         json!({"path": "/scratch/new", "src": "none", "fstype": "tmpfs", "state": "ephemeral"});
-    bench.as_agent("mount", mount.clone()).expect("planned");
-    let [change] = planned(&mut bench, &crate::files::copy::MODULE, copy("old.conf"))
+    super::plan_with_agent(&mut bench, "mount", mount.clone()).expect("planned");
+    let [change] = planned(&mut bench, &system::files::copy::MODULE, copy("old.conf"))
         .try_into()
         .expect("it is written anew");
     assert!(change.starts_with("Create file (sure)"), "nothing else can be in it: {change}");
     assert!(
-        bench.plan(&crate::files::copy::MODULE, copy("sub/x")).result.is_err(),
+        bench.plan(&system::files::copy::MODULE, copy("sub/x")).result.is_err(),
         "its folder is certain to be missing"
     );
 }

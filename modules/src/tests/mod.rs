@@ -1,16 +1,36 @@
 //! Tests of the module contract, and tests that involve several modules.
 
-pub(crate) mod bench;
-mod contract;
 mod expected;
+mod laws;
 #[expect(unreachable_pub, reason = "it is written as modules are, which others reach")]
 mod motd;
+mod option_names;
 mod permitted;
 mod released_paths;
 mod removal;
 mod symlinks;
 mod text_edits;
 mod untrusted_input;
+
+use contract::test_support::Bench;
+use protocol::change::Change;
+use protocol::messages::{Request, Status};
+
+/// Plans a task through the agent, which keeps its effects for later tasks. Returns the failure
+/// message on error.
+fn plan_with_agent(
+    bench: &mut Bench,
+    module: &str,
+    args: serde_json::Value,
+) -> Result<Vec<Change>, String> {
+    let (args, environment) = (bench.arguments(&args), bench.environment.clone());
+    let request = Request { module: module.into(), args, environment, ..Request::default() };
+    let response = crate::agent::work::planned(&mut bench.host, request);
+    match response.status {
+        Status::Failed(failure) => Err(failure.message),
+        _ => Ok(response.changes),
+    }
+}
 
 /// The README's example module must be identical to `motd.rs`, which is compiled and tested.
 #[test]

@@ -1,6 +1,7 @@
 //! The `motd` module: sets the message that users see when they log in.
 
-use crate::{arguments, module};
+use contract::arguments;
+use contract::module;
 use host::Host;
 use host::files::{Content, Desired, Entry};
 use protocol::outcome::{ModuleError, Outcome};
@@ -31,7 +32,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 #[cfg(test)]
 mod tests {
     use super::MODULE;
-    use crate::tests::bench::Bench;
+    use contract::test_support::Bench;
     use serde_json::json;
 
     #[test]

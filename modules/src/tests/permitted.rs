@@ -1,6 +1,6 @@
 //! A plan fails for the same reasons as its apply would.
 
-use crate::tests::bench::Bench;
+use contract::test_support::Bench;
 use protocol::outcome::ModuleError;
 use serde_json::json;
 
@@ -9,14 +9,14 @@ fn a_plan_fails_for_an_immutable_file_as_its_apply_does() {
     let mut bench = Bench::new();
     bench.write("fixed", "old");
     let flags = |letters: &str| json!({"path": "/scratch/fixed", "attributes": letters});
-    if bench.run(true, &crate::files::file::MODULE, flags("+i")).result.is_err() {
+    if bench.run(true, &system::files::file::MODULE, flags("+i")).result.is_err() {
         // Setting the immutable flag needs privileges and file system support.
         return;
     }
     for (module, given) in [
-        (&crate::files::copy::MODULE, json!({"dest": "/scratch/fixed", "content": "new"})),
-        (&crate::files::file::MODULE, json!({"path": "/scratch/fixed", "state": "absent"})),
-        (&crate::files::file::MODULE, json!({"path": "/scratch/fixed", "mode": "0600"})),
+        (&system::files::copy::MODULE, json!({"dest": "/scratch/fixed", "content": "new"})),
+        (&system::files::file::MODULE, json!({"path": "/scratch/fixed", "state": "absent"})),
+        (&system::files::file::MODULE, json!({"path": "/scratch/fixed", "mode": "0600"})),
     ] {
         let planned = bench.run(false, module, given.clone()).result;
         let applied = bench.run(true, module, given.clone()).result;
@@ -26,33 +26,33 @@ fn a_plan_fails_for_an_immutable_file_as_its_apply_does() {
     // One immutable file keeps the whole tree from being removed.
     bench.write("other/a/program", "x");
     let within = |letters: &str| json!({"path": "/scratch/other/a/program", "attributes": letters});
-    bench.apply(&crate::files::file::MODULE, within("+i"));
+    bench.apply(&system::files::file::MODULE, within("+i"));
     bench.write("other/kept", "x");
     let gone = json!({"path": "/scratch/other", "state": "absent"});
     for live in [false, true] {
         let Err(ModuleError::Failed(failure)) =
-            bench.run(live, &crate::files::file::MODULE, gone.clone()).result
+            bench.run(live, &system::files::file::MODULE, gone.clone()).result
         else {
             panic!("it is gone")
         };
         assert!(failure.message.contains("other/a/program is immutable"), "{}", failure.message);
         assert_eq!(bench.read("other/kept").as_deref(), Some("x"));
     }
-    bench.apply(&crate::files::file::MODULE, within("-i"));
-    bench.law(&crate::files::file::MODULE, gone);
+    bench.apply(&system::files::file::MODULE, within("-i"));
+    bench.law(&system::files::file::MODULE, gone);
     // An earlier task in the plan can clear the flag.
     bench.host.forget();
-    assert!(bench.run(false, &crate::files::file::MODULE, flags("-i")).result.is_ok());
+    assert!(bench.run(false, &system::files::file::MODULE, flags("-i")).result.is_ok());
     assert!(
         bench
             .run(
                 false,
-                &crate::files::copy::MODULE,
+                &system::files::copy::MODULE,
                 json!({"dest": "/scratch/fixed", "content": "new"})
             )
             .result
             .is_ok()
     );
     bench.host.forget();
-    bench.apply(&crate::files::file::MODULE, flags("-i"));
+    bench.apply(&system::files::file::MODULE, flags("-i"));
 }

@@ -1,6 +1,6 @@
 //! What is deleted and what is kept when a directory tree is removed.
 
-use crate::tests::bench::Bench;
+use contract::test_support::Bench;
 use rustix::mount::{UnmountFlags, mount_bind, mount_change, unmount};
 use serde_json::json;
 use std::os::unix::ffi::OsStrExt;
@@ -13,7 +13,7 @@ fn a_tree_goes_whatever_its_names_are() {
     std::fs::write(bench.path("d/a").join(std::ffi::OsStr::from_bytes(b"caf\xe9")), "x")
         .expect("written");
     std::os::unix::fs::symlink("../other", bench.path("d/link")).expect("made");
-    bench.law(&crate::files::file::MODULE, json!({"path": "/scratch/d", "state": "absent"}));
+    bench.law(&system::files::file::MODULE, json!({"path": "/scratch/d", "state": "absent"}));
     assert_eq!(bench.tree(), ["other/ 755", "other/kept 644 x"]);
 }
 
@@ -46,8 +46,8 @@ fn what_is_mounted_below_stays_with_all_it_holds() {
     std::fs::create_dir(bench.path("app/uploads")).expect("made");
     mount_bind(bench.path("share"), bench.path("app/uploads")).expect("mounted");
     let given = json!({"path": "/scratch/app", "state": "absent"});
-    let planned = bench.run(false, &crate::files::file::MODULE, given.clone());
-    let message = bench.failure(&crate::files::file::MODULE, given.clone());
+    let planned = bench.run(false, &system::files::file::MODULE, given.clone());
+    let message = bench.failure(&system::files::file::MODULE, given.clone());
     assert!(message.contains("app/uploads is mounted below it"), "{message}");
     assert!(planned.result.is_err() && planned.changes.is_empty());
     assert_eq!(
@@ -61,13 +61,13 @@ fn what_is_mounted_below_stays_with_all_it_holds() {
         (std::io::ErrorKind::ResourceBusy, Some("precious"))
     );
     unmount(bench.path("app/uploads"), UnmountFlags::empty()).expect("unmounted");
-    bench.law(&crate::files::file::MODULE, given);
+    bench.law(&system::files::file::MODULE, given);
     assert_eq!(bench.read("share/photo").as_deref(), Some("precious"));
 }
 
 #[test]
 fn what_cannot_exist_is_absent() {
-    let mut bench = crate::tests::bench::Bench::new();
+    let mut bench = contract::test_support::Bench::new();
     bench.write("file", "a=1\n");
     for (module, mut args) in [
         ("user", serde_json::json!({"name": ""})),
@@ -77,6 +77,6 @@ fn what_cannot_exist_is_absent() {
         ("blockinfile", serde_json::json!({"marker": "# old", "path": "/scratch/file"})),
     ] {
         args["state"] = "absent".into();
-        assert_eq!(bench.as_agent(module, args), Ok(Vec::new()), "{module}");
+        assert_eq!(super::plan_with_agent(&mut bench, module, args), Ok(Vec::new()), "{module}");
     }
 }

@@ -1,6 +1,6 @@
 //! How modules handle symlinks created by other users.
 
-use crate::tests::bench::Bench;
+use contract::test_support::Bench;
 use serde_json::json;
 use std::os::unix::fs::{PermissionsExt, lchown, symlink};
 
@@ -25,15 +25,15 @@ fn where_anybody_may_place_links_only_ones_own_are_followed() {
     }
     let line = json!({"path": "/scratch/d/l", "line": "two"});
     let mut shared = bench(0o1777, 0);
-    let message = shared.failure(&crate::files::edit::lineinfile::MODULE, line.clone());
+    let message = shared.failure(&system::files::edit::lineinfile::MODULE, line.clone());
     assert!(message.starts_with("cannot follow") && message.contains("another user"), "{message}");
     lchown(shared.path("d/l"), Some(0), None).expect("given");
-    shared.law(&crate::files::edit::lineinfile::MODULE, line.clone());
+    shared.law(&system::files::edit::lineinfile::MODULE, line.clone());
     assert_eq!(shared.read("secret").as_deref(), Some("one\ntwo\n"));
     // As in the kernel, a symlink is followed if it belongs to the directory's owner, or if the
     // directory is not both sticky and world-writable.
     for (mode, owner) in [(0o1777, ANN), (0o777, 0), (0o1775, 0)] {
-        bench(mode, owner).law(&crate::files::edit::lineinfile::MODULE, line.clone());
+        bench(mode, owner).law(&system::files::edit::lineinfile::MODULE, line.clone());
     }
 }
 
@@ -44,24 +44,25 @@ fn who_leads_to_what_is_not_theirs_is_told_or_refused() {
     }
     let mut home = bench(0o755, ANN);
     home.apply(
-        &crate::files::edit::lineinfile::MODULE,
+        &system::files::edit::lineinfile::MODULE,
         json!({"path": "/scratch/d/l", "line": "two"}),
     );
     let warnings = home.host.take_warnings();
     assert!(warnings[0].contains("which is not theirs"), "{warnings:?}");
     let keys = json!({"user": "root", "path": "/scratch/d/l", "manage_dir": false, "key": "ssh-ed25519 AAAA x"});
     assert!(
-        home.failure(&crate::accounts::authorized_key::MODULE, keys).starts_with("will not follow")
+        home.failure(&system::accounts::authorized_key::MODULE, keys)
+            .starts_with("will not follow")
     );
     // A recursive change affects everything in the directory, but not the targets of symlinks.
     home.law(
-        &crate::files::file::MODULE,
+        &system::files::file::MODULE,
         json!({"path": "/scratch/d", "state": "directory", "recurse": true, "mode": "0700"}),
     );
     assert!(home.tree().contains(&"secret 644 one\ntwo\n".to_string()));
     lchown(home.path("secret"), Some(ANN), None).expect("given");
     home.apply(
-        &crate::files::edit::lineinfile::MODULE,
+        &system::files::edit::lineinfile::MODULE,
         json!({"path": "/scratch/d/l", "line": "three"}),
     );
     assert_eq!(home.host.take_warnings(), Vec::<String>::new());
@@ -78,26 +79,26 @@ fn nobody_is_given_what_their_links_lead_to() {
     lchown(home.path("d/f"), Some(ANN), None).expect("given");
     let before = home.tree();
     let of = |json: serde_json::Value| {
-        crate::tests::bench::merged(json, &json!({"owner": ANN.to_string()}))
+        contract::test_support::merged(json, &json!({"owner": ANN.to_string()}))
     };
     for (module, args) in [
         (
-            &crate::files::edit::lineinfile::MODULE,
+            &system::files::edit::lineinfile::MODULE,
             of(json!({"path": "/scratch/d/l", "line": "two"})),
         ),
         (
-            &crate::files::edit::blockinfile::MODULE,
+            &system::files::edit::blockinfile::MODULE,
             of(json!({"path": "/scratch/d/l", "block": "two"})),
         ),
         (
-            &crate::files::edit::replace::MODULE,
+            &system::files::edit::replace::MODULE,
             of(json!({"path": "/scratch/d/l", "regexp": "one", "replace": "two"})),
         ),
-        (&crate::files::file::MODULE, of(json!({"path": "/scratch/d/l", "state": "file"}))),
-        (&crate::files::file::MODULE, json!({"path": "/scratch/d/l", "mode": "0666"})),
-        (&crate::files::file::MODULE, of(json!({"path": "/scratch/d/f/new", "state": "touch"}))),
-        (&crate::files::file::MODULE, json!({"path": "/scratch/d/f/new", "state": "directory"})),
-        (&crate::files::copy::MODULE, json!({"dest": "/scratch/d/f/new", "content": "x"})),
+        (&system::files::file::MODULE, of(json!({"path": "/scratch/d/l", "state": "file"}))),
+        (&system::files::file::MODULE, json!({"path": "/scratch/d/l", "mode": "0666"})),
+        (&system::files::file::MODULE, of(json!({"path": "/scratch/d/f/new", "state": "touch"}))),
+        (&system::files::file::MODULE, json!({"path": "/scratch/d/f/new", "state": "directory"})),
+        (&system::files::copy::MODULE, json!({"dest": "/scratch/d/f/new", "content": "x"})),
     ] {
         let message = home.failure(module, args.clone());
         assert!(
@@ -108,5 +109,5 @@ fn nobody_is_given_what_their_links_lead_to() {
     assert_eq!(home.tree(), before);
     // The symlink is followed if its owner also owns the target.
     lchown(home.path("root"), Some(ANN), None).expect("given");
-    home.law(&crate::files::copy::MODULE, of(json!({"dest": "/scratch/d/f/new", "content": "x"})));
+    home.law(&system::files::copy::MODULE, of(json!({"dest": "/scratch/d/f/new", "content": "x"})));
 }

@@ -2,8 +2,8 @@
 //! whatever the encoding and line endings, and no value can inject a line. Add any new module of
 //! this kind to [`rows`].
 
-use crate::module::Module;
-use crate::tests::bench::{Bench, Chance, merged};
+use contract::module::Module;
+use contract::test_support::{Bench, Chance, merged};
 use protocol::outcome::ModuleError;
 use serde_json::{Value, json};
 
@@ -37,7 +37,7 @@ fn rows() -> Vec<Row> {
         Row {
             several: &["line"],
             ..row(
-                &crate::files::edit::lineinfile::MODULE,
+                &system::files::edit::lineinfile::MODULE,
                 json!({"path": "/scratch/f", "regexp": "^x="}),
                 [json!({"line": "x=1"}), json!({"line": "x=2\n"}), json!({"state": "absent"})],
                 &["%=%", "% %"],
@@ -46,7 +46,7 @@ fn rows() -> Vec<Row> {
         Row {
             several: &["block"],
             ..row(
-                &crate::files::edit::blockinfile::MODULE,
+                &system::files::edit::blockinfile::MODULE,
                 json!({"path": "/scratch/f"}),
                 [
                     json!({"block": "x=1\n"}),
@@ -57,7 +57,7 @@ fn rows() -> Vec<Row> {
             )
         },
         row(
-            &crate::files::edit::ini_file::MODULE,
+            &system::files::edit::ini_file::MODULE,
             json!({"path": "/scratch/f", "section": "s", "option": "x"}),
             [
                 json!({"value": "1"}),
@@ -67,7 +67,7 @@ fn rows() -> Vec<Row> {
             &["% = %", "w =\n  %\n  %", "%=% \\\n  %", ";%"],
         ),
         row(
-            &crate::services::cron::MODULE,
+            &system::services::cron::MODULE,
             json!({"cron_file": "/scratch/f", "name": "x y\n", "user": "root"}),
             [
                 json!({"job": "true"}),
@@ -77,7 +77,7 @@ fn rows() -> Vec<Row> {
             &["5 4 * * * root /srv/%", "#Ansible: %\n* * * * * daemon %", "W=%"],
         ),
         row(
-            &crate::accounts::authorized_key::MODULE,
+            &system::accounts::authorized_key::MODULE,
             json!({"path": "/scratch/f", "user": "root", "manage_dir": false, "key": format!("ssh-ed25519 {KEY} x")}),
             [
                 json!({}),
@@ -87,7 +87,7 @@ fn rows() -> Vec<Row> {
             &["ssh-rsa AAAA% %", "command=\"% %\" ssh-rsa AAAA%"],
         ),
         row(
-            &crate::network::known_hosts::MODULE,
+            &system::network::known_hosts::MODULE,
             json!({"path": "/scratch/f", "name": "x"}),
             [
                 json!({"key": "x ssh-rsa AAAA"}),
@@ -99,7 +99,7 @@ fn rows() -> Vec<Row> {
         Row {
             returns: false,
             ..row(
-                &crate::accounts::pam_limits::MODULE,
+                &system::accounts::pam_limits::MODULE,
                 json!({"dest": "/scratch/f", "domain": "x", "limit_type": "soft", "limit_item": "nofile"}),
                 [
                     json!({"value": "1"}),
@@ -110,7 +110,7 @@ fn rows() -> Vec<Row> {
             )
         },
         row(
-            &crate::accounts::pamd::MODULE,
+            &system::accounts::pamd::MODULE,
             json!({"path": "/scratch", "name": "f", "type": "auth", "control": "required", "module_path": "pam_x.so"}),
             [
                 json!({"module_path": "pam_w.so", "state": "after", "new_type": "auth", "new_control": "required", "new_module_path": "pam_x.so"}),
@@ -120,7 +120,7 @@ fn rows() -> Vec<Row> {
             &["auth required pam_%.so %", "@include %", "session optional pam_%.so \\\n  %"],
         ),
         row(
-            &crate::storage::mount::MODULE,
+            &system::storage::mount::MODULE,
             json!({"fstab": "/scratch/f", "path": "/mnt/x y", "src": "/dev/x", "fstype": "ext4"}),
             [
                 json!({"state": "present"}),
@@ -130,7 +130,7 @@ fn rows() -> Vec<Row> {
             &["/srv/% /mnt/% none bind,noauto 0 0", "LABEL=% none swap sw"],
         ),
         row(
-            &crate::storage::crypttab::MODULE,
+            &system::storage::crypttab::MODULE,
             json!({"path": "/scratch/f", "name": "x"}),
             [
                 json!({"state": "present", "backing_device": "/dev/x"}),
@@ -140,13 +140,13 @@ fn rows() -> Vec<Row> {
             &["% UUID=% none luks", "%  /dev/%"],
         ),
         row(
-            &crate::system::sysctl::MODULE,
+            &system::settings::sysctl::MODULE,
             json!({"sysctl_file": "/scratch/f", "name": "x.y", "reload": false}),
             [json!({"value": "1"}), json!({"value": "2 3\n"}), json!({"state": "absent"})],
             &["%.% = %", "; %"],
         ),
         row(
-            &crate::accounts::htpasswd::MODULE,
+            &system::accounts::htpasswd::MODULE,
             json!({"path": "/scratch/f", "name": "x", "hash_scheme": "ldap_sha1"}),
             [json!({"password": "a"}), json!({"password": "b\n"}), json!({"state": "absent"})],
             &["%:{SHA}%"],
@@ -154,7 +154,7 @@ fn rows() -> Vec<Row> {
         Row {
             returns: false,
             ..row(
-                &crate::selinux::MODULE,
+                &system::selinux::MODULE,
                 json!({"configfile": "/scratch/f"}),
                 [
                     json!({"state": "disabled"}),
@@ -169,7 +169,7 @@ fn rows() -> Vec<Row> {
             // These values continue on lines that start with whitespace.
             several: &["baseurl", "description"],
             ..row(
-                &crate::packages::sources::yum_repository::MODULE,
+                &system::packages::sources::yum_repository::MODULE,
                 json!({"reposdir": "/scratch", "file": "f", "name": "x", "description": "X", "baseurl": "https://x.example"}),
                 [json!({}), json!({"gpgcheck": false}), json!({"state": "absent"})],
                 &["[%]\nname=%\n"],
@@ -287,7 +287,7 @@ fn only_what_matches_is_replaced() {
         let with = |own: &str| [above.as_slice(), own.as_bytes(), below.as_slice()].concat();
         bench.write("f", with("x=1"));
         bench.law(
-            &crate::files::edit::replace::MODULE,
+            &system::files::edit::replace::MODULE,
             json!({"path": "/scratch/f", "regexp": "x=1", "replace": "x=\u{e9}"}),
         );
         assert_eq!(
@@ -342,14 +342,14 @@ fn text_in_utf_16_gets_no_lines_in_utf_8() {
     let mut bench = Bench::new();
     let before = utf16("[s]\r\nx=1\r\n");
     for (module, more) in [
-        (&crate::files::edit::lineinfile::MODULE, json!({"line": "y=2"})),
-        (&crate::files::edit::blockinfile::MODULE, json!({"block": "y=2"})),
-        (&crate::files::edit::replace::MODULE, json!({"regexp": "x", "replace": "y"})),
+        (&system::files::edit::lineinfile::MODULE, json!({"line": "y=2"})),
+        (&system::files::edit::blockinfile::MODULE, json!({"block": "y=2"})),
+        (&system::files::edit::replace::MODULE, json!({"regexp": "x", "replace": "y"})),
         (
-            &crate::files::edit::ini_file::MODULE,
+            &system::files::edit::ini_file::MODULE,
             json!({"section": "s", "option": "x", "value": "2"}),
         ),
-        (&crate::accounts::htpasswd::MODULE, json!({"name": "ann", "password": "x"})),
+        (&system::accounts::htpasswd::MODULE, json!({"name": "ann", "password": "x"})),
     ] {
         bench.write("f", &before);
         let said = bench.failure(module, merged(json!({"path": "/scratch/f"}), &more));
@@ -357,7 +357,7 @@ fn text_in_utf_16_gets_no_lines_in_utf_8() {
         assert_eq!(std::fs::read(bench.path("f")).unwrap(), before, "{}", module.name);
     }
     bench.apply(
-        &crate::files::edit::lineinfile::MODULE,
+        &system::files::edit::lineinfile::MODULE,
         json!({"path": "/scratch/f", "line": "y=2", "encoding": "utf-16"}),
     );
     let text = std::fs::read(bench.path("f")).unwrap();

@@ -4,8 +4,8 @@
 //! By default, the inputs are the same on every run. Set `ENGINE_FUZZ_SECONDS=1800` to continue
 //! with new inputs for that long.
 
-use crate::certificates::x509::{certificate, crl, csr, public_key};
-use crate::tests::bench::{Bench, Chance};
+use certificates::x509::{certificate, crl, csr, public_key};
+use contract::test_support::{Bench, Chance};
 use host::accounts::{parse_group, parse_passwd};
 use host::clients::zookeeper;
 use host::overlay::Overlay;
@@ -25,7 +25,7 @@ struct Target {
     samples: Vec<Vec<u8>>,
 }
 
-fn module(bench: &mut Bench, module: &crate::module::Module, args: &serde_json::Value) {
+fn module(bench: &mut Bench, module: &contract::module::Module, args: &serde_json::Value) {
     let args = Value::from_json(args).as_map().cloned().unwrap_or_default();
     bench.host.begin(false, Vec::new());
     let _ = (module.converge)(&args, &mut bench.host);
@@ -117,7 +117,7 @@ fn targets() -> Vec<Target> {
         let mut bench = Bench::new();
         module(
             &mut bench,
-            &crate::files::file::MODULE,
+            &system::files::file::MODULE,
             &json!({"path": "/scratch/a", "state": "directory"}),
         );
         bench.host.take_overlay()
@@ -152,14 +152,13 @@ fn targets() -> Vec<Target> {
             samples: ["CERTIFICATE", "CERTIFICATE REQUEST", "X509 CRL"]
                 .iter()
                 .zip([
-                    &include_bytes!("../certificates/x509/samples/all.crt")[..],
-                    include_bytes!("../certificates/x509/samples/all.csr"),
-                    include_bytes!("../certificates/x509/samples/a.crl"),
+                    &include_bytes!("../../certificates/src/x509/samples/all.crt")[..],
+                    include_bytes!("../../certificates/src/x509/samples/all.csr"),
+                    include_bytes!("../../certificates/src/x509/samples/a.crl"),
                 ])
                 .flat_map(|(label, pem)| {
                     [
-                        crate::certificates::x509::asn1::decode::decoded(pem, &[label])
-                            .expect("a sample"),
+                        certificates::x509::asn1::decode::decoded(pem, &[label]).expect("a sample"),
                         pem.to_vec(),
                     ]
                 })
@@ -200,7 +199,7 @@ fn targets() -> Vec<Target> {
                 let (document, path) = (String::from_utf8_lossy(bytes), "/a/b[@c='1']/text()");
                 module(
                     bench,
-                    &crate::files::edit::xml::MODULE,
+                    &system::files::edit::xml::MODULE,
                     &json!({"xmlstring": document, "xpath": path, "value": "2"}),
                 );
             },
@@ -214,7 +213,7 @@ fn targets() -> Vec<Target> {
                 let path = String::from_utf8_lossy(bytes);
                 module(
                     bench,
-                    &crate::files::edit::xml::MODULE,
+                    &system::files::edit::xml::MODULE,
                     &json!({"xmlstring": "<a><b c='1'>x</b><b/></a>", "xpath": path, "count": true}),
                 );
             },
@@ -228,10 +227,10 @@ fn targets() -> Vec<Target> {
             read: |bytes, bench| {
                 bench.write("f", bytes);
                 let mount = json!({"fstab": "/scratch/f", "path": "/mnt/x", "src": "/dev/x", "fstype": "ext4", "state": "present"});
-                module(bench, &crate::storage::mount::MODULE, &mount);
+                module(bench, &system::storage::mount::MODULE, &mount);
                 module(
                     bench,
-                    &crate::services::cron::MODULE,
+                    &system::services::cron::MODULE,
                     &json!({"cron_file": "/scratch/f", "name": "x", "user": "root", "job": "true"}),
                 );
             },

@@ -71,8 +71,25 @@ pub(super) fn split(name: &str) -> Option<(&str, &str)> {
 }
 
 /// Returns true if `group/NAME` in `module_defaults` applies to a module. Unqualified group and
-/// module names are looked up in `collections`.
+/// module names are looked up in `collections`. A module that is named after the group is assumed
+/// to be in the group's collection.
 pub fn in_group(module: &str, group: &str, near: &Path, collections: &[String]) -> bool {
+    let (own_collection, name) = split(module).unzip();
+    in_group_with(module, group, near, collections, |collection, prefix| {
+        own_collection.is_none_or(|own| own == collection)
+            && is_named_after(name.unwrap_or(module), prefix)
+    })
+}
+
+/// Like [`in_group`], but `is_native_member` decides whether the module is a built-in member of a
+/// group, given the group's collection and short name.
+pub fn in_group_with(
+    module: &str,
+    group: &str,
+    near: &Path,
+    collections: &[String],
+    is_native_member: impl Fn(&str, &str) -> bool,
+) -> bool {
     let bare = group.strip_prefix("ansible.builtin.").unwrap_or(group);
     let mut groups: Vec<String> = LEGACY_GROUPS
         .iter()
@@ -86,23 +103,14 @@ pub fn in_group(module: &str, group: &str, near: &Path, collections: &[String]) 
         };
     }
     groups.iter().any(|group| {
-        is_native_member(module, group)
+        split(group).is_some_and(|(collection, name)| is_native_member(collection, name))
             || group_contains(group, module, near, collections, MAX_GROUP_DEPTH)
     })
 }
 
-/// Returns true if a built-in module belongs to an action group, judging by its name: it is in the
-/// group's collection and named `GROUP` or `GROUP_…`.
-fn is_native_member(module: &str, group: &str) -> bool {
-    let Some(((collection, start), module)) = split(group).zip(modules::registry::find(module))
-    else {
-        return false;
-    };
-    module.collection == collection
-        && module
-            .name
-            .strip_prefix(start)
-            .is_some_and(|rest| rest.is_empty() || rest.starts_with('_'))
+/// Returns true if a module's short name is `GROUP` or `GROUP_…`.
+pub fn is_named_after(module: &str, group: &str) -> bool {
+    module.strip_prefix(group).is_some_and(|rest| rest.is_empty() || rest.starts_with('_'))
 }
 
 /// Returns true if an action group in `meta/runtime.yml` lists the module, following `extend_group`

@@ -56,7 +56,7 @@ pub fn near(path: &Path) -> Option<String> {
     // Compare stems only: most files share an extension, which would make them all look similar.
     let nearest = stems.iter().find(|known| **known == wrong).map(String::as_str);
     let nearest = nearest
-        .or_else(|| modules::shared_arguments::nearest(&wrong, stems.iter().map(String::as_str)))?;
+        .or_else(|| protocol::arguments::nearest(&wrong, stems.iter().map(String::as_str)))?;
     names.iter().zip(&stems).find(|(_, known)| *known == nearest).map(|(name, _)| name.clone())
 }
 

@@ -203,7 +203,7 @@ pub(super) fn unknown_tag(tag: &str, place: &Place) -> Diagnostic {
         .strip_prefix("tag:yaml.org,2002:")
         .map_or_else(|| tag.to_owned(), |name| format!("!!{name}"));
     let complaint = Diagnostic::input(format!("unknown YAML tag `{shown}`")).at(place);
-    match modules::shared_arguments::nearest(
+    match protocol::arguments::nearest(
         &shown,
         ["!vault", "!unsafe", "!!str", "!!int", "!!float", "!!bool", "!!binary"],
     ) {

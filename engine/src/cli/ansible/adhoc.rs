@@ -1,21 +1,21 @@
 //! Ad hoc commands (`engine run` and `ansible`): runs one task on the hosts that match a pattern.
 
 use super::OPTIONS;
-use crate::apply::Run;
 use crate::cli::exit::Done;
 use crate::cli::setup::config::Config;
 use crate::cli::setup::options::{ConnectionOptions, InventoryOptions, PlaybookOptions};
 use crate::cli::setup::session::{Session, runtime};
-use crate::event::{Observer, Observers};
-use crate::playbook::takes_text;
-use crate::report::minimal::Minimal;
-use crate::report::output::{print, tell};
-use crate::report::tree::Tree;
 use clap::Parser;
 use language::diagnostic::Diagnostic;
+use plan::event::{Observer, Observers};
+use playbook::takes_text;
+use report::minimal::Minimal;
+use report::tree::Tree;
+use run::apply::Run;
 use serde_json::{Value as Json, json};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use terminal::output::{print, tell};
 
 /// Options shared by the commands that run ad hoc tasks.
 #[derive(Debug, Clone, clap::Args)]
@@ -244,7 +244,7 @@ impl AdHoc {
     pub(crate) fn run(&self) -> Result<u8, Vec<Diagnostic>> {
         let config = Config::read();
         let module = self.module(&config);
-        let short = crate::playbook::short_name(&module);
+        let short = playbook::short_name(&module);
         if matches!(short, "command" | "shell" | "raw" | "script")
             && self.args(&config).trim().is_empty()
             && !self.at.list_hosts

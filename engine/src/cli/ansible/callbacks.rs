@@ -3,17 +3,17 @@
 
 use super::doc::plugin_options;
 use crate::cli::setup::config::Config;
-use crate::playbook::library;
-use crate::report::ansible::JobEvents;
-use crate::report::listeners::{
+use playbook::library;
+use report::ansible::JobEvents;
+use report::listeners::{
     Callback, JsonOutput, Junit, JunitOptions, Letter, Listener, LogPlays, Login, Mail, Notices,
     ProfileTasks, PythonCallbacks, Slack, Timer, Way, When,
 };
-use crate::report::output::tell;
-use crate::report::tree::Tree;
+use report::tree::Tree;
 use serde_json::{Map, Value as Json, json};
 use std::path::{Path, PathBuf};
 use std::time::Instant;
+use terminal::output::tell;
 
 /// The built-in stdout callbacks. `awx_display` is the one that ansible-runner uses.
 const BUILTIN_STDOUT_CALLBACKS: [&str; 7] =
@@ -384,7 +384,7 @@ fn notices(config: &Config) -> Option<Notices> {
         webhook,
         slack,
         mail,
-        started: crate::plan::saved::now(),
+        started: plan::saved::now(),
         failures: std::sync::Mutex::default(),
     })
 }

@@ -5,12 +5,12 @@ use super::adhoc::{AdHoc, Where};
 use super::doc;
 use crate::cli::setup::passwords;
 use crate::cli::setup::session::Session;
-use crate::playbook::{known_module, library};
-use crate::report::output::{print, tell};
 use clap::{CommandFactory, FromArgMatches, Parser};
 use language::diagnostic::{Diagnostic, EXIT_DONE};
+use playbook::{known_module, library};
 use std::io::{BufRead, IsTerminal};
 use std::path::PathBuf;
+use terminal::output::{print, tell};
 
 /// Run tasks interactively, with the options of `ansible-console`.
 #[derive(Debug, Parser)]
@@ -76,7 +76,7 @@ impl ConsoleProgram {
                     .clone()
                     .or_else(|| std::env::var("USER").ok())
                     .unwrap_or_default();
-                crate::report::terminal::prompt(&format!(
+                terminal::prompt::prompt(&format!(
                     "{user}@{}{} ",
                     self.at.pattern,
                     if self.at.connection.becomes { "#" } else { "$" }
@@ -178,7 +178,7 @@ impl ConsoleProgram {
         print(
             &names
                 .iter()
-                .map(|name| format!("{}\n", crate::report::legible::line(name)))
+                .map(|name| format!("{}\n", terminal::legible::line(name)))
                 .collect::<String>(),
         );
         Ok(())

@@ -11,16 +11,16 @@ mod snippet;
 
 use super::OPTIONS;
 use crate::cli::setup::config::Config;
-use crate::report::ansible::familiar_json;
-use crate::report::legible::{line, lines};
-use crate::report::output::{print, tell};
 use catalog::{Catalog, Entry, KINDS};
 use clap::Parser;
 use language::diagnostic::{Diagnostic, EXIT_DONE};
 pub(super) use python::text as python_text;
+use report::ansible::familiar_json;
 use serde_json::{Map, Value as Json, json};
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
+use terminal::legible::{line, lines};
+use terminal::output::{print, tell};
 
 /// Show documentation for modules, plugins and roles, with the options of `ansible-doc`.
 #[derive(Debug, Parser)]

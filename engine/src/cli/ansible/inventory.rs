@@ -2,14 +2,14 @@
 
 use crate::cli::setup::options::InventoryOptions;
 use crate::cli::setup::session::{base_folder, inventory_with};
-use crate::inventory::{Inventory, LOCAL_NAMES, View};
-use crate::report::output::{print, print_yaml, tell};
 use clap::Parser;
+use inventory::{Inventory, LOCAL_NAMES, View};
 use language::diagnostic::Diagnostic;
 use protocol::value::Value;
 use serde_json::{Value as Json, json};
 use std::collections::HashSet;
 use std::path::PathBuf;
+use terminal::output::{print, print_yaml, tell};
 
 /// Show an inventory, with the options of `ansible-inventory`.
 ///
@@ -176,7 +176,7 @@ fn pretty(json: &Json) -> String {
     let mut serializer = serde_json::Serializer::with_formatter(&mut out, formatter);
     // Writing into memory cannot fail.
     let _ = serde::Serialize::serialize(&sorted(json), &mut serializer);
-    format!("{}\n", crate::report::legible::json(&String::from_utf8_lossy(&out)))
+    format!("{}\n", terminal::legible::json(&String::from_utf8_lossy(&out)))
 }
 
 /// Returns the JSON with the keys of all objects sorted, at any depth.

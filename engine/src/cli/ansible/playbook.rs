@@ -2,19 +2,19 @@
 
 use super::USAGE;
 use super::callbacks::{self, About};
-use crate::apply::{HostExit, PlayUse, Run};
 use crate::cli::setup::config::Config;
 use crate::cli::setup::options::{ConnectionOptions, InventoryOptions, PlaybookOptions};
 use crate::cli::setup::session::{Session, runtime};
-use crate::event::Observers;
-use crate::report::ansible::{AnsibleOutput, Console, ResultLayout, Style, complaint};
-use crate::report::minimal::Minimal;
-use crate::report::output::{print, tell};
-use crate::report::paint::Paint;
 use clap::Parser;
 use language::diagnostic::Diagnostic;
+use plan::event::Observers;
+use report::ansible::{AnsibleOutput, Console, ResultLayout, Style, complaint};
+use report::minimal::Minimal;
+use run::apply::{HostExit, PlayUse, Run};
 use std::process::ExitCode;
 use std::sync::Arc;
+use terminal::output::{print, tell};
+use terminal::paint::Paint;
 
 /// Run playbooks, with the options and exit codes of `ansible-playbook`.
 ///
@@ -126,7 +126,7 @@ impl Options {
         let output = config
             .text("ANSIBLE_STDOUT_CALLBACK", "defaults", "stdout_callback")
             .filter(|name| callbacks::is_own_output(name));
-        let familiar = Arc::new(match output.as_deref().map(crate::playbook::short_name) {
+        let familiar = Arc::new(match output.as_deref().map(playbook::short_name) {
             Some(name @ ("minimal" | "oneline")) => familiar.with_results_alone(
                 Minimal::new(name == "oneline", self.diff).with_diff_context(config.diff_context()),
             ),
@@ -167,9 +167,9 @@ impl Options {
         let counts: Vec<_> =
             run.progress.counts().into_iter().map(|(host, counts, _)| (host, counts)).collect();
         if done.is_ok() || !counts.is_empty() {
-            familiar.recap_with(&counts, &crate::vars::lock(&run.stats));
+            familiar.recap_with(&counts, &language::locks::lock(&run.stats));
             if session.shows_statistics {
-                familiar.statistics(&crate::vars::lock(&run.stats));
+                familiar.statistics(&language::locks::lock(&run.stats));
             }
             familiar.end();
         }
@@ -279,7 +279,7 @@ impl Options {
         Ok(0)
     }
 
-    fn list_play(&self, number: usize, used: &PlayUse, listing: &crate::apply::Listing) {
+    fn list_play(&self, number: usize, used: &PlayUse, listing: &run::apply::Listing) {
         let tags = |tags: &[String]| {
             let mut tags = tags.to_vec();
             tags.sort();
@@ -390,7 +390,7 @@ fn result_layout(config: &Config) -> Result<ResultLayout, Vec<Diagnostic>> {
     let width = match width.as_deref() {
         None | Some("default") => Some(80),
         Some("no-break") => None,
-        Some("terminal-width") => Some(crate::report::ansible::columns()),
+        Some("terminal-width") => Some(report::ansible::columns()),
         Some(other) => {
             return Err(wrong(
                 "callback_result_yaml_line_width",

@@ -3,11 +3,11 @@
 
 use super::{OPTIONS, USAGE, VERSION, adhoc, console, doc, inventory, playbook, pull, settings};
 use crate::cli::{galaxy, vault};
-use crate::report::output::tell;
 use clap::Parser;
 use language::diagnostic::{Diagnostic, EXIT_INPUT, Kind};
 use std::path::PathBuf;
 use std::process::ExitCode;
+use terminal::output::tell;
 
 /// Encrypt and decrypt files and values, with the options of `ansible-vault`.
 #[derive(Debug, Parser)]

@@ -4,12 +4,12 @@
 use super::adhoc::AdHoc;
 use super::playbook;
 use crate::cli::setup::options::{ConnectionOptions, InventoryOptions, PlaybookOptions};
-use crate::report::output::{print, tell};
 use clap::{CommandFactory, FromArgMatches, Parser};
 use language::collections::installed::home;
 use language::diagnostic::{Diagnostic, EXIT_DONE, Kind};
 use serde_json::{Map, Value as Json, json};
 use std::path::{Path, PathBuf};
+use terminal::output::{print, tell};
 
 /// Check out a repository and run its playbooks on this machine, with the options and exit codes of
 /// `ansible-pull`.

@@ -1,15 +1,15 @@
 //! `ansible-config`: shows Ansible's settings, their values and their origins.
 
 use crate::cli::setup::config::Config;
-use crate::report::output::print;
 use clap::{Parser, Subcommand, ValueEnum};
 use language::diagnostic::{Diagnostic, EXIT_DONE};
-use modules::shared_arguments::FromValue;
+use protocol::arguments::FromValue;
 use protocol::value::Value;
 use serde_json::{Map, Value as Json, json};
 use std::collections::BTreeSet;
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
+use terminal::output::print;
 
 /// The ansible-core settings, one per line: name, type, INI keys, environment variables, and the
 /// default as JSON.
@@ -229,7 +229,7 @@ impl ConfigProgram {
             }
             Command::View { .. } => match config.file() {
                 Some(path) => {
-                    crate::report::output::print_bytes(&std::fs::read(path).unwrap_or_default())
+                    terminal::output::print_bytes(&std::fs::read(path).unwrap_or_default())
                 }
                 None => {
                     return Err(vec![

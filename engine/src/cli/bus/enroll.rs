@@ -4,10 +4,10 @@ use super::own_name;
 use crate::cli::apply::Apply;
 use crate::cli::exit::Done;
 use crate::cli::setup::options::{ConnectionOptions, InventoryOptions, PlaybookOptions};
-use crate::transport::bus::BusFolder;
 use language::diagnostic::{Diagnostic, Kind};
 use serde_json::json;
 use std::path::PathBuf;
+use transport::bus::BusFolder;
 
 const PLAYBOOK: &str = include_str!("enroll.yaml");
 

@@ -1,10 +1,10 @@
 //! `collection build`: builds an archive from a collection's source directory.
 
 use crate::cli::exit::Done;
-use crate::install::manifest;
-use crate::report::output::print;
+use galaxy::manifest;
 use language::diagnostic::{Diagnostic, EXIT_DONE};
 use std::path::PathBuf;
+use terminal::output::print;
 
 /// `ansible-galaxy collection build`.
 #[derive(Debug, clap::Args)]

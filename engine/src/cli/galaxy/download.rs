@@ -3,11 +3,11 @@
 use super::install::wanted;
 use super::requirements::{ServerOptions, Wishes};
 use crate::cli::exit::Done;
-use crate::install::requirements::Kind;
-use crate::report::legible::line;
-use crate::report::output::print;
+use galaxy::requirements::Kind;
 use language::diagnostic::{Diagnostic, EXIT_DONE};
 use std::path::PathBuf;
+use terminal::legible::line;
+use terminal::output::print;
 
 /// `ansible-galaxy collection download`.
 #[derive(Debug, clap::Args)]

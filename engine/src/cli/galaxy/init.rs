@@ -2,10 +2,10 @@
 
 use super::skeleton::{self, Skeleton, Variables};
 use crate::cli::exit::Done;
-use crate::install::requirements::{is_collection_name, is_folder_name};
-use crate::report::output::print;
+use galaxy::requirements::{is_collection_name, is_folder_name};
 use language::diagnostic::{Diagnostic, EXIT_DONE, Result};
 use std::path::{Path, PathBuf};
+use terminal::output::print;
 
 /// `ansible-galaxy role init`.
 #[derive(Debug, clap::Args)]

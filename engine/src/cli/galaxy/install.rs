@@ -3,15 +3,15 @@
 
 use super::requirements::{ServerOptions, SignatureOptions, Wishes, read_files};
 use crate::cli::exit::Done;
-use crate::install::lock::Lock;
-use crate::install::place::Outcome;
-use crate::install::requirements::{Kind, Requirement, of_word};
-use crate::install::{Done as Put, Installer};
-use crate::report::legible::line;
-use crate::report::output::{print, tell};
-use crate::report::paint::Paint;
+use galaxy::lock::Lock;
+use galaxy::place::Outcome;
+use galaxy::requirements::{Kind, Requirement, of_word};
+use galaxy::{Done as Put, Installer};
 use language::diagnostic::{Diagnostic, EXIT_DONE, Kind as Fault};
 use std::path::{Path, PathBuf};
+use terminal::legible::line;
+use terminal::output::{print, tell};
+use terminal::paint::Paint;
 
 /// Options shared by `role install` and `collection install`.
 #[derive(Debug, Clone, clap::Args)]

@@ -3,13 +3,13 @@
 use super::requirements::places;
 use crate::cli::exit::Done;
 use crate::cli::setup::config::Config;
-use crate::install::place::{Installed, Places, all_installed, remove_role};
-use crate::install::requirements::Kind;
-use crate::report::legible::line;
-use crate::report::output::{print, print_json, tell};
+use galaxy::place::{Installed, Places, all_installed, remove_role};
+use galaxy::requirements::Kind;
 use language::diagnostic::{Diagnostic, EXIT_DONE};
 use serde_json::{Value as Json, json};
 use std::path::PathBuf;
+use terminal::legible::line;
+use terminal::output::{print, print_json, tell};
 
 /// `ansible-galaxy collection list`.
 #[derive(Debug, clap::Args)]

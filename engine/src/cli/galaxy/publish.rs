@@ -3,12 +3,13 @@
 use super::requirements::ServerOptions;
 use crate::cli::exit::Done;
 use crate::cli::setup::config::Config;
-use crate::install::package::Package;
-use crate::install::{fetch, lock::Locked};
-use crate::report::output::print;
+use galaxy::fetch;
+use galaxy::lock::Locked;
+use galaxy::package::Package;
 use language::diagnostic::{Diagnostic, EXIT_DONE};
 use std::path::PathBuf;
 use std::time::Duration;
+use terminal::output::print;
 
 /// `ansible-galaxy collection publish`.
 #[derive(Debug, clap::Args)]

@@ -2,23 +2,24 @@
 
 use crate::cli::exit::Done;
 use crate::cli::setup::config::Config;
-use crate::install::api::Api;
-use crate::install::cache::Cache;
-use crate::install::lock::Lock;
-use crate::install::manifest::SignaturePolicy;
-use crate::install::place::{Outcome, Places, installed};
-use crate::install::requirements::{self, Kind, Requirement};
-use crate::install::{Done as Put, Installer, package::Package, servers};
-use crate::report::legible::line;
-use crate::report::output::{print, tell};
-use crate::report::paint::Paint;
-use crate::report::terminal::Screen;
+use galaxy::api::Api;
+use galaxy::cache::Cache;
+use galaxy::lock::Lock;
+use galaxy::manifest::SignaturePolicy;
+use galaxy::package::Package;
+use galaxy::place::{Outcome, Places, installed};
+use galaxy::requirements::{self, Kind, Requirement};
+use galaxy::{Done as Put, Installer, servers};
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use language::diagnostic::{Diagnostic, EXIT_DONE, Kind as Fault};
 use std::io::IsTerminal;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
+use terminal::legible::line;
+use terminal::output::{print, tell};
+use terminal::paint::Paint;
+use terminal::prompt::Screen;
 
 /// Install the roles and collections listed in `requirements.yml`.
 ///
@@ -223,7 +224,7 @@ pub(crate) fn places(
     };
     let configured = config.paths("ANSIBLE_ROLES_PATH", "defaults", "roles_path");
     Places {
-        roles: roles.map_or_else(|| or(configured, crate::playbook::ROLES_PATH), |path| vec![path]),
+        roles: roles.map_or_else(|| or(configured, playbook::ROLES_PATH), |path| vec![path]),
         collections: collections.map_or_else(
             || {
                 or(

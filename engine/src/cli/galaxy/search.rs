@@ -3,18 +3,18 @@
 use super::requirements::{ServerOptions, places};
 use crate::cli::exit::Done;
 use crate::cli::setup::config::Config;
-use crate::install::api::Api;
-use crate::install::api::roles::{ImportQuery, Search};
-use crate::install::place::installed;
-use crate::install::requirements::Kind;
-use crate::report::legible::{line, lines};
-use crate::report::output::{print, tell};
+use galaxy::api::Api;
+use galaxy::api::roles::{ImportQuery, Search};
+use galaxy::place::installed;
+use galaxy::requirements::Kind;
 use language::diagnostic::{Diagnostic, EXIT_DONE, EXIT_INPUT, Kind as Fault};
 use serde_json::Value as Json;
 use std::fmt::Write;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
+use terminal::legible::{line, lines};
+use terminal::output::{print, tell};
 
 /// `ansible-galaxy role search`.
 #[derive(Debug, clap::Args)]

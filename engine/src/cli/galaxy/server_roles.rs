@@ -3,10 +3,10 @@
 use super::requirements::ServerOptions;
 use super::search::first;
 use crate::cli::exit::Done;
-use crate::report::legible::line;
-use crate::report::output::print;
 use language::diagnostic::{Diagnostic, EXIT_DONE, Kind as Fault};
 use std::fmt::Write;
+use terminal::legible::line;
+use terminal::output::print;
 
 /// `ansible-galaxy role setup`.
 #[derive(Debug, clap::Args)]

@@ -26,7 +26,7 @@ impl Variables {
             .map(|(name, value)| ((*name).to_owned(), Binding::Value(value.clone())))
             .collect();
         for option in extra {
-            all.extend(crate::vars::extra_vars(option, &Vault::default())?);
+            all.extend(run::vars::extra_vars(option, &Vault::default())?);
         }
         Ok(Variables(all))
     }

@@ -4,16 +4,16 @@ use super::install::wanted;
 use super::requirements::{ServerOptions, Wishes, places};
 use crate::cli::exit::Done;
 use crate::cli::setup::config::Config;
-use crate::install::archive::{Tree, files_below, pack};
-use crate::install::lock::Locked;
-use crate::install::package::Package;
-use crate::install::place::{Installed, installed};
-use crate::install::requirements::{Kind, of_word};
-use crate::report::legible::line;
-use crate::report::output::print;
+use galaxy::archive::{Tree, files_below, pack};
+use galaxy::lock::Locked;
+use galaxy::package::Package;
+use galaxy::place::{Installed, installed};
+use galaxy::requirements::{Kind, of_word};
 use language::diagnostic::{Diagnostic, EXIT_DONE, EXIT_INPUT};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
+use terminal::legible::line;
+use terminal::output::print;
 
 /// `ansible-galaxy collection verify`.
 #[derive(Debug, clap::Args)]

@@ -6,15 +6,15 @@ use crate::cli::setup::config::Config;
 use crate::cli::setup::options::InventoryOptions;
 use crate::cli::setup::playbooks::{default_playbook, found};
 use crate::cli::setup::session::inventory_sources;
-use crate::inventory::Inventory;
-use crate::playbook::Loader;
-use crate::report::output::{print, print_json};
-use crate::report::paint::Paint;
-use crate::vars::extra_vars;
+use inventory::Inventory;
 use language::diagnostic::{Diagnostic, EXIT_DONE, EXIT_INPUT};
 use language::template::Templates;
+use playbook::Loader;
+use run::vars::extra_vars;
 use serde_json::{Value, json};
 use std::path::{Path, PathBuf};
+use terminal::output::{print, print_json};
+use terminal::paint::Paint;
 
 /// Check playbooks and roles for errors, without connecting to hosts.
 ///

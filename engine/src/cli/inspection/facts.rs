@@ -1,13 +1,13 @@
 //! `engine facts`: gathers and prints host facts.
 
-use crate::apply::Run;
 use crate::cli::exit::Done;
 use crate::cli::setup::options::{ConnectionOptions, InventoryOptions, PlaybookOptions};
 use crate::cli::setup::session::{Session, runtime};
-use crate::event::{Event, Observer, Observers, Status};
-use crate::report::live::Live;
-use crate::report::output::{print_json, tell};
+use plan::event::{Event, Observer, Observers, Status};
+use report::live::Live;
+use run::apply::Run;
 use std::sync::{Arc, Mutex};
+use terminal::output::{print_json, tell};
 
 /// Gather facts from hosts and print them as JSON.
 #[derive(Debug, clap::Args)]
@@ -54,7 +54,7 @@ impl Facts {
             run.remotes.close().await;
             done
         })?;
-        print_json(&*crate::vars::lock(&found.0));
+        print_json(&*language::locks::lock(&found.0));
         tell(&live.failures());
         Ok(exit_code(&run))
     }
@@ -74,7 +74,7 @@ impl Observer for Found {
             && result.status == Status::Ok
         {
             let facts = result.value.get("ansible_facts").map(protocol::value::Value::to_json);
-            crate::vars::lock(&self.0).insert(host.clone(), facts.unwrap_or_default());
+            language::locks::lock(&self.0).insert(host.clone(), facts.unwrap_or_default());
         }
     }
 }

@@ -3,12 +3,12 @@
 use crate::cli::exit::Done;
 use crate::cli::setup::options::{ConnectionOptions, InventoryOptions, PlaybookOptions};
 use crate::cli::setup::session::Session;
-use crate::event::Observers;
-use crate::graph::draw;
-use crate::report::output::print;
 use language::diagnostic::{Diagnostic, EXIT_DONE};
+use plan::event::Observers;
+use run::graph::draw;
 use std::path::PathBuf;
 use std::sync::Arc;
+use terminal::output::print;
 
 /// Draw a playbook's task graph.
 #[derive(Debug, clap::Args)]

@@ -3,10 +3,10 @@
 use crate::cli::exit::Done;
 use crate::cli::setup::options::InventoryOptions;
 use crate::cli::setup::session::{base_folder, inventory_of};
-use crate::inventory::{Format, View};
-use crate::report::output::{print, print_json, tell};
+use inventory::{Format, View};
 use language::diagnostic::{Diagnostic, EXIT_DONE};
 use std::path::PathBuf;
+use terminal::output::{print, print_json, tell};
 
 /// Show the inventory's hosts, groups and variables.
 #[derive(Debug, clap::Args)]
@@ -42,12 +42,12 @@ impl Show {
             None => inventory.require_variables(inventory.hosts.keys())?,
         }
         for warning in &inventory.warnings {
-            tell(&warning.render_warning(crate::report::paint::Paint::stderr().colour));
+            tell(&warning.render_warning(terminal::paint::Paint::stderr().colour));
         }
         if let Some(format) = self.format {
             let (text, warnings) = inventory.exported(format);
             for warning in warnings {
-                tell(&warning.render_warning(crate::report::paint::Paint::stderr().colour));
+                tell(&warning.render_warning(terminal::paint::Paint::stderr().colour));
             }
             print(&text);
             return Ok(EXIT_DONE);

@@ -1,9 +1,9 @@
 //! `engine schema`: JSON Schemas for editors.
 
 use crate::cli::exit::Done;
-use crate::playbook::schema;
-use crate::report::output::print;
 use language::diagnostic::EXIT_DONE;
+use playbook::schema;
+use terminal::output::print;
 
 /// Print a JSON Schema for YAML completion and validation in editors.
 #[derive(Debug, clap::Args)]

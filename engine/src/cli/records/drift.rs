@@ -1,23 +1,23 @@
 //! `engine drift`: reports where hosts differ from their last applied state.
 
-use crate::apply::{DriftGaps, PENDING_HANDLER, Unchecked, UnknownDrift, UnknownDriftReason};
 use crate::cli::exit::Done;
 use crate::cli::plan::code;
 use crate::cli::setup::options::{ConnectionOptions, InventoryOptions};
 use crate::cli::setup::session::{Session, runtime};
-use crate::event::Observers;
-use crate::plan::{Plan, Recorder};
-use crate::report::legible::line;
-use crate::report::live::Live;
-use crate::report::output::{print, print_json, tell};
-use crate::report::paint::Paint;
-use crate::report::plan::text;
 use indexmap::{IndexMap, IndexSet};
 use language::diagnostic::{Diagnostic, EXIT_DONE, EXIT_FAILED, EXIT_PENDING};
+use plan::event::Observers;
+use plan::{Plan, Recorder};
 use protocol::change::Named;
+use report::live::Live;
+use report::plan::text;
+use run::apply::{DriftGaps, PENDING_HANDLER, Unchecked, UnknownDrift, UnknownDriftReason};
 use std::collections::HashSet;
 use std::path::PathBuf;
 use std::sync::Arc;
+use terminal::legible::line;
+use terminal::output::{print, print_json, tell};
+use terminal::paint::Paint;
 
 /// The maximum number of unchecked tasks listed per reason, unless `-v` is given.
 const MAX_NAMED_TASKS: usize = 5;

@@ -1,20 +1,20 @@
 //! `engine history`: shows past applies on each host.
 
-use crate::apply::UserLedger;
 use crate::cli::exit::Done;
 use crate::cli::setup::options::{ConnectionOptions, InventoryOptions};
 use crate::cli::setup::session::{Session, runtime};
-use crate::report::legible::line;
-use crate::report::live::Live;
-use crate::report::output::{print, print_json, tell};
-use crate::report::paint::Paint;
-use crate::report::plan::text;
 use host::ledger::Commit;
 use indexmap::IndexMap;
 use language::diagnostic::{EXIT_DONE, EXIT_FAILED, EXIT_UNREACHABLE, Kind, render_all};
 use protocol::ledger::{HostRun, Run};
+use report::live::Live;
+use report::plan::text;
+use run::apply::UserLedger;
 use std::fmt::Write;
 use std::sync::Arc;
+use terminal::legible::line;
+use terminal::output::{print, print_json, tell};
+use terminal::paint::Paint;
 
 /// Show past runs on each host, with their time and user.
 ///

@@ -3,11 +3,11 @@
 use crate::cli::exit::Done;
 use crate::cli::setup::options::{ConnectionOptions, InventoryOptions};
 use crate::cli::setup::session::{Session, runtime};
-use crate::report::legible::line;
-use crate::report::live::Live;
-use crate::report::output::print;
 use language::diagnostic::{Diagnostic, EXIT_DONE, Kind};
+use report::live::Live;
 use std::sync::Arc;
+use terminal::legible::line;
+use terminal::output::print;
 
 /// Rename or forget a project in the hosts' records.
 ///

@@ -1,13 +1,13 @@
 //! Parses the job file of `engine serve`.
 
-use crate::transport::split_args;
 use language::diagnostic::{Diagnostic, Result};
 use language::files::unreadable;
 use language::source::Source;
 use language::yaml::{self, Node};
-use modules::shared_arguments::FromValue;
+use protocol::arguments::FromValue;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
+use transport::split_args;
 
 /// A recurring job.
 #[derive(Debug, Clone, PartialEq, Eq)]

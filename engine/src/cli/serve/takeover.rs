@@ -1,13 +1,13 @@
 //! The job that resumes runs whose controllers have died.
 
 use super::Server;
-use crate::report::legible::line;
-use crate::report::output::tell;
-use crate::transport::bus::{Bus, LeftRun};
 use language::diagnostic::{EXIT_DONE, EXIT_STALE, EXIT_UNREACHABLE};
 use language::files::checkout::repository;
 use language::files::project::{Project, commit};
 use std::path::PathBuf;
+use terminal::legible::line;
+use terminal::output::tell;
+use transport::bus::{Bus, LeftRun};
 
 impl Server {
     /// Resumes this repository's runs whose controllers have died, one at a time. Returns the

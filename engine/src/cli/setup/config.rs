@@ -1,9 +1,9 @@
 //! Settings from `ansible.cfg` and `ANSIBLE_*` environment variables.
 
 use super::config_file;
-use crate::inventory::{GroupNames, Reading, Unmatched};
-use crate::vars::{FactCache, Gathering};
+use inventory::{GroupNames, Reading, Unmatched};
 use language::vault::Vault;
+use run::vars::{FactCache, Gathering};
 use std::collections::HashMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -37,8 +37,8 @@ impl Config {
             None => Config::default(),
         };
         config.configure_templates();
-        crate::playbook::library::also(config.paths("ANSIBLE_LIBRARY", "defaults", "library"));
-        for kind in crate::plugins::Kind::ALL {
+        playbook::library::also(config.paths("ANSIBLE_LIBRARY", "defaults", "library"));
+        for kind in language::plugins::Kind::ALL {
             let (variable, key) = (
                 format!("ANSIBLE_{}_PLUGINS", kind.word().to_uppercase()),
                 format!("{}_plugins", kind.word()),
@@ -68,7 +68,7 @@ impl Config {
 
     /// Returns a boolean setting.
     pub(crate) fn flag(&self, variable: &str, section: &str, key: &str) -> Option<bool> {
-        use modules::shared_arguments::FromValue;
+        use protocol::arguments::FromValue;
         self.text(variable, section, key)
             .and_then(|t| bool::from_value(&protocol::value::Value::str(t)).ok())
     }
@@ -107,9 +107,9 @@ impl Config {
         };
         // The conversion expands `~` and environment variables, and rejects empty items.
         let expand = |item: &str| {
-            <PathBuf as modules::shared_arguments::FromValue>::from_value(
-                &protocol::value::Value::str(item),
-            )
+            <PathBuf as protocol::arguments::FromValue>::from_value(&protocol::value::Value::str(
+                item,
+            ))
             .ok()
         };
         text.split(':').filter_map(expand).map(|path| base.join(path)).collect()
@@ -120,7 +120,7 @@ impl Config {
         let lines = self
             .text("ANSIBLE_DIFF_CONTEXT", "diff", "context")
             .and_then(|text| text.trim().parse::<u32>().ok());
-        lines.map_or(crate::plan::unified_diff::CONTEXT, |lines| lines as usize)
+        lines.map_or(plan::unified_diff::CONTEXT, |lines| lines as usize)
     }
 
     /// Returns the configured directories that contain `ansible_collections`, if any.
@@ -154,7 +154,7 @@ impl Config {
     pub(crate) fn fact_cache(&self) -> Option<FactCache> {
         let setting = |variable: &str, key: &str| self.text(variable, "defaults", key);
         let kind = setting("ANSIBLE_CACHE_PLUGIN", "fact_caching")?;
-        if crate::playbook::short_name(&kind) != "jsonfile" {
+        if playbook::short_name(&kind) != "jsonfile" {
             return None;
         }
         let folder = self

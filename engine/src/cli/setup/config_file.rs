@@ -1,16 +1,16 @@
 //! Finds and parses `ansible.cfg`. Ignoring a file always produces a warning, because without its
 //! settings a run may select different hosts or none.
 
-use crate::report::output::tell;
-use crate::report::paint::Paint;
-use crate::vars::lock;
 use language::diagnostic::Diagnostic;
 use language::files::inputs;
 use language::files::trust::is_open_to_all;
+use language::locks::lock;
 use language::source::Source;
 use std::collections::{BTreeSet, HashMap};
 use std::path::{Path, PathBuf};
 use std::sync::Mutex;
+use terminal::output::tell;
+use terminal::paint::Paint;
 
 const FILE_NAME: &str = "ansible.cfg";
 

@@ -1,14 +1,14 @@
 //! Options shared by several commands, using Ansible's names.
 
 use super::config::Config;
-use crate::apply::Prune;
-use crate::report::output::tell;
-use crate::report::profile::Profiler;
 use clap::Args;
 use language::diagnostic::Diagnostic;
 use language::vault::{Vault, Wanted};
+use report::profile::Profiler;
+use run::apply::Prune;
 use std::path::PathBuf;
 use std::sync::Arc;
+use terminal::output::tell;
 
 /// Options that select the inventory and its hosts.
 #[derive(Debug, Args, Clone)]
@@ -78,7 +78,7 @@ impl VaultOptions {
         let (secrets, missing) =
             language::vault::collect(&self.wanted(config), &super::passwords::ask)?;
         for warning in missing {
-            tell(&warning.render_warning(crate::report::paint::Paint::stderr().colour));
+            tell(&warning.render_warning(terminal::paint::Paint::stderr().colour));
         }
         let only_own =
             config.flag("ANSIBLE_VAULT_ID_MATCH", "defaults", "vault_id_match").unwrap_or(false);
@@ -239,7 +239,7 @@ impl PruneOptions {
     }
 
     /// Returns the pruning options that a plan was saved with.
-    pub(crate) fn of(command: &crate::plan::saved::Command) -> PruneOptions {
+    pub(crate) fn of(command: &plan::saved::Command) -> PruneOptions {
         PruneOptions {
             prune: command.prune,
             prune_max: command.prune_max,
@@ -248,7 +248,7 @@ impl PruneOptions {
     }
 
     /// Copies the pruning options into the command line of a saved plan.
-    pub(crate) fn save(&self, command: &mut crate::plan::saved::Command) {
+    pub(crate) fn save(&self, command: &mut plan::saved::Command) {
         (command.prune, command.prune_max, command.prune_packages) =
             (self.prune, self.prune_max, self.prune_packages);
     }
@@ -283,14 +283,14 @@ impl ProfileOptions {
     pub(crate) fn tell(
         &self,
         profiler: Option<&Profiler>,
-        run: &crate::apply::Run,
+        run: &run::apply::Run,
     ) -> Result<(), Vec<Diagnostic>> {
         let Some(profile) = profiler.map(|profiler| profiler.profile(&run.remotes.timings()))
         else {
             return Ok(());
         };
         let Some(Some(file)) = &self.profile else {
-            tell(&profile.text(crate::report::paint::Paint::stderr()));
+            tell(&profile.text(terminal::paint::Paint::stderr()));
             return Ok(());
         };
         language::files::write::shared(file, profile.trace().as_bytes()).map_err(|error| {

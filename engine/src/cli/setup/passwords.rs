@@ -41,7 +41,7 @@ pub(crate) fn ask(prompt: &str) -> Result<String> {
 /// `hidden`.
 pub(crate) fn answer(prompt: &str, hidden: bool) -> Result<String> {
     TYPED.store(true, Ordering::Relaxed);
-    let read = crate::report::terminal::read_line(prompt, hidden);
+    let read = terminal::prompt::read_line(prompt, hidden);
     read.map_err(|e| {
         Box::new(
             Diagnostic::input("cannot read the password from standard input").note(e.to_string()),

@@ -1,7 +1,7 @@
 //! Resolves the playbooks named on the command line, or finds the default playbook.
 
-use crate::playbook::playbook_file;
 use language::diagnostic::Diagnostic;
+use playbook::playbook_file;
 use std::path::{Path, PathBuf};
 
 /// Resolves playbook arguments to files. An existing path is kept; any other may name a playbook in

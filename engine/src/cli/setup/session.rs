@@ -6,30 +6,30 @@ use super::passwords::were_typed;
 use super::playbooks::{default_playbook, found, is_pipe, no_playbook};
 use super::settings::settings;
 use super::unheeded;
-use crate::apply::{
-    CommandLine, MoreSettings, Prune, ReviewedPlan, Run, Settings, Setup, TargetFilter,
-};
 use crate::cli::ansible::callbacks::{About, events};
-use crate::event::Observer;
-use crate::graph::compile::Compiler;
-use crate::graph::tags::Selection;
-use crate::inventory::{Inventory, Reading, Unmatched};
-use crate::plan::fingerprint::Fingerprinter;
-use crate::playbook::{Duplicates, Loader};
-use crate::remote::{Contents, Remotes};
-use crate::report::listeners::Hearing;
-use crate::report::output::tell;
-use crate::report::paint::Paint;
-use crate::transport::bus::{Bus, BusAddress, BusFolder};
-use crate::vars::prediction::Prediction;
-use crate::vars::{Fleet, Login, Options, extra_vars};
+use inventory::{Inventory, Reading, Unmatched};
 use language::diagnostic::Diagnostic;
 use language::files::project::Project;
 use language::template::{Binding, Templates};
 use language::vault::Vault;
+use plan::event::Observer;
+use plan::fingerprint::Fingerprinter;
+use playbook::{Duplicates, Loader};
+use remote::{Contents, Remotes};
+use report::listeners::Hearing;
+use run::apply::{
+    CommandLine, MoreSettings, Prune, ReviewedPlan, Run, Settings, Setup, TargetFilter,
+};
+use run::graph::compile::Compiler;
+use run::graph::tags::Selection;
+use run::vars::prediction::Prediction;
+use run::vars::{Fleet, Login, Options, extra_vars};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
+use terminal::output::tell;
+use terminal::paint::Paint;
+use transport::bus::{Bus, BusAddress, BusFolder};
 
 /// The thread stack size. Only the pages that are used take up memory.
 const THREAD_STACK_BYTES: usize = 64 << 20;
@@ -93,10 +93,7 @@ impl Session {
         if let Some(wrong) = playbook.playbooks.iter().find(|p| !p.is_file() && !is_pipe(p)) {
             return Err(vec![no_playbook(wrong)]);
         }
-        playbook
-            .playbooks
-            .iter()
-            .for_each(|path| crate::playbook::library::use_collection_around(path));
+        playbook.playbooks.iter().for_each(|path| playbook::library::use_collection_around(path));
         let mut session = Session::started(hosts, playbook, connection, diff, &config)?;
         session.settings.project = Some(project.name);
         session.more.formerly = project.formerly;
@@ -149,13 +146,11 @@ impl Session {
             match hosts.lenient {
                 // Use Ansible's warning format.
                 true => tell(&format!("[WARNING]: {}\n", warning.words())),
-                false => {
-                    tell(&warning.render_warning(crate::report::paint::Paint::stderr().colour))
-                }
+                false => tell(&warning.render_warning(terminal::paint::Paint::stderr().colour)),
             }
         }
         if let Some(warning) = unheeded::warning(config) {
-            tell(&warning.render_warning(crate::report::paint::Paint::stderr().colour));
+            tell(&warning.render_warning(terminal::paint::Paint::stderr().colour));
         }
         let (settings, more) = settings(hosts, connection, playbook, config)?;
         let options = Options {
@@ -260,11 +255,7 @@ impl Session {
     pub(crate) fn flush_cache(&self) {
         if let Some(cache) = &self.options.cache {
             cache.flush(
-                self.inventory
-                    .hosts
-                    .keys()
-                    .map(String::as_str)
-                    .chain(crate::inventory::LOCAL_NAMES),
+                self.inventory.hosts.keys().map(String::as_str).chain(inventory::LOCAL_NAMES),
             );
         }
     }

@@ -4,8 +4,8 @@ use super::config::Config;
 use super::options::{ConnectionOptions, InventoryOptions, PlaybookOptions};
 use super::passwords::{Passwords, answer};
 use super::session::LOCK_TIMEOUT;
-use crate::apply::{MoreSettings, Prompts, Settings};
 use language::diagnostic::Diagnostic;
+use run::apply::{MoreSettings, Prompts, Settings};
 use std::io::IsTerminal;
 
 /// The default number of hosts to work on in parallel.
@@ -33,26 +33,25 @@ pub(super) fn settings(
         c.ssh_extra_args.clone().or_else(|| ssh("ANSIBLE_SSH_EXTRA_ARGS", "ssh_extra_args"));
     let mut ssh_args = Vec::new();
     for text in [ssh("ANSIBLE_SSH_ARGS", "ssh_args"), common, extra].into_iter().flatten() {
-        ssh_args.extend(crate::transport::split_args(&text).map_err(|e| vec![*e])?);
+        ssh_args.extend(transport::split_args(&text).map_err(|e| vec![*e])?);
     }
     let passwords = Passwords::collect(c, config)?;
-    crate::playbook::library::also(
+    playbook::library::also(
         c.module_path.iter().flat_map(|text| std::env::split_paths(text).collect::<Vec<_>>()),
     );
-    let more = MoreSettings {
-        become_exe: escalation("ANSIBLE_BECOME_EXE", "become_exe"),
-        become_flags: escalation("ANSIBLE_BECOME_FLAGS", "become_flags"),
-        ssh_program: ssh("ANSIBLE_SSH_EXECUTABLE", "ssh_executable"),
-        shell: config.text("ANSIBLE_EXECUTABLE", "defaults", "executable"),
-        python: config.text("ANSIBLE_PYTHON_INTERPRETER", "defaults", "interpreter_python"),
-        invocation: config.flag("ANSIBLE_INJECT_INVOCATION", "defaults", "inject_invocation")
-            == Some(true),
-        task_timeout: number("ANSIBLE_TASK_TIMEOUT", "task_timeout")
-            .filter(|seconds| *seconds > 0)
-            .map(std::time::Duration::from_secs),
-        lockstep: c.lockstep || config.flag("ENGINE_LOCKSTEP", "engine", "lockstep") == Some(true),
-        ..MoreSettings::default()
-    };
+    let mut more = MoreSettings::default();
+    more.become_exe = escalation("ANSIBLE_BECOME_EXE", "become_exe");
+    more.become_flags = escalation("ANSIBLE_BECOME_FLAGS", "become_flags");
+    more.ssh_program = ssh("ANSIBLE_SSH_EXECUTABLE", "ssh_executable");
+    more.shell = config.text("ANSIBLE_EXECUTABLE", "defaults", "executable");
+    more.python = config.text("ANSIBLE_PYTHON_INTERPRETER", "defaults", "interpreter_python");
+    more.invocation =
+        config.flag("ANSIBLE_INJECT_INVOCATION", "defaults", "inject_invocation") == Some(true);
+    more.task_timeout = number("ANSIBLE_TASK_TIMEOUT", "task_timeout")
+        .filter(|seconds| *seconds > 0)
+        .map(std::time::Duration::from_secs);
+    more.lockstep =
+        c.lockstep || config.flag("ENGINE_LOCKSTEP", "engine", "lockstep") == Some(true);
     let settings = Settings {
         connection: c.connection.clone().or_else(|| {
             config.text("ANSIBLE_TRANSPORT", "defaults", "transport").filter(|kind| kind != "smart")

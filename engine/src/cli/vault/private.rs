@@ -103,5 +103,5 @@ fn editor() -> Result<Vec<String>> {
     let named = ["VISUAL", "EDITOR"]
         .iter()
         .find_map(|name| std::env::var(name).ok().filter(|v| !v.trim().is_empty()));
-    crate::transport::split_args(named.as_deref().unwrap_or("vi"))
+    transport::split_args(named.as_deref().unwrap_or("vi"))
 }

@@ -196,7 +196,7 @@ impl<'a> Settings<'a> {
 
     fn flag(&self, name: &str, usual: bool) -> Result<bool, Error> {
         let Some(value) = self.value(&[name], &[], &[])? else { return Ok(usual) };
-        modules::shared_arguments::FromValue::from_value(&value).map_err(|_| {
+        protocol::arguments::FromValue::from_value(&value).map_err(|_| {
             refuse(format!("the option `{name}` is yes or no, not {}", value.redacted()))
         })
     }

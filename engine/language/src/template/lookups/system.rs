@@ -10,7 +10,7 @@ use crate::template::values::frame::use_volatile;
 use crate::template::values::taint;
 use host::formats::command_line::{is_volatile, words};
 use minijinja::{Error, Value as JinjaValue};
-use modules::shared_arguments::FromValue;
+use protocol::arguments::FromValue;
 use protocol::byte_text;
 use protocol::value::Value;
 use std::io::Write;

@@ -91,7 +91,7 @@ fn setting(request: &Request<'_>, name: &str) -> Result<Option<Value>, Error> {
 /// Returns a boolean option, from the call or the variable `ansible_lookup_url_NAME`, or `other` if
 /// it is not set.
 fn flag(request: &Request<'_>, name: &str, other: bool) -> Result<bool, Error> {
-    use modules::shared_arguments::FromValue;
+    use protocol::arguments::FromValue;
     setting(request, name)?.map_or(Ok(other), |v| {
         bool::from_value(&v).map_err(|_| {
             refuse(format!("the option `{name}` of the url lookup is yes or no, not {v}"))

@@ -3,11 +3,11 @@
 
 use super::{fragments, own, python};
 use crate::cli::modules::Known;
-use crate::install::place::all_installed;
-use crate::install::requirements::Kind;
-use crate::playbook::known_module;
-use crate::playbook::library::{self, collections, installed};
+use galaxy::place::all_installed;
+use galaxy::requirements::Kind;
 use language::source::Source;
+use playbook::known_module;
+use playbook::library::{self, collections, installed};
 use serde_json::{Map, Value as Json, json};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};

@@ -3,7 +3,7 @@
 
 use super::catalog::yaml;
 use super::python;
-use crate::playbook::library::{collection_folders, collections, installed};
+use playbook::library::{collection_folders, collections, installed};
 use serde_json::{Map, Value as Json};
 use std::path::{Path, PathBuf};
 

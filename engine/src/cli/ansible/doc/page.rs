@@ -1,9 +1,9 @@
 //! Renders documentation as human-readable pages in the layout of `ansible-doc`.
 
 use super::paragraphs;
-use crate::report::legible::{line, lines};
 use serde_json::Value as Json;
 use std::fmt::Write;
+use terminal::legible::{line, lines};
 
 /// The maximum page width, also used if the terminal width is unknown.
 const MAX_WIDTH: usize = 80;
@@ -150,7 +150,7 @@ fn one_line(value: &Json) -> String {
 }
 
 fn write_wrapped(text: &str, indent: usize, out: &mut String) {
-    let width = crate::report::paint::columns().unwrap_or(MAX_WIDTH).min(MAX_WIDTH);
+    let width = terminal::paint::columns().unwrap_or(MAX_WIDTH).min(MAX_WIDTH);
     for part in wrapped(text, width.saturating_sub(indent).max(20)) {
         let _ = writeln!(out, "{:indent$}{part}", "");
     }

@@ -3,14 +3,14 @@
 use super::catalog::yaml;
 use crate::cli::galaxy::places;
 use crate::cli::setup::config::Config;
-use crate::install::place::all_installed;
-use crate::install::requirements::Kind;
-use crate::playbook::library::collections;
-use crate::report::legible::line;
+use galaxy::place::all_installed;
+use galaxy::requirements::Kind;
+use playbook::library::collections;
 use serde_json::{Map, Value as Json, json};
 use std::collections::BTreeMap;
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
+use terminal::legible::line;
 
 /// Files that may contain argument specs, relative to the role directory.
 const SPEC_FILES: [&str; 4] =

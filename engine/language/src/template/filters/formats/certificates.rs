@@ -4,13 +4,11 @@
 use crate::template::values::call_arguments::{Call, DataFilter};
 use crate::template::values::errors::refuse;
 use crate::template::values::taint;
+use certificates::x509::asn1::serials;
+use certificates::x509::{Description, Unreadable, certificate, crl, csr, private_key, public_key};
 use host::files::content::large_content::LargeContent;
 use host::{Blobs, Host};
 use minijinja::Error;
-use modules::certificates::x509::asn1::serials;
-use modules::certificates::x509::{
-    Description, Unreadable, certificate, crl, csr, private_key, public_key,
-};
 use protocol::outcome::ModuleError;
 use protocol::value::{Map, Value};
 

@@ -1,0 +1,625 @@
+//! Installs roles and collections from Galaxy, repositories and archives.
+//!
+//! `requirements` parses what is wanted, `solve` picks compatible versions, `package` and `fetch`
+//! download them, and `place` installs them into their directories. `lock` records the result so
+//! that it can be reproduced.
+//!
+//! This is an internal crate with no stable interface. Other programs should use `engine`.
+
+// All output must go through `terminal::output`, which escapes control characters.
+#![warn(clippy::print_stdout, clippy::print_stderr)]
+
+pub mod api;
+pub mod archive;
+pub mod cache;
+pub mod fetch;
+pub mod lock;
+pub mod manifest;
+pub mod package;
+pub mod place;
+pub mod requirements;
+pub mod servers;
+pub mod solve;
+pub mod version;
+
+use api::{Api, Release};
+use cache::Cache;
+use language::diagnostic::{Diagnostic, Result};
+use lock::{Lock, Locked};
+use manifest::SignaturePolicy;
+use package::{Package, again, direct};
+use place::{Outcome, Places, installed};
+use requirements::{Kind, Origin, Requirement};
+use servers::Server;
+use solve::{Choice, Solver, Want};
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
+
+/// The maximum number of concurrent downloads.
+const MAX_CONCURRENT_DOWNLOADS: usize = 16;
+
+/// The settings and shared state of an installation.
+pub struct Installer<'a> {
+    /// The configured servers, in order.
+    pub servers: Vec<Arc<Api>>,
+    /// The installation directories.
+    pub places: Places,
+    /// The archive cache.
+    pub cache: Cache,
+    /// The existing lock file, if any.
+    pub lock: Option<Lock>,
+    /// Whether to look for versions newer than the locked ones.
+    pub upgrade: bool,
+    /// Whether to keep installed versions that satisfy the requirements, as `ansible-galaxy` does.
+    pub keeps_installed: bool,
+    /// Whether to allow pre-releases.
+    pub previews: bool,
+    /// Whether to skip dependencies.
+    pub no_dependencies: bool,
+    /// Whether to reinstall everything, regardless of what is installed.
+    pub force: bool,
+    /// Whether to accept collections that require a different ansible-core version.
+    pub any_ansible: bool,
+    /// Whether to avoid contacting Galaxy servers.
+    pub is_offline: bool,
+    /// The signature policy for collections.
+    pub signatures: Option<SignaturePolicy>,
+    /// Called with the name of each package as it is fetched.
+    pub progress: &'a (dyn Fn(&str) + Sync),
+    /// Warnings for the user.
+    pub warnings: Mutex<Vec<Diagnostic>>,
+}
+
+/// An installed package.
+#[derive(Debug)]
+pub struct Done {
+    /// The package.
+    pub package: Package,
+    /// Whether it was kept, newly installed or replaced.
+    pub outcome: Outcome,
+    /// The installation directory that contains it.
+    pub target: PathBuf,
+}
+
+impl Installer<'_> {
+    fn warn(&self, warning: Diagnostic) {
+        self.warnings.lock().unwrap_or_else(PoisonError::into_inner).push(warning);
+    }
+
+    /// Reports to the progress callback that `name` is being fetched, unless its origin is a local
+    /// file or directory.
+    fn fetching(&self, from: &Origin, name: &str) {
+        if !matches!(from, Origin::File(_) | Origin::Folder(_) | Origin::Subfolders(_)) {
+            (self.progress)(name);
+        }
+    }
+
+    /// Returns the Galaxy servers to query: the one that `source` names, or else all configured
+    /// servers. Empty when offline.
+    fn servers_for(&self, source: Option<&str>) -> Vec<Arc<Api>> {
+        if self.is_offline {
+            return Vec::new();
+        }
+        let Some(source) = source.filter(|source| !source.is_empty()) else {
+            return self.servers.clone();
+        };
+        match self.servers.iter().find(|api| api.server.is(source)) {
+            Some(api) => vec![api.clone()],
+            None => vec![Arc::new(Api::new(Server::named(
+                source,
+                self.servers.first().map(|api| &api.server),
+            )))],
+        }
+    }
+
+    /// Resolves requirements to packages without installing anything. Packages that are not on a
+    /// Galaxy server are fetched to read their dependencies.
+    ///
+    /// # Errors
+    /// Fails if a requirement cannot be satisfied or the requirements conflict.
+    pub fn resolve(&self, wanted: &[Requirement]) -> Result<Vec<Package>> {
+        if let Some(lock) = self.lock.as_ref().filter(|_| !self.upgrade)
+            && let Ok(found) = lock.covers(wanted, self.previews)
+        {
+            return Ok(found
+                .into_iter()
+                .map(|(kind, locked)| Package::locked(kind, locked))
+                .collect());
+        }
+        let (collections, roles): (Vec<_>, Vec<_>) =
+            wanted.iter().cloned().partition(|requirement| requirement.kind == Kind::Collection);
+        let mut packages = self.collections(&collections)?;
+        packages.extend(self.roles(roles)?);
+        Ok(packages)
+    }
+
+    /// Returns the locked packages for one requirement and its dependencies. Returns `None` when
+    /// upgrading or if no lock file covers the requirement.
+    fn locked_with_dependencies(&self, wanted: &Requirement) -> Option<Vec<Package>> {
+        let lock = self.lock.as_ref().filter(|_| !self.upgrade)?;
+        let found = lock.covers(std::slice::from_ref(wanted), self.previews).ok()?;
+        Some(found.into_iter().map(|(kind, locked)| Package::locked(kind, locked)).collect())
+    }
+
+    /// Resolves the required collections and their dependencies to exact versions. Fetches those
+    /// that do not come from Galaxy, to read their dependencies.
+    fn collections(&self, wanted: &[Requirement]) -> Result<Vec<Package>> {
+        let (on_galaxy, elsewhere): (Vec<_>, Vec<_>) =
+            wanted.iter().partition(|wanted| matches!(wanted.origin, Origin::Galaxy(..)));
+        let first = self
+            .servers
+            .first()
+            .ok_or_else(|| Box::new(Diagnostic::input("no galaxy server is configured")))?;
+        let fetched = in_parallel(&elsewhere, |wanted| {
+            if let Some(mut locked) = self.locked_with_dependencies(wanted) {
+                // Keep only the packages from this source. Their dependencies are resolved below.
+                let (how, source) = lock::origin(wanted);
+                locked.retain(|package| {
+                    package.locked.how == how
+                        && package.locked.source == host::clients::http::without_password(&source)
+                });
+                return Ok(locked);
+            }
+            self.fetching(&wanted.origin, &wanted.shown());
+            direct(wanted, None, first).map_err(|error| asked(*error, wanted))
+        });
+        let mut packages: Vec<Package> =
+            fetched.into_iter().collect::<Result<Vec<_>>>()?.into_iter().flatten().collect();
+        let mut wants = Vec::new();
+        for wanted in &on_galaxy {
+            let Origin::Galaxy(_, name) = &wanted.origin else { continue };
+            wants.push(Want {
+                name: name.clone(),
+                range: wanted.range()?,
+                by: wanted.asked_by.clone(),
+            });
+        }
+        let mut fixed = BTreeMap::new();
+        for package in &packages {
+            if let Some(why) = version::unsuited(package.requires_ansible().as_deref())
+                .filter(|_| !self.any_ansible)
+            {
+                return Err(Box::new(solve::unsuited(&package.locked.name, &why)));
+            }
+            let version = package
+                .locked
+                .version
+                .as_deref()
+                .and_then(version::parse)
+                .unwrap_or(semver::Version::new(0, 0, 0));
+            for (name, range) in
+                package.locked.dependencies.iter().filter(|_| !self.no_dependencies)
+            {
+                let range = version::Range::parse(range).map_err(|why| {
+                    Box::new(Diagnostic::input(format!(
+                        "`{}` needs `{name}`: {why}",
+                        package.locked.name
+                    )))
+                })?;
+                wants.push(Want { name: name.clone(), range, by: package.locked.name.clone() });
+            }
+            fixed.insert(
+                package.locked.name.clone(),
+                Choice { version, dependencies: BTreeMap::new(), release: None },
+            );
+        }
+        let preferred = self.preferred()?;
+        let source = |name: &str| -> Result<Vec<Arc<Api>>> {
+            let named = on_galaxy.iter().find_map(|wanted| match &wanted.origin {
+                Origin::Galaxy(Some(source), wanted) if wanted == name => Some(source.as_str()),
+                _ => None,
+            });
+            Ok(self.servers_for(named))
+        };
+        let mut solver = Solver::new(&source, &preferred, self.previews);
+        solver.alone = self.no_dependencies;
+        solver.any_ansible = self.any_ansible;
+        let here: BTreeSet<String> = fixed.keys().cloned().collect();
+        for (name, choice) in
+            solver.solve(wants, fixed)?.into_iter().filter(|(name, _)| !here.contains(name))
+        {
+            let signatures = on_galaxy
+                .iter()
+                .filter(|wanted| wanted.name.as_ref() == Some(&name))
+                .flat_map(|wanted| wanted.signatures.clone());
+            let signatures = signatures.collect();
+            packages.push(self.chosen(name, choice, &preferred, signatures)?);
+        }
+        Ok(packages)
+    }
+
+    /// Returns the collection versions that the solver should keep if possible: the locked versions
+    /// or else, with `keeps_installed`, the installed ones. Empty when upgrading.
+    fn preferred(&self) -> Result<Vec<Locked>> {
+        if self.upgrade {
+            return Ok(Vec::new());
+        }
+        if let Some(lock) = &self.lock {
+            return Ok(lock.collections.clone());
+        }
+        if !self.keeps_installed || self.force {
+            return Ok(Vec::new());
+        }
+        let there = place::all_installed(Kind::Collection, &self.places.target(Kind::Collection)?);
+        let known = there.into_iter().filter(|installed| installed.version.is_some());
+        let locked = known.map(|one| Locked {
+            name: one.name,
+            version: one.version,
+            how: "galaxy".into(),
+            dependencies: one.dependencies,
+            ..Locked::default()
+        });
+        Ok(locked.collect())
+    }
+
+    /// Turns the solver's choice for a collection into a package: a Galaxy release, or else its
+    /// entry in `preferred`.
+    fn chosen(
+        &self,
+        name: String,
+        choice: Choice,
+        preferred: &[Locked],
+        signatures: Vec<String>,
+    ) -> Result<Package> {
+        let Some((release, api)) = choice.release else {
+            let kept = preferred.iter().find(|kept| kept.name == name).cloned().unwrap_or_default();
+            return Ok(Package {
+                is_kept: self.lock.is_none(),
+                ..Package::locked(Kind::Collection, &kept)
+            });
+        };
+        let archive = format!("sha256:{}", release.sha256);
+        // If the archive digest is unchanged, so is the content digest.
+        let there = installed(Kind::Collection, &self.places.target(Kind::Collection)?, &name);
+        let content = there
+            .filter(|there| there.archive.as_ref() == Some(&archive))
+            .and_then(|there| there.content);
+        let locked = Locked {
+            name,
+            version: Some(release.version.to_string()),
+            how: "galaxy".into(),
+            source: host::clients::http::without_password(&api.server.url),
+            archive: Some(archive),
+            content,
+            dependencies: release.dependencies.clone(),
+            ..Locked::default()
+        };
+        Ok(Package {
+            release: Some((release, api)),
+            signatures,
+            ..Package::locked(Kind::Collection, &locked)
+        })
+    }
+
+    /// Resolves and fetches roles and their dependencies, breadth first. If a role is required in
+    /// several versions, uses the first and warns.
+    fn roles(&self, wanted: Vec<Requirement>) -> Result<Vec<Package>> {
+        let mut packages: Vec<Package> = Vec::new();
+        let mut seen: BTreeMap<String, Requirement> = BTreeMap::new();
+        let mut wave = wanted;
+        while !wave.is_empty() {
+            let mut fresh = Vec::new();
+            for wanted in wave {
+                let name = wanted.name.clone().unwrap_or_default();
+                match seen.get(&name) {
+                    Some(first) if wanted.version.is_some() && first.version != wanted.version => {
+                        let version = |wanted: &Requirement| {
+                            wanted.version.clone().unwrap_or_else(|| "any version".into())
+                        };
+                        let warning = Diagnostic::input(format!(
+                            "the role `{name}` is wanted in several versions: {} is installed",
+                            version(first)
+                        ));
+                        let warning =
+                            warning.note(format!("{} wants {}", first.asked_by, version(first)));
+                        self.warn(
+                            warning
+                                .note(format!("{} wants {}", wanted.asked_by, version(&wanted)))
+                                .hint(
+                                    "name the right one in `requirements.yml`: that counts first",
+                                ),
+                        );
+                    }
+                    Some(_) => {}
+                    None => {
+                        seen.insert(name, wanted.clone());
+                        fresh.push(wanted);
+                    }
+                }
+            }
+            let fetched = in_parallel(&fresh, |wanted| {
+                self.role(wanted).map_err(|error| asked(*error, wanted))
+            });
+            wave = Vec::new();
+            for found in fetched {
+                for mut package in found? {
+                    if !self.no_dependencies {
+                        wave.append(&mut package.needs);
+                    }
+                    if !packages.iter().any(|other| other.locked.name == package.locked.name) {
+                        packages.push(package);
+                    }
+                }
+            }
+        }
+        Ok(packages)
+    }
+
+    /// Resolves one role: from the lock file (with its dependencies), from the installed copy if it
+    /// can be kept, or else by downloading it.
+    fn role(&self, wanted: &Requirement) -> Result<Vec<Package>> {
+        if let Some(locked) = self.locked_with_dependencies(wanted) {
+            return Ok(locked);
+        }
+        let name = wanted.name.clone().unwrap_or_default();
+        if self.keeps_installed && !self.upgrade && !self.force && self.lock.is_none() {
+            let there = installed(Kind::Role, &self.places.target(Kind::Role)?, &name);
+            if let Some(there) = there.filter(|there| {
+                there.version.is_some()
+                    && (wanted.version.is_none() || there.version == wanted.version)
+            }) {
+                let meta = std::fs::read(there.path.join("meta/main.yml")).unwrap_or_default();
+                let needs = requirements::of_role(&name, "meta/main.yml", &meta)?;
+                let locked = Locked { name, version: there.version, ..Locked::default() };
+                return Ok(vec![Package {
+                    is_kept: true,
+                    needs,
+                    ..Package::locked(Kind::Role, &locked)
+                }]);
+            }
+        }
+        self.fetching(&wanted.origin, &name);
+        let Origin::Galaxy(source, on_galaxy) = &wanted.origin else {
+            let first = self
+                .servers
+                .first()
+                .ok_or_else(|| Box::new(Diagnostic::input("no galaxy server is configured")))?;
+            return direct(wanted, None, first);
+        };
+        for api in self.servers_for(source.as_deref()) {
+            let Some(info) = api.role(on_galaxy, wanted.version.as_deref())? else { continue };
+            let locked = Locked {
+                name: name.clone(),
+                version: Some(info.version),
+                how: "galaxy".into(),
+                source: host::clients::http::without_password(&api.server.url),
+                src: (*on_galaxy != name).then(|| on_galaxy.clone()),
+                url: Some(info.url.clone()),
+                ..Locked::default()
+            };
+            return Ok(vec![Package::role(locked, fetch::download(&info.url, &api.server)?)?]);
+        }
+        let error = Diagnostic::input(format!("no galaxy server has the role `{on_galaxy}`"));
+        let asked: Vec<&str> = self.servers.iter().map(|api| api.server.name.as_str()).collect();
+        Err(Box::new(
+            error
+                .note(format!("asked: {}", asked.join(", ")))
+                .hint("a role that is elsewhere needs its address: `src: https://…`"),
+        ))
+    }
+
+    /// Fetches and caches, in parallel, the content of the packages that are not yet installed (or
+    /// of all packages, with `force`).
+    ///
+    /// # Errors
+    /// Fails if a package cannot be fetched or its digest differs from the lock file.
+    pub fn load(&self, packages: &mut [Package], wanted: &[Requirement]) -> Result<()> {
+        let mut missing = Vec::new();
+        for package in
+            packages.iter_mut().filter(|package| package.content.is_none() && !package.is_kept)
+        {
+            let there =
+                installed(package.kind, &self.places.target(package.kind)?, &package.locked.name);
+            if self.force || !there.is_some_and(|there| there.is(&package.locked)) {
+                missing.push(package);
+            }
+        }
+        let loaded = in_parallel(&missing, |package| self.content(package, wanted));
+        for (package, loaded) in missing.into_iter().zip(loaded) {
+            let loaded = loaded?;
+            if package.locked.content.is_some() && package.locked.content != loaded.locked.content {
+                let error = Diagnostic::input(format!(
+                    "the {} `{}` is not what was locked: its files are others",
+                    package.kind.word(),
+                    package.locked.name
+                ));
+                let error = error.note(format!(
+                    "it comes from {}",
+                    package.locked.url.as_ref().unwrap_or(&package.locked.source)
+                ));
+                return Err(Box::new(
+                    error.hint("somebody may have changed the release. Look at what is new, then take it with `engine install --upgrade`"),
+                ));
+            }
+            loaded.keep(&self.cache);
+            package.locked.content = loaded.locked.content;
+            package.content = loaded.content;
+        }
+        packages.iter().filter(|package| package.content.is_some()).for_each(|package| {
+            if package.locked.content.as_ref().is_some_and(|content| !self.cache.has(content)) {
+                package.keep(&self.cache);
+            }
+        });
+        Ok(())
+    }
+
+    /// Returns a package's content from the cache, or else from its source.
+    fn content(&self, package: &Package, wanted: &[Requirement]) -> Result<Package> {
+        let locked = &package.locked;
+        let read = if package.kind == Kind::Role { Package::role } else { Package::collection };
+        if let Some(digest) = &locked.content
+            && let Some(bytes) = self.cache.get(digest)
+        {
+            match read(locked.clone(), bytes) {
+                Ok(found) if found.locked.content == locked.content => return Ok(found),
+                _ => self.cache.forget(digest),
+            }
+        }
+        let again = again(package.kind, locked, wanted);
+        self.fetching(&again.origin, &locked.name);
+        if locked.how != "galaxy" {
+            let found = direct(&again, locked.commit.as_deref(), &*self.first()?)?;
+            let one = found.into_iter().find(|found| found.locked.name == locked.name);
+            return one.ok_or_else(|| {
+                Box::new(Diagnostic::input(format!(
+                    "`{}` is not in {} any more",
+                    locked.name, locked.source
+                )))
+            });
+        }
+        if package.kind == Kind::Role {
+            let url = locked.url.as_ref().ok_or_else(|| {
+                Box::new(Diagnostic::input(format!(
+                    "the lock file has no `url` for the role `{}`",
+                    locked.name
+                )))
+            })?;
+            let server = self.servers_for(Some(&locked.source));
+            return Package::role(
+                locked.clone(),
+                fetch::download(url, &server.first().unwrap_or(&self.first()?).server)?,
+            );
+        }
+        let (release, api) = match &package.release {
+            Some(found) => found.clone(),
+            None => self.release_of(locked)?,
+        };
+        self.archive(package, &release, &api)
+    }
+
+    /// Returns the first configured Galaxy server.
+    fn first(&self) -> Result<Arc<Api>> {
+        self.servers
+            .first()
+            .cloned()
+            .ok_or_else(|| Box::new(Diagnostic::input("no galaxy server is configured")))
+    }
+
+    /// Fetches the release metadata of a locked collection, and returns it with the server that has
+    /// it.
+    fn release_of(&self, locked: &Locked) -> Result<(Arc<Release>, Arc<Api>)> {
+        let version = locked.version.clone().unwrap_or_default();
+        for api in self.servers_for(Some(&locked.source)) {
+            if let Some(release) = api.release(&locked.name, &version)? {
+                return Ok((Arc::new(release), api));
+            }
+        }
+        let error = Diagnostic::input(format!(
+            "{} has no collection `{}` {version} any more",
+            locked.source, locked.name
+        ));
+        Err(Box::new(error.hint("`engine install --upgrade` looks for another version")))
+    }
+
+    /// Downloads a collection's archive unless it is cached, and verifies it against the digests
+    /// from the server and the lock file.
+    fn archive(&self, package: &Package, release: &Release, api: &Api) -> Result<Package> {
+        let digest = format!("sha256:{}", release.sha256);
+        let differs = |who: &str| {
+            let error = Diagnostic::input(format!(
+                "the archive of `{}` {} is not what {who} says",
+                package.locked.name, release.version
+            ));
+            Box::new(error.note(format!(
+                "it comes from {}",
+                host::clients::http::without_password(&release.url)
+            )))
+        };
+        if package.locked.archive.as_ref().is_some_and(|archive| *archive != digest) {
+            return Err(differs("the lock file"));
+        }
+        let bytes = match self.cache.get(&digest).filter(|bytes| cache::key_of(bytes) == digest) {
+            Some(bytes) => bytes,
+            None => fetch::download(&release.url, &api.server)?,
+        };
+        if cache::key_of(&bytes) != digest {
+            return Err(Box::new(
+                differs("the server")
+                    .hint("the download may be damaged, or somebody is in between: try again, then ask who runs the server"),
+            ));
+        }
+        let read = Package::collection(package.locked.clone(), bytes)?;
+        if let (Some(policy), Some(content)) = (&self.signatures, &read.content) {
+            let mut signatures: Vec<Vec<u8>> =
+                release.signatures.iter().map(|text| text.clone().into_bytes()).collect();
+            for address in &package.signatures {
+                signatures.push(servers::read_anywhere(address, &api.server)?);
+            }
+            policy.check(
+                &read.locked.name,
+                content.tree.text("MANIFEST.json").unwrap_or_default(),
+                &signatures,
+            )?;
+        }
+        Ok(read)
+    }
+
+    /// Installs the packages into their directories, in parallel.
+    ///
+    /// # Errors
+    /// Returns an error for each package that could not be installed. The other packages are still
+    /// installed.
+    pub fn put(&self, packages: Vec<Package>) -> Result<Vec<Done>, Vec<Diagnostic>> {
+        let targets = |kind| self.places.target(kind);
+        let outcomes = in_parallel(&packages, |package| {
+            let target = targets(package.kind)?;
+            let outcome = if package.is_kept {
+                Outcome::Kept
+            } else {
+                place::put(package, &target, self.force)?
+            };
+            Ok::<_, Box<Diagnostic>>((outcome, target))
+        });
+        let (mut done, mut errors) = (Vec::new(), Vec::new());
+        for (package, outcome) in packages.into_iter().zip(outcomes) {
+            match outcome {
+                Ok((outcome, target)) => done.push(Done { package, outcome, target }),
+                Err(error) => errors.push(*error),
+            }
+        }
+        if errors.is_empty() { Ok(done) } else { Err(errors) }
+    }
+}
+
+/// Adds the requirement's source position to an error or, if it has none, a note saying what
+/// requires it.
+fn asked(error: Diagnostic, wanted: &Requirement) -> Box<Diagnostic> {
+    let by = format!("{} asks for it", wanted.asked_by);
+    Box::new(if wanted.place.line > 0 { error.at(&wanted.place) } else { error.note(by) })
+}
+
+/// Maps `work` over `items` on up to `MAX_CONCURRENT_DOWNLOADS` threads, and returns the results in
+/// the order of the items.
+pub(crate) fn in_parallel<T: Sync, R: Send>(items: &[T], work: impl Fn(&T) -> R + Sync) -> Vec<R> {
+    let next = AtomicUsize::new(0);
+    let results: Vec<Mutex<Option<R>>> = items.iter().map(|_| Mutex::new(None)).collect();
+    std::thread::scope(|scope| {
+        for _ in 0..items.len().min(MAX_CONCURRENT_DOWNLOADS) {
+            scope.spawn(|| {
+                loop {
+                    let at = next.fetch_add(1, Ordering::Relaxed);
+                    let (Some(item), Some(result)) = (items.get(at), results.get(at)) else {
+                        break;
+                    };
+                    let done = work(item);
+                    *result.lock().unwrap_or_else(PoisonError::into_inner) = Some(done);
+                }
+            });
+        }
+    });
+    // No result is missing: if a thread panics, the scope propagates the panic.
+    results
+        .into_iter()
+        .filter_map(|result| result.into_inner().unwrap_or_else(PoisonError::into_inner))
+        .collect()
+}
+
+/// Joins the first eight names with commas for a message, adding "and N more" for the rest.
+pub(crate) fn shown_list(names: impl Iterator<Item = String>) -> String {
+    let names: Vec<String> = names.collect();
+    let more = names.len().saturating_sub(8);
+    let shown = names.iter().take(8).cloned().collect::<Vec<_>>().join(", ");
+    if more > 0 { format!("{shown} and {more} more") } else { shown }
+}

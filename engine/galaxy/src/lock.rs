@@ -1,0 +1,321 @@
+//! The lock file `requirements.lock`, which records what was installed so that every machine
+//! installs the same versions.
+
+use super::package::Package;
+use super::requirements::{Kind, Origin, Requirement};
+use super::version::{self, Range};
+use language::diagnostic::{Diagnostic, Result};
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
+
+/// The version of the format.
+const VERSION: u32 = 1;
+/// The comment at the top of the file.
+const HEADER: &str = "# What `engine install` installed: keep it beside the requirements, in version control.\n\
+                    # `engine install --upgrade` looks for newer versions.\n";
+
+/// The content of a lock file.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Lock {
+    version: u32,
+    /// Collections, sorted by name.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub collections: Vec<Locked>,
+    /// Roles, sorted by name.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub roles: Vec<Locked>,
+}
+
+impl Default for Lock {
+    fn default() -> Lock {
+        Lock { version: VERSION, collections: Vec::new(), roles: Vec::new() }
+    }
+}
+
+/// One locked role or collection.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Locked {
+    /// Its name.
+    pub name: String,
+    /// Its version. For a role from a repository, this is the requested tag, branch or commit.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub version: Option<String>,
+    /// The source type, as in `requirements.yml`: `galaxy`, `git`, `hg`, `url`, `file`, `dir` or
+    /// `subdirs`.
+    #[serde(rename = "type")]
+    pub how: String,
+    /// The source: a Galaxy server, URL or path.
+    pub source: String,
+    /// The role's name on Galaxy, if it is installed under a different name.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub src: Option<String>,
+    /// The URL of a role's archive.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub url: Option<String>,
+    /// The requested tag, branch or commit of a collection's repository.
+    #[serde(rename = "ref", default, skip_serializing_if = "Option::is_none")]
+    pub reference: Option<String>,
+    /// The resolved commit, for a repository source.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub commit: Option<String>,
+    /// The digest of a collection's archive, as reported by its server.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub archive: Option<String>,
+    /// The digest of all files. Directory sources have none, because they are part of the project.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub content: Option<String>,
+    /// Its dependencies, with version ranges for collections.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub dependencies: BTreeMap<String, String>,
+}
+
+/// Returns a requirement's type and source as they appear in a lock file.
+pub fn origin(requirement: &Requirement) -> (&'static str, String) {
+    let path = |path: &PathBuf| path.display().to_string();
+    match &requirement.origin {
+        Origin::Galaxy(server, _) => ("galaxy", server.clone().unwrap_or_default()),
+        Origin::Git(url, None) => ("git", url.clone()),
+        Origin::Git(url, Some(folder)) => ("git", format!("{url}#/{folder}")),
+        Origin::Mercurial(url) => ("hg", url.clone()),
+        Origin::Url(url) => ("url", url.clone()),
+        Origin::File(file) => ("file", path(file)),
+        Origin::Folder(folder) => ("dir", path(folder)),
+        Origin::Subfolders(folder) => ("subdirs", path(folder)),
+    }
+}
+
+impl Locked {
+    /// Returns true if this entry satisfies a requirement: its type, source and version, and its
+    /// name if the requirement has one.
+    fn answers(&self, wanted: &Requirement, previews: bool) -> bool {
+        let (how, source) = origin(wanted);
+        if self.how != how || wanted.name.as_ref().is_some_and(|name| *name != self.name) {
+            return false;
+        }
+        match &wanted.origin {
+            Origin::Galaxy(_, name) if wanted.kind == Kind::Role => {
+                self.src.as_ref().unwrap_or(&self.name) == name
+                    && (wanted.version.is_none() || wanted.version == self.version)
+            }
+            Origin::Galaxy(..) => wanted.range().is_ok_and(|range| self.lies_in(&range, previews)),
+            _ => {
+                let version =
+                    if wanted.kind == Kind::Role { &self.version } else { &self.reference };
+                self.source == host::clients::http::without_password(&source)
+                    && wanted.version == *version
+            }
+        }
+    }
+
+    /// Returns true if a collection's locked version is in a range. A locked pre-release is allowed
+    /// even without `previews`, because it was requested when it was locked.
+    pub fn lies_in(&self, range: &Range, previews: bool) -> bool {
+        let version = self.version.as_deref().and_then(version::parse);
+        version.is_some_and(|version| range.allows(&version, previews || !version.pre.is_empty()))
+    }
+}
+
+impl Lock {
+    /// Reads a lock file, or returns `None` if it does not exist.
+    ///
+    /// # Errors
+    /// Fails if the file cannot be read or uses a newer format version.
+    pub fn read(path: &Path) -> Result<Option<Lock>> {
+        let text = match std::fs::read_to_string(path) {
+            Ok(text) => text,
+            Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(None),
+            Err(error) => return Err(language::files::unreadable(path, &error)),
+        };
+        let lock: Lock = serde_yaml::from_str(&text).map_err(|error| {
+            let diagnostic = Diagnostic::input(format!("`{}` cannot be read as a lock file", path.display())).note(error.to_string());
+            Box::new(diagnostic.hint("take it out of version control again, or delete it: `engine install` makes a new one"))
+        })?;
+        if lock.version > VERSION {
+            let error = Diagnostic::input(format!(
+                "`{}` has version {}; this program reads up to {VERSION}",
+                path.display(),
+                lock.version
+            ));
+            return Err(Box::new(error.hint("use the `engine` that wrote it, or a later one")));
+        }
+        for (kind, entry) in [(Kind::Collection, &lock.collections), (Kind::Role, &lock.roles)]
+            .iter()
+            .flat_map(|(k, l)| l.iter().map(|e| (*k, e)))
+        {
+            let is_name = if kind == Kind::Role {
+                super::requirements::is_folder_name
+            } else {
+                super::requirements::is_collection_name
+            };
+            if !is_name(&entry.name) {
+                return Err(Box::new(Diagnostic::input(format!(
+                    "`{}` names a {} `{}`",
+                    path.display(),
+                    kind.word(),
+                    entry.name
+                ))));
+            }
+        }
+        Ok(Some(lock))
+    }
+
+    /// Writes the lock file, unless it already has this content.
+    ///
+    /// # Errors
+    /// Fails if the file cannot be written.
+    pub fn write(&self, path: &Path) -> Result<()> {
+        let text = format!("{HEADER}{}", serde_yaml::to_string(self).unwrap_or_default());
+        if std::fs::read_to_string(path).is_ok_and(|old| old == text) {
+            return Ok(());
+        }
+        language::files::write::shared(path, text.as_bytes()).map_err(|error| {
+            Box::new(Diagnostic::input(format!("`{}` cannot be written: {error}", path.display())))
+        })
+    }
+
+    /// Builds the lock for these packages, sorted by name.
+    pub fn of<'a>(packages: impl IntoIterator<Item = &'a Package>) -> Lock {
+        let mut lock = Lock::default();
+        for package in packages {
+            let entries =
+                if package.kind == Kind::Role { &mut lock.roles } else { &mut lock.collections };
+            entries.push(package.locked.clone());
+        }
+        lock.collections.sort_by(|one, other| one.name.cmp(&other.name));
+        lock.roles.sort_by(|one, other| one.name.cmp(&other.name));
+        lock
+    }
+
+    /// Returns the entries of a kind.
+    pub fn entries(&self, kind: Kind) -> &[Locked] {
+        match kind {
+            Kind::Collection => &self.collections,
+            Kind::Role => &self.roles,
+        }
+    }
+
+    /// Returns the entries that satisfy the requirements, with all their dependencies.
+    ///
+    /// # Errors
+    /// Returns a description of the first requirement or dependency that is missing from the lock.
+    pub fn covers(
+        &self,
+        wanted: &[Requirement],
+        previews: bool,
+    ) -> Result<Vec<(Kind, &Locked)>, String> {
+        let mut found: Vec<(Kind, &Locked)> = Vec::new();
+        for requirement in wanted {
+            let answers: Vec<&Locked> = self
+                .entries(requirement.kind)
+                .iter()
+                .filter(|entry| entry.answers(requirement, previews))
+                .collect();
+            if answers.is_empty() {
+                let version = requirement
+                    .version
+                    .as_ref()
+                    .map(|version| format!(" {version}"))
+                    .unwrap_or_default();
+                return Err(format!(
+                    "{} `{}`{version}, for which {} asks",
+                    requirement.kind.word(),
+                    requirement.shown(),
+                    requirement.asked_by
+                ));
+            }
+            found.extend(answers.into_iter().map(|entry| (requirement.kind, entry)));
+        }
+        let mut seen: BTreeSet<(Kind, &str)> = BTreeSet::new();
+        let mut next = 0;
+        while let Some((kind, entry)) = found.get(next).copied() {
+            next += 1;
+            if !seen.insert((kind, &entry.name)) {
+                continue;
+            }
+            for (name, range) in &entry.dependencies {
+                let range = if kind == Kind::Collection { Range::parse(range).ok() } else { None };
+                let fits = |other: &&Locked| {
+                    other.name == *name
+                        && range.as_ref().is_none_or(|range| other.lies_in(range, previews))
+                };
+                let Some(other) = self.entries(kind).iter().find(fits) else {
+                    return Err(format!("{} `{name}`, which `{}` needs", kind.word(), entry.name));
+                };
+                found.push((kind, other));
+            }
+        }
+        let mut once = BTreeSet::new();
+        found.retain(|(kind, entry)| once.insert((*kind, entry.name.as_str())));
+        Ok(found)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::requirements::of_word;
+
+    fn lock() -> Lock {
+        let entry = |name: &str, version: &str| Locked {
+            name: name.into(),
+            version: Some(version.into()),
+            how: "galaxy".into(),
+            source: "https://galaxy.example.org".into(),
+            ..Locked::default()
+        };
+        let needy = Locked {
+            dependencies: [("acme.base".to_owned(), ">=1.0.0".to_owned())].into(),
+            ..entry("acme.tools", "2.0.0")
+        };
+        Lock {
+            collections: vec![entry("acme.base", "1.1.0"), needy, entry("acme.old", "1.0.0")],
+            roles: vec![entry("acme.web", "v3")],
+            ..Lock::default()
+        }
+    }
+
+    #[test]
+    fn a_lock_covers_what_it_has_with_its_dependencies() {
+        let lock = lock();
+        let covered = |kind: Kind, word: &str| {
+            let names = lock.covers(&[of_word(kind, word).unwrap()], false);
+            names.map(|all| {
+                all.iter().map(|(_, entry)| entry.name.as_str()).collect::<Vec<_>>().join(" ")
+            })
+        };
+        assert_eq!(covered(Kind::Collection, "acme.tools").as_deref(), Ok("acme.tools acme.base"));
+        assert_eq!(
+            covered(Kind::Collection, "acme.tools:>=2,<3").as_deref(),
+            Ok("acme.tools acme.base")
+        );
+        assert!(covered(Kind::Collection, "acme.tools:>=3").unwrap_err().contains("acme.tools"));
+        assert_eq!(covered(Kind::Role, "acme.web").as_deref(), Ok("acme.web"));
+        assert!(
+            covered(Kind::Role, "acme.web,v4").is_err()
+                && covered(Kind::Role, "acme.none").is_err()
+        );
+        let mut without = lock.clone();
+        without.collections.remove(0);
+        assert!(
+            without
+                .covers(&[of_word(Kind::Collection, "acme.tools").unwrap()], false)
+                .unwrap_err()
+                .contains("`acme.tools` needs")
+        );
+    }
+
+    #[test]
+    fn what_is_written_is_read() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("requirements.lock");
+        assert_eq!(Lock::read(&path).unwrap(), None);
+        lock().write(&path).unwrap();
+        assert_eq!(Lock::read(&path).unwrap(), Some(lock()));
+        std::fs::write(&path, "version: 2\n").unwrap();
+        assert!(Lock::read(&path).unwrap_err().summary.contains("version 2"));
+        std::fs::write(&path, "version: 1\nroles: [{name: ../../etc, type: git, source: x}]\n")
+            .unwrap();
+        assert!(Lock::read(&path).unwrap_err().summary.contains("../../etc"));
+    }
+}

@@ -1,0 +1,9 @@
+//! Inventory formats: static files, scripts, and plugins that compute groups.
+
+pub(crate) mod constructed;
+pub(crate) mod ini;
+pub mod python_literal;
+pub(crate) mod script;
+pub(crate) mod toml;
+pub(crate) mod vagrant;
+pub(crate) mod yaml;

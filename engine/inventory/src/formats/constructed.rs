@@ -1,0 +1,380 @@
+//! The `constructed` and `generator` plugins, which compute inventories from templates.
+
+use crate::builder::InventoryBuilder;
+use crate::options::{Options, Pairs};
+use crate::{Inventory, Var, host_names};
+use language::diagnostic::{Diagnostic, Result};
+use language::template::{Binding, Condition, Scope, Templates};
+use language::yaml::Node;
+use protocol::value::{Map, Value};
+use std::path::PathBuf;
+use std::sync::Arc;
+
+/// A host's variables while the inventory is being read.
+struct HostScope {
+    inventory: Arc<Inventory>,
+    host: String,
+    extra: Arc<Map>,
+    /// Additional data that a plugin provides about the host.
+    facts: Arc<Map>,
+}
+
+impl Scope for HostScope {
+    fn lookup(&self, name: &str) -> Option<Binding> {
+        match name {
+            "inventory_hostname" => return Some(Binding::Value(Value::str(&self.host))),
+            "inventory_hostname_short" => {
+                return Some(Binding::Value(Value::str(
+                    self.host.split('.').next().unwrap_or_default(),
+                )));
+            }
+            "group_names" => {
+                return Some(Binding::Value(self.inventory.groups_of(&self.host).into()));
+            }
+            _ => {}
+        }
+        if let Some(value) = self.extra.get(name).or_else(|| self.facts.get(name)) {
+            return Some(Binding::Value(value.clone()));
+        }
+        let layers = self.inventory.variables(&self.host, Some(&self.inventory.beside));
+        layers.iter().rev().find_map(|layer| layer.get(name)).map(Var::binding)
+    }
+    fn names(&self) -> Vec<String> {
+        self.inventory
+            .variables(&self.host, Some(&self.inventory.beside))
+            .iter()
+            .flat_map(|layer| layer.keys().cloned())
+            .collect()
+    }
+    fn search_path(&self, _kind: &str) -> Vec<PathBuf> {
+        Vec::new()
+    }
+}
+
+/// Returns the template scope of a host outside a run.
+pub(crate) fn scope_of(inventory: &Arc<Inventory>, host: &str) -> Arc<dyn Scope> {
+    Arc::new(HostScope {
+        inventory: inventory.clone(),
+        host: host.to_owned(),
+        extra: Arc::default(),
+        facts: Arc::default(),
+    })
+}
+
+/// Sanitises a group name as Ansible's inventory plugins do, replacing invalid characters with `_`.
+/// With `dashes`, keeps dashes and a leading digit, like the legacy `ec2.py` script.
+pub(crate) fn safe(name: &str, dashes: bool) -> String {
+    let mut out: String = name
+        .chars()
+        .map(|c| if c.is_alphanumeric() || c == '_' || dashes && c == '-' { c } else { '_' })
+        .collect();
+    if !dashes && out.starts_with(|c: char| c.is_ascii_digit()) {
+        out.replace_range(..1, "_");
+    }
+    out
+}
+
+/// The `constructed` plugin: adds variables (`compose`) and groups (`groups`, `keyed_groups`) to
+/// the hosts read so far.
+pub(crate) fn constructed(config: &Node, draft: &mut InventoryBuilder) -> Result<()> {
+    let reading = draft.reading.clone();
+    let options = Options::new(config, &reading);
+    if options.flag("use_vars_plugins", false)? {
+        draft.read_folders();
+    }
+    let hosts: Vec<KnownHost> =
+        draft.inventory.hosts.keys().map(|host| (host.clone(), Arc::default())).collect();
+    of_hosts(&options, &hosts, draft)
+}
+
+/// A host name, and the data that expressions can read in addition to its variables.
+pub(crate) type KnownHost = (String, Arc<Map>);
+
+/// Applies `compose`, `groups` and `keyed_groups` to these hosts only, such as those that another
+/// plugin found.
+pub(crate) fn of_hosts(
+    options: &Options<'_>,
+    hosts: &[KnownHost],
+    draft: &mut InventoryBuilder,
+) -> Result<()> {
+    let construction = Construction {
+        options,
+        strict: options.flag("strict", false)?,
+        dashes: options.flag("use_contrib_script_compatible_sanitization", false)?,
+        leads: options.flag("leading_separator", true)?,
+        extra: if options.flag("use_extra_vars", false)? {
+            options.reading.extra.clone()
+        } else {
+            Arc::default()
+        },
+    };
+    // Group membership is finalised later, but expressions can already see each host's current
+    // groups.
+    let composed = construction.composed(hosts, draft)?;
+    for (host, name, value) in composed {
+        draft.host_var(&host, &name, Var::Data(value));
+    }
+    let groups = construction.groups(hosts, draft)?;
+    for (host, group, parent) in groups {
+        draft.host(&host, &group);
+        if let Some(parent) = parent.filter(|parent| *parent != group) {
+            draft.child(&parent, &group, options.file.place());
+        }
+    }
+    Ok(())
+}
+
+/// A host, a group to add it to, and that group's parent.
+type GroupAssignment = (String, String, Option<String>);
+
+struct Construction<'a> {
+    options: &'a Options<'a>,
+    strict: bool,
+    /// Whether group names may contain dashes.
+    dashes: bool,
+    /// Whether a group name without a prefix starts with the separator.
+    leads: bool,
+    extra: Arc<Map>,
+}
+
+impl Construction<'_> {
+    /// Returns each host's name with the variables that expressions see for it.
+    fn scopes(
+        &self,
+        hosts: &[KnownHost],
+        draft: &InventoryBuilder,
+    ) -> Vec<(String, Arc<dyn Scope>)> {
+        let inventory = Arc::new(draft.inventory.clone());
+        let scope = |(host, facts): &KnownHost| {
+            let names = HostScope {
+                inventory: inventory.clone(),
+                host: host.clone(),
+                extra: self.extra.clone(),
+                facts: facts.clone(),
+            };
+            (host.clone(), Arc::new(names) as Arc<dyn Scope>)
+        };
+        hosts.iter().map(scope).collect()
+    }
+
+    /// Evaluates an expression. Returns `None` if evaluation fails and `strict` is off.
+    fn evaluate(&self, expression: &Node, scope: &Arc<dyn Scope>) -> Result<Option<Value>> {
+        match self.options.evaluated(expression, scope) {
+            Ok(value) => Ok(Some(value)),
+            Err(error) if self.strict => Err(error),
+            Err(_) => Ok(None),
+        }
+    }
+
+    /// Evaluates `compose` for each host. Returns host, variable name and value.
+    fn composed(
+        &self,
+        hosts: &[KnownHost],
+        draft: &InventoryBuilder,
+    ) -> Result<Vec<(String, String, Value)>> {
+        let mut out = Vec::new();
+        let wanted = self.options.file.get("compose").and_then(Node::as_map).unwrap_or_default();
+        for (host, scope) in self.scopes(hosts, draft) {
+            for (name, expression) in wanted {
+                if let Some(value) = self.evaluate(expression, &scope)? {
+                    out.push((host.clone(), name.raw().to_string(), value));
+                }
+            }
+        }
+        Ok(out)
+    }
+
+    /// Evaluates `groups` and `keyed_groups` for each host. Returns host, group and parent group.
+    fn groups(
+        &self,
+        hosts: &[KnownHost],
+        draft: &InventoryBuilder,
+    ) -> Result<Vec<GroupAssignment>> {
+        let mut out = Vec::new();
+        let conditions = self.options.file.get("groups").and_then(Node::as_map).unwrap_or_default();
+        let keyed =
+            self.options.file.get("keyed_groups").and_then(Node::as_list).unwrap_or_default();
+        for (host, scope) in self.scopes(hosts, draft) {
+            for (name, condition) in conditions {
+                match self.options.templates.condition(condition, &scope) {
+                    Ok(Condition::True) => {
+                        out.push((host.clone(), safe(&name.raw().to_string(), self.dashes), None))
+                    }
+                    Err(error) if self.strict => return Err(error),
+                    _ => {}
+                }
+            }
+            for entry in keyed {
+                for (group, parent) in self.keyed(entry, &scope)? {
+                    out.push((host.clone(), group, parent));
+                }
+            }
+        }
+        Ok(out)
+    }
+
+    /// Returns the groups for one `keyed_groups` entry, with their parents.
+    fn keyed(&self, entry: &Node, scope: &Arc<dyn Scope>) -> Result<Vec<(String, Option<String>)>> {
+        let Some(key) = entry.get("key") else {
+            return Err(Box::new(
+                Diagnostic::input("an entry of `keyed_groups` needs the key `key`")
+                    .at(entry.place()),
+            ));
+        };
+        let Some(value) = self.evaluate(key, scope)? else { return Ok(Vec::new()) };
+        let text =
+            |name: &str| entry.get(name).filter(|n| !n.is_null()).map(|n| n.raw().to_string());
+        let prefix = text("prefix").unwrap_or_default();
+        let separator =
+            entry.get("separator").map_or_else(|| "_".to_owned(), |s| s.raw().to_string());
+        let usual = text("default_value");
+        let trailing = self.options.flag_of(entry, "trailing_separator", true)?;
+        let names = raw_names(&value, &separator, usual.as_deref(), trailing).ok_or_else(|| {
+            let summary =
+                format!("Invalid group name format, expected a string or a list of them or dictionary, got {}", value.type_name());
+            Box::new(Diagnostic::input(summary).at(key.place()))
+        })?;
+        if names.is_empty() && self.strict && !value.truthy() {
+            let summary = format!("No key or key resulted empty for key {} in host", key.raw());
+            return Err(Box::new(Diagnostic::input(summary).at(key.place())));
+        }
+        let leads = !prefix.is_empty() || self.leads;
+        let before = format!("{prefix}{}", if leads { separator.as_str() } else { "" });
+        // `parent_group` is the only field that is a template.
+        let parent = match entry.get("parent_group").filter(|node| !node.is_null()) {
+            None => None,
+            Some(node) => match self.options.templates.value(node, scope) {
+                Ok(name) => Some(safe(&name.to_string(), self.dashes)),
+                Err(error) if self.strict => return Err(error),
+                Err(_) => return Ok(Vec::new()),
+            },
+        };
+        Ok(names
+            .into_iter()
+            .map(|name| (safe(&format!("{before}{name}"), self.dashes), parent.clone()))
+            .collect())
+    }
+}
+
+/// Returns the unsanitised group names for the value of a `keyed_groups` key: a string, the items
+/// of a list, or a dictionary's keys with their values. `usual` replaces empty values. Returns
+/// `None` for other types.
+fn raw_names(
+    value: &Value,
+    separator: &str,
+    usual: Option<&str>,
+    trailing: bool,
+) -> Option<Vec<String>> {
+    let filled = |value: &Value| match usual {
+        Some(usual) if !value.truthy() => usual.to_owned(),
+        _ => value.to_string(),
+    };
+    Some(match value.reveal() {
+        Value::List(items) => items.iter().map(filled).collect(),
+        Value::Map(pairs) => {
+            let pair = |(key, value): (&Value, &Value)| match (
+                value.truthy() || usual.is_some(),
+                trailing,
+            ) {
+                (true, _) => format!("{key}{separator}{}", filled(value)),
+                (false, true) => format!("{key}{separator}"),
+                (false, false) => key.to_string(),
+            };
+            pairs.iter().map(pair).collect()
+        }
+        value if !value.truthy() => usual.map(str::to_owned).into_iter().collect(),
+        Value::Str(text) => vec![text.to_string()],
+        _ => return None,
+    })
+}
+
+/// The `generator` plugin: adds a host for every combination of `layers`, in the groups named by
+/// its `parents`.
+pub(crate) fn generator(config: &Node, draft: &mut InventoryBuilder) -> Result<()> {
+    let wrong = |what: &str| {
+        Box::new(
+            Diagnostic::input(format!("the inventory plugin `generator` needs {what}"))
+                .at(config.place()),
+        )
+    };
+    let hosts = config.get("hosts").ok_or_else(|| wrong("`hosts`"))?;
+    let name = hosts.get("name").ok_or_else(|| wrong("a `name` in `hosts`"))?;
+    let layers = config.get("layers").and_then(Node::as_map).ok_or_else(|| wrong("`layers`"))?;
+    let reading = draft.reading.clone();
+    let extra = if Options::new(config, &reading).flag("use_extra_vars", false)? {
+        (*reading.extra).clone()
+    } else {
+        Map::default()
+    };
+    let mut combinations = vec![extra];
+    for (layer, values) in layers {
+        let values = values.as_list().ok_or_else(|| wrong("lists in `layers`"))?;
+        let with = |so_far: &Map| -> Vec<Map> {
+            let one = |value: &Node| {
+                let mut map = so_far.clone();
+                map.insert(layer.raw(), value.raw());
+                map
+            };
+            values.iter().map(one).collect()
+        };
+        combinations = combinations.iter().flat_map(with).collect();
+    }
+    let templates = Templates::decrypting(draft.reading.vault.clone());
+    for combination in combinations {
+        let scope: Arc<dyn Scope> = Arc::new(Pairs(Arc::new(combination)));
+        let host = templates.value(name, &scope)?.to_string();
+        if let Some(why) = host_names::refusal(&host) {
+            return Err(Box::new(
+                Diagnostic::input(format!("`{}` is not a host", host.escape_debug()))
+                    .at(name.place())
+                    .label(why),
+            ));
+        }
+        let generation = Generation { templates: &templates, scope };
+        let groups = generation.parents(hosts, &host, draft)?;
+        if groups.is_empty() {
+            draft.host(&host, "ungrouped");
+        }
+        groups.iter().for_each(|group| draft.host(&host, group));
+    }
+    Ok(())
+}
+
+struct Generation<'a> {
+    templates: &'a Templates,
+    scope: Arc<dyn Scope>,
+}
+
+impl Generation<'_> {
+    /// Creates an element's parent groups recursively, with their variables. Returns the direct
+    /// parents.
+    fn parents(
+        &self,
+        element: &Node,
+        name: &str,
+        draft: &mut InventoryBuilder,
+    ) -> Result<Vec<String>> {
+        let mut groups = Vec::new();
+        for parent in element.get("parents").and_then(Node::as_list).unwrap_or_default() {
+            let Some(written) = parent.get("name") else {
+                let error = Diagnostic::input(format!("Element {name} has a parent with no name."));
+                return Err(Box::new(error.at(parent.place())));
+            };
+            let group = self.templates.value(written, &self.scope)?.to_string();
+            draft.group(&group);
+            for around in self.parents(parent, &group, draft)? {
+                draft.child(&around, &group, written.place());
+            }
+            for (name, value) in parent.get("vars").and_then(Node::as_map).unwrap_or_default() {
+                // Nested templates are rendered when they are used.
+                let var = match value.as_str() {
+                    Some(_) => Var::Data(self.templates.value(value, &self.scope)?),
+                    None => Var::Source(value.clone()),
+                };
+                draft.group_var(&group, &name.raw().to_string(), var);
+            }
+            groups.push(group);
+        }
+        Ok(groups)
+    }
+}

@@ -1,0 +1,218 @@
+//! INI inventories: host lines, `[group]`, `[group:vars]` and `[group:children]`.
+
+use super::python_literal;
+use crate::Var;
+use crate::builder::InventoryBuilder;
+use language::diagnostic::Diagnostic;
+use language::source::{Place, Source};
+use std::collections::HashSet;
+
+enum Section {
+    Hosts(String),
+    Vars(String),
+    Children(String),
+}
+
+/// Tracks which groups the file declares and which it refers to.
+#[derive(Default)]
+struct Declared {
+    groups: HashSet<String>,
+    used: Vec<(String, Place, &'static str)>,
+}
+
+/// Parses an INI inventory into `draft`, where it also records errors.
+pub(crate) fn read(source: &Source, draft: &mut InventoryBuilder) {
+    let mut section = Section::Hosts("ungrouped".into());
+    let mut declared = Declared::default();
+    for (number, line) in (1..).zip(source.text().lines()) {
+        let text = line.trim();
+        if text.is_empty() || text.starts_with(['#', ';']) {
+            continue;
+        }
+        let indentation = line.chars().take_while(|c| c.is_whitespace()).count();
+        let column = u32::try_from(indentation + 1).unwrap_or(u32::MAX);
+        let length = u32::try_from(text.chars().count()).unwrap_or(u32::MAX);
+        let place = Place { source: source.clone(), line: number, column, length };
+        if text.starts_with('[')
+            && let Some(header) = header(text, &place, draft, &mut declared)
+        {
+            section = header;
+            continue;
+        }
+        match &section {
+            Section::Hosts(group) => host(text, group, &place, draft),
+            Section::Vars(group) => variable(text, group, &place, draft),
+            Section::Children(parent) => child(text, parent, &place, draft, &mut declared),
+        }
+    }
+    let known: Vec<String> =
+        draft.inventory.groups.keys().filter(|g| !is_pending(g, &declared)).cloned().collect();
+    for (name, place, what) in &declared.used {
+        if !declared.groups.contains(name) && !known.contains(name) {
+            let error =
+                Diagnostic::input(format!("{what} the group `{name}`, which is not declared"))
+                    .at(place);
+            draft.errors.push(
+                error
+                    .nearest(name, known.iter().map(String::as_str))
+                    .hint(format!("declare it with a line `[{name}]`")),
+            );
+        }
+    }
+}
+
+/// Returns true for a group that this file mentions but does not declare.
+fn is_pending(name: &str, declared: &Declared) -> bool {
+    !declared.groups.contains(name) && declared.used.iter().any(|(used, _, _)| used == name)
+}
+
+/// Parses a section header, `[name]` or `[name:kind]`, and declares its group. Returns `None` for a
+/// host line that starts with `[`: an IPv6 address or a range.
+fn header(
+    text: &str,
+    place: &Place,
+    draft: &mut InventoryBuilder,
+    declared: &mut Declared,
+) -> Option<Section> {
+    let (inside, after) = text[1..].split_once(']')?;
+    let after = after.trim();
+    let address = inside.parse::<std::net::Ipv6Addr>().is_ok();
+    if address || !(after.is_empty() || after.starts_with('#')) {
+        return None;
+    }
+    let (name, kind) = inside.split_once(':').map_or((inside, "hosts"), |(n, k)| (n, k));
+    let name = name.to_owned();
+    if name.is_empty() || name.contains(char::is_whitespace) {
+        draft.refuse(
+            place,
+            "a section is `[group]`, `[group:vars]` or `[group:children]`, without spaces",
+        );
+    }
+    let exists = draft.inventory.groups.contains_key(&name);
+    Some(match kind {
+        "hosts" | "children" => {
+            declared.groups.insert(name.clone());
+            draft.group(&name);
+            if kind == "hosts" { Section::Hosts(name) } else { Section::Children(name) }
+        }
+        "vars" => {
+            if !exists {
+                declared.used.push((name.clone(), place.clone(), "variables for"));
+            }
+            Section::Vars(name)
+        }
+        _ => {
+            let error = Diagnostic::input(format!("unknown kind of section `{kind}`")).at(place);
+            draft.errors.push(error.nearest(kind, ["vars", "children", "hosts"]));
+            Section::Hosts(name)
+        }
+    })
+}
+
+/// Parses a line of a `[parent:children]` section and adds that group to `parent`.
+fn child(
+    text: &str,
+    parent: &str,
+    place: &Place,
+    draft: &mut InventoryBuilder,
+    declared: &mut Declared,
+) {
+    let name = text.split('#').next().unwrap_or_default().trim();
+    if name.contains(char::is_whitespace) {
+        return draft.refuse(place, "a line of `children` is the name of one group");
+    }
+    if !draft.inventory.groups.contains_key(name) {
+        declared.used.push((name.to_owned(), place.clone(), "children:"));
+    }
+    draft.child(parent, name, place);
+}
+
+/// Parses a `name=value` line of a `[group:vars]` section and sets the group's variable.
+fn variable(text: &str, group: &str, place: &Place, draft: &mut InventoryBuilder) {
+    match text.split_once('=') {
+        Some((name, value)) => {
+            let value = python_literal::value(value.trim(), place);
+            draft.group_var(group, name.trim(), Var::Source(value));
+        }
+        None => draft.refuse(place, "expected `name=value`"),
+    }
+}
+
+/// Parses a host line, and adds its hosts to `group` with their `name=value` variables.
+fn host(text: &str, group: &str, place: &Place, draft: &mut InventoryBuilder) {
+    let words = match words(text) {
+        Ok(words) => words,
+        Err(why) => {
+            return draft
+                .errors
+                .push(Diagnostic::input("cannot read this host line").at(place).label(why));
+        }
+    };
+    let Some((name, assignments)) = words.split_first() else { return };
+    let names = draft.hosts(&name.text, group, &name.at(place));
+    for word in assignments {
+        let place = word.at(place);
+        let Some((key, value)) = word.text.split_once('=') else {
+            let error = Diagnostic::input("expected `name=value`").at(&place);
+            draft.errors.push(error.hint("one host a line; quote values that hold spaces"));
+            continue;
+        };
+        let value = python_literal::value(value, &place);
+        for name in &names {
+            draft.host_var(name, key, Var::Source(value.clone()));
+        }
+    }
+}
+
+/// A word with its quotes removed, and its position in the line.
+struct Word {
+    text: String,
+    start: usize,
+    length: usize,
+}
+
+impl Word {
+    /// Returns the source position of this word, given that of its line.
+    fn at(&self, line: &Place) -> Place {
+        let number = |n: usize| u32::try_from(n).unwrap_or(u32::MAX);
+        Place {
+            column: line.column.saturating_add(number(self.start)),
+            length: number(self.length),
+            ..line.clone()
+        }
+    }
+}
+
+/// Splits a line like a shell, honouring quotes, backslashes and `#` comments.
+fn words(line: &str) -> Result<Vec<Word>, String> {
+    let mut words: Vec<Word> = Vec::new();
+    let mut open: Option<Word> = None;
+    let mut quote: Option<char> = None;
+    let mut chars = line.chars().enumerate().peekable();
+    while let Some((index, c)) = chars.next() {
+        if quote.is_none() && c.is_whitespace() {
+            words.extend(open.take());
+            continue;
+        }
+        if quote.is_none() && c == '#' {
+            break;
+        }
+        let word =
+            open.get_or_insert_with(|| Word { text: String::new(), start: index, length: 0 });
+        match (quote, c) {
+            (Some(q), c) if c == q => quote = None,
+            (None, '\'' | '"') => quote = Some(c),
+            (None, '\\') => word.text.push(chars.next().ok_or("a backslash ends the line")?.1),
+            (Some('"'), '\\') if matches!(chars.peek(), Some((_, '"' | '\\'))) => {
+                word.text.extend(chars.next().map(|(_, c)| c))
+            }
+            _ => word.text.push(c),
+        }
+        word.length = chars.peek().map_or(line.chars().count(), |(next, _)| *next) - word.start;
+    }
+    if let Some(q) = quote {
+        return Err(format!("the quote `{q}` is never closed"));
+    }
+    words.extend(open);
+    Ok(words)
+}

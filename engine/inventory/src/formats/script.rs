@@ -1,0 +1,202 @@
+//! Inventories that a program prints as JSON: executable scripts called with `--list`, and
+//! Ansible's inventory plugins.
+
+use crate::builder::InventoryBuilder;
+use crate::{Var, host_names};
+use indexmap::IndexSet;
+use language::diagnostic::{Diagnostic, Result};
+use language::source::Place;
+use playbook::library;
+use protocol::value::{Map, Value};
+use std::path::Path;
+use std::process::{Command, Stdio};
+
+/// Runs an inventory script and parses its output.
+///
+/// # Errors
+/// Fails if the script cannot be run, fails, or prints invalid output. The error includes its
+/// stderr.
+pub(crate) fn read(path: &Path, draft: &mut InventoryBuilder) -> Result<()> {
+    // A bare file name would be looked up in `PATH`.
+    let program = path.canonicalize().unwrap_or_else(|_| path.to_owned());
+    listed(path, &|args| run(path, Command::new(&program).args(args)), draft)
+}
+
+/// Runs the inventory plugin named in a file, using an installed ansible-core. Returns `None` if
+/// ansible-core is not installed.
+pub(crate) fn of_plugin(path: &Path, draft: &mut InventoryBuilder) -> Option<Result<()>> {
+    let python = &library::installed()?.python;
+    let ask = |args: &[&str]| {
+        run(
+            path,
+            language::python::module(python, "ansible")
+                .args(["inventory", "--export", "-i"])
+                .arg(path)
+                .args(args),
+        )
+    };
+    Some(listed(path, &ask, draft))
+}
+
+/// Adds the groups and hosts that `ask` returns for `--list`. Calls `--host` for each host's
+/// variables unless the output contains `_meta.hostvars`.
+fn listed(
+    path: &Path,
+    ask: &dyn Fn(&[&str]) -> Result<Value>,
+    draft: &mut InventoryBuilder,
+) -> Result<()> {
+    let output = ask(&["--list"])?;
+    let place = Place::nowhere(&path.display().to_string());
+    let Some(groups) = output.as_map() else {
+        return Err(Box::new(
+            Diagnostic::input("an inventory script must print a JSON dictionary").at(&place),
+        ));
+    };
+    for (name, body) in groups {
+        let name = name.to_string();
+        if name != "_meta" {
+            group(&name, body, &place, draft)?;
+        }
+    }
+    match output.get("_meta").and_then(|m| m.get("hostvars")) {
+        Some(hostvars) => {
+            for (host, vars) in hostvars.as_map().into_iter().flatten() {
+                // Variables of a host that is in no group are ignored.
+                variables(&host.to_string(), vars, draft);
+            }
+        }
+        // Query only the hosts that this script listed, because it may not recognise others.
+        None => {
+            for host in hosts_of(groups) {
+                match ask(&["--host", &host]) {
+                    Ok(vars) => variables(&host, &vars, draft),
+                    // Only warn, so that the other hosts keep their variables.
+                    Err(error) => {
+                        draft.warn(error.note(format!("`{host}` has no variables of this script")))
+                    }
+                }
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Returns the distinct hosts in the script's output.
+fn hosts_of(groups: &Map) -> IndexSet<String> {
+    let listed = |body: &Value| {
+        body.as_list().or_else(|| body.get("hosts")?.as_list()).unwrap_or_default().to_vec()
+    };
+    groups
+        .iter()
+        .filter(|(name, _)| name.as_str() != Some("_meta"))
+        .flat_map(|(_, body)| listed(body))
+        .map(|host| host.to_string())
+        .collect()
+}
+
+/// Sets the entries of the dictionary `vars` as host variables that are never rendered.
+fn variables(host: &str, vars: &Value, draft: &mut InventoryBuilder) {
+    for (key, value) in vars.as_map().into_iter().flatten() {
+        draft.host_var(host, &key.to_string(), Var::Data(value.clone()));
+    }
+}
+
+/// Adds one group of a script's JSON output, with its hosts, children and variables.
+fn group(name: &str, body: &Value, place: &Place, draft: &mut InventoryBuilder) -> Result<()> {
+    draft.group(name);
+    let malformed = |what: &str| {
+        Box::new(
+            Diagnostic::input(format!("{what} of group `{name}` in the script's output")).at(place),
+        )
+    };
+    if let Some(hosts) = body.as_list() {
+        return hosts.iter().try_for_each(|host| add_host(host, name, place, draft));
+    }
+    let map = body
+        .as_map()
+        .ok_or_else(|| malformed("neither a list of hosts nor a dictionary is the value"))?;
+    let sections = ["hosts", "vars", "children"];
+    if !map.is_empty() && !sections.iter().any(|s| map.contains_key(*s)) {
+        // The legacy form: a single host with its variables.
+        add_host(&Value::str(name), name, place, draft)?;
+        variables(name, body, draft);
+        return Ok(());
+    }
+    for host in list(map, "hosts").ok_or_else(|| malformed("`hosts` is not a list"))? {
+        add_host(host, name, place, draft)?;
+    }
+    for child in list(map, "children").ok_or_else(|| malformed("`children` is not a list"))? {
+        draft.child(name, &child.to_string(), place);
+    }
+    for (key, value) in map.get("vars").and_then(Value::as_map).into_iter().flatten() {
+        draft.group_var(name, &key.to_string(), Var::Data(value.clone()));
+    }
+    Ok(())
+}
+
+/// Returns the list under `key`, which is empty if the key is missing or null. Returns `None` for
+/// any other type.
+fn list<'a>(map: &'a Map, key: &str) -> Option<&'a [Value]> {
+    match map.get(key) {
+        None | Some(Value::Null) => Some(&[]),
+        Some(value) => value.as_list(),
+    }
+}
+
+fn add_host(host: &Value, group: &str, place: &Place, draft: &mut InventoryBuilder) -> Result<()> {
+    let name = host.to_string();
+    if let Some(why) = host_names::refusal(&name) {
+        return Err(Box::new(
+            Diagnostic::input(format!("`{}` is not a host", name.escape_debug()))
+                .at(place)
+                .label(why),
+        ));
+    }
+    draft.host(&name, group);
+    Ok(())
+}
+
+/// Runs the command of the inventory script `path` and parses its stdout as JSON.
+fn run(path: &Path, command: &mut Command) -> Result<Value> {
+    let args: Vec<_> = command.get_args().map(|word| word.to_string_lossy().into_owned()).collect();
+    let call = format!("{} {}", path.display(), args.join(" "));
+    let failed = |summary: String| {
+        Diagnostic::input(summary).at(&Place::nowhere(&path.display().to_string()))
+    };
+    let output = language::files::output::of(command.stdin(Stdio::null()), &call).map_err(|e| {
+        Box::new(match e.kind() {
+            std::io::ErrorKind::Other => failed(format!("the inventory script is no use: {e}")),
+            _ => failed("the inventory script cannot be run".into())
+                .note(e.to_string())
+                .hint("check the interpreter in its first line"),
+        })
+    })?;
+    let said = String::from_utf8_lossy(&output.stderr);
+    let with_words = |error: Diagnostic| {
+        if said.trim().is_empty() {
+            error
+        } else {
+            error.note(format!("it said: {}", last_lines(&said)))
+        }
+    };
+    if !output.status.success() {
+        return Err(Box::new(with_words(
+            failed(format!("the inventory script failed: `{call}`"))
+                .note(output.status.to_string()),
+        )));
+    }
+    match serde_json::from_slice::<serde_json::Value>(&output.stdout) {
+        Ok(json) => Ok(Value::from_json(&json)),
+        Err(e) => {
+            let start: String = String::from_utf8_lossy(&output.stdout).chars().take(200).collect();
+            let error = failed(format!("the inventory script printed no JSON: `{call}`"))
+                .note(e.to_string());
+            Err(Box::new(with_words(error.note(format!("its output starts with: {start:?}")))))
+        }
+    }
+}
+
+fn last_lines(text: &str) -> String {
+    let lines: Vec<&str> = text.trim_end().lines().collect();
+    lines[lines.len().saturating_sub(10)..].join("\n")
+}

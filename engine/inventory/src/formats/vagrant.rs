@@ -1,0 +1,332 @@
+//! Vagrant inventories: a directory with a Vagrantfile is read through `vagrant ssh-config`.
+
+use crate::builder::InventoryBuilder;
+use crate::sources::folder_of;
+use crate::{Var, host_names};
+use language::diagnostic::{Diagnostic, Result};
+use language::source::Place;
+use protocol::value::Value;
+use std::io::Write;
+use std::path::Path;
+use std::process::{Command, Output, Stdio};
+use std::time::{Duration, Instant};
+use transport::{last_lines, quote, split_args};
+
+/// A script that prints a machine's bridges, default route and addresses. It needs only a shell and
+/// `ip`.
+const NETWORKS: &str = "for b in /sys/class/net/*/bridge; do b=${b%/bridge}; echo \"bridge ${b##*/}\"; done; \
+    ip -4 route show default; ip -4 -o address show scope global";
+
+/// SSH options that map to host variables.
+const VARIABLES: [(&str, &str); 4] = [
+    ("HostName", "ansible_host"),
+    ("User", "ansible_user"),
+    ("Port", "ansible_port"),
+    ("IdentityFile", "ansible_ssh_private_key_file"),
+];
+
+/// A machine's `Host` block in the SSH configuration.
+#[derive(Debug, Default, PartialEq, Eq)]
+struct Machine {
+    name: String,
+    options: Vec<(String, String)>,
+}
+
+/// How long to wait for another Vagrant process that is using the machines.
+const BUSY_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// Adds the machines of a Vagrantfile, with their connection variables and their private network
+/// address as `private_ip`. Machines whose names differ only in a trailing number form a group.
+///
+/// # Errors
+/// Fails if Vagrant is not installed, has no machines here, or some machines are not running.
+pub(crate) fn read(vagrantfile: &Path, draft: &mut InventoryBuilder) -> Result<()> {
+    let folder = folder_of(vagrantfile);
+    let place = Place::nowhere(&vagrantfile.display().to_string());
+    let ask = || vagrant(&folder, &["ssh-config"]).map_err(|error| Box::new(error.at(&place)));
+    let (began, mut output) = (Instant::now(), ask()?);
+    // `vagrant up` boots machines in parallel, and their configuration is unavailable until they
+    // are ready.
+    while !output.status.success() && is_busy(&output) && began.elapsed() < BUSY_TIMEOUT {
+        std::thread::sleep(Duration::from_secs(1));
+        output = ask()?;
+    }
+    if !output.status.success() {
+        return Err(Box::new(ssh_config_error(&folder, &output).at(&place)));
+    }
+    let config = String::from_utf8_lossy(&output.stdout);
+    let machines = machines(&config)?;
+    if let Some(why) = machines.iter().find_map(|machine| host_names::refusal(&machine.name)) {
+        return Err(Box::new(
+            Diagnostic::input("Vagrant names a machine that cannot be a host")
+                .at(&place)
+                .label(why),
+        ));
+    }
+    let addresses = private_addresses(&config, &machines);
+    for (machine, address) in machines.iter().zip(addresses) {
+        let group =
+            family(&machine.name).filter(|group| machines.iter().all(|other| other.name != *group));
+        draft.host(&machine.name, group.unwrap_or("ungrouped"));
+        for (name, value) in variables(machine) {
+            draft.host_var(&machine.name, name, Var::Data(value));
+        }
+        match address {
+            Ok(Some(address)) => {
+                draft.host_var(&machine.name, "private_ip", Var::Data(Value::from(address)))
+            }
+            Ok(None) => {}
+            Err(words) => {
+                let warning = Diagnostic::input(format!(
+                    "machine `{}` does not tell its private address",
+                    machine.name
+                ))
+                .at(&place);
+                draft.warn(words.into_iter().fold(warning, Diagnostic::note));
+            }
+        }
+    }
+    Ok(())
+}
+
+fn vagrant(folder: &Path, args: &[&str]) -> Result<Output> {
+    let mut command = Command::new("vagrant");
+    command.args(args).current_dir(folder).stdin(Stdio::null());
+    // The working directory selects the machines. Vagrant's update check would only add delay.
+    command
+        .env_remove("VAGRANT_CWD")
+        .env("VAGRANT_CHECKPOINT_DISABLE", "1")
+        .env("VAGRANT_NO_COLOR", "1");
+    language::files::output::of(&mut command, &format!("vagrant {}", args.join(" "))).map_err(
+        |error| {
+            Box::new(match error.kind() {
+                std::io::ErrorKind::NotFound => Diagnostic::input(
+                    "a Vagrantfile is an inventory only where `vagrant` is installed",
+                )
+                .hint("install Vagrant, or name an inventory file of the folder"),
+                _ => Diagnostic::input("cannot start `vagrant`").note(error.to_string()),
+            })
+        },
+    )
+}
+
+/// Returns true if another Vagrant process is using a machine. Vagrant always prints this message
+/// in English.
+fn is_busy(output: &Output) -> bool {
+    String::from_utf8_lossy(&output.stderr)
+        .split_whitespace()
+        .collect::<Vec<_>>()
+        .join(" ")
+        .contains("another Vagrant process")
+}
+
+/// Returns the error for a failed `vagrant ssh-config`. It names the machines that are not running,
+/// which is the usual cause.
+fn ssh_config_error(folder: &Path, output: &Output) -> Diagnostic {
+    let states = vagrant(folder, &["status", "--machine-readable"])
+        .map(|o| String::from_utf8_lossy(&o.stdout).into_owned());
+    let down: Vec<String> = states
+        .iter()
+        .flat_map(|text| stopped(text))
+        .map(|(name, state)| format!("`{name}` ({state})"))
+        .collect();
+    if down.is_empty() {
+        let words = last_lines(&String::from_utf8_lossy(&output.stderr));
+        return words
+            .into_iter()
+            .fold(Diagnostic::input("`vagrant ssh-config` failed"), Diagnostic::note);
+    }
+    let (noun, verb) = if down.len() == 1 { ("machine", "does") } else { ("machines", "do") };
+    Diagnostic::input(format!("{noun} {} {verb} not run", down.join(", "))).hint(format!(
+        "boot what is down: cd {} && vagrant up",
+        quote(&folder.display().to_string())
+    ))
+}
+
+/// Returns the machines that are not running, with their states. Parses the
+/// `time,machine,state,VALUE` rows of `vagrant status --machine-readable`.
+fn stopped(text: &str) -> Vec<(&str, &str)> {
+    let rows = text.lines().map(|line| line.split(',').collect::<Vec<_>>());
+    rows.filter_map(|row| match row[..] {
+        [_, name, "state", state] if state != "running" => Some((name, state)),
+        _ => None,
+    })
+    .collect()
+}
+
+/// Parses the `Host` blocks of an SSH configuration. Values with spaces are quoted.
+fn machines(config: &str) -> Result<Vec<Machine>> {
+    let mut machines: Vec<Machine> = Vec::new();
+    for line in
+        config.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with('#'))
+    {
+        let (key, value) = line.split_once(char::is_whitespace).unwrap_or((line, ""));
+        let value = match value.trim() {
+            quoted if quoted.starts_with('"') => split_args(quoted)?.join(" "),
+            plain => plain.to_owned(),
+        };
+        match machines.last_mut() {
+            _ if key == "Host" => machines.push(Machine { name: value, options: Vec::new() }),
+            Some(machine) => machine.options.push((key.to_owned(), value)),
+            None => {}
+        }
+    }
+    Ok(machines)
+}
+
+/// Converts a machine's SSH options to variables. Options without a matching variable become `ssh`
+/// arguments.
+fn variables(machine: &Machine) -> Vec<(&'static str, Value)> {
+    let mut found: Vec<(&'static str, Value)> = Vec::new();
+    let mut args = Vec::new();
+    for (key, value) in &machine.options {
+        match VARIABLES.iter().find(|(option, _)| option == key) {
+            Some((_, name)) if found.iter().all(|(known, _)| known != name) => {
+                found.push((
+                    name,
+                    value.parse::<i64>().map_or_else(|_| Value::str(value), Value::from),
+                ));
+            }
+            _ if key == "Include" => args.push(format!("-F {}", quote(value))),
+            // A quieter level would hide why `ssh` cannot reach a machine.
+            _ if key == "LogLevel" => args.push("-o LogLevel=ERROR".to_owned()),
+            _ => args.push(format!("-o {}", quote(&format!("{key}={value}")))),
+        }
+    }
+    if !args.is_empty() {
+        found.push(("ansible_ssh_common_args", Value::from(args.join(" "))));
+    }
+    found
+}
+
+/// Returns a machine's name without its trailing number, such as `web` for `web-1` and `web2`.
+/// Returns `None` for a name without a number.
+fn family(name: &str) -> Option<&str> {
+    let family = name.trim_end_matches(|c: char| c.is_ascii_digit());
+    let bare = family.trim_end_matches(['-', '_', '.']);
+    (family.len() < name.len() && !bare.is_empty()).then_some(bare)
+}
+
+/// Queries all machines in parallel for their private addresses. An error contains the messages
+/// from `ssh`.
+fn private_addresses(
+    config: &str,
+    machines: &[Machine],
+) -> Vec<Result<Option<String>, Vec<String>>> {
+    let file = tempfile::NamedTempFile::new()
+        .and_then(|mut file| file.write_all(config.as_bytes()).map(|()| file));
+    let file = match file {
+        Ok(file) => file,
+        Err(error) => return machines.iter().map(|_| Err(vec![error.to_string()])).collect(),
+    };
+    let ask = |machine: &Machine| {
+        let mut ssh = Command::new("ssh");
+        ssh.args(["-o", "LogLevel=ERROR", "-o", "BatchMode=yes", "-o", "ConnectTimeout=10", "-F"])
+            .arg(file.path());
+        let output = ssh
+            .args(["--", &machine.name, NETWORKS])
+            .stdin(Stdio::null())
+            .output()
+            .map_err(|e| vec![e.to_string()])?;
+        match output.status.success() {
+            true => {
+                Ok(private_address(&String::from_utf8_lossy(&output.stdout)).map(str::to_owned))
+            }
+            false => Err(last_lines(&String::from_utf8_lossy(&output.stderr))),
+        }
+    };
+    std::thread::scope(|scope| {
+        let asked: Vec<_> = machines.iter().map(|machine| scope.spawn(|| ask(machine))).collect();
+        asked.into_iter().map(|thread| thread.join().unwrap_or_else(|_| Err(Vec::new()))).collect()
+    })
+}
+
+/// Returns the word that follows `word` in a row.
+fn after<'a>(row: &[&'a str], word: &str) -> Option<&'a str> {
+    row.iter().position(|w| *w == word).and_then(|at| row.get(at + 1).copied())
+}
+
+/// Returns the first address in the output of [`NETWORKS`] that belongs to neither the default
+/// route's interface nor a bridge.
+fn private_address(answer: &str) -> Option<&str> {
+    let rows: Vec<Vec<&str>> =
+        answer.lines().map(|line| line.split_whitespace().collect()).collect();
+    let others: Vec<&str> = rows
+        .iter()
+        .filter_map(|row| match row[..] {
+            ["bridge", name] => Some(name),
+            ["default", ..] => after(row, "dev"),
+            _ => None,
+        })
+        .collect();
+    rows.iter()
+        .filter(|row| row.get(1).is_some_and(|device| !others.contains(device)))
+        .find_map(|row| after(row, "inet")?.split('/').next())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const CONFIG: &str = "Host web-1\n  HostName 127.0.0.1\n  User vagrant\n  Port 2222\n  UserKnownHostsFile /dev/null\n  \
+        StrictHostKeyChecking no\n  IdentityFile \"/home/a b/key\"\n  IdentityFile /more\n  LogLevel FATAL\n\n\
+        Host db\n  HostName 192.168.121.7\n  ProxyCommand ssh -W %h:%p jump\n\n";
+
+    #[test]
+    fn ssh_configuration_becomes_variables() {
+        let machines = machines(CONFIG).unwrap();
+        assert_eq!(machines.iter().map(|m| m.name.as_str()).collect::<Vec<_>>(), ["web-1", "db"]);
+        let shown = |machine| {
+            variables(machine)
+                .iter()
+                .map(|(name, value)| format!("{name}: {value}"))
+                .collect::<Vec<_>>()
+        };
+        assert_eq!(
+            shown(&machines[0]),
+            [
+                "ansible_host: 127.0.0.1",
+                "ansible_user: vagrant",
+                "ansible_port: 2222",
+                "ansible_ssh_private_key_file: /home/a b/key",
+                "ansible_ssh_common_args: -o UserKnownHostsFile=/dev/null -o StrictHostKeyChecking=no -o IdentityFile=/more -o LogLevel=ERROR",
+            ]
+        );
+        assert_eq!(
+            shown(&machines[1]),
+            [
+                "ansible_host: 192.168.121.7",
+                "ansible_ssh_common_args: -o 'ProxyCommand=ssh -W %h:%p jump'"
+            ]
+        );
+    }
+
+    #[test]
+    fn names_with_numbers_are_families() {
+        for (name, group) in [
+            ("web-1", Some("web")),
+            ("web2", Some("web")),
+            ("my_app_03", Some("my_app")),
+            ("db", None),
+            ("7", None),
+        ] {
+            assert_eq!(family(name), group, "{name}");
+        }
+    }
+
+    #[test]
+    fn machines_that_do_not_run_are_named() {
+        let text = "1,a,metadata,provider,libvirt\n1,a,state,running\n1,b,state,poweroff\n1,b,state-human-short,poweroff\n2,c,state,not_created\n";
+        assert_eq!(stopped(text), [("b", "poweroff"), ("c", "not_created")]);
+    }
+
+    #[test]
+    fn the_private_address_is_not_the_way_out() {
+        let answer = "bridge docker0\ndefault via 10.0.2.2 dev eth0 proto dhcp src 10.0.2.15 metric 100\n\
+            2: eth0    inet 10.0.2.15/24 brd 10.0.2.255 scope global dynamic eth0\\       valid_lft 86282sec\n\
+            3: docker0    inet 172.17.0.1/16 scope global docker0\\       valid_lft forever\n\
+            4: eth1    inet 172.31.99.10/24 brd 172.31.99.255 scope global eth1\\       valid_lft forever\n";
+        assert_eq!(private_address(answer), Some("172.31.99.10"));
+        assert_eq!(private_address(answer.split("4:").next().unwrap()), None);
+    }
+}

@@ -1,0 +1,212 @@
+//! Built-in inventory plugins, which fetch hosts from a service. An inventory file selects one with
+//! `plugin:`.
+//!
+//! To add a plugin, define a [`Plugin`] in a file below `plugins/` and list it in [`ALL`]. A plugin
+//! only queries its service and extracts hosts from the response. This module handles the rest for
+//! all plugins: names, groups, variables, `compose`, `groups`, `keyed_groups` and caching.
+
+mod cache;
+mod clouds;
+mod consul;
+mod hostnames;
+mod machines;
+mod netbox;
+mod ssh_config;
+mod terraform;
+mod terraform_backend;
+
+use super::builder::InventoryBuilder;
+use super::formats::constructed;
+use super::options::Options;
+use super::{Var, host_names};
+use clouds::{
+    aws_ec2, aws_rds, azure_rm, digitalocean, gcp_compute, hcloud, linode, openstack, vultr,
+};
+use host::files::content::large_content::LargeContent;
+use host::{Blobs, Host};
+use indexmap::IndexMap;
+use language::diagnostic::{Diagnostic, Result};
+use language::yaml::Node;
+use machines::{docker_containers, kubernetes, libvirt, proxmox, vmware};
+use protocol::outcome::ModuleError;
+use protocol::value::{Map, Value};
+use std::sync::Arc;
+
+/// All plugins.
+const ALL: [&Plugin; 21] = [
+    &aws_ec2::PLUGIN,
+    &aws_rds::PLUGIN,
+    &azure_rm::PLUGIN,
+    &consul::PLUGIN,
+    &digitalocean::PLUGIN,
+    &docker_containers::PLUGIN,
+    &gcp_compute::PLUGIN,
+    &hcloud::PLUGIN,
+    &kubernetes::PLUGIN,
+    &libvirt::PLUGIN,
+    &linode::PLUGIN,
+    &netbox::PLUGIN,
+    &openstack::PLUGIN,
+    &proxmox::PLUGIN,
+    &ssh_config::PLUGIN,
+    &terraform::STATE,
+    &terraform::PROVIDER,
+    &vmware::MACHINES,
+    &vmware::HOSTS,
+    &vmware::EARLIER,
+    &vultr::PLUGIN,
+];
+
+/// The definition of an inventory plugin.
+struct Plugin {
+    /// Its fully qualified name.
+    name: &'static str,
+    /// Its former fully qualified names.
+    earlier: &'static [&'static str],
+    /// The required suffixes of its file names, before `.yml` or `.yaml`. If empty, any name is
+    /// accepted.
+    endings: &'static [&'static str],
+    /// Options that only Ansible's own plugin supports. Using one requires an installed
+    /// ansible-core.
+    beyond: &'static [&'static str],
+    /// The group to which all of its hosts are added.
+    group: Option<&'static str>,
+    /// Queries the service. The response is what gets cached.
+    ask: fn(&Options<'_>) -> Result<Value>,
+    /// Extracts the hosts and groups from a response.
+    hosts: fn(&Value, &Options<'_>) -> Result<Findings>,
+}
+
+/// The hosts, groups and warnings extracted from a response.
+#[derive(Debug, Default)]
+struct Findings {
+    hosts: Vec<Found>,
+    groups: Vec<FoundGroup>,
+    warnings: Vec<Diagnostic>,
+}
+
+/// A group reported by a service.
+#[derive(Debug)]
+struct FoundGroup {
+    name: String,
+    children: Vec<String>,
+    vars: Map,
+}
+
+/// A host reported by a service.
+#[derive(Debug, Default)]
+struct Found {
+    /// Its inventory names, usually just one.
+    names: Vec<String>,
+    /// Its variables.
+    vars: Map,
+    /// Data that only the file's expressions can see. It takes precedence over the variables.
+    facts: Map,
+    /// Its groups, in addition to those that the file constructs.
+    groups: Vec<String>,
+}
+
+/// An empty blob store, because service queries need no file content.
+struct NoContent;
+
+impl Blobs for NoContent {
+    fn fetch(&mut self, hash: &str) -> Result<LargeContent, ModuleError> {
+        Err(ModuleError::failed(format!("there is no content {hash}")))
+    }
+}
+
+/// Returns a module host for the controller, without file content, for module code that only
+/// queries services.
+fn asking_host() -> Host {
+    Host::new(Box::new(NoContent))
+}
+
+/// Returns the value at a dotted path such as `metadata.name`, or `None` if it is missing or null.
+fn at(value: &Value, way: &str) -> Option<Value> {
+    way.split('.')
+        .try_fold(value.clone(), |at, name| at.get(name).cloned())
+        .filter(|value| !matches!(value, Value::Null))
+}
+
+/// Runs the built-in inventory plugin `named` and adds its hosts. Returns `None` if there is no
+/// such plugin, or if the file uses an option that an installed ansible-core must handle.
+pub(super) fn read(config: &Node, named: &str, draft: &mut InventoryBuilder) -> Option<Result<()>> {
+    let plugin = ALL.into_iter().find(|p| {
+        p.name == named || p.earlier.contains(&named) || playbook::short_name(p.name) == named
+    })?;
+    let asks = |name: &&&str| {
+        config
+            .get(name)
+            .is_some_and(|value| value.raw().truthy() && value.as_str() != Some("false"))
+    };
+    match plugin.beyond.iter().find(asks) {
+        None => Some(run_plugin(plugin, config, draft)),
+        Some(_) if playbook::library::installed().is_some() => None,
+        Some(name) => {
+            let place = config.get(name).map_or_else(|| config.place(), Node::place);
+            let error =
+                Diagnostic::input(format!("`{name}` needs the original plugin `{}`", plugin.name))
+                    .at(place);
+            Some(Err(Box::new(error.hint(
+                "leave it out, or install ansible-core with that collection beside this program",
+            ))))
+        }
+    }
+}
+
+/// Queries a plugin's service or cache, adds the hosts and groups to `draft`, and applies
+/// `compose`, `groups` and `keyed_groups`.
+fn run_plugin(plugin: &Plugin, config: &Node, draft: &mut InventoryBuilder) -> Result<()> {
+    let file = config.place().source.path();
+    let stem = file.file_stem().map(|name| name.to_string_lossy().into_owned()).unwrap_or_default();
+    if !plugin.endings.is_empty() && !plugin.endings.iter().any(|ending| stem.ends_with(ending)) {
+        let names: Vec<String> = plugin
+            .endings
+            .iter()
+            .flat_map(|end| [format!("`{end}.yml`"), format!("`{end}.yaml`")])
+            .collect();
+        let error = Diagnostic::input(format!(
+            "the plugin `{}` does not read a file of this name",
+            plugin.name
+        ))
+        .at(config.place());
+        return Err(Box::new(
+            error.hint(format!("the name has to end with {}", names.join(" or "))),
+        ));
+    }
+    let reading = draft.reading.clone();
+    let options = Options::new(config, &reading);
+    let answer = cache::kept(plugin.name, &options, || (plugin.ask)(&options))?;
+    let Findings { hosts: found, groups, warnings } = (plugin.hosts)(&answer, &options)?;
+    warnings.into_iter().for_each(|warning| draft.warn(warning));
+    for FoundGroup { name, children, vars } in groups {
+        draft.group(&name);
+        children.iter().for_each(|child| draft.child(&name, child, config.place()));
+        vars.iter().for_each(|(variable, value)| {
+            draft.group_var(&name, &variable.to_string(), Var::Data(value.clone()))
+        });
+    }
+    let mut hosts = IndexMap::new();
+    if let Some(group) = plugin.group {
+        draft.group(group);
+    }
+    for Found { names, vars, facts, groups } in found {
+        let facts = Arc::new(facts);
+        for name in names {
+            if let Some(why) = host_names::refusal(&name) {
+                draft.warn(
+                    Diagnostic::input(format!("`{}` is left out: {why}", name.escape_debug()))
+                        .at(config.place()),
+                );
+                continue;
+            }
+            draft.host(&name, plugin.group.unwrap_or("ungrouped"));
+            groups.iter().for_each(|group| draft.host(&name, group));
+            for (variable, value) in &vars {
+                draft.host_var(&name, &variable.to_string(), Var::Data(value.clone()));
+            }
+            hosts.insert(name, facts.clone());
+        }
+    }
+    constructed::of_hosts(&options, &hosts.into_iter().collect::<Vec<_>>(), draft)
+}

@@ -1,0 +1,309 @@
+//! `amazon.aws.aws_ec2`: Amazon EC2 instances.
+//!
+//! Sources: <https://docs.ansible.com/ansible/latest/collections/amazon/aws/aws_ec2_inventory.html>
+//! for the options,
+//! <https://docs.aws.amazon.com/AWSEC2/latest/APIReference/API_DescribeInstances.html> for the API.
+
+use crate::options::Options;
+use crate::plugins::{Findings, Found, Plugin};
+use language::diagnostic::{Diagnostic, Result};
+use protocol::value::{Map, Value};
+use services::aws::{Answer, Chain, Chosen, Client, Query, Shape, endpoint};
+use std::collections::{BTreeMap, HashSet};
+
+pub(in crate::plugins) const PLUGIN: Plugin = Plugin {
+    name: "amazon.aws.aws_ec2",
+    earlier: &[],
+    endings: &["aws_ec2"],
+    beyond: &["route53_enabled", "use_ssm_inventory"],
+    group: Some("aws_ec2"),
+    ask,
+    hosts,
+};
+
+const VERSION: &str = "2016-11-15";
+/// The default state filter. Without it, terminated instances appear in responses for an hour.
+const DEFAULT_STATES: [&str; 4] = ["running", "pending", "stopping", "stopped"];
+
+/// One filter with its values.
+type Filter = (String, Vec<String>);
+
+/// Reads the AWS connection options. Returns the choice of credentials, and the region and endpoint
+/// URL if they are set.
+pub(in crate::plugins) fn connection(
+    options: &Options<'_>,
+) -> Result<(Chosen, Option<String>, Option<String>)> {
+    let key = options.text(&["access_key", "aws_access_key_id", "aws_access_key"])?;
+    let secret = options.text(&["secret_key", "aws_secret_access_key", "aws_secret_key"])?;
+    let token = options.text(&["session_token", "aws_session_token"])?;
+    let profile = options.text(&["profile", "aws_profile"])?;
+    if let (Some(_), Some(profile)) = (&key, &profile) {
+        let error =
+            Diagnostic::input(format!("`access_key` and `profile` ({profile}) exclude each other"))
+                .at(options.file.place());
+        return Err(Box::new(error.hint("leave one of them out")));
+    }
+    let chosen = Chosen {
+        key: key.zip(secret).map(|(key, secret)| (key, secret, token)),
+        profile,
+        role: options.text(&["assume_role_arn", "iam_role_arn"])?,
+    };
+    let around = &options.around;
+    let region = options
+        .text(&["region", "aws_region"])?
+        .or_else(|| around.get("AWS_REGION").map(str::to_owned));
+    let url = options
+        .text(&["endpoint_url", "aws_endpoint_url"])?
+        .or_else(|| around.get("AWS_URL").map(str::to_owned));
+    Ok((chosen, region, url))
+}
+
+/// Resolves the credentials and returns a client for an AWS service in one region, at `url` or else
+/// at its default endpoint.
+pub(in crate::plugins) fn connection_of<'a>(
+    service: &'static str,
+    region: &str,
+    url: Option<&str>,
+    chosen: &Chosen,
+    options: &'a Options<'_>,
+) -> Result<Client<'a>> {
+    let chain = Chain::new(&options.around, region);
+    let credentials = chain.find(chosen).map_err(|failure| options.failed(*failure))?;
+    let usual =
+        || endpoint(service, region, chain.profile(chosen), &chain.profiles, &options.around);
+    let endpoint = url.map_or_else(usual, |url| url.trim_end_matches('/').to_owned());
+    Ok(Client {
+        service,
+        region: region.to_owned(),
+        endpoint,
+        credentials,
+        around: &options.around,
+    })
+}
+
+/// Fetches the EC2 instances that pass the include and exclude filters, in the configured regions
+/// or all regions, sorted by ID.
+fn ask(options: &Options<'_>) -> Result<Value> {
+    let (chosen, region, url) = connection(options)?;
+    let first = region.unwrap_or_else(|| "us-east-1".into());
+    let chain = Chain::new(&options.around, &first);
+    let credentials = chain.find(&chosen).map_err(|failure| options.failed(*failure))?;
+    let client = |region: &str| Client {
+        service: "ec2",
+        region: region.to_owned(),
+        endpoint: url.clone().unwrap_or_else(|| {
+            endpoint("ec2", region, chain.profile(&chosen), &chain.profiles, &options.around)
+        }),
+        credentials: credentials.clone(),
+        around: &options.around,
+    };
+    let mut regions = options.texts("regions")?;
+    if regions.is_empty() {
+        regions = regions_of(&client(&first), options)?;
+    }
+    let strict = options.flag("strict_permissions", true)?;
+    let (excluded, included) = (filters(options, "exclude_filters")?, included(options)?);
+    // Query the exclude filters too, because only the service can evaluate a filter.
+    let questions: Vec<(bool, &Vec<Filter>, &String)> = [(false, &excluded), (true, &included)]
+        .into_iter()
+        .flat_map(|(wanted, filters)| filters.iter().map(move |filters| (wanted, filters)))
+        .flat_map(|(wanted, filters)| regions.iter().map(move |region| (wanted, filters, region)))
+        .collect();
+    let answers = services::side_by_side(&questions, |(_, filters, region)| {
+        match instances(&client(region), filters) {
+            Err(failure) if !strict && failure.status == Some(403) => Ok(Vec::new()),
+            answer => answer,
+        }
+    })
+    .map_err(|failure| options.failed(*failure))?;
+    let id =
+        |instance: &Value| instance.get("instance_id").map(ToString::to_string).unwrap_or_default();
+    let of = |kind: bool| {
+        questions
+            .iter()
+            .zip(&answers)
+            .filter(move |((wanted, ..), _)| *wanted == kind)
+            .flat_map(|(_, found)| found)
+    };
+    let without: HashSet<String> = of(false).map(id).collect();
+    let found: BTreeMap<String, &Value> = of(true)
+        .map(|instance| (id(instance), instance))
+        .filter(|(id, _)| !without.contains(id))
+        .collect();
+    Ok(Value::list(found.into_values().cloned()))
+}
+
+/// Returns the regions that the account has enabled.
+pub(in crate::plugins) fn regions_of(
+    client: &Client<'_>,
+    options: &Options<'_>,
+) -> Result<Vec<String>> {
+    let answer = client
+        .ask(&Query::new("DescribeRegions", VERSION))
+        .map_err(|failure| options.failed(*failure))?;
+    let regions = answer.at(&["regionInfo"]).into_iter().flat_map(|id| answer.children(id));
+    Ok(regions
+        .filter_map(|(_, region)| answer.child(region, "regionName"))
+        .map(|name| answer.content(name))
+        .collect())
+}
+
+/// Fetches the instances that match one filter set, each with its reservation, owner and requester
+/// IDs.
+fn instances(client: &Client<'_>, filters: &[Filter]) -> services::Result<Vec<Value>> {
+    let mut query = Query::new("DescribeInstances", VERSION);
+    for (number, (name, values)) in filters.iter().enumerate() {
+        query = query.with(format!("Filter.{}.Name", number + 1), name);
+        for (place, value) in values.iter().enumerate() {
+            query = query.with(format!("Filter.{}.Value.{}", number + 1, place + 1), value);
+        }
+    }
+    let mut found = Vec::new();
+    client.pages(&query, "NextToken", |answer| {
+        for (_, reservation) in
+            answer.at(&["reservationSet"]).into_iter().flat_map(|id| answer.children(id))
+        {
+            of_reservation(answer, reservation, &mut found);
+        }
+        answer.text(&["nextToken"])
+    })?;
+    Ok(found)
+}
+
+/// Appends the instances of one reservation in the XML response to `found`, with the reservation,
+/// owner and requester IDs.
+fn of_reservation(answer: &Answer, reservation: usize, found: &mut Vec<Value>) {
+    let text = |name: &str| {
+        answer.child(reservation, name).map_or(Value::str(""), |id| Value::from(answer.content(id)))
+    };
+    let around = [
+        ("owner_id", text("ownerId")),
+        ("reservation_id", text("reservationId")),
+        ("requester_id", text("requesterId")),
+    ];
+    for (_, id) in
+        answer.child(reservation, "instancesSet").into_iter().flat_map(|id| answer.children(id))
+    {
+        let mut instance = Shape("Instance").read(answer, id);
+        instance.extend(around.iter().map(|(name, value)| (Value::str(name), value.clone())));
+        found.push(Value::from(instance));
+    }
+}
+
+/// Returns the filter sets listed in an option.
+fn filters(options: &Options<'_>, name: &str) -> Result<Vec<Vec<Filter>>> {
+    options.list(name)?.iter().map(|set| parse_filter_set(set, options, name)).collect()
+}
+
+/// Returns the filter sets to query: `filters` and each entry of `include_filters`, or one default
+/// set if neither is given.
+fn included(options: &Options<'_>) -> Result<Vec<Vec<Filter>>> {
+    let mut all = filters(options, "include_filters")?;
+    let own = options.value(&["filters"])?.filter(Value::truthy);
+    if own.is_some() || all.is_empty() {
+        all.insert(
+            0,
+            parse_filter_set(&own.unwrap_or_else(|| Map::default().into()), options, "filters")?,
+        );
+    }
+    Ok(all)
+}
+
+/// Converts a dictionary into EC2 filters. Adds a filter that excludes terminated instances, unless
+/// the dictionary filters by state.
+fn parse_filter_set(set: &Value, options: &Options<'_>, name: &str) -> Result<Vec<Filter>> {
+    let pairs =
+        set.as_map().ok_or_else(|| options.wrong(name, "names filters with their values", set))?;
+    let texts = |value: &Value| {
+        value.as_list().map_or_else(
+            || vec![filter_text(value)],
+            |items| items.iter().map(filter_text).collect(),
+        )
+    };
+    let mut filters: Vec<Filter> =
+        pairs.iter().map(|(name, value)| (name.to_string(), texts(value))).collect();
+    if !filters.iter().any(|(name, _)| name == "instance-state-name") {
+        filters.push(("instance-state-name".into(), DEFAULT_STATES.map(str::to_owned).to_vec()));
+    }
+    Ok(filters)
+}
+
+/// Returns a filter value as a string. Booleans are lowercase, because the API accepts `true` but
+/// not `True`.
+fn filter_text(value: &Value) -> String {
+    value.as_bool().map_or_else(|| value.to_string(), |flag| flag.to_string())
+}
+
+/// Turns the fetched instances into inventory hosts, named by the option `hostnames`.
+fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
+    let names = options.list("hostnames")?;
+    let all = options.flag("allow_duplicated_hosts", false)?;
+    let tag_keys = options.flag("use_contrib_script_compatible_ec2_tag_keys", false)?;
+    let (before, after) = (
+        options.text(&["hostvars_prefix"])?.unwrap_or_default(),
+        options.text(&["hostvars_suffix"])?.unwrap_or_default(),
+    );
+    let mut found = Vec::new();
+    for instance in answer.as_list().unwrap_or_default() {
+        let mut called = crate::plugins::hostnames::of(instance, &names, options)?;
+        if !all {
+            called.truncate(1);
+        }
+        if !called.is_empty() {
+            let vars = variables(instance, tag_keys);
+            let named = |(name, value): (Value, Value)| {
+                (Value::from(format!("{before}{name}{after}")), value)
+            };
+            let vars = if before.is_empty() && after.is_empty() {
+                vars
+            } else {
+                vars.into_iter().map(named).collect()
+            };
+            found.push(Found { names: called, vars, ..Found::default() });
+        }
+    }
+    Ok(Findings { hosts: found, ..Findings::default() })
+}
+
+/// Returns the host variables of an instance: its attributes, its tags by name and the region of
+/// its zone. `tag_keys` adds `ec2_tag_<name>` for each tag.
+fn variables(instance: &Value, tag_keys: bool) -> Map {
+    let mut vars = instance.as_map().cloned().unwrap_or_default();
+    let tags = tags(instance);
+    if tag_keys {
+        let safe = |name: &str| {
+            name.chars()
+                .map(|c| if c.is_ascii_alphanumeric() || "_-".contains(c) { c } else { '_' })
+                .collect::<String>()
+        };
+        vars.extend(tags.iter().map(|(name, value)| {
+            (Value::from(format!("ec2_tag_{}", safe(&name.to_string()))), value.clone())
+        }));
+    }
+    vars.insert(Value::str("ec2_tags"), tags.clone().into());
+    vars.insert(Value::str("tags"), tags.into());
+    if let Some(mut placement) = instance.get("placement").and_then(Value::as_map).cloned() {
+        let zone = placement.get("availability_zone").map(ToString::to_string).unwrap_or_default();
+        let region: String = zone.chars().take(zone.chars().count().saturating_sub(1)).collect();
+        placement.insert(Value::str("region"), region.into());
+        vars.insert(Value::str("placement"), placement.into());
+    }
+    vars
+}
+
+/// Returns an instance's tags by name.
+pub(in crate::plugins) fn tags(instance: &Value) -> Map {
+    tags_in(instance, "tags")
+}
+
+/// Converts the list of key-value tags in the field `list` to a map.
+pub(in crate::plugins) fn tags_in(found: &Value, list: &str) -> Map {
+    let text = |tag: &Value, name: &str| tag.get(name).cloned().unwrap_or(Value::str(""));
+    found
+        .get(list)
+        .and_then(Value::as_list)
+        .unwrap_or_default()
+        .iter()
+        .map(|tag| (text(tag, "key"), text(tag, "value")))
+        .collect()
+}

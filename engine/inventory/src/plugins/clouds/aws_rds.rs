@@ -1,0 +1,163 @@
+//! `amazon.aws.aws_rds`: Amazon RDS databases.
+//!
+//! Sources: <https://docs.ansible.com/ansible/latest/collections/amazon/aws/aws_rds_inventory.html>
+//! for the options,
+//! <https://docs.aws.amazon.com/AmazonRDS/latest/APIReference/API_DescribeDBInstances.html> for the
+//! API.
+
+use super::aws_ec2::{connection, connection_of, regions_of, tags_in};
+use crate::options::Options;
+use crate::plugins::{Findings, Found, Plugin};
+use language::diagnostic::Result;
+use protocol::value::{Map, Value};
+use services::aws::{Chain, Chosen, Client, Query, Shape, endpoint};
+
+pub(in crate::plugins) const PLUGIN: Plugin = Plugin {
+    name: "amazon.aws.aws_rds",
+    earlier: &[],
+    endings: &["aws_rds"],
+    beyond: &[],
+    group: Some("aws_rds"),
+    ask,
+    hosts,
+};
+
+/// The resource kinds to list: the API action, the list element and the item type.
+const KINDS: [(&str, &str, &str); 2] = [
+    ("DescribeDBInstances", "DBInstances", "DBInstance"),
+    ("DescribeDBClusters", "DBClusters", "DBCluster"),
+];
+
+/// Fetches the RDS instances, and with `include_clusters` the clusters, in the configured regions
+/// or all regions.
+fn ask(options: &Options<'_>) -> Result<Value> {
+    let (chosen, region, url) = connection(options)?;
+    let region = region.unwrap_or_else(|| "us-east-1".into());
+    let mut regions = options.texts("regions")?;
+    if regions.is_empty() {
+        regions =
+            regions_of(&connection_of("ec2", &region, url.as_deref(), &chosen, options)?, options)?;
+    }
+    let kinds = if options.flag("include_clusters", false)? { &KINDS[..] } else { &KINDS[..1] };
+    let filters = options.value(&["filters"])?.unwrap_or_default();
+    let strict = options.flag("strict_permissions", true)?;
+    let first = connection_of("rds", &region, url.as_deref(), &chosen, options)?;
+    let mut questions = Vec::new();
+    for (action, list, structure) in kinds {
+        for region in &regions {
+            questions.push((
+                connection_in(&first, region, url.as_deref(), &chosen, options),
+                *action,
+                *list,
+                *structure,
+            ));
+        }
+    }
+    let found = services::side_by_side(&questions, |(client, action, list, structure)| {
+        match databases(client, action, list, structure, &filters) {
+            Err(failure) if !strict && failure.status == Some(403) => Ok(Vec::new()),
+            answer => answer,
+        }
+    });
+    Ok(Value::list(found.map_err(|failure| options.failed(*failure))?.into_iter().flatten()))
+}
+
+/// Returns a copy of the RDS client `first` for another region.
+fn connection_in<'a>(
+    first: &Client<'a>,
+    region: &str,
+    url: Option<&str>,
+    chosen: &Chosen,
+    options: &'a Options<'_>,
+) -> Client<'a> {
+    let chain = Chain::new(&options.around, region);
+    let usual = || endpoint("rds", region, chain.profile(chosen), &chain.profiles, &options.around);
+    Client {
+        region: region.to_owned(),
+        endpoint: url.map_or_else(usual, str::to_owned),
+        ..first.clone()
+    }
+}
+
+/// Fetches all pages of the RDS call `action` with these filters. `list` is the XML element that
+/// contains the results, and `structure` is the item type.
+fn databases(
+    client: &Client<'_>,
+    action: &'static str,
+    list: &str,
+    structure: &'static str,
+    filters: &Value,
+) -> services::Result<Vec<Value>> {
+    let mut query = Query::new(action, "2014-10-31");
+    // Of the instance filters, only `db-cluster-id` applies to clusters.
+    let fits = |name: &str| structure == "DBInstance" || name == "db-cluster-id";
+    let wanted = filters.as_map().into_iter().flatten().filter(|(name, _)| fits(&name.to_string()));
+    for (number, (name, values)) in wanted.enumerate() {
+        let start = format!("Filters.Filter.{}", number + 1);
+        query = query.with(format!("{start}.Name"), name.to_string());
+        let values = values.as_list().map_or_else(|| vec![values.clone()], <[Value]>::to_vec);
+        for (place, value) in values.iter().enumerate() {
+            query = query.with(format!("{start}.Values.Value.{}", place + 1), value.to_string());
+        }
+    }
+    let result = format!("{action}Result");
+    let mut found = Vec::new();
+    client.pages(&query, "Marker", |answer| {
+        for (_, id) in answer.at(&[&result, list]).into_iter().flat_map(|id| answer.children(id)) {
+            found.push(Value::from(Shape(structure).read(answer, id)));
+        }
+        answer.text(&[&result, "Marker"])
+    })?;
+    Ok(found)
+}
+
+/// Converts the fetched databases that have one of the requested statuses to inventory hosts.
+fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
+    let statuses = match options.texts("statuses")? {
+        statuses if statuses.is_empty() => vec!["creating".to_owned(), "available".to_owned()],
+        statuses => statuses,
+    };
+    let (before, after) = (
+        options.text(&["hostvars_prefix"])?.unwrap_or_default(),
+        options.text(&["hostvars_suffix"])?.unwrap_or_default(),
+    );
+    let mut found = Vec::new();
+    for database in answer.as_list().unwrap_or_default() {
+        let text = |names: [&str; 2]| {
+            names
+                .iter()
+                .find_map(|name| database.get(name))
+                .map(ToString::to_string)
+                .unwrap_or_default()
+        };
+        if !statuses
+            .iter()
+            .any(|wanted| wanted == "all" || *wanted == text(["db_instance_status", "status"]))
+        {
+            continue;
+        }
+        let mut vars = database.as_map().cloned().unwrap_or_default();
+        let tags = tags_in(database, "tag_list");
+        let zone = database
+            .get("availability_zone")
+            .or_else(|| database.get("availability_zones")?.as_list()?.first());
+        let zone = zone.map(ToString::to_string).unwrap_or_default();
+        let region: String = zone.chars().take(zone.chars().count().saturating_sub(1)).collect();
+        let more = [
+            ("rds_tags", Value::from(tags.clone())),
+            ("tags", tags.into()),
+            ("region", region.into()),
+        ];
+        vars.extend(more.map(|(name, value)| (Value::str(name), value)));
+        let vars: Map = vars
+            .into_iter()
+            .map(|(name, value)| (Value::from(format!("{before}{name}{after}")), value))
+            .collect();
+        found.push(Found {
+            names: vec![text(["db_instance_identifier", "db_cluster_identifier"])],
+            vars,
+            ..Found::default()
+        });
+    }
+    Ok(Findings { hosts: found, ..Findings::default() })
+}

@@ -1,0 +1,454 @@
+//! `azure.azcollection.azure_rm`: Azure virtual machines, standalone and in scale sets.
+//!
+//! Sources:
+//! <https://docs.ansible.com/ansible/latest/collections/azure/azcollection/azure_rm_inventory.html>
+//! for the options, <https://learn.microsoft.com/en-us/rest/api/compute/virtual-machines/list-all>
+//! and related pages for the API.
+
+use crate::formats::constructed::safe;
+use crate::options::{Options, Pairs};
+use crate::plugins::{Findings, Found, Plugin, at};
+use language::diagnostic::Result;
+use language::template::Scope;
+use language::yaml::Node;
+use protocol::value::{Map, Value};
+use serde_json::Value as Json;
+use services::Api;
+use services::azure::{Account, Chosen, FIELDS};
+use std::collections::HashMap;
+use std::sync::Arc;
+
+pub(in crate::plugins) const PLUGIN: Plugin = Plugin {
+    name: "azure.azcollection.azure_rm",
+    earlier: &[],
+    endings: &["azure_rm"],
+    beyond: &["include_arc_resource_groups", "include_hcivm_resource_groups"],
+    group: None,
+    ask,
+    hosts,
+};
+
+const COMPUTE: &str = "api-version=2024-07-01";
+const NETWORK: &str = "api-version=2024-05-01";
+/// Network interfaces of scale sets can only be queried with this API version.
+const SCALE_SET_NETWORK_VERSION: &str = "api-version=2018-10-01";
+
+/// Resources by lowercased ID, because Azure's IDs are case-insensitive.
+type ResourcesById = HashMap<String, Json>;
+
+/// Returns an Azure resource's lowercased ID, or an empty string if it has none.
+fn id_of(thing: &Json) -> String {
+    thing.get("id").and_then(Json::as_str).unwrap_or_default().to_lowercase()
+}
+
+/// Fetches all items of an Azure list, following `nextLink`.
+fn all(api: &Api<'_>, path: &str) -> services::Result<Vec<Json>> {
+    let next = |page: &Json| {
+        page.get("nextLink")
+            .and_then(Json::as_str)
+            .filter(|link| !link.is_empty())
+            .map(str::to_owned)
+    };
+    api.pages(path, "value", next)
+}
+
+/// Fetches each resource in `wanted` that is missing from `known`, at its ID followed by `end`, and
+/// adds it to `known`. A 403 or 404 is stored as null.
+fn fetch_missing(
+    api: &Api<'_>,
+    wanted: &[String],
+    end: &str,
+    version: &str,
+    known: &mut ResourcesById,
+) -> services::Result<()> {
+    let missing: Vec<&String> = wanted
+        .iter()
+        .filter(|id| !id.is_empty() && !known.contains_key(&id.to_lowercase()))
+        .collect();
+    let found =
+        services::side_by_side(&missing, |id| match api.get(&format!("{id}{end}?{version}")) {
+            // The resource was just deleted, or this account cannot see it.
+            Err(failure) if matches!(failure.status, Some(403 | 404)) => Ok(Json::Null),
+            answer => answer,
+        })?;
+    known.extend(missing.iter().map(|id| id.to_lowercase()).zip(found));
+    Ok(())
+}
+
+/// Returns the strings at the JSON pointer `way` in each item of the array at the pointer `list`,
+/// such as the IDs in a machine's `/properties/networkProfile/networkInterfaces`.
+fn ids(of: &Json, list: &str, way: &str) -> Vec<String> {
+    let items = of.pointer(list).and_then(Json::as_array).into_iter().flatten();
+    items.filter_map(|item| item.pointer(way)?.as_str()).map(str::to_owned).collect()
+}
+
+const INTERFACES_POINTER: &str = "/properties/networkProfile/networkInterfaces";
+const IP_CONFIGURATIONS_POINTER: &str = "/properties/ipConfigurations";
+
+/// Fetches the virtual machines of the configured resource groups and scale sets.
+fn ask(options: &Options<'_>) -> Result<Value> {
+    let mut chosen = Chosen {
+        source: options.text(&["auth_source"])?,
+        profile: options.text(&["profile"])?,
+        ..Chosen::default()
+    };
+    for (name, _) in FIELDS {
+        chosen.fields.extend(options.text(&[name])?.map(|value| (name, value)));
+    }
+    let mut groups = options.texts("include_vm_resource_groups")?;
+    if groups.is_empty() {
+        let usual = options.around.get("ANSIBLE_AZURE_VM_RESOURCE_GROUPS").unwrap_or("*");
+        groups = usual.split(',').map(|name| name.trim().to_owned()).collect();
+    }
+    let sets = options.texts("include_vmss_resource_groups")?;
+    let found = machines(&chosen, &groups, &sets, options);
+    found
+        .map(|found| Value::list(found.iter().map(Value::from_json)))
+        .map_err(|failure| options.failed(*failure))
+}
+
+/// Fetches the virtual machines in the resource groups `groups` and those of the scale sets in the
+/// resource groups `sets`, each with its state, network interfaces and public addresses.
+fn machines(
+    chosen: &Chosen,
+    groups: &[String],
+    sets: &[String],
+    options: &Options<'_>,
+) -> services::Result<Vec<Json>> {
+    let account = Account::find(chosen, &options.around)?;
+    let api = account.manager()?;
+    let root = format!("/subscriptions/{}", account.subscription(&api)?);
+    let places = |groups: &[String]| -> Vec<String> {
+        match groups.iter().any(|name| name == "*") {
+            true => vec![root.clone()],
+            false => groups
+                .iter()
+                .map(|name| format!("{root}/resourceGroups/{}", services::encoded(name)))
+                .collect(),
+        }
+    };
+    let listed = |groups: &[String], kind: &str, version: &str| -> services::Result<Vec<Json>> {
+        let lists = services::side_by_side(&places(groups), |place| {
+            all(&api, &format!("{place}/providers/{kind}?{version}"))
+        })?;
+        Ok(lists.into_iter().flatten().collect())
+    };
+    let mut machines = listed(groups, "Microsoft.Compute/virtualMachines", COMPUTE)?;
+    let table = |items: Vec<Json>| -> ResourcesById {
+        items.into_iter().map(|item| (id_of(&item), item)).collect()
+    };
+    let (mut states, mut cards, mut addresses) =
+        (ResourcesById::new(), ResourcesById::new(), ResourcesById::new());
+    if groups.iter().any(|name| name == "*") && machines.len() > 1 {
+        // Three list requests replace three requests per machine.
+        let running = all(
+            &api,
+            &format!(
+                "{root}/providers/Microsoft.Compute/virtualMachines?{COMPUTE}&statusOnly=true"
+            ),
+        )?;
+        states = running
+            .iter()
+            .filter_map(|one| Some((id_of(one), one.pointer("/properties/instanceView")?.clone())))
+            .collect();
+        cards = table(listed(groups, "Microsoft.Network/networkInterfaces", NETWORK)?);
+        addresses = table(listed(groups, "Microsoft.Network/publicIPAddresses", NETWORK)?);
+    }
+    for set in if sets.is_empty() {
+        Vec::new()
+    } else {
+        listed(sets, "Microsoft.Compute/virtualMachineScaleSets", COMPUTE)?
+    } {
+        let id = set.get("id").and_then(Json::as_str).unwrap_or_default().to_owned();
+        // Machines in flexible scale sets are already in the standalone list.
+        if set.pointer("/properties/orchestrationMode").and_then(Json::as_str) == Some("Flexible") {
+            continue;
+        }
+        cards.extend(table(all(
+            &api,
+            &format!("{id}/networkInterfaces?{SCALE_SET_NETWORK_VERSION}"),
+        )?));
+        for mut machine in
+            all(&api, &format!("{id}/virtualMachines?{COMPUTE}&$expand=instanceView"))?
+        {
+            states.extend(
+                machine
+                    .pointer("/properties/instanceView")
+                    .map(|state| (id_of(&machine), state.clone())),
+            );
+            machine["vmss"] = serde_json::json!({"id": id, "name": set.get("name")});
+            machines.push(machine);
+        }
+    }
+    let own: Vec<String> =
+        machines.iter().filter_map(|machine| machine["id"].as_str()).map(str::to_owned).collect();
+    fetch_missing(&api, &own, "/instanceView", COMPUTE, &mut states)?;
+    let wanted: Vec<String> =
+        machines.iter().flat_map(|machine| ids(machine, INTERFACES_POINTER, "/id")).collect();
+    fetch_missing(&api, &wanted, "", NETWORK, &mut cards)?;
+    let wanted: Vec<String> = cards
+        .values()
+        .flat_map(|card| ids(card, IP_CONFIGURATIONS_POINTER, "/properties/publicIPAddress/id"))
+        .collect();
+    fetch_missing(&api, &wanted, "", NETWORK, &mut addresses)?;
+    for machine in &mut machines {
+        let of = |ids: Vec<String>, known: &ResourcesById| -> Vec<Json> {
+            ids.iter()
+                .filter_map(|id| known.get(&id.to_lowercase()))
+                .filter(|it| !it.is_null())
+                .cloned()
+                .collect()
+        };
+        let own = of(ids(machine, INTERFACES_POINTER, "/id"), &cards);
+        let outside: Vec<Json> = own
+            .iter()
+            .flat_map(|card| {
+                of(
+                    ids(card, IP_CONFIGURATIONS_POINTER, "/properties/publicIPAddress/id"),
+                    &addresses,
+                )
+            })
+            .collect();
+        let state = states.get(&id_of(machine)).cloned().unwrap_or_default();
+        (machine["state"], machine["cards"], machine["addresses"]) =
+            (state, own.into(), outside.into());
+    }
+    Ok(machines)
+}
+
+/// Returns a machine's default host name: its Azure name followed, unless `plain` is true, by four
+/// hex digits of the SHA-1 of its ID to make it unique.
+fn default_host_name(machine: &Value, plain: bool) -> String {
+    let text = |name: &str| machine.get(name).map(ToString::to_string).unwrap_or_default();
+    let digest = host::formats::digest::hex("sha1", text("id").as_bytes()).unwrap_or_default();
+    if plain { text("name") } else { format!("{}_{}", text("name"), &digest[..4]) }
+}
+
+/// Returns a machine's host variables.
+fn variables(machine: &Value, name: &str) -> Map {
+    let text = |way: &str| at(machine, way).map(|value| value.to_string());
+    let list = |way: &str| {
+        at(machine, way).and_then(|list| list.as_list().map(<[Value]>::to_vec)).unwrap_or_default()
+    };
+    let mut cards = list("cards");
+    // Put the primary interface first, because its address is used to connect.
+    cards.sort_by_key(|card| !at(card, "properties.primary").is_some_and(|flag| flag.truthy()));
+    let of_cards = |way: &str| Value::list(cards.iter().filter_map(|card| at(card, way)));
+    let last = |id: &Value| Value::str(id.to_string().rsplit('/').next().unwrap_or_default());
+    let parts: Vec<Value> = cards
+        .iter()
+        .filter_map(|card| at(card, "properties.ipConfigurations"))
+        .filter_map(|all| all.as_list().map(<[Value]>::to_vec))
+        .flatten()
+        .collect();
+    let of_parts =
+        |way: &str| -> Vec<Value> { parts.iter().filter_map(|part| at(part, way)).collect() };
+    let addresses = list("addresses");
+    let outside =
+        |way: &str| -> Vec<Value> { addresses.iter().filter_map(|one| at(one, way)).collect() };
+    let (public, private) =
+        (outside("properties.ipAddress"), of_parts("properties.privateIPAddress"));
+    let status = |kind: &str| {
+        let codes = list("state.statuses")
+            .into_iter()
+            .filter_map(|status| status.get("code").map(ToString::to_string));
+        codes
+            .filter_map(|code| {
+                code.strip_prefix(kind).map(|state| Value::from(state.to_lowercase()))
+            })
+            .next()
+    };
+    let picked = |way: &str, names: &[(&str, &str)]| {
+        at(machine, way).map(|of| {
+            Value::map(names.iter().map(|(name, own)| (*name, at(&of, own).unwrap_or_default())))
+        })
+    };
+    let system = text("properties.storageProfile.osDisk.osType")
+        .unwrap_or_else(|| "unknown".into())
+        .to_lowercase();
+    let disk =
+        picked("properties.storageProfile.osDisk", &[("name", "name"), ("id", "managedDisk.id")])
+            .map(|disk| {
+                let mut disk = disk.as_map().cloned().unwrap_or_default();
+                disk.insert(Value::str("operating_system_type"), Value::str(&system));
+                disk.into()
+            });
+    let data = list("properties.storageProfile.dataDisks");
+    let data = data.iter().map(|disk| {
+        Value::map(
+            [("name", "name"), ("lun", "lun"), ("id", "managedDisk.id")]
+                .map(|(name, way)| (name, at(disk, way).unwrap_or_default())),
+        )
+    });
+    let public_addresses = addresses.iter().map(|one| {
+        Value::map(
+            [("id", "id"), ("name", "name"), ("ipv4_address", "properties.ipAddress")]
+                .map(|(name, way)| (name, at(one, way).unwrap_or_default())),
+        )
+    });
+    let group = text("id").unwrap_or_default().split('/').nth(4).unwrap_or_default().to_owned();
+    let guards = of_cards("properties.networkSecurityGroup.id");
+    let ids = of_cards("id");
+    let empty = || Value::from(Map::default());
+    let mut vars: Map = [
+        ("ansible_host", public.first().or_else(|| private.first()).cloned().unwrap_or_default()),
+        ("availability_zone", at(machine, "zones").unwrap_or_default()),
+        (
+            "computer_name",
+            at(machine, "state.computerName")
+                .or_else(|| at(machine, "properties.osProfile.computerName"))
+                .unwrap_or_default(),
+        ),
+        ("creation_time", at(machine, "properties.timeCreated").unwrap_or_default()),
+        ("data_disks", Value::list(data)),
+        ("default_inventory_hostname", Value::str(name)),
+        ("id", at(machine, "id").unwrap_or_default()),
+        (
+            "image",
+            picked(
+                "properties.storageProfile.imageReference",
+                &["offer", "publisher", "sku", "version"].map(|name| (name, name)),
+            )
+            .unwrap_or_else(empty),
+        ),
+        (
+            "license_type",
+            at(machine, "properties.licenseType").unwrap_or_else(|| Value::str("Unknown")),
+        ),
+        ("location", at(machine, "location").unwrap_or_default()),
+        ("mac_address", of_cards("properties.macAddress")),
+        ("name", at(machine, "name").unwrap_or_default()),
+        ("network_interface", Value::list(ids.as_list().unwrap_or_default().iter().map(last))),
+        ("network_interface_id", ids),
+        ("network_interface_properties", Value::list(cards.iter().cloned())),
+        ("os_disk", disk.unwrap_or_else(empty)),
+        ("os_name", at(machine, "state.osName").unwrap_or_default()),
+        ("os_profile", Value::map([("system", Value::str(&system))])),
+        ("os_version", at(machine, "state.osVersion").unwrap_or_default()),
+        ("plan", at(machine, "plan.name").unwrap_or_default()),
+        ("powerstate", status("PowerState/").unwrap_or_default()),
+        ("private_ipv4_addresses", Value::list(private)),
+        (
+            "provisioning_state",
+            text("properties.provisioningState")
+                .map_or(Value::Null, |state| state.to_lowercase().into()),
+        ),
+        ("public_dns_hostnames", Value::list(outside("properties.dnsSettings.fqdn"))),
+        ("public_ip_address", Value::list(public_addresses)),
+        ("public_ipv4_address", Value::list(public)),
+        ("resource_group", group.to_lowercase().into()),
+        ("resource_type", at(machine, "type").unwrap_or_default()),
+        ("security_group", Value::list(guards.as_list().unwrap_or_default().iter().map(last))),
+        ("security_group_id", guards),
+        ("subnet", Value::list(of_parts("properties.subnet"))),
+        ("tags", at(machine, "tags").unwrap_or_else(empty)),
+        (
+            "virtual_machine_size",
+            at(machine, "properties.hardwareProfile.vmSize").unwrap_or_default(),
+        ),
+        ("vmid", at(machine, "properties.vmId").unwrap_or_default()),
+        ("vmss", at(machine, "vmss").unwrap_or_else(empty)),
+    ]
+    .into_iter()
+    .map(|(name, value)| (Value::str(name), value))
+    .collect();
+    if vars.get("ansible_host").is_some_and(|address| !address.truthy()) {
+        vars.shift_remove("ansible_host");
+    }
+    vars
+}
+
+/// Evaluates the file's expressions for a machine. A failing expression is an error unless
+/// `fail_on_template_errors` is off.
+struct Expressions<'a> {
+    options: &'a Options<'a>,
+    strict: bool,
+}
+
+impl Expressions<'_> {
+    /// Returns a result unchanged in strict mode, and otherwise replaces an error with the default
+    /// value.
+    fn forgiven<T: Default>(&self, said: Result<T>) -> Result<T> {
+        if self.strict { said } else { Ok(said.unwrap_or_default()) }
+    }
+
+    /// Evaluates an expression with the variables `known`. An error yields null, except in strict
+    /// mode.
+    fn value(&self, expression: &Node, known: &Map) -> Result<Value> {
+        let scope: Arc<dyn Scope> = Arc::new(Pairs(Arc::new(known.clone())));
+        self.forgiven(self.options.evaluated(expression, &scope))
+    }
+
+    /// Returns whether any condition in a list option holds, or `None` if the option is not set.
+    fn any(&self, name: &str, known: &Map) -> Result<Option<bool>> {
+        if self.options.file.get(name).is_none() {
+            return Ok(None);
+        }
+        for condition in self.options.conditions(name) {
+            if self.forgiven(self.options.holds(condition, known))? {
+                return Ok(Some(true));
+            }
+        }
+        Ok(Some(false))
+    }
+
+    /// Returns a machine's host name: the first truthy expression in `hostnames`, or else the
+    /// default `usual`.
+    fn name(&self, usual: &str, known: &Map) -> Result<String> {
+        for expression in
+            self.options.file.get("hostnames").and_then(Node::as_list).unwrap_or_default()
+        {
+            if expression.as_str() == Some("default") {
+                return Ok(usual.to_owned());
+            }
+            // If an entry fails or is falsy, try the next one.
+            let scope: Arc<dyn Scope> = Arc::new(Pairs(Arc::new(known.clone())));
+            if let Ok(name) = self.options.evaluated(expression, &scope)
+                && name.truthy()
+            {
+                return Ok(name.to_string());
+            }
+        }
+        Ok(usual.to_owned())
+    }
+
+    /// Returns the entries of a dictionary option, or none if it is unset.
+    fn pairs(&self, name: &str) -> &[(Node, Node)] {
+        self.options.file.get(name).and_then(Node::as_map).unwrap_or_default()
+    }
+}
+
+/// Turns the fetched machines that pass the host filters into inventory hosts, with
+/// `hostvar_expressions` and `conditional_groups` applied.
+fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
+    let plain = options.flag("plain_host_names", false)?;
+    let expressions =
+        Expressions { options, strict: options.flag("fail_on_template_errors", true)? };
+    let mut found = Vec::new();
+    for machine in answer.as_list().unwrap_or_default() {
+        let usual = default_host_name(machine, plain);
+        let mut vars = variables(machine, &usual);
+        let is = |name: &str, wanted: &str| vars.get(name).and_then(Value::as_str) == Some(wanted);
+        let ready = || is("powerstate", "running") && is("provisioning_state", "succeeded");
+        let out = expressions.any("default_host_filters", &vars)?.unwrap_or_else(|| !ready());
+        if out
+            || expressions.any("exclude_host_filters", &vars)? == Some(true)
+            || expressions.any("include_host_filters", &vars)? == Some(false)
+        {
+            continue;
+        }
+        let name = expressions.name(&usual, &vars)?;
+        for (variable, expression) in expressions.pairs("hostvar_expressions") {
+            let value = expressions.value(expression, &vars)?;
+            vars.insert(variable.raw(), value);
+        }
+        let mut groups = Vec::new();
+        for (group, condition) in expressions.pairs("conditional_groups") {
+            if expressions.forgiven(options.holds(condition, &vars))? {
+                groups.push(safe(&group.raw().to_string(), false));
+            }
+        }
+        found.push(Found { names: vec![name], vars, groups, ..Found::default() });
+    }
+    Ok(Findings { hosts: found, ..Findings::default() })
+}

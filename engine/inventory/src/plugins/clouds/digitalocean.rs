@@ -1,0 +1,64 @@
+//! `community.digitalocean.digitalocean`: DigitalOcean droplets.
+//!
+//! Sources:
+//! <https://docs.ansible.com/ansible/latest/collections/community/digitalocean/digitalocean_inventory.html>
+//! for the options, <https://docs.digitalocean.com/reference/api/reference/droplets/#droplets_list>
+//! for the API.
+
+use crate::options::Options;
+use crate::plugins::{Findings, Found, Plugin};
+use language::diagnostic::Result;
+use protocol::value::Value;
+use serde_json::Value as Json;
+use services::{Api, page_of};
+use std::time::Duration;
+
+pub(in crate::plugins) const PLUGIN: Plugin = Plugin {
+    name: "community.digitalocean.digitalocean",
+    earlier: &[],
+    endings: &["do_hosts", "digitalocean", "digital_ocean"],
+    beyond: &[],
+    group: None,
+    ask,
+    hosts,
+};
+
+/// Fetches all droplets from DigitalOcean's API.
+fn ask(options: &Options<'_>) -> Result<Value> {
+    let variables = ["DO_API_TOKEN", "DO_API_KEY", "DO_OAUTH_TOKEN", "OAUTH_TOKEN"];
+    let token = options.needed("DigitalOcean", &["oauth_token", "api_token"], &variables)?;
+    let root =
+        options.text(&["baseurl"])?.unwrap_or_else(|| "https://api.digitalocean.com/v2".into());
+    let api = Api {
+        validate_certs: options.flag("validate_certs", true)?,
+        timeout: Duration::from_secs(options.number("timeout", 30)?),
+        ..Api::new("DigitalOcean", root, &options.around).bearing(&token)
+    };
+    let path = format!("/droplets?per_page={}", options.number("pagination", 200)?);
+    let found =
+        api.pages(&path, "droplets", |page| page_of(&path, page.pointer("/links/pages/next")));
+    found
+        .map(|found| Value::from_json(&Json::Array(found)))
+        .map_err(|failure| options.failed(*failure))
+}
+
+/// Turns the fetched droplets that pass `filters` into inventory hosts.
+fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
+    let prefix = options.text(&["var_prefix"])?.unwrap_or_else(|| "do_".into());
+    let mut found = Vec::new();
+    for droplet in answer.as_list().unwrap_or_default() {
+        let vars = options.attributes(
+            droplet,
+            &["id", "name", "networks", "region", "size_slug"],
+            &prefix,
+        )?;
+        if options.holds_all("filters", &vars)? {
+            found.push(Found {
+                names: droplet.get("name").map(ToString::to_string).into_iter().collect(),
+                vars,
+                ..Found::default()
+            });
+        }
+    }
+    Ok(Findings { hosts: found, ..Findings::default() })
+}

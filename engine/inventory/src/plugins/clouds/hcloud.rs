@@ -1,0 +1,180 @@
+//! `hetzner.hcloud.hcloud`: Hetzner Cloud servers.
+//!
+//! Sources:
+//! <https://docs.ansible.com/ansible/latest/collections/hetzner/hcloud/hcloud_inventory.html> for
+//! the options, <https://docs.hetzner.cloud> for the API.
+
+use crate::options::Options;
+use crate::plugins::{Findings, Found, Plugin, at};
+use language::diagnostic::Result;
+use protocol::value::{Map, Value};
+use serde_json::Value as Json;
+use services::Api;
+
+pub(in crate::plugins) const PLUGIN: Plugin = Plugin {
+    name: "hetzner.hcloud.hcloud",
+    earlier: &[],
+    endings: &["hcloud"],
+    beyond: &[],
+    group: None,
+    ask,
+    hosts,
+};
+
+/// Fetches the servers from Hetzner Cloud's API, and the networks if any server is attached to one.
+fn ask(options: &Options<'_>) -> Result<Value> {
+    let token = options.needed("Hetzner Cloud", &["api_token", "token"], &["HCLOUD_TOKEN"])?;
+    let root = options
+        .text_or(&["api_endpoint"], &["HCLOUD_ENDPOINT"])?
+        .unwrap_or_else(|| "https://api.hetzner.cloud/v1".into());
+    let api = Api::new("Hetzner Cloud", root, &options.around).bearing(&token);
+    let all = |kind: &str, query: &str| {
+        let page = |number: u64| format!("/{kind}?{query}page={number}&per_page=50");
+        let next = |answer: &Json| {
+            answer.pointer("/meta/pagination/next_page").and_then(Json::as_u64).map(page)
+        };
+        api.pages(&page(1), kind, next).map_err(|failure| options.failed(*failure))
+    };
+    let mut query = String::new();
+    if let Some(labels) = options.text(&["label_selector"])? {
+        query += &format!("label_selector={}&", services::encoded(&labels));
+    }
+    for status in options.texts("status")? {
+        query += &format!("status={}&", services::encoded(&status));
+    }
+    let servers = all("servers", &query)?;
+    // Servers refer to their networks only by ID.
+    let is_connected = |server: &Json| {
+        server["private_net"].as_array().is_some_and(|networks| !networks.is_empty())
+    };
+    let networks = if servers.iter().any(is_connected) { all("networks", "")? } else { Vec::new() };
+    let list = |items: Vec<Json>| Value::from_json(&Json::Array(items));
+    Ok(Value::map([("servers", list(servers)), ("networks", list(networks))]))
+}
+
+/// Turns the fetched servers that pass the filter options into inventory hosts.
+fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
+    let list = |name: &str| answer.get(name).and_then(Value::as_list).unwrap_or_default();
+    let wanted: [(Vec<String>, &[&str]); 4] = [
+        (options.texts("locations")?, &["location.name", "datacenter.location.name"]),
+        (options.texts("types")?, &["server_type.name"]),
+        // The option takes OS flavours, such as `debian`.
+        (options.texts("images")?, &["image.os_flavor"]),
+        (options.texts("status")?, &["status"]),
+    ];
+    let first = |server: &Value, ways: &[&str]| ways.iter().find_map(|way| at(server, way));
+    let network = options.text(&["network"])?;
+    let is_network = |known: &&Value| {
+        ["id", "name"].iter().any(|key| known.get(key).map(ToString::to_string) == network)
+    };
+    let network = match network.is_some() {
+        true => Some(
+            list("networks")
+                .iter()
+                .find(is_network)
+                .and_then(|found| found.get("id"))
+                .cloned()
+                .unwrap_or_default(),
+        ),
+        false => None,
+    };
+    let group = options.text(&["group"])?.unwrap_or_else(|| "hcloud".into());
+    let (before, after) = (
+        options.text(&["hostvars_prefix"])?,
+        options.text(&["hostvars_suffix"])?.unwrap_or_default(),
+    );
+    let before = before.unwrap_or_else(|| "hcloud_".into());
+    let address = options.text(&["connect_with"])?.unwrap_or_else(|| "public_ipv4".into());
+    let mut found = Vec::new();
+    for server in list("servers") {
+        let fits = |(names, ways): &(Vec<String>, &[&str])| {
+            names.is_empty()
+                || first(server, ways).is_some_and(|it| names.contains(&it.to_string()))
+        };
+        let own = server.get("private_net").and_then(Value::as_list).unwrap_or_default();
+        let inside = network
+            .as_ref()
+            .map(|network| own.iter().find(|one| one.get("network") == Some(network)));
+        if !wanted.iter().all(fits) || inside == Some(None) {
+            continue;
+        }
+        let private = inside.flatten().and_then(|one| one.get("ip")).cloned();
+        let vars = variables(server, own, list("networks"), private);
+        let get = |name: &str| vars.get(name).cloned();
+        let address = match address.as_str() {
+            "public_ipv4" => get("ipv4"),
+            "public_ipv6" => get("ipv6"),
+            "private_ipv4" => get("private_ipv4"),
+            "hostname" => get("name"),
+            "ipv4_dns_ptr" => at(server, "public_net.ipv4.dns_ptr"),
+            other => {
+                return Err(options.wrong(
+                    "connect_with",
+                    "names no address of a server",
+                    &Value::str(other),
+                ));
+            }
+        };
+        let mut vars: Map = vars
+            .into_iter()
+            .map(|(name, value)| (Value::from(format!("{before}{name}{after}")), value))
+            .collect();
+        let name = match options.file.get("hostname") {
+            Some(template) if template.as_str().is_some_and(|text| !text.is_empty()) => {
+                options.rendered(template, &vars)?.to_string()
+            }
+            _ => at(server, "name").unwrap_or_default().to_string(),
+        };
+        vars.extend(address.map(|address| (Value::str("ansible_host"), address)));
+        found.push(Found {
+            names: vec![name],
+            vars,
+            groups: vec![group.clone()],
+            ..Found::default()
+        });
+    }
+    Ok(Findings { hosts: found, ..Findings::default() })
+}
+
+/// Returns a server's host variables, without prefix and suffix. `own` lists its private network
+/// attachments, and `private` is its address in the selected network.
+fn variables(server: &Value, own: &[Value], networks: &[Value], private: Option<Value>) -> Map {
+    let six = at(server, "public_net.ipv6.ip").map(|ip| ip.to_string());
+    let (network, mask) = six.as_deref().and_then(|text| text.split_once('/')).unzip();
+    let location = at(server, "location.name").or_else(|| at(server, "datacenter.location.name"));
+    let connected = own.iter().map(|one| {
+        let id = one.get("network").cloned().unwrap_or_default();
+        let name = networks
+            .iter()
+            .find(|network| network.get("id") == Some(&id))
+            .and_then(|network| network.get("name"))
+            .cloned();
+        Value::map([
+            ("id", id),
+            ("name", name.unwrap_or_default()),
+            ("ip", one.get("ip").cloned().unwrap_or_default()),
+        ])
+    });
+    let all = [
+        ("id", at(server, "id")),
+        ("name", at(server, "name")),
+        ("status", at(server, "status")),
+        ("type", at(server, "server_type.name")),
+        ("server_type", at(server, "server_type.name")),
+        ("architecture", at(server, "server_type.architecture")),
+        ("ipv4", at(server, "public_net.ipv4.ip")),
+        // The first address in the server's IPv6 network.
+        ("ipv6", network.map(|network| Value::from(format!("{network}1")))),
+        ("ipv6_network", network.map(Value::str)),
+        ("ipv6_network_mask", mask.map(Value::str)),
+        ("private_ipv4", private),
+        ("private_networks", Some(Value::list(connected))),
+        ("location", location),
+        ("datacenter", at(server, "datacenter.name")),
+        ("image_id", at(server, "image.id")),
+        ("image_name", at(server, "image.name")),
+        ("image_os_flavor", at(server, "image.os_flavor")),
+        ("labels", at(server, "labels")),
+    ];
+    all.into_iter().filter_map(|(name, value)| Some((Value::str(name), value?))).collect()
+}

@@ -1,0 +1,108 @@
+//! `community.general.linode`: Linode instances.
+//!
+//! Sources:
+//! <https://docs.ansible.com/ansible/latest/collections/community/general/linode_inventory.html>
+//! for the options, <https://techdocs.akamai.com/linode-api/reference/get-linode-instances> for the
+//! API.
+
+use crate::options::Options;
+use crate::plugins::{Findings, Found, Plugin, at};
+use language::diagnostic::Result;
+use protocol::value::{Map, Value};
+use serde_json::Value as Json;
+use services::{Api, Failure};
+
+pub(in crate::plugins) const PLUGIN: Plugin = Plugin {
+    name: "community.general.linode",
+    earlier: &[],
+    endings: &["linode"],
+    beyond: &[],
+    group: None,
+    ask,
+    hosts,
+};
+
+/// Fetches all Linode instances, with the details of their addresses if `ip_style` is `api`.
+fn ask(options: &Options<'_>) -> Result<Value> {
+    let token = options.needed("Linode", &["access_token"], &["LINODE_ACCESS_TOKEN"])?;
+    // These are the Linode CLI's environment variables.
+    let host = options.around.get("LINODE_CLI_API_HOST").unwrap_or("api.linode.com");
+    let (scheme, version) = ("LINODE_CLI_API_SCHEME", "LINODE_CLI_API_VERSION");
+    let (scheme, version) = (
+        options.around.get(scheme).unwrap_or("https"),
+        options.around.get(version).unwrap_or("v4"),
+    );
+    let api =
+        Api::new("Linode", format!("{scheme}://{host}/{version}"), &options.around).bearing(&token);
+    let all = |path: &str| {
+        let next = |page: &Json| {
+            let (at, last) = (page.get("page")?.as_u64()?, page.get("pages")?.as_u64()?);
+            (at < last).then(|| format!("{path}?page_size=500&page={}", at + 1))
+        };
+        api.pages(&format!("{path}?page_size=500"), "data", next)
+    };
+    let failed = |failure: Box<Failure>| options.failed(*failure);
+    let mut instances = all("/linode/instances").map_err(failed)?;
+    if options.text(&["ip_style"])?.as_deref() == Some("api") {
+        let told = services::side_by_side(&instances, |one| {
+            api.get(&format!("/linode/instances/{}/ips", one["id"]))
+        })
+        .map_err(failed)?;
+        for (instance, addresses) in instances.iter_mut().zip(told) {
+            instance["addresses"] = addresses;
+        }
+    }
+    Ok(Value::from_json(&Json::Array(instances)))
+}
+
+/// Turns the fetched instances that match `regions`, `types` and `tags` into inventory hosts.
+fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
+    let (regions, types, tags) =
+        (options.texts("regions")?, options.texts("types")?, options.texts("tags")?);
+    let mut found = Vec::new();
+    for instance in answer.as_list().unwrap_or_default() {
+        let text = |name: &str| instance.get(name).map(ToString::to_string).unwrap_or_default();
+        let own: Vec<String> = instance
+            .get("tags")
+            .and_then(Value::as_list)
+            .unwrap_or_default()
+            .iter()
+            .map(ToString::to_string)
+            .collect();
+        let fits =
+            |wanted: &[String], is: &str| wanted.is_empty() || wanted.iter().any(|one| one == is);
+        if !fits(&regions, &text("region"))
+            || !fits(&types, &text("type"))
+            || !tags.is_empty() && !tags.iter().any(|tag| own.contains(tag))
+        {
+            continue;
+        }
+        let mut vars = instance.as_map().cloned().unwrap_or_default();
+        if let Some(addresses) = vars.shift_remove("addresses") {
+            vars.extend(told(&addresses));
+        }
+        let groups = Some(text("group")).filter(|group| !group.is_empty()).into_iter().collect();
+        found.push(Found { names: vec![text("label")], vars, groups, ..Found::default() });
+    }
+    Ok(Findings { hosts: found, ..Findings::default() })
+}
+
+/// Returns the `ipv4` and `ipv6…` host variables with the API's full details of each address, for
+/// `ip_style: api`.
+fn told(addresses: &Value) -> Map {
+    let part = |way: &str| at(addresses, way);
+    let four = ["public", "private", "shared", "reserved"]
+        .iter()
+        .filter_map(|kind| part(&format!("ipv4.{kind}")));
+    let four: Vec<Value> =
+        four.filter_map(|list| list.as_list().map(<[Value]>::to_vec)).flatten().collect();
+    let mut vars = Map::from_iter([(Value::str("ipv4"), Value::list(four))]);
+    for (name, way) in [
+        ("ipv6", "ipv6.slaac"),
+        ("ipv6_link_local", "ipv6.link_local"),
+        ("ipv6_ranges", "ipv6.global"),
+    ] {
+        vars.extend(part(way).map(|value| (Value::str(name), value)));
+    }
+    vars
+}

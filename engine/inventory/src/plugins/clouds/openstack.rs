@@ -1,0 +1,394 @@
+//! `openstack.cloud.openstack`: OpenStack servers.
+//!
+//! Sources:
+//! <https://docs.ansible.com/ansible/latest/collections/openstack/cloud/openstack_inventory.html>
+//! for the options, <https://docs.openstack.org/api-ref/compute/#list-servers-detailed> for the
+//! API, <https://docs.openstack.org/openstacksdk/latest/user/resources/compute/v2/server.html> for
+//! the variable names.
+
+use crate::options::Options;
+use crate::plugins::{Findings, Found, Plugin, at};
+use language::diagnostic::{Diagnostic, Result};
+use protocol::value::{Map, Value};
+use serde_json::Value as Json;
+use services::openstack::Session;
+use services::{Failure, encoded, page_of};
+use std::collections::HashMap;
+use std::path::PathBuf;
+
+pub(in crate::plugins) const PLUGIN: Plugin = Plugin {
+    name: "openstack.cloud.openstack",
+    earlier: &["community.openstack.openstack"],
+    endings: &["openstack"],
+    beyond: &[],
+    group: None,
+    ask,
+    hosts,
+};
+
+/// The server fields to expose, as `variable=api_field`, or as a single name if both are the same.
+const SERVER: &str = "access_ipv4=accessIPv4 access_ipv6=accessIPv6 addresses admin_password=adminPass \
+    availability_zone=OS-EXT-AZ:availability_zone block_device_mapping=block_device_mapping_v2 compute_host=OS-EXT-SRV-ATTR:host config_drive \
+    created_at=created description disk_config=OS-DCF:diskConfig fault flavor_id=flavorRef has_config_drive=config_drive host host_id=hostId \
+    host_status hostname=OS-EXT-SRV-ATTR:hostname hypervisor_hostname=OS-EXT-SRV-ATTR:hypervisor_hostname id image_id=imageRef \
+    instance_name=OS-EXT-SRV-ATTR:instance_name is_locked=locked kernel_id=OS-EXT-SRV-ATTR:kernel_id key_name \
+    launch_index=OS-EXT-SRV-ATTR:launch_index launched_at=OS-SRV-USG:launched_at links locked_reason max_count metadata min_count name networks \
+    personality pinned_availability_zone power_state=OS-EXT-STS:power_state progress project_id=tenant_id \
+    ramdisk_id=OS-EXT-SRV-ATTR:ramdisk_id reservation_id=OS-EXT-SRV-ATTR:reservation_id root_device_name=OS-EXT-SRV-ATTR:root_device_name \
+    scheduler_hints=os:scheduler_hints security_groups server_groups status tags task_state=OS-EXT-STS:task_state \
+    terminated_at=OS-SRV-USG:terminated_at trusted_image_certificates updated_at=updated user_data=OS-EXT-SRV-ATTR:user_data user_id \
+    vm_state=OS-EXT-STS:vm_state";
+const FLAVOR: &str = "description disk ephemeral extra_specs id=original_name is_disabled location name=original_name original_name ram \
+    rxtx_factor swap vcpus";
+const IMAGE: &str = "id links location name properties";
+const ATTACHED: &str =
+    "attachment_id bdm_id delete_on_termination device id location name tag volume_id";
+/// The volume fields that `expand_hostvars` exposes.
+const VOLUME: &str = "attachments availability_zone backup_id cluster_name consistency_group_id=consistencygroup_id consumes_quota created_at \
+    description encryption_key_id extended_replication_status=os-volume-replication:extended_status group_id host=os-vol-host-attr:host id \
+    image_id=imageRef is_encrypted=encrypted is_multiattach=multiattach metadata migration_id=os-vol-mig-status-attr:name_id \
+    migration_status=os-vol-mig-status-attr:migstat name project_id=os-vol-tenant-attr:tenant_id provider_id \
+    replication_driver_data=os-volume-replication:driver_data replication_status scheduler_hints=OS-SCH-HNT:scheduler_hints service_uuid \
+    shared_targets size snapshot_id source_volume_id=source_volid status updated_at user_id volume_image_metadata volume_type volume_type_id";
+
+/// The newest supported microversion of the compute API.
+const MAX_MICROVERSION: (u32, u32) = (2, 96);
+
+/// Picks fields from an API object according to a list of `variable=field` or `field` words.
+/// Missing fields are null.
+fn pick_fields(item: &Value, names: &str) -> Map {
+    let pair = |word: &str| {
+        let (name, source) = word.split_once('=').unwrap_or((word, word));
+        (Value::str(name), item.get(source).cloned().unwrap_or_default())
+    };
+    names.split_whitespace().map(pair).collect()
+}
+
+/// Returns the configured clouds by name, from the first `clouds.yaml` found and from the
+/// environment.
+fn clouds(options: &Options<'_>) -> Result<Vec<(String, Json)>> {
+    let around = &options.around;
+    let mut places: Vec<PathBuf> =
+        options.texts("clouds_yaml_path")?.iter().map(|path| around.path(path)).collect();
+    places.extend(around.get("OS_CLIENT_CONFIG_FILE").map(|path| around.path(path)));
+    for folder in [".", "~/.config/openstack", "/etc/openstack"] {
+        places.extend(
+            ["clouds.yaml", "clouds.yml", "clouds.json"].map(|name| around.path(folder).join(name)),
+        );
+    }
+    places.extend(["/etc/ansible/openstack.yaml", "/etc/ansible/openstack.yml"].map(PathBuf::from));
+    let read = |path: &PathBuf| -> Result<Option<Json>> {
+        let Ok(text) = std::fs::read_to_string(path) else { return Ok(None) };
+        let wrong = |e: serde_yaml::Error| {
+            options
+                .failed(Failure::new(format!("cannot read {}", path.display())).note(e.to_string()))
+        };
+        serde_yaml::from_str(&text).map(Some).map_err(wrong)
+    };
+    let mut found = Vec::new();
+    for path in &places {
+        if let Some(mut known) = read(path)? {
+            // Passwords may be kept in a separate file.
+            if let Some(secure) = read(&path.with_file_name("secure.yaml"))? {
+                merge(&mut known, secure);
+            }
+            found.extend(
+                known
+                    .get("clouds")
+                    .and_then(Json::as_object)
+                    .into_iter()
+                    .flatten()
+                    .map(|(name, cloud)| (name.clone(), cloud.clone())),
+            );
+            break;
+        }
+    }
+    if around.get("OS_AUTH_URL").is_some() {
+        let names = around.pairs().into_iter().filter_map(|(name, value)| {
+            Some((name.strip_prefix("OS_")?.to_lowercase(), Json::from(value)))
+        });
+        let auth: serde_json::Map<String, Json> = names.collect();
+        let region = around.get("OS_REGION_NAME");
+        found.push(("envvars".into(), serde_json::json!({"auth": auth, "region_name": region, "cacert": around.get("OS_CACERT")})));
+    }
+    Ok(found)
+}
+
+/// Merges the JSON `more` into `into`. Objects are merged recursively, and other values are
+/// replaced.
+fn merge(into: &mut Json, more: Json) {
+    match (into, more) {
+        (Json::Object(into), Json::Object(more)) => more
+            .into_iter()
+            .for_each(|(name, value)| merge(into.entry(name).or_insert(Json::Null), value)),
+        (into, more) => *into = more,
+    }
+}
+
+/// Fetches the servers in every region of the configured OpenStack clouds. With several regions or
+/// clouds, a failure is recorded in the result instead of returned, unless `fail_on_errors` is set.
+fn ask(options: &Options<'_>) -> Result<Value> {
+    let wanted = options.texts("only_clouds")?;
+    let known: Vec<(String, Json)> = clouds(options)?
+        .into_iter()
+        .filter(|(name, _)| wanted.is_empty() || wanted.contains(name))
+        .collect();
+    if known.is_empty() {
+        let failure = Failure::new("no cloud of OpenStack is described here");
+        return Err(options.failed(failure.hint(
+            "describe it in `clouds.yaml`, and name it in `only_clouds`, if there is such a list",
+        )));
+    }
+    let mut query = String::new();
+    if options.flag("all_projects", false)? {
+        query += "&all_tenants=True";
+    }
+    for (name, value) in
+        options.value(&["server_filters"])?.unwrap_or_default().as_map().into_iter().flatten()
+    {
+        query += &format!("&{}={}", encoded(&name.to_string()), encoded(&value.to_string()));
+    }
+    let path = format!("/servers/detail?{}", query.trim_start_matches('&'));
+    let expands = options.flag("expand_hostvars", false)?;
+    let places: Vec<(&String, &Json, Option<String>)> = known
+        .iter()
+        .flat_map(|(name, cloud)| regions(cloud).map(move |region| (name, cloud, region)))
+        .collect();
+    let strict = options.flag("fail_on_errors", false)?;
+    let found = services::side_by_side(&places, |(name, cloud, region)| {
+        match fetch_region(name, cloud, region.as_deref(), &path, expands, options) {
+            Err(failure) if !strict && places.len() > 1 => {
+                Ok(Value::map([("failure", Value::from(failure.to_string()))]))
+            }
+            found => found,
+        }
+    });
+    Ok(Value::list(found.map_err(|failure| options.failed(*failure))?))
+}
+
+/// Returns the regions to query for a cloud: its `region_name`, else its `regions`, else a single
+/// `None`.
+fn regions(cloud: &Json) -> impl Iterator<Item = Option<String>> {
+    let name = |one: &Json| {
+        one.as_str()
+            .or_else(|| one.get("name")?.as_str())
+            .filter(|name| !name.is_empty())
+            .map(str::to_owned)
+    };
+    let listed: Vec<Option<String>> =
+        cloud.get("regions").and_then(Json::as_array).into_iter().flatten().map(name).collect();
+    let own = cloud.get("region_name").and_then(name);
+    if listed.is_empty() || own.is_some() { vec![own].into_iter() } else { listed.into_iter() }
+}
+
+/// Logs in to one region of a cloud and fetches its servers from `path` and, with `expands`, its
+/// volumes.
+fn fetch_region(
+    name: &str,
+    cloud: &Json,
+    region: Option<&str>,
+    path: &str,
+    expands: bool,
+    options: &Options<'_>,
+) -> services::Result<Value> {
+    let session = Session::open(name, cloud, region, &options.around)?;
+    let mut nova = session.service("OpenStack's compute service", &["compute"])?;
+    // The server fields in the response depend on the requested microversion.
+    let about = nova.get("/").unwrap_or_default();
+    let version = about.pointer("/version/version").and_then(Json::as_str).and_then(|text| {
+        let (major, minor) = text.split_once('.')?;
+        Some((major.parse::<u32>().ok()?, minor.parse::<u32>().ok()?))
+    });
+    if let Some((major, minor)) = version.map(|version| version.min(MAX_MICROVERSION)) {
+        nova.headers.push(("OpenStack-API-Version".into(), format!("compute {major}.{minor}")));
+    }
+    let next = |links: &str, page: &Json| {
+        let link = page.get(links)?.as_array()?.iter().find(|link| link["rel"] == "next")?;
+        page_of(path, link.get("href"))
+    };
+    let servers = nova.pages(path, "servers", |page| next("servers_links", page))?;
+    let mut volumes = Vec::new();
+    if expands
+        && let Ok(cinder) = session.service(
+            "OpenStack's block storage",
+            &["block-storage", "volumev3", "block-store", "volume"],
+        )
+    {
+        let path = "/volumes/detail";
+        volumes = cinder
+            .pages(path, "volumes", |page| page_of(path, page.pointer("/volumes_links/0/href")))?;
+    }
+    let list = |items: Vec<Json>| Value::from_json(&Json::Array(items));
+    let region = region.map_or(Value::str(""), Value::str);
+    Ok(Value::map([
+        ("cloud", Value::str(name)),
+        ("region", region),
+        ("servers", list(servers)),
+        ("volumes", list(volumes)),
+    ]))
+}
+
+/// Builds a server's `openstack` variable.
+fn openstack_variable(server: &Value, cloud: &Value, expands: bool) -> Map {
+    let mut known = pick_fields(server, SERVER);
+    let text = |name: &str| cloud.get(name).cloned().unwrap_or_default();
+    let mut add = |name: &str, value: Value| known.insert(Value::str(name), value);
+    if let Some(flavor) = server.get("flavor") {
+        let old = flavor.get("original_name").is_none();
+        let mut parts = pick_fields(flavor, FLAVOR);
+        parts.insert(Value::str("is_public"), true.into());
+        parts.extend(flavor.get("id").filter(|_| old).map(|id| (Value::str("id"), id.clone())));
+        add("flavor", parts.into());
+    }
+    add(
+        "image",
+        server
+            .get("image")
+            .filter(|image| image.as_map().is_some())
+            .map_or(Value::Null, |image| pick_fields(image, IMAGE).into()),
+    );
+    let attached = server
+        .get("os-extended-volumes:volumes_attached")
+        .and_then(Value::as_list)
+        .unwrap_or_default();
+    let attached = Value::list(attached.iter().map(|one| pick_fields(one, ATTACHED).into()));
+    let id = server.get("id").cloned().unwrap_or_default();
+    let volumes =
+        cloud.get("volumes").and_then(Value::as_list).unwrap_or_default().iter().filter(|volume| {
+            volume
+                .get("attachments")
+                .and_then(Value::as_list)
+                .into_iter()
+                .flatten()
+                .any(|one| one.get("server_id") == Some(&id))
+        });
+    let volume = |one: &Value| {
+        let mut parts = pick_fields(one, VOLUME);
+        parts.insert(
+            Value::str("is_bootable"),
+            one.get("bootable")
+                .is_some_and(|flag| flag.to_string().eq_ignore_ascii_case("true"))
+                .into(),
+        );
+        Value::from(parts)
+    };
+    add("volumes", if expands { Value::list(volumes.map(volume)) } else { attached.clone() });
+    add("attached_volumes", attached);
+    add("cloud", Value::map([("name", text("cloud")), ("region", text("region"))]));
+    known
+}
+
+/// Returns a server's floating IP address, or else its fixed one. `private` reverses the
+/// preference, and `only_four` excludes IPv6.
+fn address(server: &Value, private: bool, only_four: bool) -> Option<Value> {
+    let all = server
+        .get("addresses")
+        .and_then(Value::as_map)
+        .into_iter()
+        .flatten()
+        .filter_map(|(_, list)| list.as_list())
+        .flatten();
+    let usable: Vec<&Value> = all
+        .filter(|one| !only_four || one.get("version").and_then(Value::as_int) == Some(4))
+        .collect();
+    let of = |kind: &str| {
+        usable
+            .iter()
+            .find(|one| one.get("OS-EXT-IPS:type").is_some_and(|it| it.as_str() == Some(kind)))
+    };
+    let found = if private {
+        of("fixed").or_else(|| of("floating"))
+    } else {
+        of("floating").or_else(|| of("fixed"))
+    };
+    found.or_else(|| usable.first()).and_then(|one| one.get("addr")).cloned()
+}
+
+/// Returns a server's legacy groups: by cloud, region, zone, metadata, ID, flavour and image.
+fn groups(known: &Map) -> Vec<String> {
+    let known = Value::from(known.clone());
+    let text =
+        |way: &str| at(&known, way).map(|value| value.to_string()).filter(|text| !text.is_empty());
+    let (cloud, region, zone) =
+        (text("cloud.name").unwrap_or_default(), text("cloud.region"), text("availability_zone"));
+    let mut all = vec![cloud.clone()];
+    all.extend(region.iter().flat_map(|region| [region.clone(), format!("{cloud}_{region}")]));
+    all.extend(text("metadata.group"));
+    all.extend(
+        text("metadata.groups")
+            .iter()
+            .flat_map(|names| names.split(','))
+            .map(|name| name.trim().to_owned())
+            .filter(|name| !name.is_empty()),
+    );
+    for (name, value) in known.get("metadata").and_then(Value::as_map).into_iter().flatten() {
+        all.push(format!("meta-{name}_{value}"));
+    }
+    all.push(format!("instance-{}", text("id").unwrap_or_default()));
+    all.extend(text("flavor.name").map(|name| format!("flavor-{name}")));
+    all.push(format!("image-{}", text("image.name").unwrap_or_else(|| "None".into())));
+    if let Some(zone) = zone {
+        all.push(zone.clone());
+        all.extend(
+            region.iter().flat_map(|region| {
+                [format!("{region}_{zone}"), format!("{cloud}_{region}_{zone}")]
+            }),
+        );
+    }
+    all
+}
+
+/// Turns the fetched servers into inventory hosts. A host is named by its UUID if that is
+/// configured or its name is not unique.
+fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
+    let (private, only_four) = (options.flag("private", false)?, options.flag("only_ipv4", false)?);
+    let (use_names, all) = (options.flag("use_names", false)?, options.flag("show_all", false)?);
+    let (legacy, expands) =
+        (options.flag("legacy_groups", true)?, options.flag("expand_hostvars", false)?);
+    let by_number = match options.text(&["inventory_hostname"])?.as_deref() {
+        None | Some("name") => false,
+        Some("uuid") => true,
+        Some(other) => {
+            return Err(options.wrong(
+                "inventory_hostname",
+                "is `name` or `uuid`",
+                &Value::str(other),
+            ));
+        }
+    };
+    let mut findings = Findings::default();
+    let mut servers = Vec::new();
+    for cloud in answer.as_list().unwrap_or_default() {
+        if let Some(failure) = cloud.get("failure") {
+            findings.warnings.push(
+                Diagnostic::input(format!("a cloud is left out: {failure}"))
+                    .at(options.file.place()),
+            );
+        }
+        for server in cloud.get("servers").and_then(Value::as_list).unwrap_or_default() {
+            let address = address(server, private, only_four);
+            if all || address.is_some() {
+                servers.push((cloud, server, address));
+            }
+        }
+    }
+    let name = |server: &Value| server.get("name").map(ToString::to_string).unwrap_or_default();
+    let mut count: HashMap<String, usize> = HashMap::new();
+    servers.iter().for_each(|(_, server, _)| *count.entry(name(server)).or_default() += 1);
+    for (cloud, server, address) in servers {
+        let known = openstack_variable(server, cloud, expands);
+        let own = name(server);
+        let id = server.get("id").map(ToString::to_string).unwrap_or_default();
+        let address = if use_names { Some(Value::str(&own)) } else { address };
+        let mut vars: Map = ["ansible_host", "ansible_ssh_host"]
+            .into_iter()
+            .filter_map(|name| Some((Value::str(name), address.clone()?)))
+            .collect();
+        let groups = if legacy { groups(&known) } else { Vec::new() };
+        vars.insert(Value::str("openstack"), known.into());
+        let called =
+            if by_number || count.get(&own).is_some_and(|count| *count > 1) { id } else { own };
+        findings.hosts.push(Found { names: vec![called], vars, groups, ..Found::default() });
+    }
+    Ok(findings)
+}

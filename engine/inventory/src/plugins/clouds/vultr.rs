@@ -1,0 +1,83 @@
+//! `vultr.cloud.vultr`: Vultr instances.
+//!
+//! Sources: <https://docs.ansible.com/ansible/latest/collections/vultr/cloud/vultr_inventory.html>
+//! for the options, <https://www.vultr.com/api/#operation/list-instances> for the API.
+
+use crate::options::Options;
+use crate::plugins::{Findings, Found, Plugin};
+use language::diagnostic::Result;
+use protocol::value::Value;
+use serde_json::Value as Json;
+use services::{Api, encoded};
+use std::time::Duration;
+
+pub(in crate::plugins) const PLUGIN: Plugin = Plugin {
+    name: "vultr.cloud.vultr",
+    earlier: &["ngine_io.vultr.vultr"],
+    endings: &["vultr", "vultr_hosts", "vultr_instances"],
+    beyond: &[],
+    group: None,
+    ask,
+    hosts,
+};
+
+const ATTRIBUTES: [&str; 9] =
+    ["id", "region", "label", "plan", "hostname", "main_ip", "v6_main_ip", "tags", "internal_ip"];
+
+/// Fetches all cloud instances or bare-metal servers from Vultr's API.
+fn ask(options: &Options<'_>) -> Result<Value> {
+    let token = options.needed("Vultr", &["api_key"], &["VULTR_API_KEY"])?;
+    let root = options
+        .text_or(&["api_endpoint"], &["VULTR_API_ENDPOINT"])?
+        .unwrap_or_else(|| "https://api.vultr.com/v2".into());
+    let number = |name: &str, variable: &str, usual: u64| {
+        let given = options.around.get(variable).and_then(|text| text.parse().ok());
+        options.number(name, given.unwrap_or(usual))
+    };
+    let api = Api {
+        validate_certs: options.flag("validate_certs", true)?,
+        timeout: Duration::from_secs(number("api_timeout", "VULTR_API_TIMEOUT", 180)?),
+        ..Api::new("Vultr", root, &options.around).bearing(&token)
+    };
+    let (kind, key) = match options.text(&["instance_type"])?.as_deref() {
+        None | Some("cloud") => ("instances", "instances"),
+        Some("bare_metal") => ("bare-metals", "bare_metals"),
+        Some(other) => {
+            return Err(options.wrong(
+                "instance_type",
+                "is `cloud` or `bare_metal`",
+                &Value::str(other),
+            ));
+        }
+    };
+    let path = format!(
+        "/{kind}?per_page={}",
+        number("api_results_per_page", "VULTR_API_RESULTS_PER_PAGE", 100)?
+    );
+    let next = |page: &Json| {
+        let cursor =
+            page.pointer("/meta/links/next")?.as_str().filter(|cursor| !cursor.is_empty())?;
+        Some(format!("{path}&cursor={}", encoded(cursor)))
+    };
+    let found = api.pages(&path, key, next);
+    found
+        .map(|found| Value::from_json(&Json::Array(found)))
+        .map_err(|failure| options.failed(*failure))
+}
+
+/// Turns the fetched instances that pass `filters` into inventory hosts.
+fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
+    let prefix = options.text(&["variable_prefix"])?.unwrap_or_else(|| "vultr_".into());
+    let mut found = Vec::new();
+    for instance in answer.as_list().unwrap_or_default() {
+        let vars = options.attributes(instance, &ATTRIBUTES, &prefix)?;
+        if options.holds_all("filters", &vars)? {
+            found.push(Found {
+                names: instance.get("label").map(ToString::to_string).into_iter().collect(),
+                vars,
+                ..Found::default()
+            });
+        }
+    }
+    Ok(Findings { hosts: found, ..Findings::default() })
+}

@@ -1,0 +1,114 @@
+//! `consul`: the nodes of a Consul datacenter. Ansible has no equivalent plugin, so the options are
+//! specific to `engine`.
+//!
+//! Sources: <https://developer.hashicorp.com/consul/api-docs/catalog> for the API,
+//! <https://developer.hashicorp.com/consul/commands#environment-variables> for the environment
+//! variables.
+
+use super::{Findings, Found, Plugin};
+use crate::options::Options;
+use language::diagnostic::Result;
+use protocol::value::{Map, Value};
+use serde_json::Value as Json;
+use services::{Api, Failure, encoded};
+
+pub(super) const PLUGIN: Plugin = Plugin {
+    name: "engine.consul",
+    earlier: &[],
+    endings: &[],
+    beyond: &[],
+    group: Some("consul"),
+    ask,
+    hosts,
+};
+
+/// Fetches the nodes of Consul's catalogue, each with its services.
+fn ask(options: &Options<'_>) -> Result<Value> {
+    let around = &options.around;
+    let address = options
+        .text_or(&["url"], &["CONSUL_HTTP_ADDR"])?
+        .unwrap_or_else(|| "127.0.0.1:8500".into());
+    let scheme = if around.flag("CONSUL_HTTP_SSL") { "https" } else { "http" };
+    let root = if address.contains("://") { address } else { format!("{scheme}://{address}") };
+    let usual =
+        around.get("CONSUL_HTTP_SSL_VERIFY").is_none_or(|text| !matches!(text, "false" | "0"));
+    let mut api = Api {
+        validate_certs: options.flag("validate_certs", usual)?,
+        ca_path: options.text_or(&["ca_path"], &["CONSUL_CACERT"])?.map(|path| around.path(&path)),
+        ..Api::new("Consul", format!("{}/v1", root.trim_end_matches('/')), around)
+    };
+    if let Some(token) = options.text_or(&["token"], &["CONSUL_HTTP_TOKEN"])? {
+        api.headers.push(("X-Consul-Token".into(), token));
+    }
+    let mut query = String::new();
+    for (name, option, variable) in [
+        ("dc", "datacenter", "CONSUL_DATACENTER"),
+        ("ns", "namespace", "CONSUL_NAMESPACE"),
+        ("filter", "filter", ""),
+    ] {
+        if let Some(value) = options.text_or(&[option], &[variable])? {
+            query += &format!("&{name}={}", encoded(&value));
+        }
+    }
+    let query = query.trim_start_matches('&');
+    let failed = |failure: Box<Failure>| options.failed(*failure);
+    let nodes = api.get(&format!("/catalog/nodes?{query}")).map_err(failed)?;
+    let names: Vec<String> = nodes
+        .as_array()
+        .into_iter()
+        .flatten()
+        .filter_map(|node| node["Node"].as_str())
+        .map(str::to_owned)
+        .collect();
+    // The filter applies only to the node list.
+    let query: Vec<&str> = query.split('&').filter(|part| !part.starts_with("filter=")).collect();
+    let query = query.join("&");
+    let told = services::side_by_side(&names, |name| {
+        api.get(&format!("/catalog/node-services/{}?{query}", encoded(name)))
+    });
+    Ok(Value::from_json(&Json::Array(told.map_err(failed)?)))
+}
+
+/// Turns the fetched nodes that pass `filters` into inventory hosts, with a group for each service.
+fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
+    let mut found = Vec::new();
+    for told in answer.as_list().unwrap_or_default() {
+        let Some(node) = told.get("Node").filter(|node| node.truthy()) else { continue };
+        let services = told.get("Services").and_then(Value::as_list).unwrap_or_default();
+        let part = |of: &Value, name: &str| of.get(name).cloned().unwrap_or_default();
+        let one = |service: &Value| {
+            let parts = [
+                ("port", "Port"),
+                ("address", "Address"),
+                ("tags", "Tags"),
+                ("meta", "Meta"),
+                ("id", "ID"),
+            ];
+            (
+                part(service, "Service").to_string(),
+                Value::map(parts.map(|(name, own)| (name, part(service, own)))),
+            )
+        };
+        let name = part(node, "Node").to_string();
+        let vars = Map::from_iter([
+            (Value::str("ansible_host"), part(node, "Address")),
+            (Value::str("consul_datacenter"), part(node, "Datacenter")),
+            (Value::str("consul_meta"), part(node, "Meta")),
+            (Value::str("consul_addresses"), part(node, "TaggedAddresses")),
+            (Value::str("consul_services"), Value::map(services.iter().map(one))),
+        ]);
+        if options.holds_all("filters", &vars)? {
+            // Add the node to a group for each of its services.
+            let groups = services.iter().map(|service| {
+                crate::formats::constructed::safe(&part(service, "Service").to_string(), false)
+            });
+            found.push(Found {
+                names: vec![name],
+                vars,
+                groups: groups.collect(),
+                ..Found::default()
+            });
+        }
+    }
+    Ok(Findings { hosts: found, ..Findings::default() })
+}

@@ -1,0 +1,292 @@
+//! `community.docker.docker_containers`: Docker containers.
+//!
+//! Sources:
+//! <https://docs.ansible.com/ansible/latest/collections/community/docker/docker_containers_inventory.html>
+//! for the options, <https://docs.docker.com/reference/api/engine/> for the API.
+
+use crate::options::Options;
+use crate::plugins::{Findings, Found, Plugin, asking_host};
+use host::clients::docker::Engine;
+use language::diagnostic::{Diagnostic, Result};
+use language::yaml::Node;
+use protocol::outcome::ModuleError;
+use protocol::value::{Map, Value};
+use services::Failure;
+use std::time::Duration;
+
+pub(in crate::plugins) const PLUGIN: Plugin = Plugin {
+    name: "community.docker.docker_containers",
+    earlier: &[],
+    endings: &["docker"],
+    beyond: &[],
+    group: None,
+    ask,
+    hosts,
+};
+
+/// The Docker connection options, from the file and the environment.
+struct Connection {
+    address: String,
+    version: String,
+    timeout: u64,
+    tls: bool,
+    validate_certs: bool,
+    tls_hostname: Option<String>,
+    ca_path: Option<String>,
+    client_cert: Option<String>,
+    client_key: Option<String>,
+    use_ssh_client: bool,
+}
+
+impl Connection {
+    fn new(options: &Options<'_>) -> Result<Connection> {
+        let text = |names: &[&str], variable: &str| {
+            Ok::<_, Box<Diagnostic>>(
+                options.text(names)?.or_else(|| options.around.get(variable).map(str::to_owned)),
+            )
+        };
+        let flag = |name: &str, variable: &str| {
+            options.flag(
+                name,
+                options
+                    .around
+                    .get(variable)
+                    .is_some_and(|value| !matches!(value, "0" | "false" | "no")),
+            )
+        };
+        let beside = |file: &str| {
+            options.around.get("DOCKER_CERT_PATH").map(|folder| format!("{folder}/{file}"))
+        };
+        let number = |text: Option<String>| text.and_then(|text| text.parse().ok());
+        Ok(Connection {
+            address: text(&["docker_host", "docker_url"], "DOCKER_HOST")?
+                .unwrap_or_else(|| "unix:///var/run/docker.sock".into()),
+            version: text(&["api_version", "docker_api_version"], "DOCKER_API_VERSION")?
+                .unwrap_or_else(|| "auto".into()),
+            timeout: number(text(&["timeout"], "DOCKER_TIMEOUT")?).unwrap_or(60),
+            tls: flag("tls", "DOCKER_TLS")?,
+            validate_certs: flag("validate_certs", "DOCKER_TLS_VERIFY")?
+                || options.flag("tls_verify", false)?,
+            tls_hostname: text(&["tls_hostname"], "DOCKER_TLS_HOSTNAME")?,
+            ca_path: options
+                .text(&["ca_path", "ca_cert", "tls_ca_cert", "cacert_path"])?
+                .or_else(|| beside("ca.pem")),
+            client_cert: options
+                .text(&["client_cert", "tls_client_cert", "cert_path"])?
+                .or_else(|| beside("cert.pem")),
+            client_key: options
+                .text(&["client_key", "tls_client_key", "key_path"])?
+                .or_else(|| beside("key.pem")),
+            use_ssh_client: options.flag("use_ssh_client", false)?,
+        })
+    }
+
+    fn engine(&self, options: &Options<'_>) -> Engine {
+        let path = |text: &Option<String>| text.as_ref().map(|text| options.around.path(text));
+        Engine {
+            address: self.address.clone(),
+            version: Some(self.version.clone()).filter(|version| version != "auto"),
+            timeout: Duration::from_secs(self.timeout),
+            tls: self.tls,
+            validate_certs: self.validate_certs,
+            tls_hostname: self.tls_hostname.clone(),
+            ca_path: path(&self.ca_path),
+            client_certificate: path(&self.client_cert)
+                .map(|certificate| (certificate, path(&self.client_key))),
+        }
+    }
+
+    /// Returns these settings as the `ansible_docker_*` variables that the collection's connection
+    /// plugin reads.
+    fn variables(&self) -> Map {
+        let text = |text: &Option<String>| text.as_ref().map(Value::str);
+        let all = [
+            ("docker_host", Some(Value::str(&self.address))),
+            ("api_version", Some(Value::str(&self.version))),
+            ("timeout", Some(Value::from(self.timeout))),
+            ("tls", Some(Value::Bool(self.tls))),
+            ("validate_certs", Some(Value::Bool(self.validate_certs))),
+            ("use_ssh_client", Some(Value::Bool(self.use_ssh_client))),
+            ("tls_hostname", text(&self.tls_hostname)),
+            ("ca_path", text(&self.ca_path)),
+            ("client_cert", text(&self.client_cert)),
+            ("client_key", text(&self.client_key)),
+        ];
+        all.into_iter()
+            .filter_map(|(name, value)| {
+                Some((Value::from(format!("ansible_docker_{name}")), value?))
+            })
+            .collect()
+    }
+}
+
+/// Lists all containers of the Docker Engine, including stopped ones, and returns their inspect
+/// data.
+fn ask(options: &Options<'_>) -> Result<Value> {
+    let engine = Connection::new(options)?.engine(options);
+    let question = |path: &str| {
+        let said = asking_host().ask_engine(&engine, path);
+        said.map(|json| json.map(|json| Value::from_json(&json))).map_err(|error| {
+            Box::new(match error {
+                ModuleError::Failed(failure) => {
+                    let told = Failure::new(failure.message.clone());
+                    if engine.address.starts_with("unix:") {
+                        told.hint("does it run, and may this user use its socket?")
+                    } else {
+                        told
+                    }
+                }
+                ModuleError::Unknown(what) => Failure::new(what),
+            })
+        })
+    };
+    let all = question("/containers/json?all=1")
+        .map_err(|failure| options.failed(*failure))?
+        .unwrap_or_default();
+    let ids: Vec<String> = all
+        .as_list()
+        .unwrap_or_default()
+        .iter()
+        .filter_map(|one| one.get("Id"))
+        .map(ToString::to_string)
+        .collect();
+    // Skip containers that were removed after they were listed.
+    let found = services::side_by_side(&ids, |id| question(&format!("/containers/{id}/json")));
+    Ok(Value::list(found.map_err(|failure| options.failed(*failure))?.into_iter().flatten()))
+}
+
+/// Turns the inspected containers that pass `filters` into inventory hosts.
+fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
+    let connection = Connection::new(options)?;
+    let verbose = options.flag("verbose_output", false)?;
+    let legacy = options.flag("add_legacy_groups", false)?;
+    let mut found = Vec::new();
+    for container in answer.as_list().unwrap_or_default() {
+        let text = |name: &str| container.get(name).map(ToString::to_string).unwrap_or_default();
+        let (id, full_name) = (text("Id"), text("Name"));
+        let name = full_name.trim_start_matches('/').to_owned();
+        let short: String = id.chars().take(13).collect();
+        let mut vars = Map::from_iter([
+            (Value::str("docker_name"), Value::str(&name)),
+            (Value::str("docker_short_id"), Value::str(&short)),
+        ]);
+        let mut groups = Vec::new();
+        let config = container.get("Config");
+        let label = |name: &str| config?.get("Labels")?.get(name).map(ToString::to_string);
+        let running = container
+            .get("State")
+            .and_then(|state| state.get("Running"))
+            .is_some_and(Value::truthy);
+        if legacy {
+            let image = config
+                .and_then(|config| config.get("Image"))
+                .map(ToString::to_string)
+                .unwrap_or_default();
+            let state = if running { "running" } else { "stopped" };
+            groups.extend([
+                id,
+                name.clone(),
+                short,
+                format!("image_{image}"),
+                connection.address.clone(),
+                state.into(),
+            ]);
+        }
+        // For example, `HostConfig` becomes `docker_hostconfig`.
+        let about = container.as_map().into_iter().flatten();
+        let mut facts: Map = about
+            .map(|(key, value)| {
+                (Value::from(format!("docker_{}", key.to_string().to_lowercase())), value.clone())
+            })
+            .collect();
+        for (variable, label) in [
+            ("stack", label("com.docker.stack.namespace")),
+            ("service", label("com.docker.swarm.service.name")),
+        ] {
+            if let Some(label) = label {
+                groups.extend(legacy.then(|| format!("{variable}_{label}")));
+                facts.insert(Value::from(format!("docker_{variable}")), Value::from(label));
+            }
+        }
+        vars.extend(connection_variables(&name, container, &connection, options)?);
+        if verbose {
+            vars.extend(facts.clone());
+        }
+        let names = [("inventory_hostname", Value::str(&name))]
+            .map(|(key, value)| (Value::str(key), value));
+        let known: Map = vars
+            .iter()
+            .chain(&facts)
+            .map(|(key, value)| (key.clone(), value.clone()))
+            .chain(names)
+            .collect();
+        if is_wanted(&known, options)? {
+            found.push(Found { names: vec![name], vars, facts, groups });
+        }
+    }
+    Ok(Findings { hosts: found, ..Findings::default() })
+}
+
+/// Returns the connection variables of a container for the configured `connection_type`.
+fn connection_variables(
+    name: &str,
+    container: &Value,
+    connection: &Connection,
+    options: &Options<'_>,
+) -> Result<Map> {
+    let kind = options.text(&["connection_type"])?.unwrap_or_else(|| "docker-api".into());
+    let by = |plugin: &str| {
+        [("ansible_host", Value::str(name)), ("ansible_connection", Value::str(plugin))]
+            .map(|(key, value)| (Value::str(key), value))
+    };
+    match kind.as_str() {
+        "docker-cli" => Ok(Map::from_iter(by("community.docker.docker"))),
+        "docker-api" => {
+            let mut vars = Map::from_iter(by("community.docker.docker_api"));
+            if options.flag("configure_docker_daemon", true)? {
+                vars.extend(connection.variables());
+            }
+            Ok(vars)
+        }
+        "ssh" => {
+            let port = options.text(&["private_ssh_port"])?.unwrap_or_else(|| "22".into());
+            let ports = container.get("NetworkSettings").and_then(|settings| settings.get("Ports"));
+            let open = ports
+                .and_then(|ports| ports.get(&format!("{port}/tcp")))
+                .and_then(Value::as_list)
+                .and_then(<[Value]>::first);
+            let part = |key: &str| open.and_then(|open| open.get(key)).cloned();
+            let address = match part("HostIp") {
+                Some(address) if address.as_str() == Some("0.0.0.0") => Value::from(
+                    options.text(&["default_ip"])?.unwrap_or_else(|| "127.0.0.1".into()),
+                ),
+                address => address.unwrap_or_else(|| Value::str("")),
+            };
+            let port = part("HostPort").unwrap_or(Value::Int(0));
+            Ok(Map::from_iter([
+                (Value::str("ansible_ssh_host"), address),
+                (Value::str("ansible_ssh_port"), port),
+            ]))
+        }
+        _ => Err(options.wrong(
+            "connection_type",
+            "is `ssh`, `docker-cli` or `docker-api`",
+            &Value::from(kind),
+        )),
+    }
+}
+
+/// Returns true if the first matching entry of `filters` includes the container, or if no entry
+/// matches.
+fn is_wanted(known: &Map, options: &Options<'_>) -> Result<bool> {
+    for filter in options.file.get("filters").and_then(Node::as_list).unwrap_or_default() {
+        for (name, wanted) in [("include", true), ("exclude", false)] {
+            if let Some(condition) = filter.get(name)
+                && options.holds(condition, known)?
+            {
+                return Ok(wanted);
+            }
+        }
+    }
+    Ok(true)
+}

@@ -1,0 +1,248 @@
+//! `kubernetes.core.k8s`: the pod containers and services of Kubernetes clusters.
+//!
+//! Sources: <https://docs.ansible.com/ansible/9/collections/kubernetes/core/k8s_inventory.html> for
+//! the options, <https://kubernetes.io/docs/reference/kubernetes-api/workload-resources/pod-v1/>
+//! for the fields.
+
+use crate::options::Options;
+use crate::plugins::{Findings, Found, FoundGroup, Plugin, asking_host, at};
+use language::diagnostic::Result;
+use protocol::outcome::ModuleError;
+use protocol::value::{Map, Value};
+use services::Failure;
+
+pub(in crate::plugins) const PLUGIN: Plugin = Plugin {
+    name: "kubernetes.core.k8s",
+    earlier: &["community.kubernetes.k8s"],
+    endings: &["k8s"],
+    beyond: &[],
+    group: None,
+    ask,
+    hosts,
+};
+
+/// The connection options, which are passed to the `k8s_info` module under the same names.
+const CONNECTION: [&str; 10] = [
+    "kubeconfig",
+    "context",
+    "host",
+    "api_key",
+    "username",
+    "password",
+    "client_cert",
+    "client_key",
+    "ca_cert",
+    "validate_certs",
+];
+
+/// Fetches all objects of a kind, using the `k8s_info` module.
+fn objects(connection: &Map, kind: &str, namespace: Option<&str>) -> services::Result<Vec<Value>> {
+    let mut args = connection.clone();
+    args.insert(Value::str("kind"), Value::str(kind));
+    args.extend(namespace.map(|name| (Value::str("namespace"), Value::str(name))));
+    let module = modules::registry::find("k8s_info")
+        .ok_or_else(|| Failure::new("there is no module `k8s_info`"))?;
+    let found = (module.converge)(&args, &mut asking_host()).map_err(|error| match error {
+        ModuleError::Failed(failure) => Failure::new(failure.message.clone()),
+        ModuleError::Unknown(what) => Failure::new(what),
+    })?;
+    Ok(found.returns.get("resources").and_then(Value::as_list).unwrap_or_default().to_vec())
+}
+
+/// Fetches the pods and services of each configured cluster, by namespace.
+fn ask(options: &Options<'_>) -> Result<Value> {
+    let connections = match options.list("connections")? {
+        all if all.is_empty() => vec![Value::from(Map::default())],
+        all => all,
+    };
+    let mut clusters = Vec::new();
+    for given in &connections {
+        let Some(parts) = given.as_map() else {
+            return Err(options.wrong("connections", "lists dictionaries", given));
+        };
+        let connection: Map = parts
+            .iter()
+            .filter(|(name, _)| CONNECTION.iter().any(|own| name.as_str() == Some(own)))
+            .map(|(name, value)| (name.clone(), value.clone()))
+            .collect();
+        let failed = |failure: Box<Failure>| options.failed(*failure);
+        let named = parts
+            .get("namespaces")
+            .and_then(Value::as_list)
+            .unwrap_or_default()
+            .iter()
+            .map(ToString::to_string)
+            .collect::<Vec<_>>();
+        let namespaces = match named.is_empty() {
+            true => objects(&connection, "Namespace", None)
+                .map_err(failed)?
+                .iter()
+                .filter_map(|one| at(one, "metadata.name"))
+                .map(|name| name.to_string())
+                .collect(),
+            false => named,
+        };
+        let questions: Vec<(&String, &str)> = namespaces
+            .iter()
+            .flat_map(|name| ["Pod", "Service"].map(|kind| (name, kind)))
+            .collect();
+        let found = services::side_by_side(&questions, |(name, kind)| {
+            Ok(Value::map([
+                ("namespace", Value::str(name)),
+                ("kind", Value::str(kind)),
+                ("items", Value::list(objects(&connection, kind, Some(name))?)),
+            ]))
+        });
+        let host = parts.get("host").map(ToString::to_string).unwrap_or_else(|| "cluster".into());
+        // For example, `https://10.0.0.1:6443` becomes `10-0-0-1_6443`.
+        let usual = host
+            .split("://")
+            .last()
+            .unwrap_or_default()
+            .trim_end_matches('/')
+            .replace('.', "-")
+            .replace(':', "_");
+        let name =
+            parts.get("name").filter(|name| name.truthy()).map_or(usual, ToString::to_string);
+        clusters.push(Value::map([
+            ("name", Value::from(name)),
+            ("found", Value::list(found.map_err(failed)?)),
+        ]));
+    }
+    Ok(Value::list(clusters))
+}
+
+/// Turns each container of a pod and each service into an inventory host, grouped by cluster,
+/// namespace and label.
+fn hosts(answer: &Value, _: &Options<'_>) -> Result<Findings> {
+    let mut findings = Findings::default();
+    let text =
+        |of: &Value, way: &str| at(of, way).map(|value| value.to_string()).unwrap_or_default();
+    let mut group = |name: String, children: Vec<String>| {
+        findings.groups.push(FoundGroup { name, children, vars: Map::default() })
+    };
+    for cluster in answer.as_list().unwrap_or_default() {
+        for part in cluster.get("found").and_then(Value::as_list).unwrap_or_default() {
+            let namespace = format!("namespace_{}", text(part, "namespace"));
+            let kind = if text(part, "kind") == "Pod" { "pods" } else { "services" };
+            let own = format!("{namespace}_{kind}");
+            group(text(cluster, "name"), vec![namespace.clone()]);
+            group(namespace, vec![own.clone()]);
+            for item in part.get("items").and_then(Value::as_list).unwrap_or_default() {
+                let labels = at(item, "metadata.labels").unwrap_or_default();
+                let mut groups = vec![own.clone()];
+                groups.extend(
+                    labels
+                        .as_map()
+                        .into_iter()
+                        .flatten()
+                        .map(|(name, value)| format!("label_{name}_{value}")),
+                );
+                if kind == "services" {
+                    findings.hosts.push(Found {
+                        names: vec![text(item, "metadata.name")],
+                        vars: of_service(item),
+                        groups,
+                        ..Found::default()
+                    });
+                    continue;
+                }
+                for container in at(item, "status.containerStatuses")
+                    .as_ref()
+                    .and_then(Value::as_list)
+                    .unwrap_or_default()
+                {
+                    let name =
+                        format!("{}_{}", text(item, "metadata.name"), text(container, "name"));
+                    findings.hosts.push(Found {
+                        names: vec![name],
+                        vars: of_container(item, container),
+                        groups: groups.clone(),
+                        ..Found::default()
+                    });
+                }
+            }
+        }
+    }
+    Ok(findings)
+}
+
+/// Builds variables from pairs of a name and a dotted path into `of`. A missing value is null, or
+/// an empty dictionary for labels and annotations.
+fn pick_fields(of: &Value, ways: &[(&str, &str)]) -> Map {
+    let value = |way: &str| {
+        let usual = if way.ends_with("labels") || way.ends_with("annotations") {
+            Value::from(Map::default())
+        } else {
+            Value::Null
+        };
+        at(of, way).unwrap_or(usual)
+    };
+    ways.iter().map(|(name, way)| (Value::str(name), value(way))).collect()
+}
+
+/// Returns the host variables of a Kubernetes service.
+fn of_service(service: &Value) -> Map {
+    let mut vars = pick_fields(
+        service,
+        &[
+            ("labels", "metadata.labels"),
+            ("annotations", "metadata.annotations"),
+            ("cluster_name", "metadata.clusterName"),
+            ("resource_version", "metadata.resourceVersion"),
+            ("self_link", "metadata.selfLink"),
+            ("uid", "metadata.uid"),
+            ("ports", "spec.ports"),
+            ("selector", "spec.selector"),
+            ("type", "spec.type"),
+        ],
+    );
+    vars.insert(Value::str("object_type"), Value::str("service"));
+    vars
+}
+
+/// Returns the host variables of a container in a pod, including those for the `kubectl`
+/// connection.
+fn of_container(pod: &Value, container: &Value) -> Map {
+    let mut vars = pick_fields(
+        pod,
+        &[
+            ("labels", "metadata.labels"),
+            ("annotations", "metadata.annotations"),
+            ("cluster_name", "metadata.clusterName"),
+            ("pod_name", "metadata.name"),
+            ("pod_resource_version", "metadata.resourceVersion"),
+            ("pod_self_link", "metadata.selfLink"),
+            ("pod_uid", "metadata.uid"),
+            ("pod_node_name", "spec.nodeName"),
+            ("pod_host_ip", "status.hostIP"),
+            ("pod_ip", "status.podIP"),
+            ("pod_phase", "status.phase"),
+            ("ansible_kubectl_pod", "metadata.name"),
+            ("ansible_kubectl_namespace", "metadata.namespace"),
+        ],
+    );
+    let of_container = [
+        ("container_name", "name"),
+        ("container_image", "image"),
+        ("container_ready", "ready"),
+        ("ansible_kubectl_container", "name"),
+    ];
+    vars.extend(pick_fields(container, &of_container));
+    let state =
+        ["running", "terminated", "waiting"].iter().zip(["Running", "Terminated", "Waiting"]);
+    let state = state
+        .filter(|(name, _)| at(container, &format!("state.{name}")).is_some())
+        .map(|(_, shown)| shown)
+        .next();
+    let more = [
+        ("object_type", Some("pod")),
+        ("container_state", state),
+        ("ansible_connection", Some("kubernetes.core.kubectl")),
+        ("ansible_remote_tmp", Some("/tmp/")),
+    ];
+    vars.extend(
+        more.into_iter().filter_map(|(name, value)| Some((Value::str(name), Value::str(value?)))),
+    );
+    vars
+}

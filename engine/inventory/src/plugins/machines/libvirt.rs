@@ -1,0 +1,195 @@
+//! `community.libvirt.libvirt`: libvirt domains, queried with `virsh`.
+//!
+//! Sources:
+//! <https://docs.ansible.com/ansible/latest/collections/community/libvirt/libvirt_inventory.html>
+//! for the options, <https://www.libvirt.org/manpages/virsh.html> for `virsh`.
+
+use crate::options::Options;
+use crate::plugins::{Findings, Found, Plugin};
+use host::formats::python_regex::{Flags, Pattern};
+use language::diagnostic::Result;
+use protocol::value::{Map, Value};
+use services::Failure;
+use std::collections::HashMap;
+use std::process::Command;
+
+pub(in crate::plugins) const PLUGIN: Plugin = Plugin {
+    name: "community.libvirt.libvirt",
+    earlier: &[],
+    endings: &[],
+    beyond: &[],
+    group: None,
+    ask,
+    hosts,
+};
+
+/// Domain states, indexed by number:
+/// <https://libvirt.org/html/libvirt-libvirt-domain.html#virDomainState>.
+const STATES: [(&str, &str); 8] = [
+    ("no state", "nostate"),
+    ("running", "running"),
+    ("idle", "blocked"),
+    ("paused", "paused"),
+    ("in shutdown", "shutdown"),
+    ("shut off", "shutoff"),
+    ("crashed", "crashed"),
+    ("pmsuspended", "pmsuspended"),
+];
+
+/// Runs `virsh` and returns each domain's ID, info, XML, interface addresses and guest info as raw
+/// text.
+fn ask(options: &Options<'_>) -> Result<Value> {
+    let uri = options.needed("libvirt", &["uri"], &["LIBVIRT_DEFAULT_URI"])?;
+    let said = |words: &[&str]| -> services::Result<String> {
+        let failed = |why: String| {
+            Box::new(
+                Failure::new(format!("libvirt at {uri} does not answer `{}`", words.join(" ")))
+                    .note(why),
+            )
+        };
+        let output =
+            Command::new("virsh").args(["-q", "-c", &uri]).args(words).env("LC_ALL", "C").output();
+        let output = output.map_err(|e| {
+            Box::new(
+                failed(e.to_string())
+                    .hint("install the package `libvirt-clients` or `libvirt-client`"),
+            )
+        })?;
+        match output.status.success() {
+            true => Ok(String::from_utf8_lossy(&output.stdout).into_owned()),
+            false => Err(failed(String::from_utf8_lossy(&output.stderr).trim().to_owned())),
+        }
+    };
+    let ids = said(&["list", "--all", "--uuid"]).map_err(|failure| options.failed(*failure))?;
+    let ids: Vec<&str> = ids.lines().map(str::trim).filter(|id| !id.is_empty()).collect();
+    let found = services::side_by_side(&ids, |id| {
+        let (info, xml) = (said(&["dominfo", id])?, said(&["dumpxml", id])?);
+        // A stopped domain has no addresses, and not every domain type provides guest info.
+        let (cards, system) = (
+            said(&["domifaddr", "--full", id]).unwrap_or_default(),
+            said(&["guestinfo", id]).unwrap_or_default(),
+        );
+        let parts = [
+            ("id", (*id).to_owned()),
+            ("info", info),
+            ("xml", xml),
+            ("cards", cards),
+            ("system", system),
+        ];
+        Ok(Value::map(parts.map(|(name, text)| (name, Value::from(text)))))
+    });
+    found.map(Value::list).map_err(|failure| options.failed(*failure))
+}
+
+/// Turns the domains whose host name matches `filter` into inventory hosts, named by name or UUID.
+fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
+    let by_number = match options.text(&["inventory_hostname"])?.as_deref() {
+        None | Some("name") => false,
+        Some("uuid") => true,
+        Some(other) => {
+            return Err(options.wrong(
+                "inventory_hostname",
+                "is `name` or `uuid`",
+                &Value::str(other),
+            ));
+        }
+    };
+    let filter = options.text(&["filter"])?.unwrap_or_default();
+    let wanted = Pattern::new(&filter, Flags::default())
+        .map_err(|_| options.wrong("filter", "is a regular expression", &Value::str(&filter)))?;
+    let grouped = options.flag("alternate_id_groups", true)?;
+    let machines = answer.as_list().unwrap_or_default();
+    let text = |of: &Value, name: &str| of.get(name).map(ToString::to_string).unwrap_or_default();
+    let name = |machine: &Value| field(&text(machine, "info"), "Name").unwrap_or_default();
+    let mut count: HashMap<String, usize> = HashMap::new();
+    machines.iter().for_each(|machine| *count.entry(name(machine)).or_default() += 1);
+    let mut found = Vec::new();
+    for machine in machines {
+        let (own, id) = (name(machine), text(machine, "id"));
+        let is_number = by_number || count.get(&own).is_some_and(|count| *count > 1);
+        let (called, other) = if is_number { (id, own) } else { (own, id) };
+        if wanted.found(&called) {
+            let groups = if grouped { vec![other] } else { Vec::new() };
+            found.push(Found {
+                names: vec![called],
+                vars: variables(machine),
+                groups,
+                ..Found::default()
+            });
+        }
+    }
+    Ok(Findings { hosts: found, ..Findings::default() })
+}
+
+/// Returns the value of a `Name: value` line.
+fn field(lines: &str, name: &str) -> Option<String> {
+    lines
+        .lines()
+        .filter_map(|line| line.split_once(':'))
+        .find(|(key, _)| key.trim() == name)
+        .map(|(_, value)| value.trim().to_owned())
+}
+
+fn variables(machine: &Value) -> Map {
+    let text = |name: &str| machine.get(name).map(ToString::to_string).unwrap_or_default();
+    let info = text("info");
+    let number = |name: &str| -> Value {
+        let value = field(&info, name).unwrap_or_default();
+        value
+            .split(' ')
+            .next()
+            .and_then(|number| number.parse::<i64>().ok())
+            .map_or(Value::Null, Value::Int)
+    };
+    let state = field(&info, "State").unwrap_or_default();
+    let place = STATES.iter().position(|(said, _)| *said == state).unwrap_or_default();
+    // The value looks like `12.3s`.
+    let time =
+        field(&info, "CPU time").and_then(|time| time.trim_end_matches('s').parse::<f64>().ok());
+    let info = Value::map([
+        ("state", Value::str(STATES[place].1)),
+        ("state_number", Value::from(place)),
+        ("maxMem_kb", number("Max memory")),
+        ("memory_kb", number("Used memory")),
+        ("nrVirtCpu", number("CPU(s)")),
+        ("cpuTime_ns", time.map_or(Value::Int(0), |time| Value::Int((time * 1e9).round() as i64))),
+    ]);
+    let system = text("system");
+    let system = system.lines().filter_map(|line| line.split_once(':')).map(|(name, value)| {
+        let value = value.trim();
+        (
+            name.trim().to_owned(),
+            value.parse::<i64>().map_or_else(|_| Value::str(value), Value::Int),
+        )
+    });
+    Map::from_iter([
+        (Value::str("xml_desc"), Value::from(text("xml"))),
+        (Value::str("info"), info),
+        (Value::str("interface_addresses"), addresses(&text("cards"))),
+        (Value::str("guest_info"), Value::map(system)),
+    ])
+}
+
+/// Parses lines of `virsh domifaddr`, such as `vnet0 52:54:00:… ipv4 192.168.122.3/24`, into the
+/// MAC and IP addresses of each interface.
+fn addresses(lines: &str) -> Value {
+    let mut cards: indexmap::IndexMap<String, (String, Vec<Value>)> = indexmap::IndexMap::new();
+    for line in lines.lines() {
+        let words: Vec<&str> = line.split_whitespace().collect();
+        let [card, hardware, kind, address] = words[..] else { continue };
+        let Some((address, prefix)) = address.split_once('/') else { continue };
+        let known =
+            cards.entry(card.to_owned()).or_insert_with(|| (hardware.to_owned(), Vec::new()));
+        let prefix = prefix.parse::<i64>().map_or(Value::Null, Value::Int);
+        let kind = Value::Int(i64::from(kind == "ipv6"));
+        known.1.push(Value::map([
+            ("addr", Value::str(address)),
+            ("prefix", prefix),
+            ("type", kind),
+        ]));
+    }
+    let card = |(name, (hardware, addresses)): (String, (String, Vec<Value>))| {
+        (name, Value::map([("hwaddr", Value::from(hardware)), ("addrs", Value::list(addresses))]))
+    };
+    Value::map(cards.into_iter().map(card))
+}

@@ -1,0 +1,327 @@
+//! `community.proxmox.proxmox`: the virtual machines and containers of a Proxmox cluster.
+//!
+//! Sources:
+//! <https://docs.ansible.com/ansible/latest/collections/community/proxmox/proxmox_inventory.html>
+//! for the options, <https://pve.proxmox.com/pve-docs/api-viewer/> for the API.
+
+use crate::options::Options;
+use crate::plugins::{Findings, Found, FoundGroup, Plugin, at};
+use language::diagnostic::Result;
+use protocol::value::{Map, Value};
+use serde_json::Value as Json;
+use services::{Api, Failure, encoded};
+
+pub(in crate::plugins) const PLUGIN: Plugin = Plugin {
+    name: "community.proxmox.proxmox",
+    earlier: &["community.general.proxmox"],
+    endings: &["proxmox"],
+    beyond: &[],
+    group: None,
+    ask,
+    hosts,
+};
+
+/// Guest types.
+const KINDS: [&str; 2] = ["lxc", "qemu"];
+
+/// Returns a client for the Proxmox API, authenticated by API token or else by logging in with the
+/// password.
+fn api<'a>(options: &'a Options<'_>) -> Result<Api<'a>> {
+    let root = options
+        .text_or(&["url"], &["PROXMOX_URL"])?
+        .unwrap_or_else(|| "http://localhost:8006".into());
+    let root = format!("{}/api2/json", root.trim_end_matches('/'));
+    // Do not retry status 500: Proxmox uses it for permanent conditions, such as a guest without an
+    // agent.
+    let validate_certs = options.flag("validate_certs", true)?;
+    let mut api =
+        Api { validate_certs, settled: &[500], ..Api::new("Proxmox", root, &options.around) };
+    let user = options.needed("Proxmox", &["user"], &["PROXMOX_USER"])?;
+    let token = options.text_or(&["token_id"], &["PROXMOX_TOKEN_ID"])?;
+    if let Some((id, secret)) =
+        token.zip(options.text_or(&["token_secret"], &["PROXMOX_TOKEN_SECRET"])?)
+    {
+        api.headers.push(("Authorization".into(), format!("PVEAPIToken={user}!{id}={secret}")));
+        return Ok(api);
+    }
+    let password = options.needed("Proxmox", &["password"], &["PROXMOX_PASSWORD"])?;
+    let form = format!("username={}&password={}", encoded(&user), encoded(&password));
+    let answer =
+        api.ask("POST", "/access/ticket", Some(("application/x-www-form-urlencoded", form)));
+    let answer =
+        answer.and_then(|answer| services::json(&answer)).map_err(|failure| {
+            match failure.status {
+                Some(401) => options.failed(
+                    Failure::new(format!("Proxmox does not let `{user}` in"))
+                        .hint("check `user`, with its realm, and `password`"),
+                ),
+                _ => options.failed(*failure),
+            }
+        })?;
+    let ticket = answer.pointer("/data/ticket").and_then(Json::as_str).unwrap_or_default();
+    api.headers.push(("Cookie".into(), format!("PVEAuthCookie={ticket}")));
+    Ok(api)
+}
+
+/// Fetches the cluster's nodes, guests and pools and, depending on the options, the nodes' networks
+/// and the guests' facts.
+fn ask(options: &Options<'_>) -> Result<Value> {
+    let api = api(options)?;
+    let get = |path: &str| {
+        api.get(path).map(|answer| answer.get("data").map(Value::from_json).unwrap_or_default())
+    };
+    let failed = |failure: Box<Failure>| options.failed(*failure);
+    let text = |of: &Value, name: &str| of.get(name).map(ToString::to_string).unwrap_or_default();
+    let items = |list: &Value| list.as_list().unwrap_or_default().to_vec();
+    let nodes = items(&get("/nodes").map_err(failed)?);
+    let online: Vec<String> = nodes
+        .iter()
+        .filter(|node| text(node, "status") == "online")
+        .map(|node| text(node, "node"))
+        .collect();
+    let wants_addresses = options.flag("want_proxmox_nodes_ansible_host", false)?
+        && !options.flag("exclude_nodes", false)?;
+    let networks = services::side_by_side(if wants_addresses { &online } else { &[] }, |node| {
+        get(&format!("/nodes/{node}/network"))
+    });
+    let networks = online.iter().map(String::as_str).zip(networks.map_err(failed)?);
+    let lists: Vec<(&String, &str)> =
+        online.iter().flat_map(|node| KINDS.map(|kind| (node, kind))).collect();
+    let listed =
+        services::side_by_side(&lists, |(node, kind)| get(&format!("/nodes/{node}/{kind}")))
+            .map_err(failed)?;
+    let mut guests = Vec::new();
+    for ((node, kind), list) in lists.iter().zip(&listed) {
+        for guest in items(list) {
+            guests.push(Value::map([
+                ("node", Value::str(node)),
+                ("kind", Value::str(kind)),
+                ("guest", guest),
+            ]));
+        }
+    }
+    let first = options.flag("want_facts", false)?;
+    if first || options.flag("want_post_filter_facts", false)? {
+        if !first {
+            let mut wanted = Vec::new();
+            for guest in guests {
+                if options.holds_all("filters", &facts(&guest, options)?)? {
+                    wanted.push(guest);
+                }
+            }
+            guests = wanted;
+        }
+        guests =
+            services::side_by_side(&guests, |guest| Ok(with_facts(guest, &get))).map_err(failed)?;
+    }
+    let pools = items(&get("/pools").map_err(failed)?);
+    let pools = services::side_by_side(&pools, |pool| {
+        let id = text(pool, "poolid");
+        let members = get(&format!("/pools/{}", encoded(&id)))?;
+        Ok(Value::map([
+            ("name", Value::from(id)),
+            ("members", members.get("members").cloned().unwrap_or_default()),
+        ]))
+    });
+    Ok(Value::map([
+        ("nodes", Value::list(nodes)),
+        ("networks", Value::map(networks)),
+        ("guests", Value::list(guests)),
+        ("pools", Value::list(pools.map_err(failed)?)),
+    ]))
+}
+
+/// Returns a guest with its configuration, snapshots, status and interfaces added. A failed
+/// request, for example because the guest has no agent, yields null.
+fn with_facts(guest: &Value, get: &dyn Fn(&str) -> services::Result<Value>) -> Value {
+    let mut known = guest.as_map().cloned().unwrap_or_default();
+    let word = |way: &str| at(guest, way).map(|value| value.to_string()).unwrap_or_default();
+    let root = format!("/nodes/{}/{}/{}", word("node"), word("kind"), word("guest.vmid"));
+    let mut add = |name: &'static str, path: &str| {
+        let said = get(&format!("{root}/{path}")).unwrap_or_default();
+        known.insert(Value::str(name), said.clone());
+        said
+    };
+    let config = add("config", "config");
+    add("snapshots", "snapshot");
+    let is_running = word("guest.status") == "running";
+    if word("kind") == "lxc" {
+        if is_running {
+            add("interfaces", "interfaces");
+        }
+    } else {
+        add("current", "status/current");
+        let agent = config.get("agent").map(ToString::to_string).unwrap_or_default();
+        if is_running && (agent.starts_with('1') || agent.contains("enabled=1")) {
+            add("agent", "agent/network-get-interfaces");
+        }
+    }
+    known.into()
+}
+
+/// Parses a configuration value such as `virtio=BC:24…,bridge=vmbr0` into a dictionary. A disk's
+/// unnamed part becomes `disk_image`. Other values are returned unchanged.
+fn parse_config_value(name: &str, value: &Value) -> Value {
+    let Some(text) = value
+        .as_str()
+        .filter(|text| text.contains('=') && !matches!(name, "description" | "sshkeys"))
+    else {
+        return value.clone();
+    };
+    let kind = name.trim_end_matches(|c: char| c.is_ascii_digit());
+    let is_disk =
+        name == "rootfs" || kind != name && matches!(kind, "virtio" | "sata" | "ide" | "scsi");
+    let mut parts = Map::default();
+    for part in text.split(',') {
+        match part.split_once('=') {
+            Some((name, value)) => parts.insert(Value::str(name), Value::str(value)),
+            None if is_disk => parts.insert(Value::str("disk_image"), Value::str(part)),
+            None => return value.clone(),
+        };
+    }
+    parts.into()
+}
+
+/// Returns a guest's host variables.
+fn facts(guest: &Value, options: &Options<'_>) -> Result<Map> {
+    let prefix = options.text(&["facts_prefix"])?.unwrap_or_else(|| "proxmox_".into());
+    let mut facts = Map::default();
+    let mut add = |name: &str, value: Option<Value>| {
+        let value = value.map(|value| {
+            (Value::from(format!("{prefix}{}", name.replace('-', "_").to_lowercase())), value)
+        });
+        facts.extend(value);
+    };
+    let list = |way: &str| at(guest, way).and_then(|found| found.as_list().map(<[Value]>::to_vec));
+    add("node", at(guest, "node"));
+    add("vmtype", at(guest, "kind"));
+    for name in ["vmid", "name", "status", "tags"] {
+        add(name, at(guest, &format!("guest.{name}")));
+    }
+    add("template", Some(is_template(guest).into()));
+    for (name, value) in guest.get("config").and_then(Value::as_map).into_iter().flatten() {
+        add(&name.to_string(), Some(parse_config_value(&name.to_string(), value)));
+    }
+    let tags =
+        at(guest, "config.tags").map(|tags| tags.to_string()).filter(|tags| !tags.is_empty());
+    add(
+        "tags_parsed",
+        tags.map(|tags| Value::list(tags.split([',', ';']).map(|tag| Value::str(tag.trim())))),
+    );
+    add("qmpstatus", at(guest, "current.qmpstatus"));
+    add("lxc_interfaces", list("interfaces").map(Value::list));
+    let snapshot =
+        |one: &Value| one.get("name").filter(|name| name.as_str() != Some("current")).cloned();
+    add("snapshots", list("snapshots").map(|all| Value::list(all.iter().filter_map(snapshot))));
+    let address = |one: &Value| {
+        Some(Value::from(format!("{}/{}", one.get("ip-address")?, one.get("prefix")?)))
+    };
+    let card = |one: &Value| {
+        let addresses = one.get("ip-addresses").and_then(Value::as_list).unwrap_or_default();
+        let part = |name: &str| one.get(name).cloned().unwrap_or_default();
+        let addresses = Value::list(addresses.iter().filter_map(address));
+        Value::map([
+            ("name", part("name")),
+            ("mac-address", part("hardware-address")),
+            ("ip-addresses", addresses),
+        ])
+    };
+    add("agent_interfaces", list("agent.result").map(|cards| Value::list(cards.iter().map(card))));
+    Ok(facts)
+}
+
+fn is_template(guest: &Value) -> bool {
+    at(guest, "guest.template").is_some_and(|flag| flag.truthy())
+}
+
+/// Sanitises a group name as Ansible's plugin does: `My Pool-1` becomes `mypool_1`.
+fn group(name: &str) -> String {
+    name.to_lowercase()
+        .replace(' ', "")
+        .chars()
+        .map(|c| if c.is_ascii_alphanumeric() { c } else { '_' })
+        .collect()
+}
+
+/// Turns the fetched nodes and guests into inventory hosts, grouped by kind, node, status and pool.
+fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
+    let list = |name: &str| answer.get(name).and_then(Value::as_list).unwrap_or_default();
+    let prefix = options.text(&["group_prefix"])?.unwrap_or_else(|| "proxmox_".into());
+    let named = |name: &str| group(&format!("{prefix}{name}"));
+    let text =
+        |of: &Value, way: &str| at(of, way).map(|value| value.to_string()).unwrap_or_default();
+    let has_more =
+        options.flag("want_facts", false)? && options.flag("qemu_extended_statuses", false)?;
+    let is_filtered =
+        !options.flag("want_facts", false)? && options.flag("want_post_filter_facts", false)?;
+    let mut groups: Vec<String> =
+        ["all_lxc", "all_qemu", "all_running", "all_stopped", "all_templates"].map(&named).to_vec();
+    groups.extend(
+        ["all_prelaunch", "all_paused"].iter().filter(|_| has_more).map(|name| named(name)),
+    );
+    let mut found: Vec<Found> = Vec::new();
+    let excluded = options.flag("exclude_nodes", false)?;
+    for node in list("nodes") {
+        let name = text(node, "node");
+        if text(node, "status") == "online" {
+            groups.extend(KINDS.map(|kind| named(&format!("{name}_{kind}"))));
+        }
+        if !excluded {
+            let cards = answer
+                .get("networks")
+                .and_then(|all| all.get(&name))
+                .and_then(Value::as_list)
+                .unwrap_or_default();
+            let active = cards.iter().filter(|card| card.get("active").is_some_and(Value::truthy));
+            let address = active.filter_map(|card| card.get("address")).next().cloned();
+            let vars =
+                address.map(|address| (Value::str("ansible_host"), address)).into_iter().collect();
+            found.push(Found {
+                names: vec![name],
+                vars,
+                groups: vec![named("nodes")],
+                ..Found::default()
+            });
+        }
+    }
+    for guest in list("guests") {
+        let vars = facts(guest, options)?;
+        if !is_filtered && !options.holds_all("filters", &vars)? {
+            continue;
+        }
+        let kind = text(guest, "kind");
+        let status = match text(guest, "current.qmpstatus") {
+            status if has_more && matches!(status.as_str(), "prelaunch" | "paused") => status,
+            _ => text(guest, "guest.status"),
+        };
+        let all = match is_template(guest) {
+            true => vec!["all_templates".to_owned()],
+            false => vec![
+                format!("all_{kind}"),
+                format!("{}_{kind}", text(guest, "node")),
+                format!("all_{status}"),
+            ],
+        };
+        let mut groups: Vec<String> = all.iter().map(|name| named(name)).collect();
+        for pool in list("pools") {
+            let members = pool.get("members").and_then(Value::as_list).unwrap_or_default();
+            if members.iter().any(|one| {
+                one.get("vmid").is_some() && text(one, "vmid") == text(guest, "guest.vmid")
+            }) {
+                groups.push(named(&format!("pool_{}", text(pool, "name"))));
+            }
+        }
+        found.push(Found {
+            names: vec![text(guest, "guest.name")],
+            vars,
+            groups,
+            ..Found::default()
+        });
+    }
+    groups.extend(list("pools").iter().map(|pool| named(&format!("pool_{}", text(pool, "name")))));
+    let groups = groups
+        .into_iter()
+        .map(|name| FoundGroup { name, children: Vec::new(), vars: Map::default() })
+        .collect();
+    Ok(Findings { hosts: found, groups, ..Findings::default() })
+}

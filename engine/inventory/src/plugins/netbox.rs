@@ -1,0 +1,262 @@
+//! `netbox.netbox.nb_inventory`: NetBox devices and virtual machines.
+//!
+//! Sources:
+//! <https://docs.ansible.com/ansible/latest/collections/netbox/netbox/nb_inventory_inventory.html>
+//! for the options, <https://netboxlabs.com/docs/netbox/integrations/rest-api/> for the API.
+
+use super::{Findings, Found, Plugin};
+use crate::options::Options;
+use language::diagnostic::Result;
+use protocol::value::{Map, Value};
+use serde_json::Value as Json;
+use services::{Api, Failure, encoded, page_of};
+use std::time::Duration;
+
+mod groups;
+mod variables;
+
+pub(super) const PLUGIN: Plugin = Plugin {
+    name: "netbox.netbox.nb_inventory",
+    earlier: &[],
+    endings: &[],
+    beyond: &[],
+    group: None,
+    ask,
+    hosts,
+};
+
+/// The related lists that are always fetched, as response key and API path. All of them are small.
+const RELATED_LISTS: [(&str, &str); 5] = [
+    ("sites", "/dcim/sites/"),
+    ("regions", "/dcim/regions/"),
+    ("site_groups", "/dcim/site-groups/"),
+    ("locations", "/dcim/locations/"),
+    ("clusters", "/virtualization/clusters/"),
+];
+
+fn api<'a>(options: &'a Options<'_>) -> Result<Api<'a>> {
+    let root = options.needed("NetBox", &["api_endpoint"], &["NETBOX_API"])?;
+    let path = |name: &str| {
+        Ok::<_, Box<language::diagnostic::Diagnostic>>(
+            options
+                .text(&[name])?
+                .filter(|path| path != "False")
+                .map(|path| options.around.path(&path)),
+        )
+    };
+    let mut api = Api {
+        validate_certs: options.flag("validate_certs", true)?,
+        ca_path: path("ca_path")?,
+        timeout: Duration::from_secs(options.number("timeout", 60)?),
+        ..Api::new("NetBox", format!("{}/api", root.trim_end_matches('/')), &options.around)
+    };
+    if let Some(certificate) = path("cert")? {
+        api.client_certificate = Some((certificate, path("key")?));
+    }
+    let mut headers = options.value(&["headers"])?.unwrap_or_default();
+    if let Some(text) = options.around.get("NETBOX_HEADERS").filter(|_| !headers.truthy()) {
+        headers = Value::parse_json(text).map_err(|e| {
+            options.failed(Failure::new("NETBOX_HEADERS holds no JSON").note(e.to_string()))
+        })?;
+    }
+    api.headers.extend(
+        headers
+            .as_map()
+            .into_iter()
+            .flatten()
+            .map(|(name, value)| (name.to_string(), value.reveal().to_string())),
+    );
+    let token = options.value(&["token"])?;
+    let part = |name: &str| {
+        token
+            .as_ref()
+            .and_then(|token| token.reveal().get(name))
+            .map(|part| part.reveal().to_string())
+    };
+    let token = match part("value") {
+        Some(value) => Some(format!("{} {value}", part("type").unwrap_or_else(|| "Token".into()))),
+        None => options
+            .text_or(&["token"], &["NETBOX_TOKEN", "NETBOX_API_KEY"])?
+            .map(|token| format!("Token {token}")),
+    };
+    api.headers.extend(token.map(|token| ("Authorization".to_owned(), token)));
+    Ok(api)
+}
+
+/// Fetches all results of a paginated NetBox list.
+fn all(api: &Api<'_>, path: &str) -> services::Result<Vec<Json>> {
+    api.pages(path, "results", |page| page_of(path, page.get("next")))
+}
+
+/// Returns the filters in the option `name` as a percent-encoded query string of `&key=value`
+/// parts.
+fn filters(options: &Options<'_>, name: &str) -> Result<String> {
+    let mut query = String::new();
+    for entry in options.list(name)? {
+        let pairs = entry
+            .as_map()
+            .ok_or_else(|| options.wrong(name, "lists names with their values", &entry))?;
+        for (name, value) in pairs {
+            let values = value.as_list().map_or_else(|| vec![value.clone()], <[Value]>::to_vec);
+            values.iter().for_each(|value| {
+                query += &format!("&{}={}", encoded(&name.to_string()), encoded(&value.to_string()))
+            });
+        }
+    }
+    Ok(query)
+}
+
+/// Fetches NetBox's devices and virtual machines, with the sites, racks, interfaces and other
+/// related objects that the options need.
+fn ask(options: &Options<'_>) -> Result<Value> {
+    let api = api(options)?;
+    let failed = |failure: Box<Failure>| options.failed(*failure);
+    let flag = |name: &str, usual: bool| options.flag(name, usual);
+    let both = filters(options, "query_filters")?;
+    let context = if flag("config_context", false)? { "" } else { "&exclude=config_context" };
+    let machines = [
+        format!(
+            "/dcim/devices/?limit=0{both}{}{context}",
+            filters(options, "device_query_filters")?
+        ),
+        format!(
+            "/virtualization/virtual-machines/?limit=0{both}{}{context}",
+            filters(options, "vm_query_filters")?
+        ),
+    ];
+    let mut machines = services::side_by_side(&machines, |path| all(&api, path)).map_err(failed)?;
+    let (virtuals, devices) =
+        (machines.pop().unwrap_or_default(), machines.pop().unwrap_or_default());
+
+    let mut wanted: Vec<(&str, String)> =
+        RELATED_LISTS.iter().map(|(name, path)| (*name, format!("{path}?limit=0"))).collect();
+    let mut add = |name: &'static str, path: &str, query: &str| {
+        wanted.push((name, format!("{path}?limit=0{query}")))
+    };
+    if flag("racks", true)? {
+        add("racks", "/dcim/racks/", "");
+    }
+    let (cards, names) = (
+        flag("interfaces", false)?,
+        flag("dns_name", false)? || flag("ansible_host_dns_name", false)?,
+    );
+    if cards || names {
+        add("addresses", "/ipam/ip-addresses/", "&assigned_to_interface=true");
+    }
+    if flag("prefixes", false)? {
+        add("prefixes", "/ipam/prefixes/", "");
+    }
+    let is_whole = flag("fetch_all", true)?;
+    let longest = usize::try_from(options.number("max_uri_length", 4000)?).unwrap_or(4000);
+    for (name, path, is_asked, of_devices, of_virtuals) in [
+        ("services", "/ipam/services/", flag("services", true)?, true, true),
+        ("interfaces", "/dcim/interfaces/", cards, true, false),
+        ("virtual_interfaces", "/virtualization/interfaces/", cards, false, true),
+        (
+            "virtual_disks",
+            "/virtualization/virtual-disks/",
+            flag("virtual_disks", false)?,
+            false,
+            true,
+        ),
+    ] {
+        if !is_asked {
+            continue;
+        }
+        if is_whole {
+            add(name, path, "");
+            continue;
+        }
+        for (machines, key, _) in
+            [(&devices, "device_id", of_devices), (&virtuals, "virtual_machine_id", of_virtuals)]
+                .iter()
+                .filter(|it| it.2)
+        {
+            id_queries(machines, key, longest.saturating_sub(api.root.len() + path.len() + 20))
+                .iter()
+                .for_each(|query| add(name, path, query));
+        }
+    }
+    let answers = services::side_by_side(&wanted, |(name, path)| match all(&api, path) {
+        // Older NetBox versions have no site groups or locations.
+        Err(failure)
+            if failure.status == Some(404) && ["site_groups", "locations"].contains(name) =>
+        {
+            Ok(Vec::new())
+        }
+        answer => answer,
+    });
+    let list = |items: Vec<Json>| Value::from_json(&Json::Array(items));
+    let mut answer = Map::from_iter([
+        (Value::str("devices"), list(devices)),
+        (Value::str("virtual_machines"), list(virtuals)),
+    ]);
+    for ((name, _), found) in wanted.iter().zip(answers.map_err(failed)?) {
+        let known = answer.get(*name).and_then(Value::as_list).unwrap_or_default().to_vec();
+        answer.insert(
+            Value::str(name),
+            Value::list(
+                known.into_iter().chain(list(found).as_list().unwrap_or_default().iter().cloned()),
+            ),
+        );
+    }
+    Ok(answer.into())
+}
+
+/// Splits the IDs of these machines into query strings of `&key=id` parts, each at most `longest`
+/// bytes long.
+fn id_queries(machines: &[Json], key: &str, longest: usize) -> Vec<String> {
+    let mut found: Vec<String> = Vec::new();
+    for id in machines.iter().filter_map(|machine| machine["id"].as_u64()) {
+        let part = format!("&{key}={id}");
+        match found.last_mut().filter(|query| query.len() + part.len() <= longest) {
+            Some(query) => *query += &part,
+            None => found.push(part),
+        }
+    }
+    found
+}
+
+/// Returns the value at a dotted path as a string, or `None` if it is missing, null or empty.
+fn text(of: &Value, way: &str) -> Option<String> {
+    super::at(of, way).map(|value| value.to_string()).filter(|text| !text.is_empty())
+}
+
+/// Turns the fetched devices and virtual machines into inventory hosts, grouped by `group_by`.
+fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
+    let list = |name: &str| answer.get(name).and_then(Value::as_list).unwrap_or_default();
+    let (field, by_chassis) = (
+        options.text(&["hostname_field"])?.filter(|name| name != "False"),
+        options.flag("virtual_chassis_name", false)?,
+    );
+    let telling = variables::Telling::new(answer, options)?;
+    let grouping = groups::Grouping::new(options)?;
+    let mut findings = Findings { groups: grouping.around(answer), ..Findings::default() };
+    for (machine, is_virtual) in list("devices")
+        .iter()
+        .map(|it| (it, false))
+        .chain(list("virtual_machines").iter().map(|it| (it, true)))
+    {
+        let chassis = machine.get("virtual_chassis").filter(|it| by_chassis && it.truthy());
+        if chassis.is_some_and(|chassis| {
+            text(chassis, "master.id").is_some_and(|id| Some(id) != text(machine, "id"))
+        }) {
+            continue;
+        }
+        let own = field.as_ref().and_then(|field| text(machine, &format!("custom_fields.{field}")));
+        let name = own.or_else(|| text(chassis?, "name")).or_else(|| text(machine, "name"));
+        // NetBox devices may be unnamed, so fall back to the ID, which is stable.
+        let name =
+            name.unwrap_or_else(|| format!("device-{}", text(machine, "id").unwrap_or_default()));
+        let known = telling.of(machine, is_virtual)?;
+        let groups = grouping.of(machine, &known);
+        let facts = machine.as_map().cloned().unwrap_or_default();
+        findings.hosts.push(Found {
+            names: vec![name],
+            vars: telling.shown(known)?,
+            facts,
+            groups,
+        });
+    }
+    Ok(findings)
+}

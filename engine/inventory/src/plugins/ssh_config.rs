@@ -1,0 +1,150 @@
+//! `ssh_config`: the hosts in an SSH configuration file. Ansible has no equivalent plugin, so the
+//! options are specific to `engine`.
+//!
+//! Source: <https://man.openbsd.org/ssh_config> for the file format.
+
+use super::{Findings, Found, Plugin};
+use crate::options::Options;
+use indexmap::IndexMap;
+use language::diagnostic::Result;
+use protocol::value::{Map, Value};
+use services::{Environment, Failure};
+use std::path::{Path, PathBuf};
+use transport::split_args;
+
+pub(super) const PLUGIN: Plugin = Plugin {
+    name: "engine.ssh_config",
+    earlier: &[],
+    endings: &[],
+    beyond: &[],
+    group: None,
+    ask,
+    hosts,
+};
+
+/// The maximum `Include` depth, the same as in `ssh`.
+const MAX_INCLUDE_DEPTH: usize = 16;
+
+/// Host names, each with the options in its own `Host` blocks.
+type Hosts = IndexMap<String, Map>;
+
+/// The file that `ssh` reads by default.
+const DEFAULT_PATH: &str = "~/.ssh/config";
+
+/// Reads the SSH configuration at the option `path`, by default `~/.ssh/config`, and returns each
+/// host's options by name.
+fn ask(options: &Options<'_>) -> Result<Value> {
+    let path =
+        options.around.path(&options.text(&["path"])?.unwrap_or_else(|| DEFAULT_PATH.into()));
+    let mut found = Hosts::new();
+    read(&path, &options.around, 0, &mut Vec::new(), &mut found)
+        .map_err(|failure| options.failed(*failure))?;
+    Ok(Value::map(found.into_iter().map(|(name, known)| (name, Value::from(known)))))
+}
+
+/// Parses an SSH configuration file into `found`, following `Include`. `block` contains the names
+/// of the current `Host` block.
+fn read(
+    path: &Path,
+    around: &Environment,
+    depth: usize,
+    block: &mut Vec<String>,
+    found: &mut Hosts,
+) -> services::Result<()> {
+    let text = std::fs::read_to_string(path).map_err(|e| {
+        Box::new(
+            Failure::new(format!("cannot read the configuration of ssh {}", path.display()))
+                .note(e.to_string()),
+        )
+    })?;
+    for line in
+        text.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with('#'))
+    {
+        // `Port 22`, `Port=22` and `Port = "22"` are equivalent.
+        let (key, value) =
+            line.split_at(line.find(|c: char| c.is_whitespace() || c == '=').unwrap_or(line.len()));
+        let value = value.trim_start_matches(|c: char| c.is_whitespace() || c == '=');
+        let words = split_args(value).unwrap_or_else(|_| vec![value.to_owned()]);
+        match key.to_ascii_lowercase().as_str() {
+            "host" => {
+                // Skip wildcard and negated patterns, which do not name a host.
+                *block = words.into_iter().filter(|word| !word.contains(['*', '?', '!'])).collect();
+                for name in block.iter() {
+                    found.entry(name.clone()).or_default();
+                }
+            }
+            "match" => block.clear(),
+            "include" if depth < MAX_INCLUDE_DEPTH => {
+                for word in &words {
+                    for file in included(word, around) {
+                        read(&file, around, depth + 1, &mut block.clone(), found)?;
+                    }
+                }
+            }
+            key => {
+                for name in block.iter() {
+                    // The first value wins.
+                    found
+                        .entry(name.clone())
+                        .or_default()
+                        .entry(Value::str(key))
+                        .or_insert_with(|| Value::from(words.join(" ")));
+                }
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Returns the files for an `Include` argument. Relative paths are resolved against `~/.ssh`, and
+/// the last component may contain a wildcard.
+fn included(written: &str, around: &Environment) -> Vec<PathBuf> {
+    let path = around.path(written);
+    let path = if path.is_absolute() { path } else { around.path("~/.ssh").join(path) };
+    let pattern =
+        path.file_name().map(|name| name.to_string_lossy().into_owned()).unwrap_or_default();
+    let Some((before, after)) = pattern.split_once('*') else {
+        return Some(path).filter(|path| path.exists()).into_iter().collect();
+    };
+    let fits = |name: &str| {
+        name.len() >= before.len() + after.len()
+            && name.starts_with(before)
+            && name.ends_with(after)
+            && !name.starts_with('.')
+    };
+    let entries = path
+        .parent()
+        .and_then(|folder| std::fs::read_dir(folder).ok())
+        .into_iter()
+        .flatten()
+        .flatten();
+    let mut files: Vec<PathBuf> = entries
+        .filter(|entry| fits(&entry.file_name().to_string_lossy()))
+        .map(|entry| entry.path())
+        .collect();
+    files.sort();
+    files
+}
+
+/// Turns the `Host` entries that pass `filters` into inventory hosts.
+fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
+    let path = options
+        .text(&["path"])?
+        .map(|path| options.around.path(&path))
+        .filter(|path| *path != options.around.path(DEFAULT_PATH));
+    let mut found = Vec::new();
+    for (name, known) in answer.as_map().into_iter().flatten() {
+        // `ssh` looks up the address, user and port by host name, so only a non-default file needs
+        // to be passed to it.
+        let mut vars = Map::from_iter([(Value::str("ssh_config"), known.clone())]);
+        if let Some(path) = &path {
+            let path = std::path::absolute(path).unwrap_or_else(|_| path.clone());
+            let words = format!("-F {}", transport::quote(&path.display().to_string()));
+            vars.insert(Value::str("ansible_ssh_common_args"), words.into());
+        }
+        if options.holds_all("filters", &vars)? {
+            found.push(Found { names: vec![name.to_string()], vars, ..Found::default() });
+        }
+    }
+    Ok(Findings { hosts: found, ..Findings::default() })
+}

@@ -1,0 +1,259 @@
+//! `cloud.terraform.terraform_state` and `cloud.terraform.terraform_provider`: machines in
+//! Terraform and OpenTofu state.
+//!
+//! Sources: <https://github.com/ansible-collections/cloud.terraform/tree/main/docs> for the
+//! options, <https://developer.hashicorp.com/terraform/language/backend> for the backends.
+
+use super::hostnames;
+use super::terraform_backend::{project, state};
+use super::{Findings, Found, FoundGroup, Plugin};
+use crate::options::Options;
+use indexmap::{IndexMap, IndexSet};
+use language::diagnostic::{Diagnostic, Result};
+use protocol::value::{Map, Value};
+
+/// Reads the machine resources in a state: the types in `MACHINE_TYPES` and those in the file's
+/// `provider_mapping`.
+pub(super) const STATE: Plugin = Plugin {
+    name: "cloud.terraform.terraform_state",
+    earlier: &[],
+    endings: &["terraform_state"],
+    beyond: &[],
+    group: None,
+    ask: state,
+    hosts: machines,
+};
+
+/// Reads the `ansible_host` and `ansible_group` resources that a project declares.
+pub(super) const PROVIDER: Plugin = Plugin {
+    name: "cloud.terraform.terraform_provider",
+    earlier: &[],
+    endings: &[],
+    beyond: &[],
+    group: None,
+    ask: project,
+    hosts: declared,
+};
+
+/// The resource types that are machines, by provider name without the registry.
+const MACHINE_TYPES: [(&str, &[&str]); 3] = [
+    ("hashicorp/aws", &["aws_instance"]),
+    (
+        "hashicorp/azurerm",
+        &[
+            "azurerm_virtual_machine",
+            "azurerm_linux_virtual_machine",
+            "azurerm_windows_virtual_machine",
+        ],
+    ),
+    ("hashicorp/google", &["google_compute_instance"]),
+];
+
+/// One instance of a resource.
+struct Resource {
+    kind: String,
+    name: String,
+    provider: String,
+    values: Value,
+}
+
+/// Returns the resources in a version 4 state file. Resources in child modules are included only if
+/// `children` is true.
+fn resources(state: &Value, children: bool) -> Vec<Resource> {
+    let text =
+        |value: &Value, name: &str| value.get(name).map(ToString::to_string).unwrap_or_default();
+    let mut found = Vec::new();
+    for resource in state.get("resources").and_then(Value::as_list).unwrap_or_default() {
+        if resource.get("module").is_some() && !children {
+            continue;
+        }
+        // The format is `provider["registry.terraform.io/hashicorp/aws"]`, optionally followed by
+        // an alias.
+        let provider = text(resource, "provider").split('"').nth(1).unwrap_or_default().to_owned();
+        for instance in resource.get("instances").and_then(Value::as_list).unwrap_or_default() {
+            let values = instance.get("attributes").cloned().unwrap_or_default();
+            let secrets =
+                instance.get("sensitive_attributes").and_then(Value::as_list).unwrap_or_default();
+            let values = secrets
+                .iter()
+                .filter_map(Value::as_list)
+                .fold(values, |values, path| with_secret_at(&values, path));
+            found.push(Resource {
+                kind: text(resource, "type"),
+                name: text(resource, "name"),
+                provider: provider.clone(),
+                values,
+            });
+        }
+    }
+    found
+}
+
+/// Marks the part of a value at a `sensitive_attributes` path as secret.
+fn with_secret_at(value: &Value, path: &[Value]) -> Value {
+    let Some((step, rest)) = path.split_first() else { return value.clone().into_secret() };
+    let key =
+        step.get("value").map(|key| key.get("value").unwrap_or(key).clone()).unwrap_or_default();
+    match value {
+        Value::Map(pairs) => pairs
+            .iter()
+            .map(|(name, inner)| {
+                (
+                    name.clone(),
+                    if *name == key { with_secret_at(inner, rest) } else { inner.clone() },
+                )
+            })
+            .collect::<Map>()
+            .into(),
+        Value::List(items) => {
+            let place = key.as_int().and_then(|place| usize::try_from(place).ok());
+            Value::list(items.iter().enumerate().map(|(at, inner)| {
+                if Some(at) == place { with_secret_at(inner, rest) } else { inner.clone() }
+            }))
+        }
+        other => other.clone(),
+    }
+}
+
+/// Exposes the states' outputs to all hosts as one variable, if the `outputs` option names it.
+/// Ansible's plugin has no such option.
+fn outputs(states: &[Value], options: &Options<'_>) -> Result<Vec<FoundGroup>> {
+    let Some(given) = options.value(&["outputs"])? else { return Ok(Vec::new()) };
+    let is_name =
+        |text: &&str| !text.is_empty() && text.chars().all(|c| c.is_alphanumeric() || c == '_');
+    let name = given
+        .as_str()
+        .filter(is_name)
+        .ok_or_else(|| options.wrong("outputs", "names the variable that holds them", &given))?;
+    let mut known = Map::default();
+    for (output, told) in states.iter().filter_map(|state| state.get("outputs")?.as_map()).flatten()
+    {
+        let value = told.get("value").cloned().unwrap_or_default();
+        let is_secret = told.get("sensitive").is_some_and(Value::truthy);
+        known.insert(output.clone(), if is_secret { value.into_secret() } else { value });
+    }
+    let vars = Map::from_iter([(Value::str(name), known.into())]);
+    Ok(vec![FoundGroup { name: "all".into(), children: Vec::new(), vars }])
+}
+
+/// Turns the machine resources of a Terraform state into inventory hosts, named by `hostnames` or
+/// else `type_name`.
+fn machines(state: &Value, options: &Options<'_>) -> Result<Findings> {
+    let mut wanted: Vec<(String, Vec<String>)> = Vec::new();
+    for entry in options.list("provider_mapping")? {
+        let types = entry.get("types").and_then(Value::as_list).unwrap_or_default();
+        let name = entry
+            .get("provider_name")
+            .ok_or_else(|| options.wrong("provider_mapping", "needs a `provider_name`", &entry))?;
+        wanted.push((name.to_string(), types.iter().map(ToString::to_string).collect()));
+    }
+    let is_machine = |resource: &Resource| {
+        // Ignore the registry, which differs between Terraform and OpenTofu.
+        let short = resource.provider.split_once('/').map_or("", |(_, short)| short);
+        MACHINE_TYPES
+            .iter()
+            .any(|(name, types)| *name == short && types.contains(&resource.kind.as_str()))
+            || wanted.iter().any(|(name, types)| {
+                (*name == resource.provider || name == short) && types.contains(&resource.kind)
+            })
+    };
+    let names = options.list("hostnames")?;
+    let mut found: IndexMap<String, Map> = IndexMap::new();
+    let mut twice = IndexSet::new();
+    for resource in resources(state, options.flag("search_child_modules", false)?)
+        .into_iter()
+        .filter(is_machine)
+    {
+        let plain = |name: &str| of_attribute(&resource.values, name);
+        let name = match names.as_slice() {
+            [] => Some(format!("{}_{}", resource.kind, resource.name)),
+            entries => hostnames::chosen(entries, options, &plain)?.into_iter().next(),
+        };
+        // Resources with the same name merge into one host, and the last one's values win.
+        let Some(name) = name else { continue };
+        if found.contains_key(&name) {
+            twice.insert(name.clone());
+        }
+        found
+            .entry(name)
+            .or_default()
+            .extend(resource.values.as_map().cloned().unwrap_or_default());
+    }
+    let warning = |name: String| {
+        let warning = Diagnostic::input(format!(
+            "several machines of the state are called `{name}`, of which the last counts"
+        ));
+        warning
+            .at(options.file.place())
+            .hint("tell them apart with `hostnames`, such as by `private_ip`")
+    };
+    let hosts = found
+        .into_iter()
+        .map(|(name, vars)| Found { names: vec![name], vars, ..Found::default() })
+        .collect();
+    let groups = outputs(std::slice::from_ref(state), options)?;
+    Ok(Findings { hosts, groups, warnings: twice.into_iter().map(warning).collect() })
+}
+
+/// Returns the host names for one entry of `hostnames`: the value of that attribute or `tag:…`, or
+/// the entry itself if there is no such attribute.
+fn of_attribute(values: &Value, name: &str) -> Vec<String> {
+    if let Some(wanted) = name.strip_prefix("tag:") {
+        return hostnames::of_tags(
+            values.get("tags").and_then(Value::as_map).unwrap_or(&Map::default()),
+            wanted,
+        );
+    }
+    let text = values.get(name).and_then(Value::as_str).unwrap_or(name);
+    if text.is_empty() { Vec::new() } else { vec![text.to_owned()] }
+}
+
+/// Turns the `ansible_host` and `ansible_group` resources of Terraform states into inventory hosts
+/// and groups.
+fn declared(states: &Value, options: &Options<'_>) -> Result<Findings> {
+    let children = options.flag("search_child_modules", false)?;
+    let mut found = Findings {
+        groups: outputs(states.as_list().unwrap_or_default(), options)?,
+        ..Findings::default()
+    };
+    for resource in
+        states.as_list().unwrap_or_default().iter().flat_map(|state| resources(state, children))
+    {
+        let texts = |name: &str| -> Vec<String> {
+            resource
+                .values
+                .get(name)
+                .and_then(Value::as_list)
+                .unwrap_or_default()
+                .iter()
+                .map(ToString::to_string)
+                .collect()
+        };
+        let vars = || {
+            resource.values.get("variables").and_then(Value::as_map).cloned().unwrap_or_default()
+        };
+        let Some(name) = resource.values.get("name").map(ToString::to_string) else { continue };
+        match resource.kind.as_str() {
+            "ansible_host" => found.hosts.push(Found {
+                names: vec![name],
+                vars: vars(),
+                groups: texts("groups"),
+                ..Found::default()
+            }),
+            "ansible_group" => {
+                found.groups.push(FoundGroup { name, children: texts("children"), vars: vars() })
+            }
+            _ => {}
+        }
+    }
+    if found.hosts.is_empty() {
+        let error =
+            Diagnostic::input("the state has no resource `ansible_host`").at(options.file.place());
+        found
+            .warnings
+            .push(error.hint(
+                "apply the project first; for machines of clouds there is `terraform_state`",
+            ));
+    }
+    Ok(found)
+}

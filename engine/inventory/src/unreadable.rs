@@ -1,0 +1,90 @@
+//! Errors in `group_vars/` and `host_vars/`, deferred until a host needs the file.
+//!
+//! A run on staging must work without production's vault password. A host whose variables are
+//! incomplete must never be used, because a value of lower precedence would silently apply.
+
+use super::files::Folders;
+use super::{Inventory, PlaybookVars, Reading, sources};
+use indexmap::IndexMap;
+use language::diagnostic::{Diagnostic, Result};
+use language::vault::Vault;
+use std::path::Path;
+use std::sync::Arc;
+
+/// The first error in the variable files of each group and each host.
+#[derive(Debug, Clone, Default)]
+pub struct UnreadableVars {
+    pub(super) groups: IndexMap<String, Diagnostic>,
+    pub(super) hosts: IndexMap<String, Diagnostic>,
+}
+
+impl UnreadableVars {
+    pub fn is_empty(&self) -> bool {
+        self.groups.is_empty() && self.hosts.is_empty()
+    }
+
+    pub(super) fn into_errors(self) -> Vec<Diagnostic> {
+        self.groups.into_values().chain(self.hosts.into_values()).collect()
+    }
+
+    /// Returns an error in the files of `host` or of one of its groups.
+    pub fn error_for(&self, host: &str, inventory: &Inventory) -> Option<&Diagnostic> {
+        let of_group = || inventory.groups_of(host).iter().find_map(|group| self.groups.get(group));
+        if self.is_empty() {
+            None
+        } else {
+            self.groups.get("all").or_else(of_group).or_else(|| self.hosts.get(host))
+        }
+    }
+}
+
+impl PlaybookVars {
+    /// Reads the variables next to a playbook, and returns errors in individual files separately.
+    /// Every host needs the group `all`, so an error in its files is not deferred.
+    pub fn read_deferring(
+        playbook_dir: &Path,
+        vault: &Arc<Vault>,
+    ) -> Result<(PlaybookVars, UnreadableVars)> {
+        let (vars, mut unreadable) = Folders::beside(playbook_dir, vault)?.all();
+        unreadable
+            .groups
+            .shift_remove("all")
+            .map_or(Ok((vars, unreadable)), |error| Err(Box::new(error)))
+    }
+}
+
+impl Inventory {
+    /// Like [`Inventory::read_with`], but an unreadable variable file is not yet an error. Call
+    /// `require_variables` before using a host.
+    pub fn read_deferring(
+        sources: &[String],
+        reading: &Reading,
+    ) -> Result<Inventory, Vec<Diagnostic>> {
+        sources::read(sources, reading)
+    }
+
+    /// Attaches the variables next to a playbook for display, deferring errors in individual files.
+    pub fn beside_dir(mut self, playbook_dir: &Path) -> Result<Inventory> {
+        let (vars, unreadable) = PlaybookVars::read_deferring(playbook_dir, &self.reading.vault)?;
+        self.unreadable.groups.extend(unreadable.groups);
+        self.unreadable.hosts.extend(unreadable.hosts);
+        Ok(self.beside(vars))
+    }
+
+    pub fn unreadable(&self) -> &UnreadableVars {
+        &self.unreadable
+    }
+
+    /// Fails if one of these hosts needs a variable file that could not be read.
+    pub fn require_variables<'a>(&self, hosts: impl IntoIterator<Item = &'a String>) -> Result<()> {
+        let error = hosts.into_iter().find_map(|host| self.unreadable.error_for(host, self));
+        error.map_or(Ok(()), |error| Err(Box::new(error.clone())))
+    }
+
+    /// Fails if a variable file of any host or group in the inventory could not be read.
+    pub fn require_all_variables(&self) -> Result<()> {
+        self.require_variables(self.hosts.keys())?;
+        let error = self.groups.keys().find_map(|group| self.unreadable.groups.get(group));
+        error.map_or(Ok(()), |error| Err(Box::new(error.clone())))
+    }
+}

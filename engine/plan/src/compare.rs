@@ -1,0 +1,649 @@
+//! Compares a saved plan with the current state. Only values that were unknown may differ.
+
+mod guard;
+mod task_review;
+
+use super::fingerprint::{Fingerprint, is_open_version};
+use super::staleness::Common;
+use super::{Plan, PlannedChange, PlannedField, PlannedPlay, PlannedTask, Row, part, staleness};
+pub use guard::Confirm;
+pub use guard::{Guard, GuardedRun};
+use indexmap::IndexMap;
+use language::printable::brief;
+use language::vault::REDACTED;
+use protocol::change::{Action, BELOW, OR_NEWER, Partial};
+use protocol::value::Value;
+use std::collections::{HashMap, VecDeque};
+use std::path::Path;
+pub use task_review::ARGUMENTS_FIELD;
+pub use task_review::TaskReview;
+
+/// A difference between a host and the saved plan.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Deviation {
+    /// The host.
+    pub host: String,
+    /// The task: `name (file:line)`.
+    pub task: String,
+    /// The resource, and the attribute that differs.
+    pub what: String,
+    /// What the plan expects.
+    pub expected: String,
+    /// What was found.
+    pub found: String,
+}
+
+/// Identifies a task across runs of the same input.
+#[derive(Debug, PartialEq, Eq, Hash)]
+enum Key<'p> {
+    /// The task's path.
+    Path(&'p str),
+    /// For plans without paths: the play name and the task's source location.
+    Place(&'p str, &'p str),
+}
+
+/// Returns true if a plan's tasks have paths. Only plans from version 0.1.0 do not.
+fn has_paths(plan: &Plan) -> bool {
+    plan.plays.iter().flat_map(|play| &play.tasks).any(|task| !task.path.is_empty())
+}
+
+type SavedRow<'p> = (&'p PlannedTask, &'p Row);
+
+/// Returns a host's results by task. Several tasks may share a key, for example the handlers of a
+/// role that is used twice.
+fn rows<'p>(plan: &'p Plan, host: &str, by_path: bool) -> IndexMap<Key<'p>, Vec<SavedRow<'p>>> {
+    let mut rows: IndexMap<Key<'p>, Vec<SavedRow<'p>>> = IndexMap::new();
+    for play in &plan.plays {
+        for task in &play.tasks {
+            if let Some(row) =
+                task.hosts.get(host).filter(|row| row.says_anything() || row.is_forgiven())
+            {
+                let key = if by_path {
+                    Key::Path(&task.path)
+                } else {
+                    Key::Place(&play.name, &task.place)
+                };
+                rows.entry(key).or_default().push((task, row));
+            }
+        }
+    }
+    rows
+}
+
+/// Returns the index of the planned result that matches `found`, preferring one with the same
+/// resources. The bool is true if that result covers only the known items of a partly unknown loop.
+fn same<'p>(
+    mut planned: impl Iterator<Item = &'p Row> + Clone,
+    found: &Row,
+) -> Option<(usize, bool)> {
+    let names = |row: &Row| {
+        row.changes
+            .iter()
+            .map(|change| (change.kind.clone(), change.name.clone()))
+            .collect::<Vec<_>>()
+    };
+    let all = names(found);
+    if let Some(alike) = planned.clone().position(|row| names(row) == all) {
+        return Some((alike, false));
+    }
+    let open = planned.clone().position(Row::is_unknown);
+    let certain = || planned.clone().position(|row| !row.is_unknown() && !row.changes.is_empty());
+    let part = open.filter(|_| !found.is_unknown()).and_then(|_| certain());
+    part.map(|at| (at, true))
+        .or_else(|| open.or_else(|| planned.next().map(|_| 0)).map(|at| (at, false)))
+}
+
+/// Returns the names of a host's plays, keyed by their position in the input.
+fn plays<'p>(plan: &'p Plan, host: &str) -> IndexMap<&'p str, &'p str> {
+    let number = |play: &'p PlannedPlay| {
+        play.tasks.iter().find_map(|task| task.path.split_once('/')).map(|(number, _)| number)
+    };
+    let own = plan.plays.iter().filter(|play| play.hosts.iter().any(|own| own == host));
+    own.filter_map(|play| Some((number(play)?, play.name.as_str()))).collect()
+}
+
+/// The rules for comparing two results.
+#[derive(Clone, Copy)]
+struct Rules {
+    /// True if every planned change must be found.
+    all_needed: bool,
+    /// True if the displayed text is compared too, because an edited plan could display anything.
+    shown: bool,
+    /// True if the plan knew only some of the task's changes, so additional changes are allowed.
+    is_part: bool,
+    /// True if the saved plan is from a release that treated some values as known which are now
+    /// known only after apply. These are checked when their task runs.
+    is_legacy: bool,
+}
+
+/// Returns the differences between the saved and the new plan of a host. `resumes` is true if part
+/// of the plan may already have been applied.
+pub fn deviations(saved: &Plan, new: &Plan, host: &str, resumes: bool) -> Vec<Deviation> {
+    Comparison { resumes, compares_text: true, is_legacy: false }.deviations(saved, new, host)
+}
+
+/// How a saved plan is compared with a new one before it is applied.
+#[derive(Clone, Copy)]
+pub struct Comparison {
+    /// True if a part of the plan may already have been applied.
+    pub resumes: bool,
+    /// False to compare only fingerprints, because more is redacted now than when the plan was
+    /// saved.
+    pub compares_text: bool,
+    /// True if the plan was saved by a release that did not list unreported actions.
+    pub is_legacy: bool,
+}
+
+impl Comparison {
+    /// Returns the differences between the saved and the new plan of a host.
+    pub fn deviations(self, saved: &Plan, new: &Plan, host: &str) -> Vec<Deviation> {
+        let Comparison { resumes, compares_text, is_legacy } = self;
+        compare_host(
+            saved,
+            new,
+            host,
+            Rules { all_needed: !resumes, shown: compares_text, is_part: false, is_legacy },
+        )
+    }
+}
+
+/// Compares a host's results in a new plan with the saved plan under `rules`, and returns the
+/// deviations.
+fn compare_host(saved: &Plan, new: &Plan, host: &str, rules: Rules) -> Vec<Deviation> {
+    let mut all = Vec::new();
+    if rules.shown {
+        let now = plays(new, host);
+        let renamed = plays(saved, host)
+            .into_iter()
+            .filter_map(|(number, old)| Some((old, *now.get(number)?)))
+            .filter(|(old, now)| old != now);
+        all.extend(renamed.map(|(old, now)| Deviation {
+            host: host.into(),
+            task: now.into(),
+            what: "the play's name".into(),
+            expected: old.into(),
+            found: now.into(),
+        }));
+    }
+    let (mut open, mut undone) = (false, Vec::new());
+    for Pair { expected, found, is_part } in pair_results(saved, new, host) {
+        let rules = Rules { is_part, ..rules };
+        open |= expected.is_some_and(|(task, row)| may_bring_tasks(task, row));
+        let Some((task, _)) = found.or(expected) else { continue };
+        if let Some(((planned, _), (now, _))) = expected.zip(found).filter(|_| rules.shown) {
+            all.extend(header_difference(planned, now).map(|(what, expected, found)| {
+                deviation(host, task, what.into(), expected, found)
+            }));
+        }
+        let silent = Row::silent();
+        let found = found.map_or(&silent, |(_, row)| row);
+        let expected = expected.map(|(_, row)| row);
+        if is_unexpected_handled_failure(expected, found) {
+            open = true;
+            undone.extend(expected.iter().flat_map(|row| &row.changes));
+        }
+        if found.failed && !expected.is_some_and(|row| row.failed) {
+            let reason = found.reason.clone().unwrap_or_default();
+            all.push(deviation(host, task, task.module.clone(), "no failure".into(), reason));
+        } else if rules.shown
+            && expected.is_some_and(|row| row.failed)
+            && !found.failed
+            && found.says_anything()
+        {
+            // For a failure, the plan shows only the reason.
+            all.push(deviation(
+                host,
+                task,
+                task.module.clone(),
+                "a failure".into(),
+                "something to do".into(),
+            ));
+        } else if !(open && expected.is_none()) {
+            all.extend(
+                differences(expected, found, rules, &undone)
+                    .into_iter()
+                    .map(|(what, expected, found)| deviation(host, task, what, expected, found)),
+            );
+        }
+    }
+    all
+}
+
+/// A task's saved result and its current result.
+struct Pair<'p> {
+    expected: Option<SavedRow<'p>>,
+    found: Option<SavedRow<'p>>,
+    /// True if the saved plan knew only part of the result.
+    is_part: bool,
+}
+
+/// Pairs up the results of two plans: first all saved results, then those that only the new plan
+/// has.
+fn pair_results<'p>(saved: &'p Plan, new: &'p Plan, host: &str) -> Vec<Pair<'p>> {
+    let by_path = has_paths(saved);
+    let (saved, mut new) = (rows(saved, host, by_path), rows(new, host, by_path));
+    let mut pairs = Vec::new();
+    for (key, mut planned) in saved {
+        for found in new.get_mut(&key).map(std::mem::take).unwrap_or_default() {
+            let same = same(planned.iter().map(|(_, row)| *row), found.1);
+            let (expected, is_part) =
+                same.map_or((None, false), |(at, is_part)| (Some(planned.remove(at)), is_part));
+            pairs.push(Pair { expected, found: Some(found), is_part });
+        }
+        pairs.extend(planned.into_iter().map(|planned| Pair {
+            expected: Some(planned),
+            found: None,
+            is_part: false,
+        }));
+    }
+    pairs.extend(new.into_values().flatten().map(|found| Pair {
+        expected: None,
+        found: Some(found),
+        is_part: false,
+    }));
+    pairs
+}
+
+fn deviation(
+    host: &str,
+    task: &PlannedTask,
+    what: String,
+    expected: String,
+    found: String,
+) -> Deviation {
+    Deviation {
+        host: host.into(),
+        task: format!("{} ({})", task.name, task.place),
+        what,
+        expected,
+        found,
+    }
+}
+
+/// Returns true for an include whose result was unknown at plan time, so its tasks are not in the
+/// plan.
+fn may_bring_tasks(task: &PlannedTask, row: &Row) -> bool {
+    row.is_unknown() && playbook::short_name(&task.module).starts_with("include")
+}
+
+/// Returns true if a task unexpectedly failed and was rescued or ignored, so tasks that are not in
+/// the plan may follow.
+fn is_unexpected_handled_failure(expected: Option<&Row>, found: &Row) -> bool {
+    found.is_forgiven() && !expected.is_some_and(Row::is_forgiven)
+}
+
+/// Returns (what, planned, current) if a task's module or name differs from the plan. Names are
+/// compared only for tasks with a single host.
+fn header_difference(
+    planned: &PlannedTask,
+    now: &PlannedTask,
+) -> Option<(&'static str, String, String)> {
+    if planned.module != now.module {
+        return Some(("the module", planned.module.clone(), now.module.clone()));
+    }
+    // The name may contain a variable that differs between hosts.
+    let is_one = planned.hosts.len() == 1 && now.hosts.len() == 1;
+    (is_one && planned.name != now.name)
+        .then(|| ("the task's name", planned.name.clone(), now.name.clone()))
+}
+
+/// Returns the differences between a task's planned and found results as (resource, expected,
+/// found). The changes in `undone`, planned for tasks that failed, may be made by this one.
+fn differences(
+    expected: Option<&Row>,
+    found: &Row,
+    rules: Rules,
+    undone: &[&PlannedChange],
+) -> Vec<(String, String, String)> {
+    let none = Vec::new();
+    let planned = match expected {
+        Some(row) if row.is_unknown() => return none,
+        Some(row) => &row.changes,
+        None => &none_planned(),
+    };
+    if found.is_unknown() {
+        if rules.is_legacy {
+            return none;
+        }
+        let reason = found.reason.clone().unwrap_or_default();
+        return vec![(
+            "what the task depends on".into(),
+            "known".into(),
+            format!("{reason} (known after apply)"),
+        )];
+    }
+    let mut all = Vec::new();
+    // Use a queue, because the changes are usually in the same order.
+    let mut left: VecDeque<&PlannedChange> = found.changes.iter().collect();
+    // A newer version may depend on other packages.
+    let others_may_come =
+        planned.iter().any(is_open_package) && found.changes.iter().any(is_package_to_come);
+    let is_expected = |change: &PlannedChange| others_may_come && is_package_to_come(change);
+    for change in planned {
+        match matching(change, &left).and_then(|at| left.remove(at)) {
+            Some(other) if other.action != change.action && !is_open(change) => {
+                all.push((resource(change), told(change), told(other)))
+            }
+            Some(other) => all.extend(fields(change, other, rules)),
+            // Something earlier may already have made this change.
+            None if rules.all_needed && !is_open(change) && !is_expected(change) => {
+                all.push((resource(change), told(change), "no such change is needed".into()))
+            }
+            None => {}
+        }
+    }
+    left.retain(|found| {
+        !is_expected(found)
+            && !planned.iter().any(|change| stands_in(change, found) || reaches(change, found))
+    });
+    // If a failed task was ignored, a later one may make its change.
+    let is_same = |planned: &PlannedChange, found: &PlannedChange| {
+        (&planned.kind, &planned.name) == (&found.kind, &found.name)
+    };
+    left.retain(|found| {
+        !undone
+            .iter()
+            .any(|planned| is_same(planned, found) && fields(planned, found, rules).is_empty())
+    });
+    if !rules.is_part {
+        all.extend(
+            left.into_iter().map(|change| (resource(change), "no change".into(), told(change))),
+        );
+    }
+    all
+}
+
+/// Returns the index of the found change that corresponds to a planned one.
+fn matching(planned: &PlannedChange, found: &VecDeque<&PlannedChange>) -> Option<usize> {
+    let is_same =
+        |other: &PlannedChange| (&planned.kind, &planned.name) == (&other.kind, &other.name);
+    if !is_open(planned) || planned.fields.is_empty() {
+        return found.iter().position(|other| is_same(other));
+    }
+    // Some of a unit's changes may not be needed. For a file to be removed, the old content was
+    // unknown.
+    let shares = |other: &PlannedChange| {
+        other.fields.iter().any(|field| planned.fields.iter().any(|own| own.name == field.name))
+    };
+    let goes = |other: &PlannedChange| {
+        let go = planned.action == Action::Delete && other.action == Action::Delete;
+        go && is_path(&planned.kind) && is_path(&other.kind) && planned.name == other.name
+    };
+    found.iter().position(|other| is_same(other) && shares(other) || goes(other))
+}
+
+/// Returns true for the resource kinds `file`, `directory` and `link`.
+fn is_path(kind: &str) -> bool {
+    matches!(kind, "file" | "directory" | "link")
+}
+
+/// Returns true if `found` creates a parent directory of a planned file, where a package was
+/// expected to provide both.
+fn stands_in(planned: &PlannedChange, found: &PlannedChange) -> bool {
+    let makes =
+        found.action == Action::Create && found.kind == "directory" && is_path(&planned.kind);
+    makes
+        && is_open(planned)
+        && planned.name != found.name
+        && Path::new(&planned.name).starts_with(&found.name)
+}
+
+/// Returns true if `found` only sets the mode, owner or group under a directory whose contents were
+/// unknown to `planned`.
+fn reaches(planned: &PlannedChange, found: &PlannedChange) -> bool {
+    let is_below = planned.fields.iter().any(|field| field.name == BELOW)
+        && Path::new(&found.name).starts_with(&planned.name);
+    let only_attributes = || {
+        found.fields.iter().all(|field| matches!(field.name.as_str(), "mode" | "owner" | "group"))
+    };
+    is_below && is_path(&found.kind) && found.action == Action::Update && only_attributes()
+}
+
+fn none_planned() -> Vec<PlannedChange> {
+    Vec::new()
+}
+
+/// Returns a change's resource as `kind name`, shortened for messages.
+fn resource(change: &PlannedChange) -> String {
+    format!("{} {}", change.kind, brief(&Value::str(&change.name), 100))
+}
+
+/// Describes a change in a few words, such as `to create` or `to change (mode, owner)`.
+fn told(change: &PlannedChange) -> String {
+    let verb = match change.action {
+        Action::Create => "to create",
+        Action::Update => "to change",
+        Action::Delete => "to remove",
+        Action::Run => "to run",
+    };
+    let names: Vec<&str> = change.fields.iter().map(|f| f.name.as_str()).collect();
+    if change.action == Action::Update && !names.is_empty() {
+        format!("{verb} ({})", names.join(", "))
+    } else {
+        verb.into()
+    }
+}
+
+/// Returns true for a package whose version is known only after apply.
+fn is_open_package(change: &PlannedChange) -> bool {
+    let is_open = |field: &PlannedField| {
+        is_open_version(&change.kind, &field.name, &field.after) || is_unknown(&field.after)
+    };
+    is_package_to_come(change)
+        && change.fields.iter().any(|field| field.name == "version" && is_open(field))
+}
+
+/// Returns true if a value is the "known after apply" placeholder.
+fn is_unknown(value: &Value) -> bool {
+    value.to_json() == Value::unknown("").to_json()
+}
+
+/// Returns true if a package's version is now "the planned version or newer", because the host's
+/// package lists have gone stale. The exact version is checked against the plan once they are
+/// refreshed.
+fn is_planned_version_or_newer(planned: &PlannedField, now: &PlannedField) -> bool {
+    let oldest = now.after.as_str().and_then(|version| version.strip_suffix(OR_NEWER));
+    oldest.is_some() && oldest == planned.after.as_str()
+}
+
+/// Returns true if a service that the plan restarts or reloads, without knowing whether it would be
+/// running, is started instead.
+fn starts_instead_of_restarting(planned: &PlannedField, now: &PlannedField) -> bool {
+    let restarts =
+        planned.name == "state" && matches!(planned.after.as_str(), Some("restarted" | "reloaded"));
+    restarts && is_open_field(planned) && now.after.as_str() == Some("started")
+}
+
+/// Returns true for any package change other than a removal.
+fn is_package_to_come(change: &PlannedChange) -> bool {
+    change.kind == "package" && change.action != Action::Delete
+}
+
+/// Returns true if a planned change covers the action of a found one. If the plan did not know
+/// whether the resource would exist, creating and updating it are interchangeable. Removing it is
+/// not.
+fn covers_action(planned: &PlannedChange, found: &PlannedChange) -> bool {
+    planned.action == found.action
+        || is_open(planned) && planned.action != Action::Delete && found.action != Action::Delete
+}
+
+/// Returns true if the plan did not know the state before the change.
+fn is_open(change: &PlannedChange) -> bool {
+    change.fields.iter().any(is_open_field)
+        || change.fields.is_empty() && change.brought_by.is_some()
+}
+
+/// Returns true if the plan did not know an attribute's value before the change.
+fn is_open_field(field: &PlannedField) -> bool {
+    field.seal.as_ref().is_some_and(|seal| seal.before.is_none())
+}
+
+/// Compares the attributes of a planned and a found change. Returns each difference as (attribute,
+/// expected, found).
+fn fields(
+    planned: &PlannedChange,
+    found: &PlannedChange,
+    rules: Rules,
+) -> Vec<(String, String, String)> {
+    let name = |field: &str| format!("{}: {field}", resource(planned));
+    let mut all = Vec::new();
+    for field in &planned.fields {
+        let Some(other) = found.fields.iter().find(|f| f.name == field.name) else {
+            if rules.all_needed && !is_open_field(field) {
+                all.push((name(&field.name), value(field, &field.before), "as declared".into()));
+            }
+            continue;
+        };
+        let is_now_unknown = other.partial.is_some()
+            || other
+                .seal
+                .as_ref()
+                .is_some_and(|seal| seal.before.is_none() || seal.after.is_none());
+        if rules.is_legacy && rules.shown && is_now_unknown && field.seal != other.seal {
+            continue;
+        }
+        let was_other = |(then, now): (&Fingerprint, &Fingerprint)| {
+            then.before.is_some() && then.before != now.before
+        };
+        if field.seal.as_ref().zip(other.seal.as_ref()).is_some_and(was_other) {
+            let found = staleness::text(field, other, Common::After)
+                .unwrap_or_else(|| value(other, &other.before));
+            all.push((name(&field.name), value(field, &field.before), found));
+            continue;
+        }
+        if field.partial.is_some() && other.partial != field.partial {
+            if !matches_known_part(field, other) {
+                all.push((
+                    format!("{} to be", name(&field.name)),
+                    "the text that is shown".into(),
+                    "another text".into(),
+                ));
+            }
+            continue;
+        }
+        if planned.kind == "package" && is_planned_version_or_newer(field, other)
+            || starts_instead_of_restarting(field, other)
+        {
+            continue;
+        }
+        let shows = || {
+            ("as shown".to_owned(), "not what would be done: somebody changed the plan".to_owned())
+        };
+        let (Some(seal), Some(now)) = (&field.seal, &other.seal) else {
+            if rules.shown
+                && (field.seal.is_some() != other.seal.is_some()
+                    || !is_displayed_correctly(field, other))
+            {
+                all.push((name(&field.name), shows().0, shows().1));
+            }
+            continue;
+        };
+        if seal.after.is_some() && !seal.comes_to(now) {
+            let found = staleness::text(field, other, Common::Before)
+                .unwrap_or_else(|| value(other, &other.after));
+            all.push((format!("{} to be", name(&field.name)), value(field, &field.after), found));
+        } else if rules.shown
+            && !is_open_version(&planned.kind, &field.name, &field.after)
+            && !is_displayed_correctly(field, other)
+        {
+            all.push((name(&field.name), shows().0, shows().1));
+        }
+    }
+    // A new resource has attributes that no task declares.
+    let is_made = is_open(planned) && found.action == Action::Create;
+    let comes_along = |f: &&PlannedField| {
+        is_made && matches!(f.name.as_str(), "state" | "mode" | "owner" | "group")
+    };
+    let was_not_recorded = |f: &&PlannedField| rules.is_legacy && f.name == ARGUMENTS_FIELD;
+    let new = found.fields.iter().filter(|f| {
+        planned.fields.iter().all(|p| p.name != f.name) && !comes_along(f) && !was_not_recorded(f)
+    });
+    all.extend(
+        new.map(|field| (name(&field.name), "as declared".into(), value(field, &field.before))),
+    );
+    all
+}
+
+/// Returns true if the plan displays an attribute as it is now. Unknown parts must be marked as
+/// such.
+fn is_displayed_correctly(planned: &PlannedField, now: &PlannedField) -> bool {
+    let (before, after) = planned
+        .seal
+        .as_ref()
+        .map_or((true, true), |seal| (seal.before.is_some(), seal.after.is_some()));
+    let alike = |known: bool, planned: &Value, now: &Value| {
+        let (planned, now) = (planned.to_json(), now.to_json());
+        planned == now || !known && planned == Value::unknown("").to_json()
+    };
+    match (&planned.diff, &now.diff) {
+        (None, None) => {
+            alike(before, &planned.before, &now.before) && alike(after, &planned.after, &now.after)
+        }
+        (Some(planned), Some(now)) if before => planned == now,
+        // If the old content was unknown, the plan showed the whole text, which must contain every
+        // line found now.
+        (Some(planned), Some(now)) => {
+            let planned = lines_after(planned);
+            lines_after(now).iter().all(|(number, line)| planned.get(number) == Some(line))
+        }
+        (None, Some(_)) => !after || !before,
+        (Some(_), None) => !before,
+    }
+}
+
+/// Returns true if the current text matches the part that the plan showed. Content that neither
+/// side shows is ignored.
+fn matches_known_part(planned: &PlannedField, now: &PlannedField) -> bool {
+    match (&planned.diff, &now.diff, planned.partial) {
+        (Some(planned), Some(now), Some(Partial::Gaps)) => part::fills_all(planned, now),
+        (Some(planned), Some(now), _) => part::has_only(planned, now),
+        (None, None, Some(Partial::Gaps)) => match (planned.after.as_str(), now.after.as_str()) {
+            (Some(planned), Some(now)) => now.contains(REDACTED) || part::fills(planned, now),
+            _ => true,
+        },
+        _ => true,
+    }
+}
+
+/// Returns the lines of the new text that appear in a unified diff, by line number.
+fn lines_after(diff: &str) -> HashMap<usize, &str> {
+    let mut number = 0;
+    let mut lines = HashMap::new();
+    for line in diff.split_terminator('\n') {
+        if let Some(range) = line.strip_prefix("@@ -").and_then(|rest| rest.split_once(" +")) {
+            number =
+                range.1.split([',', ' ']).next().and_then(|first| first.parse().ok()).unwrap_or(0);
+        } else if let Some(text) = line.strip_prefix(['+', ' ']) {
+            lines.insert(number, text);
+            number += 1;
+        }
+    }
+    lines
+}
+
+/// Returns an attribute's value shortened for a message, or "another text" if the attribute is
+/// shown as a diff.
+fn value(field: &PlannedField, value: &Value) -> String {
+    match &field.diff {
+        Some(_) => "another text".into(),
+        None => brief(value, 60),
+    }
+}
+
+impl Row {
+    /// Returns a successful result without changes.
+    fn silent() -> Row {
+        use crate::event::{Changed, Status};
+        Row {
+            status: Status::Ok,
+            changed: Changed::No,
+            failed: false,
+            reason: None,
+            delegate: None,
+            changes: Vec::new(),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests;

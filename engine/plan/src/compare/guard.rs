@@ -1,0 +1,323 @@
+//! Enforces a reviewed plan during a run: looks up what each task may do, and records deviations.
+
+use super::task_review::Difference;
+use super::{Deviation, TaskReview, has_paths, may_bring_tasks, same};
+use crate::event::{Event, Observer, Status, TaskName, TaskResult};
+use crate::unreported::{Unreported, UnreportedAction};
+use crate::{Plan, PlannedChange, PlannedTask, Row, record};
+use language::locks::lock;
+use std::collections::{HashMap, HashSet};
+use std::sync::{Arc, Mutex, OnceLock};
+
+/// The callback for a host that deviates from the plan.
+type OnDeviation = Box<dyn Fn(&str) + Send + Sync>;
+
+/// Asks the user whether a task may make the unreviewed changes in its only row. Blocks until they
+/// answer.
+pub type Confirm = Arc<dyn Fn(&PlannedTask) -> bool + Send + Sync>;
+
+/// The position of a task in a plan: the indexes of its play and of the task.
+type Position = (usize, usize);
+
+/// Enforces a saved plan: a host is stopped if it would make any other change.
+///
+/// The `engine` command checks each change before it is made. A guard that only observes a run, as
+/// created by [`Guard::new`], detects an unreviewed change after its task has finished.
+pub struct Guard {
+    saved: Plan,
+    /// The positions of each task, keyed by path, or by source location if the plan has no paths.
+    tasks: HashMap<Arc<str>, Vec<Position>>,
+    by_path: bool,
+    /// Unreported actions by host and task path. `None` if the plan does not list them.
+    unreported: Option<HashMap<(String, String), Vec<UnreportedAction>>>,
+    checks_ahead: bool,
+    confirm: Option<Confirm>,
+    /// The name of the current play.
+    play: Mutex<String>,
+    /// Called with each host that must stop.
+    on_deviation: OnceLock<OnDeviation>,
+    found: Mutex<Vec<Deviation>>,
+    hosts: Mutex<HashMap<String, HostState>>,
+}
+
+#[derive(Default)]
+struct HostState {
+    has_deviated: bool,
+    /// Path prefixes of the tasks of includes that the plan shows as known after apply.
+    unknown_includes: Vec<String>,
+    /// Planned changes of tasks that failed and were ignored or rescued.
+    not_made: Vec<PlannedChange>,
+    /// Handler runs that have happened. Each reviewed run may happen once.
+    used: HashSet<Position>,
+    /// The reviews of running tasks by step ID. All items of a loop share one review.
+    running: HashMap<u32, Arc<TaskReview>>,
+}
+
+/// A run that applies a saved plan under a [`Guard`].
+pub trait GuardedRun: Send + Sync + 'static {
+    /// Removes a host that has deviated from the plan.
+    fn drop_stale_host(&self, host: &str);
+}
+
+impl Guard {
+    /// Makes the run drop a host, as stale, as soon as that host deviates from this saved plan.
+    pub fn watch(&self, run: &std::sync::Arc<impl GuardedRun>) {
+        let run = std::sync::Arc::downgrade(run);
+        self.on_deviation(move |host| {
+            if let Some(run) = run.upgrade() {
+                run.drop_stale_host(host);
+            }
+        });
+    }
+
+    /// Creates a guard for this plan.
+    pub fn new(saved: Plan) -> Guard {
+        let by_path = has_paths(&saved);
+        let mut tasks: HashMap<Arc<str>, Vec<Position>> = HashMap::new();
+        for (number, play) in saved.plays.iter().enumerate() {
+            for (at, task) in play.tasks.iter().enumerate() {
+                let name = if by_path { task.path.clone() } else { task.place.as_str().into() };
+                tasks.entry(name).or_default().push((number, at));
+            }
+        }
+        Guard {
+            saved,
+            tasks,
+            by_path,
+            unreported: None,
+            checks_ahead: false,
+            confirm: None,
+            play: Mutex::default(),
+            on_deviation: OnceLock::new(),
+            found: Mutex::default(),
+            hosts: Mutex::default(),
+        }
+    }
+
+    /// Creates a guard that the run consults before each change. With `confirm`, the user can
+    /// approve unreviewed changes.
+    pub fn checking_ahead(
+        saved: Plan,
+        unreported: Option<Vec<Unreported>>,
+        confirm: Option<Confirm>,
+    ) -> Guard {
+        let by_host_and_task = |all: Vec<Unreported>| {
+            let mut index: HashMap<(String, String), Vec<UnreportedAction>> = HashMap::new();
+            for Unreported { action, hosts } in all {
+                hosts.into_iter().for_each(|host| {
+                    index.entry((host, action.path.clone())).or_default().push(action.clone())
+                });
+            }
+            index
+        };
+        Guard {
+            unreported: unreported.map(by_host_and_task),
+            checks_ahead: true,
+            confirm,
+            ..Guard::new(saved)
+        }
+    }
+
+    /// Returns the saved plan that the run is checked against.
+    pub fn saved(&self) -> &Plan {
+        &self.saved
+    }
+
+    /// Sets the callback that stops a host when it deviates from the saved plan.
+    pub fn on_deviation(&self, stop: impl Fn(&str) + Send + Sync + 'static) {
+        // This is only called once, so it cannot fail.
+        let _ = self.on_deviation.set(Box::new(stop));
+    }
+
+    /// Returns the recorded deviations from the saved plan.
+    pub fn found(&self) -> Vec<Deviation> {
+        lock(&self.found).clone()
+    }
+
+    /// Returns true if the host was stopped because it deviated from the plan.
+    pub fn has_stopped(&self, host: &str) -> bool {
+        lock(&self.hosts).get(host).is_some_and(|state| state.has_deviated)
+    }
+
+    /// Returns what the plan permits a task to do on a host.
+    pub fn review(&self, task: &TaskName, host: &str) -> Arc<TaskReview> {
+        let mut hosts = lock(&self.hosts);
+        let state = hosts.entry(host.to_owned()).or_default();
+        if let Some(review) = state.running.get(&task.id) {
+            return review.clone();
+        }
+        let review = Arc::new(
+            if state.unknown_includes.iter().any(|prefix| task.path.starts_with(prefix)) {
+                TaskReview::unrestricted()
+            } else {
+                let rows = self
+                    .rows(task, host)
+                    .filter(|(position, _)| !state.used.contains(position))
+                    .map(|(_, row)| row);
+                let unreported = self
+                    .unreported
+                    .as_ref()
+                    .and_then(|all| all.get(&(host.to_owned(), task.path.to_string())));
+                TaskReview::new(
+                    rows,
+                    unreported.map_or(&[], Vec::as_slice),
+                    &state.not_made,
+                    self.unreported.is_none(),
+                )
+            },
+        );
+        state.running.insert(task.id, review.clone());
+        review
+    }
+
+    /// Decides whether a task may make the changes in `found`. If they were not reviewed and the
+    /// user does not confirm them, records the deviation and stops the host.
+    pub async fn approve(&self, task: &TaskName, host: &str, mut found: Row) -> bool {
+        if self.has_stopped(host) {
+            return false;
+        }
+        let differences = self.retain_unreviewed(task, host, &mut found);
+        if differences.is_empty() {
+            return true;
+        }
+        tracing::debug!(
+            host,
+            changes = found.changes.len(),
+            "changes are not in the reviewed plan"
+        );
+        if let Some(confirm) = self.confirm.clone() {
+            let question =
+                PlannedTask { hosts: [(host.to_owned(), found)].into(), ..PlannedTask::of(task) };
+            if tokio::task::spawn_blocking(move || confirm(&question))
+                .await
+                .is_ok_and(|is_confirmed| is_confirmed)
+            {
+                return true;
+            }
+        }
+        self.stop(task, host, differences);
+        false
+    }
+
+    /// Removes the reviewed changes from `found`, and returns how the others differ from the plan.
+    fn retain_unreviewed(&self, task: &TaskName, host: &str, found: &mut Row) -> Vec<Difference> {
+        let review = self.review(task, host);
+        let mut all = Vec::new();
+        found.changes.retain(|change| {
+            let differences = review.differences(change);
+            let is_unreviewed = !differences.is_empty();
+            all.extend(differences);
+            is_unreviewed
+        });
+        all
+    }
+
+    fn stop(&self, task: &TaskName, host: &str, differences: Vec<Difference>) {
+        let task = format!("{} ({})", task.name, task.place);
+        let deviation = |(what, expected, found)| Deviation {
+            host: host.to_owned(),
+            task: task.clone(),
+            what,
+            expected,
+            found,
+        };
+        lock(&self.found).extend(differences.into_iter().map(deviation));
+        lock(&self.hosts).entry(host.to_owned()).or_default().has_deviated = true;
+        if let Some(stop) = self.on_deviation.get() {
+            stop(host);
+        }
+    }
+
+    /// Returns the plan's rows for a task on a host, matched by path or, in plans without paths, by
+    /// play and source position.
+    fn rows<'a>(
+        &'a self,
+        task: &TaskName,
+        host: &'a str,
+    ) -> impl Iterator<Item = (Position, &'a Row)> {
+        let current_play = (!self.by_path).then(|| lock(&self.play).clone());
+        let positions = self
+            .tasks
+            .get(if self.by_path { &*task.path } else { task.place.as_str() })
+            .into_iter()
+            .flatten();
+        positions.filter_map(move |&(play, at)| {
+            let planned = &self.saved.plays[play];
+            let row = planned.tasks[at]
+                .hosts
+                .get(host)
+                .filter(|_| current_play.as_ref().is_none_or(|name| *name == planned.name))?;
+            Some(((play, at), row))
+        })
+    }
+
+    /// Updates what later tasks may do on a host after one of its tasks has finished.
+    fn finish_task(&self, task: &TaskName, host: &str, result: &TaskResult) {
+        let rows: Vec<(Position, &Row)> = self.rows(task, host).collect();
+        if !self.checks_ahead
+            && !result.is_failure()
+            && !rows.iter().any(|(_, row)| row.is_unknown())
+        {
+            let is_unrestricted = self.review(task, host).allows_subject("");
+            let differences = self.retain_unreviewed(task, host, &mut Row::of(result));
+            if !is_unrestricted && !differences.is_empty() {
+                self.stop(task, host, differences);
+            }
+        }
+        let failed_in_plan = rows.iter().any(|(_, row)| row.failed && row.status == Status::Failed);
+        if failed_in_plan && !result.is_failure() && self.confirm.is_none() {
+            self.stop(
+                task,
+                host,
+                vec![(
+                    "the end of the reviewed part".into(),
+                    "a failure".into(),
+                    "no failure".into(),
+                )],
+            );
+        }
+        let mut hosts = lock(&self.hosts);
+        let state = hosts.entry(host.to_owned()).or_default();
+        state.running.remove(&task.id);
+        if rows
+            .iter()
+            .any(|&((play, at), row)| may_bring_tasks(&self.saved.plays[play].tasks[at], row))
+        {
+            state.unknown_includes.push(format!("{}[", task.path));
+        }
+        if result.status == Status::Failed && !result.is_failure() {
+            let planned = rows
+                .iter()
+                .filter(|(_, row)| !row.is_unknown() && !row.is_forgiven())
+                .flat_map(|(_, row)| &row.changes);
+            state.not_made.extend(
+                planned.filter(|change| change.action != protocol::change::Action::Run).cloned(),
+            );
+            // Later tasks may already have been prepared speculatively.
+            state.running.clear();
+        }
+        if task.handler && !result.changes.is_empty() {
+            let unused: Vec<_> = rows
+                .iter()
+                .filter(|(position, row)| !state.used.contains(position) && row.says_anything())
+                .collect();
+            let this_run = same(unused.iter().map(|(_, row)| *row), &Row::of(result));
+            state.used.extend(this_run.map(|(at, _)| unused[at].0));
+        }
+    }
+}
+
+impl Observer for Guard {
+    fn is_curious(&self) -> bool {
+        false
+    }
+
+    fn observe(&self, event: &Event) {
+        match event {
+            Event::PlayStarted { play, .. } => lock(&self.play).clone_from(play),
+            Event::PruneStarted { .. } => record::UNDECLARED.clone_into(&mut lock(&self.play)),
+            Event::TaskDone { task, host, result } => self.finish_task(task, host, result),
+            _ => {}
+        }
+    }
+}

@@ -1,0 +1,263 @@
+//! What a reviewed plan permits one task to do on one host.
+
+use super::{
+    Rules, covers_action, fields, is_open, is_open_package, is_package_to_come, is_path, reaches,
+    resource, stands_in, told,
+};
+use crate::event::Status;
+use crate::unreported::UnreportedAction;
+use crate::{PlannedChange, PlannedField, Row, part};
+use host::review::UNPREDICTABLE_TASK;
+use language::vault::REDACTED;
+use protocol::change::Action;
+use protocol::messages::ReviewedPackages;
+use protocol::review::{ReviewedChange, ReviewedField};
+use protocol::value::GAP;
+use std::collections::HashSet;
+use std::path::Path;
+
+/// The attribute of a planned change that holds the arguments of an external module.
+pub const ARGUMENTS_FIELD: &str = "module arguments";
+
+/// A loop item's request carries at most this many changes per resource name, so that the total
+/// size of all requests grows linearly. The agent queries the controller for the rest.
+const MAX_SENT_PER_NAME: usize = 32;
+
+/// A difference from the plan: the resource or attribute, what was expected, and what was found.
+pub(super) type Difference = (String, String, String);
+
+/// The reviewed changes and allowances of one task on one host.
+#[derive(Default)]
+pub struct TaskReview {
+    /// Sorted by name.
+    changes: Vec<PlannedChange>,
+    /// Changes whose names are partly redacted or unknown.
+    patterns: Vec<PlannedChange>,
+    /// The kinds and names of unreported actions.
+    unreported: HashSet<(String, String)>,
+    /// The subjects that the task may act on if the plan shows it as known after apply. An empty
+    /// subject matches anything.
+    unknown_subjects: Vec<String>,
+    /// True if a package's version is unknown, and so are its dependencies.
+    has_open_package: bool,
+    is_legacy: bool,
+}
+
+impl TaskReview {
+    /// Collects what a task's rows and unreported actions permit. `inherited` are changes of
+    /// earlier tasks that failed and were ignored or rescued: this task may make them instead.
+    pub(super) fn new<'a>(
+        rows: impl Iterator<Item = &'a Row>,
+        unreported: &[UnreportedAction],
+        inherited: &'a [PlannedChange],
+        is_legacy: bool,
+    ) -> TaskReview {
+        let mut review = TaskReview { is_legacy, ..TaskReview::default() };
+        let mut changes: Vec<&PlannedChange> = inherited.iter().collect();
+        for row in rows {
+            // Earlier releases did not list a task that may run if it was declared to change
+            // nothing.
+            let is_unknown = row.is_unknown() || is_legacy && row.status == Status::Unknown;
+            if !is_unknown {
+                changes.extend(&row.changes);
+            } else if row.changes.is_empty() {
+                review.unknown_subjects.push(String::new());
+            } else {
+                review
+                    .unknown_subjects
+                    .extend(row.changes.iter().map(|change| change.name.clone()));
+                changes.extend(&row.changes);
+            }
+        }
+        for action in unreported {
+            if action.unknown {
+                review.unknown_subjects.push(action.name.clone());
+            } else {
+                review.unreported.insert((action.kind.clone(), action.name.clone()));
+            }
+        }
+        review.has_open_package = changes.iter().any(|change| is_open_package(change));
+        (review.patterns, review.changes) =
+            changes.into_iter().cloned().partition(|change| is_pattern(&change.name));
+        review.changes.sort_by(|a, b| a.name.cmp(&b.name));
+        review
+    }
+
+    /// Returns the review of a task that may do anything: one from an include that the plan shows
+    /// as known after apply.
+    pub(super) fn unrestricted() -> TaskReview {
+        TaskReview { unknown_subjects: vec![String::new()], ..TaskReview::default() }
+    }
+
+    /// Returns true if the plan shows the task as known after apply for this subject: a path, a
+    /// name or a command line.
+    pub fn allows_subject(&self, subject: &str) -> bool {
+        self.unknown_subjects
+            .iter()
+            .any(|shown| shown.is_empty() || part::fills(shown.trim(), subject.trim()))
+    }
+
+    /// Returns true if the plan comes from a release that did not list unreported actions.
+    pub fn is_legacy(&self) -> bool {
+        self.is_legacy
+    }
+
+    /// Returns true if the plan lists an external module with the arguments that `call` has in its
+    /// field `ARGUMENTS_FIELD`.
+    pub fn lists_external_module(&self, call: &PlannedChange) -> bool {
+        let arguments = |change: &PlannedChange| {
+            change.fields.iter().find(|field| field.name == ARGUMENTS_FIELD)?.seal.clone()
+        };
+        let is_same_module = |planned: &&PlannedChange| {
+            planned.kind == call.name || (&planned.kind, &planned.name) == (&call.kind, &call.name)
+        };
+        let has_same_arguments =
+            |planned: &PlannedChange| match arguments(planned).zip(arguments(call)) {
+                Some((planned, now)) => planned.comes_to(&now),
+                None => self.is_legacy,
+            };
+        let is_unreported = self
+            .unreported
+            .iter()
+            .any(|(kind, name)| *kind == call.name || (kind, name) == (&call.kind, &call.name));
+        is_unreported
+            || self
+                .changes
+                .iter()
+                .chain(&self.patterns)
+                .filter(is_same_module)
+                .any(has_same_arguments)
+    }
+
+    /// Returns how a change differs from what was reviewed. The result is empty if the change is
+    /// permitted.
+    pub(super) fn differences(&self, found: &PlannedChange) -> Vec<Difference> {
+        if self.permits_implicitly(found) {
+            return Vec::new();
+        }
+        let rules =
+            Rules { all_needed: false, shown: false, is_part: false, is_legacy: self.is_legacy };
+        let patterns =
+            self.patterns.iter().filter(|planned| part::fills(&planned.name, &found.name));
+        let mut closest: Option<Vec<Difference>> = None;
+        for planned in self.named(&found.name).iter().chain(patterns) {
+            // The type of a file to be removed may be unknown at plan time.
+            let removes = planned.action == Action::Delete
+                && found.action == Action::Delete
+                && is_open(planned);
+            if planned.kind != found.kind
+                && !(removes && is_path(&planned.kind) && is_path(&found.kind))
+            {
+                continue;
+            }
+            let differences = if covers_action(planned, found) {
+                fields(planned, found, rules)
+            } else {
+                vec![(resource(planned), told(planned), told(found))]
+            };
+            if differences.is_empty() {
+                return differences;
+            }
+            closest =
+                closest.filter(|closest| closest.len() <= differences.len()).or(Some(differences));
+        }
+        closest.unwrap_or_else(|| vec![(resource(found), "no change".into(), told(found))])
+    }
+
+    /// Returns true if a change is not listed itself but is implied by a listed one.
+    fn permits_implicitly(&self, found: &PlannedChange) -> bool {
+        let is_unreported = |(kind, name): &(String, String)| {
+            *kind == found.kind && is_pattern(name) && part::fills(name, &found.name)
+        };
+        let ancestors = Path::new(&found.name)
+            .ancestors()
+            .filter_map(Path::to_str)
+            .flat_map(|name| self.named(name));
+        self.unreported.contains(&(found.kind.clone(), found.name.clone()))
+            || self.unreported.iter().any(is_unreported)
+            || self.has_open_package && is_package_to_come(found) && self.named(&found.name).is_empty()
+            // The task's changes are still checked when it records them.
+            || found.kind == UNPREDICTABLE_TASK && !(self.changes.is_empty() && self.patterns.is_empty())
+            || is_path(&found.kind) && self.below(&found.name).iter().any(|planned| stands_in(planned, found))
+            || is_path(&found.kind) && ancestors.into_iter().any(|planned| reaches(planned, found))
+    }
+
+    /// Returns the changes to resources with this name.
+    fn named(&self, name: &str) -> &[PlannedChange] {
+        self.range(name, |other| other == name)
+    }
+
+    /// Returns the changes to paths below a directory.
+    fn below(&self, directory: &str) -> &[PlannedChange] {
+        let prefix = format!("{}/", directory.trim_end_matches('/'));
+        self.range(&prefix, |other| other.starts_with(&prefix))
+    }
+
+    /// Returns the changes starting at the name `first`, for as long as their names satisfy
+    /// `belongs`.
+    fn range(&self, first: &str, belongs: impl Fn(&str) -> bool) -> &[PlannedChange] {
+        let rest =
+            &self.changes[self.changes.partition_point(|change| change.name.as_str() < first)..];
+        &rest[..rest.partition_point(|change| belongs(&change.name))]
+    }
+
+    /// Returns the changes that the agent can check by itself. For a loop item, `subject` selects
+    /// those that it is likely to need.
+    pub fn for_agent(&self, subject: Option<&str>) -> Vec<ReviewedChange> {
+        let Some(subject) =
+            subject.filter(|_| self.changes.len() + self.unreported.len() > MAX_SENT_PER_NAME)
+        else {
+            let unreported = self.unreported.iter().map(|(kind, name)| run(kind, name));
+            return self.changes.iter().map(for_agent).chain(unreported).collect();
+        };
+        let own = Path::new(subject)
+            .ancestors()
+            .filter_map(Path::to_str)
+            .flat_map(|name| self.named(name).iter().take(MAX_SENT_PER_NAME));
+        let command = ("command".to_owned(), subject.to_owned());
+        let unreported = self.unreported.get(&command).map(|(kind, name)| run(kind, name));
+        own.chain(self.below(subject)).map(for_agent).chain(unreported).collect()
+    }
+
+    /// Returns the reviewed packages, which the agent uses to decide whether the task may join an
+    /// earlier task's transaction.
+    pub fn packages(&self) -> ReviewedPackages {
+        let version = |change: &PlannedChange| {
+            let field = change.fields.iter().find(|field| field.name == "version")?;
+            field.after.as_str().filter(|_| !is_open_package(change)).map(str::to_owned)
+        };
+        let packages = self.changes.iter().filter(|change| change.kind == "package");
+        let (go, come): (Vec<_>, Vec<_>) =
+            packages.partition(|change| change.action == Action::Delete);
+        ReviewedPackages {
+            come: come.into_iter().map(|change| (change.name.clone(), version(change))).collect(),
+            go: go.into_iter().map(|change| change.name.clone()).collect(),
+            open: self.has_open_package,
+        }
+    }
+}
+
+/// Returns true if a name has placeholders for unknown or redacted parts.
+fn is_pattern(name: &str) -> bool {
+    name.contains(GAP) || name.contains(REDACTED)
+}
+
+fn run(kind: &str, name: &str) -> ReviewedChange {
+    ReviewedChange::new(Some(Action::Run), kind.to_owned(), name.to_owned(), Vec::new())
+}
+
+/// Converts a planned change for the agent. Partly known content is omitted, because only the
+/// controller can compare it.
+fn for_agent(change: &PlannedChange) -> ReviewedChange {
+    let field = |field: &PlannedField| {
+        let seal = field.seal.clone().filter(|_| field.partial.is_none())?;
+        Some(ReviewedField::new(field.name.clone(), seal.before, seal.after))
+    };
+    let action = Some(change.action).filter(|action| !is_open(change) || *action == Action::Delete);
+    ReviewedChange::new(
+        action,
+        change.kind.clone(),
+        change.name.clone(),
+        change.fields.iter().filter_map(field).collect(),
+    )
+}

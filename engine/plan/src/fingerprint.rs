@@ -1,0 +1,174 @@
+//! Fingerprints allow values to be compared without revealing them.
+//!
+//! A fingerprint is a keyed hash, and each saved plan has its own key. Anyone who has the plan has
+//! the key and could guess simple values, so secrets are hashed with a slow function, like
+//! passwords.
+
+pub use crate::event::Fingerprint;
+use host::review::{FINGERPRINT_BYTES, fingerprint};
+use language::files::checkout;
+use protocol::change::{Change, Field, OR_NEWER};
+use protocol::value::Value;
+use ring::pbkdf2::{self, PBKDF2_HMAC_SHA256};
+use std::collections::HashMap;
+use std::num::NonZeroU32;
+use std::sync::{Arc, Mutex, OnceLock};
+
+#[doc(hidden)]
+pub use crate::compat::fingerprint::*;
+
+/// The number of PBKDF2-HMAC-SHA256 rounds for secrets.
+const PBKDF2_ROUNDS: NonZeroU32 = NonZeroU32::new(100_000).expect("more than none");
+
+impl Fingerprint {
+    /// Returns true if both fingerprints have the same new value, apart from the path of the
+    /// repository's clone.
+    pub(super) fn comes_to(&self, other: &Fingerprint) -> bool {
+        self.after == other.after || self.anywhere.is_some() && self.anywhere == other.anywhere
+    }
+}
+
+/// Returns true if an attribute is a package version of the form "this or newer", so the exact
+/// version is known only after apply.
+pub(super) fn is_open_version(kind: &str, field: &str, after: &Value) -> bool {
+    kind == "package"
+        && field == "version"
+        && after.as_str().is_some_and(|version| version.ends_with(OR_NEWER))
+}
+
+/// Computes fingerprints with one plan's key.
+#[derive(Debug)]
+pub struct Fingerprinter {
+    key: String,
+    /// The clone's root directory. Values that contain it differ between clones.
+    root: Option<String>,
+    /// False if the fingerprints never leave the run, so they cannot be used to guess secrets.
+    is_stored: bool,
+    /// Cached fingerprints of secrets. They are deliberately slow to compute, and many hosts share
+    /// the same secrets.
+    stretched: Mutex<HashMap<Vec<u8>, Arc<OnceLock<String>>>>,
+}
+
+impl Fingerprinter {
+    /// Creates a fingerprinter with the key of a saved plan.
+    pub fn new(key: impl Into<String>) -> Fingerprinter {
+        Fingerprinter { key: key.into(), root: None, is_stored: true, stretched: Mutex::default() }
+    }
+
+    /// Creates a fingerprinter for a plan that is not saved. It hashes secrets as fast as other
+    /// values.
+    pub fn ephemeral(key: String) -> Fingerprinter {
+        Fingerprinter { is_stored: false, ..Fingerprinter::new(key) }
+    }
+
+    pub fn key(&self) -> &str {
+        &self.key
+    }
+
+    /// Sets the root directory of the repository clone, so that values that contain it also get a
+    /// fingerprint that is valid in other clones.
+    #[must_use]
+    pub fn in_clone(self, root: Option<String>) -> Fingerprinter {
+        Fingerprinter { root, ..self }
+    }
+
+    /// Returns the fingerprints of the attributes of each change. With `hidden`, all values are
+    /// hashed as secrets.
+    pub fn seals(&self, changes: &[Change], hidden: bool) -> Vec<Vec<Fingerprint>> {
+        let known =
+            |value: &Value| value.first_unknown().is_none().then(|| self.seal(value, hidden));
+        // A string that contains this clone's directory would differ in another clone.
+        let anywhere = |value: &Value| {
+            let (root, text) = (self.root.as_deref()?, value.revealed());
+            let moved = checkout::moved(text.as_str()?, root, checkout::HERE);
+            (Some(&*moved) != text.as_str()).then(|| {
+                self.seal(
+                    &if value.has_secret() {
+                        Value::str(moved).into_secret()
+                    } else {
+                        Value::str(moved)
+                    },
+                    hidden,
+                )
+            })
+        };
+        let of = |change: &Change| {
+            let after = |field: &Field| {
+                known(&field.after)
+                    .filter(|_| !is_open_version(&change.kind, &field.name, &field.after))
+            };
+            change
+                .fields
+                .iter()
+                .map(|field| Fingerprint {
+                    before: known(&field.before),
+                    after: after(field),
+                    anywhere: anywhere(&field.after),
+                })
+                .collect()
+        };
+        changes.iter().map(of).collect()
+    }
+
+    /// Returns the fingerprint of a value: the slow PBKDF2 one if `hidden` or if it holds a secret,
+    /// else the HMAC.
+    fn seal(&self, value: &Value, hidden: bool) -> String {
+        if self.is_stored && (hidden || value.has_secret()) {
+            self.secret(value.revealed().to_json().to_string().into_bytes())
+        } else {
+            fingerprint(&self.key, value)
+        }
+    }
+
+    /// Returns the fingerprint of a secret in hex. Uses PBKDF2, which is deliberately slow, so the
+    /// result is cached.
+    pub fn secret(&self, bytes: Vec<u8>) -> String {
+        // Hosts with different secrets do not wait for each other.
+        let seal = language::locks::lock(&self.stretched).entry(bytes.clone()).or_default().clone();
+        let stretch = || {
+            let mut out = [0; FINGERPRINT_BYTES];
+            pbkdf2::derive(
+                PBKDF2_HMAC_SHA256,
+                PBKDF2_ROUNDS,
+                self.key.as_bytes(),
+                &bytes,
+                &mut out,
+            );
+            hex(&out)
+        };
+        seal.get_or_init(stretch).clone()
+    }
+}
+
+fn hex(bytes: &[u8]) -> String {
+    bytes.iter().map(|b| format!("{b:02x}")).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use protocol::change::Action;
+
+    #[test]
+    fn values_are_recognised_and_not_told() {
+        let sealer = Fingerprinter::new("key");
+        let change = |after: Value| {
+            [Change::new(Action::Update, "file", "/x").field("content", "old", after)]
+        };
+        let seals = |sealer: &Fingerprinter, after: Value, hidden| {
+            sealer.seals(&change(after), hidden)[0][0].clone()
+        };
+        let plain = seals(&sealer, "new".into(), false);
+        assert_eq!(plain, seals(&sealer, "new".into(), false));
+        assert_ne!(plain, seals(&sealer, "newer".into(), false));
+        assert_ne!(plain, seals(&Fingerprinter::new("other"), "new".into(), false));
+        assert_eq!(seals(&sealer, Value::unknown("r.stdout"), false).after, None);
+        let secret = seals(&sealer, Value::str("new").into_secret(), false);
+        assert_ne!(secret.after, plain.after, "a secret is stretched");
+        assert_eq!(
+            secret.after,
+            seals(&sealer, "new".into(), true).after,
+            "and so is what `no_log` hides"
+        );
+    }
+}

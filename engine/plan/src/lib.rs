@@ -1,0 +1,326 @@
+//! The plan: what a run would do or has done, by play, task and host. Reports render it, and files
+//! store it.
+//!
+//! This is an internal crate with no stable interface. Other programs should use `engine`.
+
+// All output must go through `terminal::output`, which escapes control characters.
+#![warn(clippy::print_stdout, clippy::print_stderr)]
+
+pub mod compare;
+mod compat;
+mod conflicts;
+pub mod event;
+pub mod fingerprint;
+mod part;
+mod record;
+pub mod saved;
+pub mod staleness;
+pub mod unified_diff;
+pub mod unreported;
+
+#[doc(hidden)]
+pub use crate::compat::*;
+
+pub use crate::event::Wave;
+use crate::event::{Changed, Status};
+use fingerprint::Fingerprint;
+use indexmap::IndexMap;
+use protocol::change::{Action, Partial};
+use protocol::value::Value;
+pub use record::{Recorder, differs};
+use serde::{Deserialize, Serialize};
+use std::sync::Arc;
+
+/// The changes that a run has found. It contains no secrets, and stores diffs instead of full file
+/// contents.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub struct Plan {
+    /// The plays in order. Each `serial` batch is a separate play.
+    pub plays: Vec<PlannedPlay>,
+    /// Deduplicated warnings.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub warnings: Vec<String>,
+    /// Resources that remain on hosts although the project no longer declares them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub left: Vec<Left>,
+}
+
+/// Resources that a project created and no longer declares.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Left {
+    /// The host.
+    pub host: String,
+    /// The resources as kind and name.
+    pub resources: Vec<String>,
+}
+
+/// One play of a plan.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub struct PlannedPlay {
+    /// The play's name.
+    pub name: String,
+    /// True if this is the pseudo-play that removes resources that are no longer declared.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub undeclared: bool,
+    /// The batch, if there are several.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub wave: Option<Wave>,
+    /// The play's hosts.
+    pub hosts: Vec<String>,
+    /// The play's tasks, in the order in which they started.
+    pub tasks: Vec<PlannedTask>,
+}
+
+/// One task of a plan.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct PlannedTask {
+    /// The rendered name, prefixed with the role: `role : name`.
+    pub name: String,
+    /// The module as written.
+    pub module: String,
+    /// `file:line`.
+    pub place: String,
+    /// Identifies the task across runs of the same input, regardless of which hosts take part.
+    /// Empty in plans from version 0.1.0.
+    #[serde(default, skip_serializing_if = "str::is_empty")]
+    pub path: Arc<str>,
+    /// True if it is a handler.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub handler: bool,
+    /// The task's `register` variable.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub register: Option<String>,
+    /// The result on each host.
+    pub hosts: IndexMap<String, Row>,
+}
+
+/// The result of a task on a host.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct Row {
+    /// The final status.
+    pub status: Status,
+    /// Whether the task changes anything.
+    pub changed: Changed,
+    /// True for a failure that is neither ignored nor rescued.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub failed: bool,
+    /// The reason for a failure, or what an unknown result depends on.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reason: Option<String>,
+    /// The host that the task is delegated to, if any.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub delegate: Option<String>,
+    /// The changes.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub changes: Vec<PlannedChange>,
+}
+
+/// A change to one resource on a host.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct PlannedChange {
+    /// The action to perform.
+    pub action: Action,
+    /// The kind of resource.
+    pub kind: String,
+    /// The resource's name.
+    pub name: String,
+    /// The attributes that differ.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub fields: Vec<PlannedField>,
+    /// True if the change was not requested explicitly, for example a package installed as a
+    /// dependency.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub needed: bool,
+    /// An earlier change that may create the same resource, as a noun phrase: `the package nginx`.
+    /// The apply then creates or updates the resource, or finds nothing left to do.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub brought_by: Option<String>,
+}
+
+/// The old and new values of one attribute.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct PlannedField {
+    /// The attribute's name.
+    pub name: String,
+    /// The value on the host. Null if there was none, or if `diff` shows it.
+    #[serde(with = "json")]
+    pub before: Value,
+    /// The declared value, or `(known after apply)`. Null if `diff` shows it.
+    #[serde(with = "json")]
+    pub after: Value,
+    /// The unified diff of a multi-line value.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub diff: Option<String>,
+    /// Which part of the content is known before apply: the `lines` that the task ensures, or
+    /// everything except the `gaps` marked `(known after apply)`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub partial: Option<Partial>,
+    /// The fingerprint of both values, in a saved plan.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub seal: Option<Fingerprint>,
+}
+
+/// Serializes values as plain JSON, with placeholders for unknown and secret parts.
+mod json {
+    use protocol::value::Value;
+    use serde::{Deserialize, Deserializer, Serialize, Serializer};
+
+    pub(crate) fn serialize<S: Serializer>(value: &Value, s: S) -> Result<S::Ok, S::Error> {
+        value.to_json().serialize(s)
+    }
+
+    pub(crate) fn deserialize<'de, D: Deserializer<'de>>(d: D) -> Result<Value, D::Error> {
+        serde_json::Value::deserialize(d).map(|json| Value::from_json(&json))
+    }
+}
+
+impl PlannedChange {
+    /// Returns the note "may come from …" for a change that an earlier one, such as installing a
+    /// package, may already have made.
+    pub fn mark(&self) -> Option<String> {
+        self.brought_by.as_ref().map(|by| format!("may come from {by}"))
+    }
+
+    /// Returns the note "may already be so" if the plan cannot tell whether a file already has the
+    /// lines that the task ensures.
+    pub fn doubt(&self) -> Option<&'static str> {
+        let in_words = |field: &PlannedField| {
+            field.partial == Some(Partial::Lines)
+                && field.diff.is_none()
+                && matches!(field.after, Value::Str(_))
+        };
+        let is_open = self.brought_by.is_none()
+            && !self.fields.is_empty()
+            && self.fields.iter().all(in_words);
+        is_open.then_some("may already be so")
+    }
+
+    /// Returns the attributes worth showing. Omits an obvious `state`, such as that a new file is a
+    /// file.
+    pub fn telling(&self) -> impl Iterator<Item = &PlannedField> {
+        let said = |field: &PlannedField| match self.action {
+            Action::Create => field.after.as_str() == Some(&self.kind),
+            Action::Delete => {
+                field.before.as_str() == Some(&self.kind) || self.brought_by.is_some()
+            }
+            Action::Update | Action::Run => false,
+        };
+        // A plan stores only the fingerprint of an external module's arguments.
+        self.fields.iter().filter(move |field| {
+            field.name != compare::ARGUMENTS_FIELD && (field.name != "state" || !said(field))
+        })
+    }
+}
+
+/// Summary counts for a plan.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Totals {
+    /// Resources to create.
+    pub create: usize,
+    /// Resources to update.
+    pub update: usize,
+    /// Resources to delete.
+    pub delete: usize,
+    /// Commands to run, whose effects are unknown.
+    pub run: usize,
+    /// Tasks that depend on values known only after apply.
+    pub unknown: usize,
+    /// Tasks that failed while planning.
+    pub failed: usize,
+    /// Hosts that could not be reached.
+    #[serde(default)]
+    pub unreachable: usize,
+}
+
+impl Totals {
+    /// Returns true if there is anything to do.
+    pub fn any(&self) -> bool {
+        self.create + self.update + self.delete + self.run + self.unknown > 0
+    }
+}
+
+impl Plan {
+    /// Returns all hosts in the plan, in order.
+    pub fn hosts(&self) -> Vec<&str> {
+        let hosts: indexmap::IndexSet<&str> =
+            self.plays.iter().flat_map(|p| &p.hosts).map(String::as_str).collect();
+        hosts.into_iter().collect()
+    }
+
+    /// Returns each task with its result on one host, in order.
+    pub fn of_host<'a>(
+        &'a self,
+        host: &'a str,
+    ) -> impl Iterator<Item = (&'a PlannedTask, &'a Row)> {
+        let tasks = self.plays.iter().flat_map(|play| &play.tasks);
+        tasks.filter_map(move |task| task.hosts.get(host).map(|row| (task, row)))
+    }
+
+    /// Returns a host's tasks and results play by play. The bool is true for the pseudo-play that
+    /// prunes resources that are no longer declared.
+    pub fn plays_of<'a>(
+        &'a self,
+        host: &'a str,
+    ) -> impl Iterator<Item = (bool, Vec<(&'a PlannedTask, &'a Row)>)> {
+        let rows = move |play: &'a PlannedPlay| {
+            play.tasks
+                .iter()
+                .filter_map(move |task| task.hosts.get(host).map(|row| (task, row)))
+                .collect()
+        };
+        self.plays.iter().map(move |play| (play.undeclared, rows(play)))
+    }
+
+    /// Returns the plan's summary counts.
+    pub fn totals(&self) -> Totals {
+        let mut totals = Totals::default();
+        for row in self.plays.iter().flat_map(|p| &p.tasks).flat_map(|t| t.hosts.values()) {
+            match row.status {
+                Status::Unreachable => totals.unreachable += usize::from(row.failed),
+                _ => totals.failed += usize::from(row.failed),
+            }
+            if row.is_unknown() {
+                totals.unknown += 1;
+                continue;
+            }
+            let mut last: Option<&PlannedChange> = None;
+            for change in &row.changes {
+                // A service that is enabled and started is one resource.
+                let is_same = |last: &PlannedChange| {
+                    (last.action, &last.kind, &last.name)
+                        == (change.action, &change.kind, &change.name)
+                };
+                if last.replace(change).is_some_and(is_same) && change.action != Action::Run {
+                    continue;
+                }
+                match change.action {
+                    Action::Create => totals.create += 1,
+                    Action::Update => totals.update += 1,
+                    Action::Delete => totals.delete += 1,
+                    Action::Run => totals.run += 1,
+                }
+            }
+        }
+        totals
+    }
+}
+
+impl Row {
+    /// Returns true if a plan shows this result as "known after apply". Read-only tasks are not
+    /// shown.
+    pub fn is_unknown(&self) -> bool {
+        self.status == Status::Unknown && self.changed != Changed::No
+    }
+
+    /// Returns true for a failure after which the host continues, because of `rescue` or
+    /// `ignore_errors`.
+    pub fn is_forgiven(&self) -> bool {
+        self.status == Status::Failed && !self.failed
+    }
+
+    /// Returns true if a plan shows this result: it failed, is known only after apply, or has
+    /// changes.
+    pub fn says_anything(&self) -> bool {
+        self.failed || self.is_unknown() || !self.changes.is_empty()
+    }
+}

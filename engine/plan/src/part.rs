@@ -1,0 +1,294 @@
+//! Matches a text against the part that a plan shows: either the lines that a task ensures, or
+//! everything except some values.
+
+use language::vault::REDACTED;
+use protocol::value::GAP;
+use std::collections::HashSet;
+
+/// A text with placeholders, stored as the literal parts between them. A placeholder on its own
+/// line may also match no lines.
+struct TextPattern<'t> {
+    first: &'t str,
+    /// The literal part after each placeholder, and whether it starts a line.
+    rest: Vec<(&'t str, bool)>,
+}
+
+impl<'t> TextPattern<'t> {
+    /// Splits a text that a plan shows at its placeholders for unknown and redacted values.
+    fn read(shown: &'t str) -> TextPattern<'t> {
+        let mut parts = Vec::new();
+        let mut left = shown;
+        while let Some((at, mark)) =
+            [GAP, REDACTED].into_iter().filter_map(|mark| Some((left.find(mark)?, mark))).min()
+        {
+            parts.push(&left[..at]);
+            left = &left[at + mark.len()..];
+        }
+        parts.push(left);
+        let first = parts.remove(0);
+        let mut before = Some(first);
+        let rest = parts.into_iter().map(|part| {
+            // True if the placeholder is preceded only by whitespace on its line.
+            let is_alone = before
+                .is_some_and(|text| text.rsplit('\n').next().unwrap_or_default().trim().is_empty());
+            let own_lines = part.strip_prefix('\n').filter(|_| is_alone);
+            before = Some(part).filter(|part| part.contains('\n'));
+            own_lines.map_or((part, false), |part| (part, true))
+        });
+        TextPattern { first, rest: rest.collect() }
+    }
+}
+
+/// Returns true if `text` matches `shown`, in which each placeholder for an unknown or redacted
+/// value matches any text.
+pub(super) fn fills(shown: &str, text: &str) -> bool {
+    let TextPattern { first, rest } = TextPattern::read(shown);
+    let Some((last, between)) = rest.split_last() else { return shown == text };
+    let Some(mut left) = text.strip_prefix(first) else { return false };
+    // A part that starts a line may be preceded only by whitespace.
+    let may_stand = |left: &str, at: usize, begins: bool| {
+        !begins || left[..at].rsplit('\n').next().unwrap_or_default().trim().is_empty()
+    };
+    for (part, begins) in between {
+        let Some((at, _)) = left.match_indices(part).find(|(at, _)| may_stand(left, *at, *begins))
+        else {
+            return false;
+        };
+        left = &left[at + part.len()..];
+    }
+    left.ends_with(last.0) && may_stand(left, left.len() - last.0.len(), last.1)
+}
+
+/// Returns true if the diff `now` produces the same text as the diff `planned`, with any values for
+/// the placeholders, and changes no lines outside the planned hunks.
+pub(super) fn fills_all(planned: &str, now: &str) -> bool {
+    if planned.starts_with("@@ -0,0 ") && !now.starts_with("@@ -0,0 ") {
+        // The old content was unknown, so everything shown now must be part of what the plan shows.
+        let all: Vec<&str> = hunks(planned).into_iter().flat_map(|hunk| hunk.new).collect();
+        return hunks(now).iter().all(|hunk| is_part(&all, &hunk.new));
+    }
+    let (planned, mut changes) = (hunks(planned), changes(now));
+    let is_right = planned.iter().all(|hunk| {
+        let end = hunk.from + hunk.old.len();
+        let within =
+            |change: &LineChange<'_>| change.from >= hunk.from && change.from + change.gone <= end;
+        let (mut text, mut at) = (String::new(), hunk.from);
+        for change in changes.extract_if(.., |change| within(change)) {
+            text.extend(hunk.old[at - hunk.from..change.from - hunk.from].iter().copied());
+            text.extend(change.new);
+            at = change.from + change.gone;
+        }
+        text.extend(hunk.old[at - hunk.from..].iter().copied());
+        fills(&hunk.new.concat(), &text)
+    });
+    is_right && changes.is_empty()
+}
+
+/// Returns true if `lines` match a consecutive run of the lines `shown`, whose placeholders match
+/// any text.
+fn is_part(shown: &[&str], lines: &[&str]) -> bool {
+    let (Some(first), Some(last)) = (lines.first(), lines.last()) else { return true };
+    let places = |line: &str| {
+        shown
+            .iter()
+            .enumerate()
+            .filter(move |(_, shown)| fills(shown, line))
+            .map(|(at, _)| at)
+            .collect::<Vec<_>>()
+    };
+    let (starts, ends, text) = (places(first), places(last), lines.concat());
+    starts
+        .iter()
+        .any(|from| ends.iter().any(|to| from <= to && fills(&shown[*from..=*to].concat(), &text)))
+}
+
+/// A diff hunk: its old and new lines, and the number of lines before it in the old text.
+#[derive(Default)]
+struct Hunk<'d> {
+    from: usize,
+    old: Vec<&'d str>,
+    new: Vec<&'d str>,
+}
+
+/// New lines that replace `gone` old lines, starting after the first `from` lines of the old text.
+struct LineChange<'d> {
+    from: usize,
+    gone: usize,
+    new: Vec<&'d str>,
+}
+
+/// The number of lines before a hunk in the old text.
+fn lines_before(header: &str) -> Option<usize> {
+    let range = header.strip_prefix("@@ -")?.split(' ').next()?;
+    let (from, count) = range.split_once(',').unwrap_or((range, "1"));
+    // An empty range gives the number of the preceding line.
+    let from: usize = from.parse().ok()?;
+    Some(if count == "0" { from } else { from.saturating_sub(1) })
+}
+
+fn hunks(diff: &str) -> Vec<Hunk<'_>> {
+    let mut hunks: Vec<Hunk<'_>> = Vec::new();
+    for line in diff.split_inclusive('\n') {
+        if let Some(from) = lines_before(line) {
+            hunks.push(Hunk { from, ..Hunk::default() });
+            continue;
+        }
+        let Some(hunk) = hunks.last_mut() else { continue };
+        let text = line.get(1..).unwrap_or_default();
+        if line.starts_with([' ', '-']) {
+            hunk.old.push(text);
+        }
+        if line.starts_with([' ', '+']) {
+            hunk.new.push(text);
+        }
+    }
+    hunks
+}
+
+/// Parses a unified diff into its runs of removed and added lines, with their positions in the old
+/// text.
+fn changes(diff: &str) -> Vec<LineChange<'_>> {
+    let (mut changes, mut at): (Vec<LineChange<'_>>, usize) = (Vec::new(), 0);
+    let mut goes_on = false;
+    for line in diff.split_inclusive('\n') {
+        if let Some(from) = lines_before(line) {
+            (at, goes_on) = (from, false);
+            continue;
+        }
+        let is_change = line.starts_with(['-', '+']);
+        if is_change && !goes_on {
+            changes.push(LineChange { from: at, gone: 0, new: Vec::new() });
+        }
+        if let Some(change) = changes.last_mut().filter(|_| is_change) {
+            match line.strip_prefix('+') {
+                Some(text) => change.new.push(text),
+                None => change.gone += 1,
+            }
+        }
+        at += usize::from(line.starts_with([' ', '-']));
+        goes_on = is_change || goes_on && line.starts_with('\\');
+    }
+    changes
+}
+
+/// Returns true if every line that the diff `now` adds is shown in the diff `planned`. Extra blank
+/// lines are allowed, and a replaced line may keep some of its words.
+pub(super) fn has_only(planned: &str, now: &str) -> bool {
+    let shown: Vec<&str> =
+        planned.lines().filter_map(|line| line.strip_prefix(['+', ' '])).collect();
+    let known: HashSet<&str> = shown.iter().copied().collect();
+    let open: Vec<&str> = shown.iter().copied().filter(|line| line.contains(GAP)).collect();
+    let replaced: Vec<HashSet<&str>> = now
+        .lines()
+        .filter_map(|line| line.strip_prefix('-'))
+        .map(|line| words(line).collect())
+        .collect();
+    let keeps = |line: &str| {
+        let from = |old: &HashSet<&str>, new: &str| {
+            words(line).all(|word| old.contains(word) || words(new).any(|own| own == word))
+        };
+        replaced.iter().any(|old| from(old, "") || shown.iter().any(|new| from(old, new)))
+    };
+    let is_known = |line: &str| line.trim().is_empty() || known.contains(line) || keeps(line);
+    let lines: Vec<Option<&str>> = now.lines().map(|line| line.strip_prefix('+')).collect();
+    lines.split(Option::is_none).all(|new| {
+        let new: Vec<&str> = new.iter().copied().flatten().collect();
+        // `fits[n]` is true if all lines from `n` onwards match the plan. A value may span several
+        // lines.
+        let mut fits = vec![true; new.len() + 1];
+        for at in (0..new.len()).rev() {
+            let mut ends = (at + 1..=new.len()).filter(|end| fits[*end]);
+            fits[at] = fits[at + 1] && is_known(new[at])
+                || !open.is_empty()
+                    && ends
+                        .any(|end| open.iter().any(|shown| fills(shown, &new[at..end].join("\n"))));
+        }
+        fits[0]
+    })
+}
+
+/// Splits a line at whitespace and commas.
+fn words(line: &str) -> impl Iterator<Item = &str> {
+    line.split(|c: char| c.is_whitespace() || c == ',').filter(|word| !word.is_empty())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::unified_diff::unified;
+
+    #[test]
+    fn only_values_that_were_not_known_may_be_anything() {
+        for (shown, text, is) in [
+            ("a = 1", "a = 1", true),
+            ("a = 1", "a = 12", false),
+            ("a = (known after apply)", "a = 12", true),
+            ("a = (known after apply);", "a = 12; b;", true),
+            ("a = (known after apply);", "a = 12", false),
+            ("(known after apply)/(known after apply)/x", "1/2/x", true),
+            ("(known after apply)/b/(known after apply)/x", "1/2/x", false),
+            ("ab(known after apply)ba", "aba", false),
+            ("a\n(known after apply)\nb\n", "a\nb\n", true),
+            ("a\n(known after apply)\nb\n", "a\nx\ny\nb\n", true),
+            ("a\n(known after apply)\nb\n", "a\n#b\n", false),
+            ("a\n(known after apply)\nb\n", "a\nx\n", false),
+            ("a = (known after apply)\nb\n", "a = b\n", false),
+            ("a = (sensitive), b = (known after apply).", "a = 1, b = 2.", true),
+        ] {
+            assert_eq!(fills(shown, text), is, "{shown}: {text}");
+        }
+    }
+
+    #[test]
+    fn a_text_is_as_shown_around_its_values() {
+        let old = "1\n2\n3\n4\n5\n6\n7\n8\n9\n";
+        let planned =
+            unified(old, &old.replace('5', "five = (known after apply)").replace('7', "seven"));
+        let fits = |new: &str| fills_all(&planned, &unified(old, new));
+        assert!(fits(&old.replace('5', "five = 5\n5").replace('7', "seven")));
+        assert!(!fits(&old.replace('5', "six = 5").replace('7', "seven")));
+        assert!(!fits(&old.replace('5', "five = 5").replace('7', "eight")));
+        assert!(!fits(&old.replace('5', "five = 5").replace('7', "seven").replace('1', "one")));
+        // Typical output of a template loop: more lines, some of which already existed, and changes
+        // further down.
+        let servers = "1\n2\n3\ns 1\ns 2\ns 3\ns 4\ns 5\ns 6\ns 7\ns 8\ns 9\nend\n";
+        let planned = unified(servers, "1\n2\n3\n(known after apply)\nend\nmore\n");
+        let fits = |new: &str| fills_all(&planned, &unified(servers, new));
+        assert!(
+            fits(&(servers.replace("s 5", "s five") + "more\n")) && fits("1\n2\n3\nend\nmore\n")
+        );
+        assert!(!fits(&servers.replace("s 5", "s five")), "a line is missing");
+        assert!(
+            !fits(&(servers.replace("end", "END") + "more\n"))
+                && !fits(&(servers.replace('1', "one") + "more\n"))
+        );
+        let new = unified("", "a\nb = (known after apply)\nc\n");
+        assert!(fills_all(&new, &unified("", "a\nb = 1\nc\n")));
+        assert!(!fills_all(&new, &unified("", "a\nb = 1\n")), "a line is missing");
+        assert!(
+            fills_all(&new, &unified("a\nb = 0\nc\n", "a\nb = 1\nc\n")),
+            "a package has brought the rest"
+        );
+        assert!(!fills_all(&new, &unified("a\nb = 0\nd\n", "a\nb = 1\nd\n")));
+        assert!(!fills_all(&new, &unified("", "a\nb = 1\nc\nd\n")));
+    }
+
+    #[test]
+    fn an_edit_brings_the_lines_that_are_shown_and_no_more() {
+        let shown = "+Port 22\n+Match (known after apply)\n";
+        for (old, new, is) in [
+            ("Port 2\n", "Port 22\n", true),
+            ("Port 2\n", "Port 2222\n", false),
+            ("Port 2\n", "Port 22 # and more\n", false),
+            ("Port 2 # theirs\n", "Port 22 # theirs\n", true),
+            ("", "Port 22\r\n\n", true),
+            ("x", "x\nPort 22\n", true),
+            ("", "Match all\n", true),
+            ("", "Match all\nPermitRootLogin yes\nPort 22\n", true),
+            ("", "Port 22\nPermitRootLogin yes\n", false),
+            ("a,b key\n", "b key\n", true),
+        ] {
+            assert_eq!(has_only(shown, &unified(old, new)), is, "{new}");
+        }
+    }
+}

@@ -1,0 +1,450 @@
+//! Saved plans: JSON in the `engine-plan` format, without secrets or full file contents.
+
+use super::unreported::Unreported;
+use super::{Plan, PlannedChange, PlannedField, Totals};
+use host::ledger::Commit;
+use language::diagnostic::{Diagnostic, Kind, Result};
+use language::files::checkout;
+use language::files::inputs::Inputs;
+use language::files::write::private;
+use protocol::value::Value;
+use serde::{Deserialize, Serialize};
+use sha2::{Digest, Sha256};
+use std::collections::HashSet;
+use std::path::{Path, PathBuf};
+
+/// The value of the `format` field.
+pub const FORMAT: &str = "engine-plan";
+/// Version of the format.
+pub const VERSION: u32 = 1;
+
+/// A saved plan.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct Saved {
+    /// [`FORMAT`].
+    pub format: String,
+    /// [`VERSION`].
+    pub version: u32,
+    /// The version of `engine` that created the plan.
+    pub program: String,
+    /// The creation time, in RFC 3339 and UTC.
+    pub made: String,
+    /// When the plan was applied. A plan can be applied only once.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub applied: Option<String>,
+    /// The user who applied the plan.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub applied_by: Option<String>,
+    /// The key for the plan's fingerprints.
+    pub key: String,
+    /// The options that the plan was created with.
+    pub command: Command,
+    /// Every file that was read, with its SHA-256.
+    pub inputs: Inputs,
+    /// The summary counts.
+    pub totals: Totals,
+    /// The planned changes.
+    #[serde(flatten)]
+    pub plan: Plan,
+    /// The SHA-256 of all the fields above, as serialized in the file. Plans from earlier versions
+    /// have none. It detects corruption and accidental edits. An attacker can recompute it, so an
+    /// apply also compares what the plan shows with the current state.
+    #[serde(default, skip_serializing)]
+    pub digest: Option<String>,
+}
+
+/// The on-disk form of a plan.
+#[derive(Serialize)]
+struct File<'a> {
+    #[serde(flatten)]
+    saved: &'a Saved,
+    digest: String,
+    #[serde(flatten)]
+    extras: &'a Extras,
+}
+
+/// The fields of a plan file that cannot be added to the published struct [`Saved`].
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub struct Extras {
+    /// The actions that tasks perform without reporting a change. `None` in plans from releases
+    /// that did not list them, which also treated more values as known.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unreported: Option<Vec<Unreported>>,
+    /// True if the plan was applied in full on all its hosts.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub whole: bool,
+    #[serde(flatten)]
+    pub commits: Commits,
+}
+
+/// The git commits that a plan compares.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub struct Commits {
+    /// The commit that was planned.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub commit: Option<Commit>,
+    /// The commits that the hosts were last applied from.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub last_applied: Vec<Commit>,
+}
+
+impl Commits {
+    /// Returns a sentence that names the commits, or `None` outside a git repository. The text is
+    /// not escaped.
+    pub fn sentence(&self) -> Option<String> {
+        const MAX_NAMED: usize = 3;
+        let mut applied: Vec<String> =
+            self.last_applied.iter().take(MAX_NAMED).map(ToString::to_string).collect();
+        applied.extend((self.last_applied.len() > MAX_NAMED).then(|| "others".to_owned()));
+        let applied = if applied.is_empty() {
+            String::new()
+        } else {
+            format!(" Last applied: {}.", applied.join(", "))
+        };
+        Some(format!("Commit: {}.{applied}", self.commit.as_ref()?))
+    }
+}
+
+impl Extras {
+    /// Reads these fields from a plan file.
+    pub fn read(path: &Path) -> Result<Extras> {
+        let bytes = std::fs::read(path).map_err(|e| language::files::unreadable(path, &e))?;
+        let damaged =
+            || Diagnostic::new(Kind::Stale, format!("the plan `{}` is damaged", path.display()));
+        serde_json::from_slice(&bytes).map_err(|e| Box::new(damaged().note(e.to_string())))
+    }
+}
+
+/// The options that a plan was created with, excluding passwords.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Command {
+    /// `-i`.
+    pub inventory: Vec<String>,
+    /// `-l`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub limit: Option<String>,
+    /// Each `--target` value.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub target: Vec<String>,
+    /// Playbooks, in order.
+    pub playbooks: Vec<PathBuf>,
+    /// `-t`.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub tags: Vec<String>,
+    /// `--skip-tags`.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub skip_tags: Vec<String>,
+    /// `--start-at-task`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub start_at_task: Option<String>,
+    /// `--force-handlers`.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub force_handlers: bool,
+    /// `--sensitive`.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub sensitive: Vec<String>,
+    /// Each `-e` value.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub extra_vars: Vec<Extra>,
+    /// `--project`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub project: Option<String>,
+    /// `--prune`.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub prune: bool,
+    /// `--prune-max`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub prune_max: Option<usize>,
+    /// `--prune-packages`.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub prune_packages: bool,
+    /// `-u`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub user: Option<String>,
+    /// `-b`.
+    #[serde(rename = "become", skip_serializing_if = "std::ops::Not::not")]
+    pub becomes: bool,
+    /// `--become-user`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub become_user: Option<String>,
+    /// `--become-method`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub become_method: Option<String>,
+    /// `-c`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub connection: Option<String>,
+    /// The root directory of the clone in which the plan was created. Plans from version 0.1.0 have
+    /// none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub root: Option<String>,
+    /// The working directory within the clone, if it is not the root. Paths are relative to it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub folder: Option<PathBuf>,
+}
+
+/// Extra variables. A file is stored by name. Inline values are stored as a fingerprint, because
+/// they may be secret.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[serde(untagged)]
+pub enum Extra {
+    /// `@FILE`.
+    File {
+        /// The option as given.
+        file: String,
+    },
+    /// Variables given inline on the command line.
+    Sealed {
+        /// The variables' names.
+        names: Vec<String>,
+        /// The fingerprint of the option.
+        seal: String,
+    },
+}
+
+/// Returns the current time in RFC 3339, UTC.
+pub fn now() -> String {
+    at(std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).unwrap_or_default())
+}
+
+/// Formats a time since the Unix epoch in RFC 3339, UTC, to the second.
+pub(super) fn at(since: std::time::Duration) -> String {
+    let stamp = host::Moment::at(since, 0).stamp();
+    let seconds = stamp.split('.').next().unwrap_or_default();
+    format!("{}Z", seconds.replace(' ', "T"))
+}
+
+/// Returns true if a file is a saved plan rather than a playbook, which is a list.
+pub fn is_saved(path: &Path) -> bool {
+    #[derive(Deserialize)]
+    struct Head {
+        format: String,
+    }
+    let Ok(bytes) = std::fs::read(path) else { return false };
+    // Treat a truncated plan as a plan, because the playbook parser would give a confusing error.
+    serde_json::from_slice::<Head>(&bytes).is_ok_and(|head| head.format == FORMAT)
+        || begins_as_saved(&bytes)
+}
+
+fn begins_as_saved(bytes: &[u8]) -> bool {
+    let start = String::from_utf8_lossy(&bytes[..bytes.len().min(100)])
+        .split_whitespace()
+        .collect::<String>();
+    start.starts_with(&format!("{{\"format\":\"{FORMAT}\""))
+}
+
+/// Writes a serialized plan to a file that only its owner can read.
+fn written(path: &Path, text: &str) -> Result<()> {
+    private(path, text.as_bytes()).map_err(|e| {
+        Box::new(
+            Diagnostic::new(Kind::System, format!("cannot write the plan `{}`", path.display()))
+                .note(e.to_string()),
+        )
+    })
+}
+
+fn changes(plan: &Plan) -> impl Iterator<Item = &PlannedChange> {
+    plan.plays
+        .iter()
+        .flat_map(|play| &play.tasks)
+        .flat_map(|task| task.hosts.values())
+        .flat_map(|row| &row.changes)
+}
+
+/// Returns the name and the new content that a change shows.
+fn texts(change: &PlannedChange) -> impl Iterator<Item = &str> {
+    fn of(field: &PlannedField) -> impl Iterator<Item = &str> {
+        field
+            .after
+            .as_str()
+            .into_iter()
+            .chain(field.diff.iter().flat_map(|diff| diff.split_inclusive('\n')))
+    }
+    std::iter::once(change.name.as_str()).chain(change.fields.iter().flat_map(of))
+}
+
+impl Saved {
+    /// Reads a saved plan.
+    ///
+    /// # Errors
+    /// If the file is not a plan, or with kind `Stale` if it is damaged or from another version.
+    pub fn read(path: &Path) -> Result<Saved> {
+        let shown = path.display();
+        let bytes = std::fs::read(path).map_err(|e| language::files::unreadable(path, &e))?;
+        let wrong = |e: serde_json::Error| {
+            let hint = "`engine plan --out FILE` saves one";
+            Box::new(match begins_as_saved(&bytes) {
+                true => Diagnostic::new(Kind::Stale, format!("the plan `{shown}` is damaged"))
+                    .note(e.to_string())
+                    .hint(hint),
+                false => Diagnostic::input(format!("`{shown}` is no saved plan"))
+                    .note(e.to_string())
+                    .hint(hint),
+            })
+        };
+        #[derive(Deserialize)]
+        struct Head {
+            format: String,
+            version: u32,
+            program: String,
+        }
+        let head: Head = serde_json::from_slice(&bytes).map_err(wrong)?;
+        let own = env!("CARGO_PKG_VERSION");
+        if head.format != FORMAT || head.version != VERSION || head.program != own {
+            let (version, program) = (head.version, head.program);
+            let error = Diagnostic::new(
+                Kind::Stale,
+                format!("the plan `{shown}` was made by another version"),
+            );
+            let error = error.note(format!("it is of engine {program}, format {version}; this is engine {own}, format {VERSION}"));
+            return Err(Box::new(error.hint("plan again, and have it reviewed")));
+        }
+        serde_json::from_slice(&bytes).map_err(wrong)
+    }
+
+    /// Serialises the plan as the JSON of its file, with its digest.
+    pub fn text(&self) -> String {
+        self.text_with(&Extras::default())
+    }
+
+    /// Serialises the plan as the JSON of its file, with its digest and `extras`.
+    pub fn text_with(&self, extras: &Extras) -> String {
+        // This cannot fail, because the plan is plain data with string keys. An edited plan keeps
+        // its mismatched digest.
+        let digest = self
+            .digest
+            .clone()
+            .filter(|_| self.is_edited())
+            .unwrap_or_else(|| self.compute_digest());
+        let text =
+            serde_json::to_string_pretty(&File { saved: self, digest, extras }).unwrap_or_default();
+        format!("{}\n", language::printable::json(&text))
+    }
+
+    /// Returns true if the plan was edited after it was written.
+    pub fn is_edited(&self) -> bool {
+        self.digest.as_ref().is_some_and(|digest| *digest != self.compute_digest())
+    }
+
+    /// Computes the SHA-256 of the plan's JSON, in hex.
+    fn compute_digest(&self) -> String {
+        let mut digest = std::io::BufWriter::new(Sha256::new());
+        let written = serde_json::to_writer(&mut digest, self).is_ok();
+        digest
+            .into_inner()
+            .ok()
+            .filter(|_| written)
+            .map(|digest| format!("{:x}", digest.finalize()))
+            .unwrap_or_default()
+    }
+
+    /// Writes the plan atomically, to a file that only its owner can read.
+    ///
+    /// # Errors
+    /// If the file cannot be written (kind `System`).
+    pub fn write(&self, path: &Path) -> Result<()> {
+        written(path, &self.text())
+    }
+
+    /// Like `write`, but marks the plan as applied in full on all its hosts.
+    ///
+    /// # Errors
+    /// As for [`Saved::write`].
+    pub fn write_done(&self, path: &Path) -> Result<()> {
+        self.write_with(path, &Extras { whole: true, ..Extras::default() })
+    }
+
+    /// Writes the plan as `write` does, together with `extras`.
+    pub fn write_with(&self, path: &Path, extras: &Extras) -> Result<()> {
+        written(path, &self.text_with(extras))
+    }
+
+    /// Returns true if the plan file at `path` is marked as applied in full.
+    pub fn is_done(path: &Path) -> bool {
+        Extras::read(path).is_ok_and(|extras| extras.whole)
+    }
+
+    /// Returns the saved plan with paths in the original clone rewritten for this clone. `now` is a
+    /// new plan from this clone. Strings that also appear in it are left unchanged.
+    pub fn here(&self, now: &Plan) -> Plan {
+        let mut plan = self.plan.clone();
+        let (Some(from), to) = (&self.command.root, checkout::root().display().to_string()) else {
+            return plan;
+        };
+        if *from == to {
+            return plan;
+        }
+        let known: HashSet<&str> = changes(now).flat_map(texts).collect();
+        // A path that only happens to share the clone's prefix is left unchanged.
+        let moved = |text: &str| {
+            if known.contains(text) {
+                text.to_owned()
+            } else {
+                checkout::moved(text, from, &to).into_owned()
+            }
+        };
+        // Resources that are no longer declared stay where they were created.
+        let tasks =
+            plan.plays.iter_mut().filter(|play| !play.undeclared).flat_map(|play| &mut play.tasks);
+        for change in
+            tasks.flat_map(|task| task.hosts.values_mut()).flat_map(|row| &mut row.changes)
+        {
+            change.name = moved(&change.name);
+            for field in &mut change.fields {
+                if let Value::Str(text) = &field.after {
+                    field.after = Value::str(moved(text));
+                }
+                // Only added lines contain this clone's directory.
+                let line =
+                    |line: &str| if line.starts_with('+') { moved(line) } else { line.to_owned() };
+                field.diff =
+                    field.diff.as_ref().map(|diff| diff.split_inclusive('\n').map(line).collect());
+            }
+        }
+        plan
+    }
+
+    /// Returns the unreported actions with paths in the original clone rewritten for this clone.
+    pub fn unreported_here(&self, unreported: &[Unreported]) -> Vec<Unreported> {
+        let (Some(from), to) = (&self.command.root, checkout::root().display().to_string()) else {
+            return unreported.to_vec();
+        };
+        let mut all = unreported.to_vec();
+        for entry in unreported {
+            // The path may be a host path that only happens to share the clone's prefix, so keep
+            // both forms.
+            let name = checkout::moved(&entry.action.name, from, &to);
+            if name != entry.action.name {
+                let mut moved = entry.clone();
+                moved.action.name = name.into_owned();
+                all.push(moved);
+            }
+        }
+        all
+    }
+
+    /// Returns a message for each input file that has changed or become unreadable since the plan
+    /// was saved.
+    pub fn stale_inputs(&self) -> Vec<String> {
+        let mut wrong = Vec::new();
+        for (path, digest) in &self.inputs {
+            let shown = path.display();
+            match std::fs::read(path) {
+                Ok(bytes) if host::formats::digest::content(&bytes) == *digest => {}
+                Ok(_) => wrong.push(format!("`{shown}` has changed since")),
+                Err(e) => wrong.push(format!("`{shown}` cannot be read any more: {e}")),
+            }
+        }
+        wrong
+    }
+
+    /// Returns a message for each input file in `now` that the saved plan did not read.
+    pub fn new_inputs(&self, now: &Inputs) -> Vec<String> {
+        let known: std::collections::BTreeSet<PathBuf> =
+            self.inputs.keys().map(|path| checkout::short(path)).collect();
+        now.keys()
+            .filter(|path| !known.contains(*path))
+            .map(|path| format!("`{}` was not there", path.display()))
+            .collect()
+    }
+}

@@ -1,0 +1,177 @@
+//! Explains what has changed since a plan was created: which lines of a file, and why a host
+//! differs.
+
+use super::{Plan, PlannedField, Row};
+use crate::event::Status;
+use similar::{ChangeTag, TextDiff};
+use std::collections::BTreeMap;
+
+/// The maximum number of changed lines to show.
+const MAX_SHOWN_LINES: usize = 20;
+
+/// Which side two diffs have in common.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Common {
+    /// The old text.
+    Before,
+    /// The new text.
+    After,
+}
+
+/// A diff indexed by the line numbers of one of its two texts.
+#[derive(Default)]
+struct IndexedDiff<'d> {
+    /// The lines of this text that the diff shows, and whether each is only in this text.
+    lines: BTreeMap<usize, (&'d str, bool)>,
+    /// The lines that only the other text has, keyed by the line that they precede.
+    others: BTreeMap<usize, Vec<&'d str>>,
+}
+
+impl<'d> IndexedDiff<'d> {
+    /// Parses a unified diff, numbering the lines by its old or new text according to `common`.
+    fn of(diff: &'d str, common: Common) -> IndexedDiff<'d> {
+        let mut seen = IndexedDiff::default();
+        let (own, other) = if common == Common::After { ('+', '-') } else { ('-', '+') };
+        let mut number = 1;
+        for line in diff.split_terminator('\n') {
+            if let Some(ranges) = line.strip_prefix("@@ ") {
+                let range =
+                    ranges.split(' ').find_map(|range| range.strip_prefix(own)).unwrap_or_default();
+                let (start, count) = range.split_once(',').unwrap_or((range, "1"));
+                number = start.parse().unwrap_or(0) + usize::from(count == "0");
+            } else if let Some(text) = line.strip_prefix(other) {
+                seen.others.entry(number).or_default().push(text);
+            } else if let Some(text) = line.strip_prefix([own, ' ']) {
+                seen.lines.insert(number, (text, line.starts_with(own)));
+                number += 1;
+            }
+        }
+        seen
+    }
+
+    /// Rebuilds the text on the other side of this diff, up to line `last` of the shared text,
+    /// using context from `with`. A line that neither diff shows is represented by its number.
+    fn other(&self, with: &IndexedDiff<'d>, last: usize) -> Vec<String> {
+        let mut text = Vec::new();
+        for number in 1..=last {
+            text.extend(
+                self.others.get(&number).into_iter().flatten().map(|line| format!("{line}\n")),
+            );
+            match self.lines.get(&number) {
+                Some((_, true)) => {}
+                own => text.push(
+                    own.or_else(|| with.lines.get(&number))
+                        .map_or_else(|| number.to_string(), |(line, _)| format!("{line}\n")),
+                ),
+            }
+        }
+        text
+    }
+}
+
+/// Returns the `+` and `-` lines between two texts, given the diff of each against the same
+/// `common` text.
+fn lines_since(planned: &str, now: &str, common: Common) -> Vec<String> {
+    let (planned, now) = (IndexedDiff::of(planned, common), IndexedDiff::of(now, common));
+    let numbers =
+        [&planned, &now].into_iter().flat_map(|seen| seen.lines.keys().chain(seen.others.keys()));
+    let last = numbers.max().copied().unwrap_or(0);
+    let (old, new) = (planned.other(&now, last), now.other(&planned, last));
+    let (old, new): (Vec<&str>, Vec<&str>) =
+        (old.iter().map(String::as_str).collect(), new.iter().map(String::as_str).collect());
+    let sign = |tag: ChangeTag| match tag {
+        ChangeTag::Delete => Some('-'),
+        ChangeTag::Insert => Some('+'),
+        ChangeTag::Equal => None,
+    };
+    let diff = TextDiff::from_slices(&old, &new);
+    diff.iter_all_changes()
+        .filter_map(|change| {
+            Some(format!("{}{}", sign(change.tag())?, change.value().trim_end_matches('\n')))
+        })
+        .collect()
+}
+
+/// Returns a message with up to `MAX_SHOWN_LINES` lines that have changed since the plan was
+/// created. Returns `None` if either attribute has no diff, or no line differs.
+pub(super) fn text(planned: &PlannedField, now: &PlannedField, common: Common) -> Option<String> {
+    let mut lines = lines_since(planned.diff.as_deref()?, now.diff.as_deref()?, common);
+    let more = lines.len().saturating_sub(MAX_SHOWN_LINES);
+    lines.truncate(MAX_SHOWN_LINES);
+    if more > 0 {
+        lines.push(format!("… and {more} more lines"));
+    }
+    (!lines.is_empty()).then(|| format!("changed since the plan was made:\n{}", lines.join("\n")))
+}
+
+/// Returns why a host as a whole differs from the saved plan, if it joined or left the plays or its
+/// reachability changed. `is_listed` is true if the inventory has it.
+pub fn reason(saved: &Plan, new: &Plan, host: &str, is_listed: bool) -> Option<String> {
+    let takes_part =
+        |plan: &Plan| plan.plays.iter().any(|play| play.hosts.iter().any(|own| own == host));
+    let says_anything = |plan: &Plan| plan.of_host(host).any(|(_, row)| row.says_anything());
+    let lost = |plan: &Plan| {
+        plan.of_host(host)
+            .map(|(_, row)| row)
+            .find(|row| row.failed && row.status == Status::Unreachable)
+            .cloned()
+    };
+    let why = |row: Row| {
+        row.reason
+            .map(|reason| format!(": {}", reason.lines().next().unwrap_or_default()))
+            .unwrap_or_default()
+    };
+    match (takes_part(saved), takes_part(new), lost(saved), lost(new)) {
+        (true, false, ..) if says_anything(saved) => Some(
+            if is_listed {
+                "is in none of the plays any more"
+            } else {
+                "is no longer in the inventory"
+            }
+            .to_owned(),
+        ),
+        (false, true, ..) if says_anything(new) => Some(
+            "was not in the inventory when the plan was made, or in none of its plays".to_owned(),
+        ),
+        (_, _, None, Some(row)) => Some(format!("cannot be reached now{}", why(row))),
+        (_, _, Some(_), None) => Some("could not be reached when the plan was made".to_owned()),
+        _ => None,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::unified_diff::unified;
+
+    #[test]
+    fn only_what_changed_since_is_told() {
+        let text =
+            |lines: &[&str]| lines.iter().map(|line| format!("{line}\n")).collect::<String>();
+        let long: Vec<String> = (0..40).map(|n| format!("line {n}")).collect();
+        let long: Vec<&str> = long.iter().map(String::as_str).collect();
+        let with = |at: usize, line: &'static str| [&long[..at], &[line], &long[at..]].concat();
+        for (then, now, goal, told) in [
+            (
+                vec!["port: 80", "name"],
+                vec!["port: 80", "name", "note"],
+                vec!["port: 8080", "name"],
+                vec!["+note"],
+            ),
+            (vec!["a", "b"], vec!["b"], vec!["a", "c"], vec!["-a"]),
+            (vec![], vec!["x"], vec!["y"], vec!["+x"]),
+            (long.clone(), with(20, "theirs"), with(3, "ours"), vec!["+theirs"]),
+            (with(30, "old"), long.clone(), with(3, "ours"), vec!["-old"]),
+        ] {
+            let (then, now, goal) = (text(&then), text(&now), text(&goal));
+            assert_eq!(
+                lines_since(&unified(&then, &goal), &unified(&now, &goal), Common::After),
+                told
+            );
+            assert_eq!(
+                lines_since(&unified(&goal, &then), &unified(&goal, &now), Common::Before),
+                told
+            );
+        }
+    }
+}

@@ -1,0 +1,57 @@
+//! Unified diffs of texts, in the format of `diff -u` (POSIX).
+
+use similar::{ChangeTag, TextDiff};
+use std::fmt::Write;
+
+/// Lines of context around a change.
+pub const CONTEXT: usize = 3;
+
+/// Returns the unified diff of two texts, which is empty if they are equal. Only `\n` ends a line.
+/// Text after a carriage return is part of the same line, as it is for programs that read the file.
+pub fn unified(before: &str, after: &str) -> String {
+    unified_with_context(before, after, CONTEXT)
+}
+
+/// Like [`unified`], with `context_lines` unchanged lines around each change.
+pub fn unified_with_context(before: &str, after: &str, context_lines: usize) -> String {
+    let (old, new): (Vec<&str>, Vec<&str>) =
+        (before.split_inclusive('\n').collect(), after.split_inclusive('\n').collect());
+    let diff = TextDiff::from_slices(&old, &new);
+    let mut out = String::new();
+    for hunk in diff.unified_diff().context_radius(context_lines).iter_hunks() {
+        let _ = writeln!(out, "{}", hunk.header());
+        for change in hunk.iter_changes() {
+            let (sign, line) = (change.tag(), change.value());
+            let sign = match sign {
+                ChangeTag::Delete => '-',
+                ChangeTag::Insert => '+',
+                ChangeTag::Equal => ' ',
+            };
+            let end = if line.ends_with('\n') { "" } else { "\n\\ No newline at end of file\n" };
+            let _ = write!(out, "{sign}{line}{end}");
+        }
+    }
+    out
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn as_diff_writes_them() {
+        for (before, after) in [
+            ("a\nb\n", "a\nc\n"),
+            ("", "a\r\nb"),
+            ("a", "b"),
+            ("x\n\n\n\n\n\n\ny", "x\n1\n\n\n\n\n\nz\n"),
+            ("a\n", "a\n"),
+        ] {
+            assert_eq!(
+                unified(before, after),
+                TextDiff::from_lines(before, after).unified_diff().to_string()
+            );
+        }
+        assert_eq!(unified("a\n", "all\r# none\n"), "@@ -1 +1 @@\n-a\n+all\r# none\n");
+    }
+}

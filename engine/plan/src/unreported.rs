@@ -1,0 +1,61 @@
+//! Actions that tasks perform without reporting a change, mostly commands with
+//! `changed_when: false`. They are not pending changes, so a plan does not count them. They do run,
+//! so a reviewer sees them, and the apply may not run any others.
+
+use crate::event::TaskName;
+use indexmap::IndexMap;
+use protocol::change::Change;
+use serde::{Deserialize, Serialize};
+
+/// One action that a task takes without reporting a change.
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct UnreportedAction {
+    /// The task's name.
+    pub task: String,
+    /// `file:line`.
+    pub place: String,
+    /// The task's identity, as in `PlannedTask::path`.
+    pub(crate) path: String,
+    /// The kind of resource, such as `command`, or the module if `unknown` is set.
+    pub kind: String,
+    /// The command line or resource.
+    pub name: String,
+    /// True if whether the task runs, or its arguments, are known only after apply.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub unknown: bool,
+}
+
+/// An action and the hosts that perform it.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct Unreported {
+    #[serde(flatten)]
+    pub action: UnreportedAction,
+    pub hosts: Vec<String>,
+}
+
+/// Collects unreported actions during a plan, each once for all hosts.
+#[derive(Default)]
+pub(super) struct UnreportedLog(IndexMap<UnreportedAction, Vec<String>>);
+
+impl UnreportedLog {
+    pub(super) fn add(&mut self, task: &TaskName, host: &str, change: &Change, unknown: bool) {
+        let action = UnreportedAction {
+            task: task.name.clone(),
+            place: task.place.clone(),
+            path: task.path.to_string(),
+            kind: change.kind.clone(),
+            name: change.name.clone(),
+            unknown,
+        };
+        self.0.entry(action).or_default().push(host.to_owned());
+    }
+
+    pub(super) fn take(&mut self) -> Vec<Unreported> {
+        let entry = |(action, mut hosts): (UnreportedAction, Vec<String>)| {
+            hosts.sort();
+            hosts.dedup();
+            Unreported { action, hosts }
+        };
+        std::mem::take(&mut self.0).into_iter().map(entry).collect()
+    }
+}

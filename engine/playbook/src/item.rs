@@ -1,0 +1,478 @@
+//! Parses lists of tasks and blocks.
+
+use super::actions::{controller_action, known_module, known_names};
+use super::keywords::{self, Owner, given, is_template, is_variable_name, kind};
+use super::reader::Reader;
+use super::{Action, Block, Item, Loop, Task, Vars};
+use language::diagnostic::Diagnostic;
+use language::yaml::{Data, Node};
+use std::sync::Arc;
+
+/// The keywords that `include_tasks` and `include_role` accept directly. Others belong under
+/// `apply`.
+const INCLUDE_KEYWORDS: &[&str] = &[
+    "action",
+    "local_action",
+    "args",
+    "collections",
+    "debugger",
+    "ignore_errors",
+    "listen",
+    "loop",
+    "loop_control",
+    "name",
+    "no_log",
+    "register",
+    "run_once",
+    "tags",
+    "timeout",
+    "vars",
+    "when",
+];
+
+const LOOP_CONTROL: &[&str] =
+    &["break_when", "extended", "extended_allitems", "index_var", "label", "loop_var", "pause"];
+
+/// Keywords that may prevent a task from failing.
+const FAILURE_SUPPRESSING_KEYWORDS: [&str; 3] = ["failed_when", "ignore_errors", "when"];
+
+/// Keywords whose expressions can read the task's result as `_task`.
+const RESULT_READING_KEYWORDS: [&str; 5] =
+    ["when", "until", "changed_when", "failed_when", "loop_control"];
+
+/// Returns true if an expression of a task mentions its result as `_task`.
+fn reads_own_results(node: &Node) -> bool {
+    RESULT_READING_KEYWORDS
+        .iter()
+        .filter_map(|key| node.get(key))
+        .any(|value| value.raw().to_string().contains("_task"))
+}
+
+/// Returns true for `loop` and every `with_…`.
+fn is_loop(key: &Node) -> bool {
+    key.as_str().is_some_and(|name| name == "loop" || name.starts_with("with_"))
+}
+
+/// Returns true if a value can be the arguments of a module.
+fn is_call(value: &Node) -> bool {
+    matches!(value.data(), Data::Null | Data::Str(_) | Data::Map(_))
+}
+
+impl Reader<'_> {
+    /// Parses a list of tasks and blocks. Null yields an empty list. `owner` is `Task` or
+    /// `Handler`.
+    pub(super) fn items(&mut self, list: Option<&Node>, owner: Owner) -> Vec<Item> {
+        let list = list.and_then(Node::as_list).unwrap_or_default();
+        list.iter()
+            .filter(|node| !node.is_null())
+            .filter_map(|node| self.item(node, owner))
+            .collect()
+    }
+
+    /// Parses one entry of a task list as a block or a task; `None`, with an error recorded, if it
+    /// is neither.
+    fn item(&mut self, node: &Node, owner: Owner) -> Option<Item> {
+        if node.as_map().is_none() {
+            let mut error =
+                Diagnostic::input(format!("a task must be a dictionary, not {}", kind(node)))
+                    .at(node.place());
+            if let Some(name) = node.as_str().filter(|name| known_module(name)) {
+                error = error.hint(format!("write `{name}:` to call the module"));
+            }
+            self.error(error);
+            return None;
+        }
+        if ["block", "rescue", "always"].iter().any(|key| node.get(key).is_some()) {
+            return Some(Item::Block(Arc::new(self.block(node, owner))));
+        }
+        self.task(node, owner).map(|task| Item::Task(Arc::new(task)))
+    }
+
+    fn block(&mut self, node: &Node, owner: Owner) -> Block {
+        self.files.note_collections(node);
+        self.check_keywords(node, Owner::Block);
+        if node.get("block").is_none_or(Node::is_null) {
+            self.error(Diagnostic::input("a block needs tasks under `block`").at(node.place()));
+        }
+        Block {
+            place: node.place().clone(),
+            name: given(node, "name"),
+            keywords: Arc::new(self.keywords(node)),
+            notify: given(node, "notify"),
+            body: self.items(node.get("block"), owner),
+            rescue: self.items(node.get("rescue"), owner),
+            always: self.items(node.get("always"), owner),
+        }
+    }
+
+    fn task(&mut self, node: &Node, owner: Owner) -> Option<Task> {
+        self.files.note_collections(node);
+        let (key, value) = self.call(node, owner)?;
+        let action = self.action(&key, &value, node.get("args"))?;
+        match controller_action(&action.module) {
+            Some("include_tasks" | "include_role") => self.check_include(node, &action.module),
+            Some("include") => self.outdated_include(&key, "include_tasks` or `import_tasks"),
+            _ => {}
+        }
+        match controller_action(&action.module) {
+            Some(import @ ("import_tasks" | "import_role")) => {
+                self.check_import(node, &action, import)
+            }
+            Some("include_role") => self.check_files(&action),
+            _ => {}
+        }
+        // An unnamed task is displayed with the module name as written, even if that name is
+        // redirected.
+        let called = || {
+            key.as_str()
+                .is_some_and(|name| name != action.module && !name.ends_with("action"))
+                .then(|| key.clone())
+        };
+        let (register, projections) = self.register(node);
+        Some(Task {
+            place: node.place().clone(),
+            path: self.path.to_path_buf(),
+            name: given(node, "name").or_else(called),
+            keywords: Arc::new(self.keywords(node)),
+            action,
+            looped: self.looped(node),
+            loop_control: self.loop_control(node),
+            reads_own_results: !projections.is_empty() || reads_own_results(node),
+            register,
+            projections: Arc::new(projections),
+            until: given(node, "until"),
+            retries: given(node, "retries"),
+            delay: given(node, "delay"),
+            changed_when: given(node, "changed_when"),
+            failed_when: given(node, "failed_when"),
+            notify: given(node, "notify"),
+            listen: given(node, "listen"),
+            background: given(node, "async"),
+            poll: given(node, "poll"),
+            own: false,
+        })
+    }
+
+    /// Returns the key and value of a task's module call, and validates its other entries. Records
+    /// an error and returns `None` unless there is exactly one call.
+    fn call(&mut self, node: &Node, owner: Owner) -> Option<(Node, Node)> {
+        let mut others = Vec::new();
+        let mut calls: Vec<&(Node, Node)> = Vec::new();
+        for entry in node.as_map().unwrap_or_default() {
+            match entry.0.as_str() {
+                None => self
+                    .error(Diagnostic::input("a key of a task must be text").at(entry.0.place())),
+                Some("action" | "local_action") => calls.push(entry),
+                // An invalid boolean fails its task only at runtime, which a condition or `rescue`
+                // may prevent.
+                Some(name)
+                    if keywords::is_late(name, &entry.1)
+                        && FAILURE_SUPPRESSING_KEYWORDS.iter().any(|k| node.get(k).is_some()) => {}
+                Some(name) if keywords::find(name, owner).is_some() => {
+                    self.check_shape(name, &entry.1, owner)
+                }
+                Some(name) if name.starts_with("with_") => {}
+                Some(name) if known_module(name) => calls.push(entry),
+                Some(name) if self.files.may_have(name, self.path) => calls.push(entry),
+                Some(_) => others.push(entry),
+            }
+        }
+        if let [call] = calls[..] {
+            let module = call.0.as_str().unwrap_or_default();
+            for (key, _) in others {
+                self.report_stray_key(key, module, owner);
+            }
+            return Some(call.clone());
+        }
+        if let [first, second, ..] = calls[..] {
+            let (first, second) = (&first.0, &second.0);
+            let what = format!(
+                "a task calls one module, not both `{}` and `{}`",
+                first.as_str()?,
+                second.as_str()?
+            );
+            let error = Diagnostic::input(what)
+                .at(second.place())
+                .hint("make two tasks of it; `- ` starts a task");
+            self.error(error.said(format!(
+                "conflicting action statements: {}, {}",
+                first.as_str()?,
+                second.as_str()?
+            )));
+            return None;
+        }
+        self.report_missing_module(node, &others);
+        // The arguments and keywords of an unknown module are still worth checking.
+        match others[..] {
+            [call] if is_call(&call.1) => Some(call.clone()),
+            _ => None,
+        }
+    }
+
+    /// Records the error for a key of a task that is neither a keyword nor a module.
+    fn report_stray_key(&mut self, key: &Node, module: &str, owner: Owner) {
+        let name = key.as_str().unwrap_or_default();
+        let mut error =
+            Diagnostic::input(format!("a task has no keyword `{name}`")).at(key.place());
+        error = match [Owner::Handler, Owner::Block, Owner::Play]
+            .into_iter()
+            .find(|other| keywords::find(name, *other).is_some())
+        {
+            Some(other) => error.hint(format!("`{name}` is a keyword of {}", other.noun())),
+            None if name.starts_with("sudo") => {
+                error.hint(format!("write `{}` instead", name.replacen("sudo", "become", 1)))
+            }
+            None => error.nearest(name, keywords::names(owner)),
+        };
+        if error.hints.is_empty() {
+            error = error
+                .hint(format!("if it is an argument of `{module}`, indent it below `{module}:`"));
+        }
+        let kind = if owner == Owner::Handler { "Handler" } else { "Task" };
+        self.error(error.said(format!("'{name}' is not a valid attribute for a {kind}")));
+    }
+
+    /// Records the errors for a task without a known module, reporting its unknown keys `others` as
+    /// misspelt modules or keywords.
+    fn report_missing_module(&mut self, node: &Node, others: &[&(Node, Node)]) {
+        if others.iter().any(|(key, _)| key.as_str() == Some("hosts")) {
+            let error =
+                Diagnostic::input("this is a play, but tasks are expected here").at(node.place());
+            return self.error(
+                error.hint("plays of another file are run with `import_playbook` in a playbook"),
+            );
+        }
+        if others.is_empty() {
+            let error = Diagnostic::input("the task calls no module")
+                .at(node.place())
+                .said("no module/action detected in task.");
+            return self.error(
+                error.hint(
+                    "a task needs a module's name with its arguments, e.g. `debug: msg=hello`",
+                ),
+            );
+        }
+        for (key, value) in others {
+            let name = key.as_str().unwrap_or_default();
+            // Prefer a keyword over an equally close module name, because there are fewer keywords.
+            let meant = protocol::arguments::nearest(
+                name,
+                keywords::names(Owner::Task).chain(known_names()),
+            );
+            // A key with arguments must be a module.
+            let called =
+                value.as_map().is_some() || value.as_str().is_some_and(|text| text.contains('='));
+            match meant.filter(|meant| !called && keywords::find(meant, Owner::Task).is_some()) {
+                Some(keyword) => {
+                    let error =
+                        Diagnostic::input(format!("`{name}` is neither a keyword nor a module"))
+                            .at(key.place());
+                    self.error(error.hint(format!("did you mean `{keyword}`?")));
+                }
+                None => self.unknown_module(name, key.place(), others.len() == 1 && is_call(value)),
+            }
+        }
+    }
+
+    /// Records an error for each keyword that a dynamic include does not accept directly and that
+    /// belongs under `apply`.
+    fn check_include(&mut self, node: &Node, module: &str) {
+        for (key, _) in node.as_map().unwrap_or_default() {
+            let Some(name) = key.as_str() else { continue };
+            if keywords::find(name, Owner::Task).is_some() && !INCLUDE_KEYWORDS.contains(&name) {
+                let error =
+                    Diagnostic::input(format!("`{module}` does not take the keyword `{name}`"))
+                        .at(key.place());
+                self.error(
+                    error
+                        .hint(format!("put it under `apply` of `{module}` for the tasks included")),
+                );
+            }
+        }
+    }
+
+    /// Records an error if a static import has a loop (it is read before any item is known),
+    /// `apply` (its own keywords are inherited), or an invalid `…_from`.
+    fn check_import(&mut self, node: &Node, action: &Action, import: &str) {
+        let mut loops = node
+            .as_map()
+            .unwrap_or_default()
+            .iter()
+            .filter(|(key, value)| is_loop(key) && !value.is_null());
+        if let Some((key, _)) = loops.next() {
+            let include = import.replace("import", "include");
+            let error = Diagnostic::input(format!("`{import}` cannot have a loop")).at(key.place());
+            let error = error.hint(format!(
+                "write `{include}`: it is read while the playbook runs, once for each item"
+            ));
+            self.error(error.said(format!(
+                "You cannot use loops on '{import}' statements. You should use '{include}' instead."
+            )));
+        }
+        if let Some((_, value)) = action.args.iter().find(|(name, _)| name == "apply") {
+            let error =
+                Diagnostic::input(format!("`{import}` does not take `apply`")).at(value.place());
+            let error = error.hint(format!(
+                "write its keywords beside `{import}`: they hold for all that is imported"
+            ));
+            self.error(error.said(format!("Invalid options for {import}: apply")));
+        }
+        self.check_files(action);
+    }
+
+    /// Records an error for each `…_from` argument of a role that is a list or a dictionary instead
+    /// of one file name.
+    fn check_files(&mut self, action: &Action) {
+        for (name, value) in action.args.iter().filter(|(name, _)| name.ends_with("_from")) {
+            if value.as_list().is_some() || value.as_map().is_some() {
+                let error = Diagnostic::input(format!(
+                    "`{name}` must name one file, not be {}",
+                    kind(value)
+                ))
+                .at(value.place());
+                let found = value.raw().python_type();
+                self.error(error.said(format!(
+                    "Expected a string for {name} but got <class '{found}'> instead"
+                )));
+            }
+        }
+    }
+
+    /// Parses a task's `loop` or `with_…` keyword, and records an error if it has several.
+    fn looped(&mut self, node: &Node) -> Option<Loop> {
+        let mut found: Option<(&Node, Loop)> = None;
+        for (key, value) in node.as_map()?.iter().filter(|(_, value)| !value.is_null()) {
+            let lookup = match key.as_str() {
+                Some("loop") => None,
+                Some(name) => match name.strip_prefix("with_") {
+                    Some(lookup) => Some(lookup.to_string()),
+                    None => continue,
+                },
+                None => continue,
+            };
+            if let Some((first, _)) = &found {
+                let what = format!(
+                    "a task has one loop, not both `{}` and `{}`",
+                    first.as_str()?,
+                    key.as_str()?
+                );
+                self.error(Diagnostic::input(what).at(key.place()));
+                continue;
+            }
+            if lookup.is_none() {
+                self.check_loop(value);
+            }
+            found = Some((key, Loop { lookup, items: value.clone() }));
+        }
+        found.map(|(_, looped)| looped)
+    }
+
+    fn check_loop(&mut self, value: &Node) {
+        let fits = match value.data() {
+            Data::Str(text) => is_template(text),
+            Data::Unsafe(inner) => inner.as_list().is_some(),
+            data => matches!(data, Data::List(_)),
+        };
+        if fits {
+            return;
+        }
+        let error = Diagnostic::input(format!(
+            "`loop` must be a list or a template that gives one, not {}",
+            kind(value)
+        ));
+        let error = error.at(value.place());
+        self.error(match value.data() {
+            Data::Str(text) if is_variable_name(text) => {
+                error.hint(format!("write `\"{{{{ {text} }}}}\"` for the variable"))
+            }
+            Data::Map(_) => {
+                error.hint("write `loop: \"{{ … | dict2items }}\"` to loop over a dictionary")
+            }
+            _ => error,
+        });
+    }
+
+    fn loop_control(&mut self, node: &Node) -> Option<Node> {
+        let control = given(node, "loop_control")?;
+        for (key, _) in control.as_map().unwrap_or_default() {
+            let name = key.as_str().unwrap_or_default();
+            if !LOOP_CONTROL.contains(&name) {
+                let error = Diagnostic::input(format!("`loop_control` has no key `{name}`"))
+                    .at(key.place());
+                self.error(error.nearest(name, LOOP_CONTROL.iter().copied()));
+            }
+        }
+        Some(control)
+    }
+
+    /// Parses `register`. Returns the variable's name or, for the dictionary form, each variable
+    /// with the template of its expression.
+    fn register(&mut self, node: &Node) -> (Option<String>, Vars) {
+        let Some(register) = given(node, "register") else { return (None, Vars::new()) };
+        let Some(pairs) = register.as_map() else {
+            self.check_variable("register", &register);
+            return (Some(register.as_str().unwrap_or_default().to_string()), Vars::new());
+        };
+        let mut projections = Vars::new();
+        for (name, expression) in pairs {
+            self.check_variable("register", name);
+            if let Some(text) = expression.as_str().filter(|text| is_template(text)) {
+                let error =
+                    Diagnostic::input("`register` takes expressions, which stand without `{{ }}`")
+                        .at(expression.place());
+                self.error(
+                    error.hint(format!(
+                        "write `{}`",
+                        text.replace("{{", "").replace("}}", "").trim()
+                    )),
+                );
+            }
+            let template = match expression.data() {
+                Data::Str(text) => {
+                    Node::new(expression.place().clone(), Data::Str(as_template(text).into()))
+                }
+                _ => expression.clone(),
+            };
+            projections.push((name.as_str().unwrap_or_default().to_string(), template));
+        }
+        (None, projections)
+    }
+
+    /// Records an error if the value of `keyword` is not a valid variable name.
+    fn check_variable(&mut self, keyword: &str, name: &Node) {
+        if name.as_str().is_some_and(is_variable_name) {
+            return;
+        }
+        let shown = name.raw();
+        let error = Diagnostic::input(format!(
+            "`{keyword}` must name a variable, and `{shown}` is no valid name"
+        ))
+        .at(name.place());
+        let error = error.said(format!("Invalid variable name '{shown}'."));
+        self.error(
+            error.hint(
+                "a name has letters, digits and underscores, and does not start with a digit",
+            ),
+        );
+    }
+}
+
+/// Wraps an expression in a template. Backslashes are literal in the strings of playbook templates,
+/// but start Jinja escapes in bare expressions, so the escapes are resolved here.
+fn as_template(expression: &str) -> String {
+    let (mut text, mut letters) = (String::with_capacity(expression.len() + 6), expression.chars());
+    while let Some(letter) = letters.next() {
+        match (letter, letters.as_str().chars().next()) {
+            ('\\', Some(next @ ('\\' | 'n' | 't'))) => {
+                text.push(match next {
+                    'n' => '\n',
+                    't' => '\t',
+                    other => other,
+                });
+                letters.next();
+            }
+            _ => text.push(letter),
+        }
+    }
+    format!("{{{{ {text} }}}}")
+}

@@ -1,0 +1,417 @@
+//! Finds external modules: in `library` directories, in collections, and in an installed
+//! ansible-core.
+
+pub mod routes;
+pub mod search;
+
+use super::Task;
+use super::actions::{controller_action, known_module};
+use galaxy::requirements::{self, Kind};
+use language::collections::installed::home;
+pub use language::collections::installed::{Installed, collection_folders, collections, installed};
+use language::collections::redirects;
+use language::plugins::{self, Plugin};
+use language::yaml::{Data, Node};
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, PoisonError};
+
+/// The number of ancestor directories of a task file that are searched for `library`. A role's
+/// tasks are four levels below the playbook.
+const MAX_ANCESTOR_DIRS: usize = 6;
+/// Extensions of documentation and generated files, which are never modules.
+const NON_MODULE_EXTENSIONS: [&str; 10] =
+    ["md", "txt", "rst", "pyc", "yml", "yaml", "json", "ini", "bak", "swp"];
+
+/// Finds the file of an external module. The directories in `first` are searched before those
+/// derived from the task file `near`.
+pub fn find(name: &str, first: &[PathBuf], near: &Path) -> Option<PathBuf> {
+    find_among(name, first, near, &global_collections())
+}
+
+/// Finds the file of an external module as `find` does, also searching `collections` for a short
+/// name.
+pub fn find_among(
+    name: &str,
+    first: &[PathBuf],
+    near: &Path,
+    collections: &[String],
+) -> Option<PathBuf> {
+    let plain = |c: char| c.is_ascii_alphanumeric() || matches!(c, '_' | '.' | '-');
+    if name.is_empty() || name.starts_with('.') || !name.chars().all(plain) {
+        return None;
+    }
+    if let Some(short) = name.strip_prefix(REPLACED) {
+        return used_folders().iter().find_map(|folder| find_module_file(folder, short));
+    }
+    let builtin =
+        name.strip_prefix("ansible.builtin.").or_else(|| name.strip_prefix("ansible.legacy."));
+    if builtin.is_none() && name.split('.').count() > 2 {
+        return routed_in_collection(name, near).or_else(|| {
+            let inside = installed()?.package.parent()?.join("ansible_collections/site.yml");
+            in_collection(
+                &redirects::follow(&redirects::MODULES, name, std::slice::from_ref(&inside))
+                    .ok()?
+                    .name,
+                &inside,
+            )
+        });
+    }
+    let name = builtin.unwrap_or(name);
+    let in_used = || {
+        collections
+            .iter()
+            .find_map(|collection| routed_in_collection(&format!("{collection}.{name}"), near))
+    };
+    folders(first, near)
+        .iter()
+        .find_map(|folder| find_module_file(folder, name))
+        .or_else(in_used)
+        .or_else(|| {
+            let installed = installed()?.package.join("modules").join(format!("{name}.py"));
+            if installed.is_file() {
+                Some(installed)
+            } else {
+                find_among(redirects::moved(name)?, first, near, collections)
+            }
+        })
+}
+
+/// Returns installation instructions for the collection of a module or role
+/// (`namespace.collection.name`), if that collection is missing.
+pub(super) fn how_to_install_collection(name: &str, near: &Path) -> Option<String> {
+    let (end, _) = name.match_indices('.').nth(1)?;
+    let collection = &name[..end];
+    let is_there = collection.starts_with("ansible.builtin")
+        || collection.starts_with("ansible.legacy")
+        || { collection_folders(collection, near).iter().any(|folder| folder.is_dir()) };
+    if is_there { None } else { requirements::how_to_install(Kind::Collection, collection, near) }
+}
+
+/// The name prefix for a built-in module that is overridden by a file in `library`.
+const REPLACED: &str = "library.";
+/// The name prefix for a built-in module that is overridden by a Python action plugin.
+pub(super) const REPLACED_BY_ACTION: &str = "action.";
+/// Actions that determine a play's tasks and cannot be overridden.
+const NON_OVERRIDABLE_ACTIONS: [&str; 7] =
+    ["import_role", "import_tasks", "include", "include_role", "include_tasks", "meta", "set_fact"];
+/// Modules that run partly on the controller, and so cannot be overridden by a module file.
+const PARTLY_CONTROLLER_MODULES: [&str; 6] =
+    ["assemble", "binary", "copy", "synchronize", "unarchive", "uri"];
+
+/// Cached file names in the module directories, keyed by the number of playbooks and roles loaded.
+static MODULE_FILE_NAMES: Mutex<BTreeMap<usize, Arc<BTreeSet<String>>>> =
+    Mutex::new(BTreeMap::new());
+
+/// Returns the task with its module name resolved: to a user's module or action plugin that
+/// overrides a built-in one (never for `ansible.builtin.NAME`), or to where a collection redirects
+/// it.
+pub fn meant(task: &Arc<Task>) -> Arc<Task> {
+    meant_among(task, &global_collections())
+}
+
+/// Resolves a task's module name as `meant` does, searching these collections for short names.
+pub fn meant_among(task: &Arc<Task>, collections: &[String]) -> Arc<Task> {
+    let module = &task.action.module;
+    let elsewhere = || {
+        let full = sent(module, &task.path, collections)
+            .filter(|_| !known_module(module) && find(module, &[], &task.path).is_none())?;
+        Some(routes::meaning(&full, &task.path).ok()?.module.name)
+    };
+    let Some(module) = replacement(module, collections).or_else(elsewhere) else {
+        return task.clone();
+    };
+    let mut meant = Task::clone(task);
+    meant.name.get_or_insert_with(|| {
+        Node::new(task.action.place.clone(), Data::Str(task.action.module.as_str().into()))
+    });
+    meant.action.module = module;
+    Arc::new(meant)
+}
+
+/// Returns `action.NAME` or `library.NAME` if a user's action plugin or module overrides the
+/// built-in module `name`.
+fn replacement(name: &str, collections: &[String]) -> Option<String> {
+    let short = name.strip_prefix("ansible.legacy.").unwrap_or(name);
+    if !short.contains('.')
+        && !NON_OVERRIDABLE_ACTIONS.contains(&short)
+        && known_module(name)
+        && action_among(short, collections).is_some()
+    {
+        return Some(format!("{REPLACED_BY_ACTION}{short}"));
+    }
+    if short.contains('.')
+        || PARTLY_CONTROLLER_MODULES.contains(&short)
+        || controller_action(name).is_some()
+        || !known_module(name)
+    {
+        return None;
+    }
+    let key = plugins::bases().len();
+    let known = MODULE_FILE_NAMES.lock().unwrap_or_else(PoisonError::into_inner).get(&key).cloned();
+    let names = known.unwrap_or_else(|| {
+        let files = used_folders()
+            .into_iter()
+            .flat_map(|folder| std::fs::read_dir(folder).into_iter().flatten().flatten());
+        let stems =
+            files.filter_map(|file| Some(file.path().file_stem()?.to_string_lossy().into_owned()));
+        let names = Arc::new(stems.collect::<BTreeSet<_>>());
+        MODULE_FILE_NAMES.lock().unwrap_or_else(PoisonError::into_inner).insert(key, names.clone());
+        names
+    });
+    (names.contains(short)
+        && used_folders().iter().any(|folder| find_module_file(folder, short).is_some()))
+    .then(|| format!("{REPLACED}{short}"))
+}
+
+/// Returns a module's name without the `library.` or `action.` prefix that marks an override.
+pub fn plain_name(name: &str) -> &str {
+    name.strip_prefix(REPLACED).or_else(|| name.strip_prefix(REPLACED_BY_ACTION)).unwrap_or(name)
+}
+
+/// Collections that every play in the process searches.
+static GLOBAL_COLLECTIONS: Mutex<Vec<String>> = Mutex::new(Vec::new());
+
+/// Returns the collections that every play in the process searches.
+fn global_collections() -> Vec<String> {
+    GLOBAL_COLLECTIONS.lock().unwrap_or_else(PoisonError::into_inner).clone()
+}
+
+/// Lets every play in the process call these collections' modules by short name, as if it listed
+/// them in `collections`.
+pub fn use_collections(names: Option<&Node>) {
+    named_collections(names).into_iter().for_each(use_collection);
+}
+
+/// Adds a collection to those that every play in the process searches.
+fn use_collection(name: String) {
+    let mut all = GLOBAL_COLLECTIONS.lock().unwrap_or_else(PoisonError::into_inner);
+    if !all.contains(&name) {
+        all.push(name);
+    }
+}
+
+/// Makes every play search the collection that contains a playbook, if any, so that the playbook
+/// and its roles can call that collection's modules by short name.
+pub fn use_collection_around(playbook: &Path) {
+    if let Some((namespace, name)) =
+        std::path::absolute(playbook).ok().and_then(|path| collection_of(&path))
+    {
+        use_collection(format!("{namespace}.{name}"));
+    }
+}
+
+/// Returns the namespace and name of the collection that contains a file.
+pub fn collection_of(file: &Path) -> Option<(String, String)> {
+    let parts: Vec<_> = file.components().map(|part| part.as_os_str()).collect();
+    let at = parts.iter().rposition(|part| *part == "ansible_collections")?;
+    let part = |number: usize| parts.get(number).map(|part| part.to_string_lossy().into_owned());
+    // The file name itself cannot be the namespace or the collection name.
+    (parts.len() > at + 3).then(|| part(at + 1).zip(part(at + 2))).flatten()
+}
+
+/// Returns the collections that short names of modules, actions and groups are looked up in, in
+/// order: those of the nearest `collections` keyword, then those of the whole process.
+/// `ansible.builtin` needs no entry.
+pub fn searched_collections(keyword: Option<&Node>) -> Vec<String> {
+    let mut all = named_collections(keyword);
+    all.extend(global_collections());
+    all
+}
+
+/// Returns the valid names in a `collections` keyword, except those in the `ansible` namespace.
+fn named_collections(keyword: Option<&Node>) -> Vec<String> {
+    let one = keyword.filter(|node| node.as_str().is_some());
+    let names = keyword
+        .and_then(Node::as_list)
+        .unwrap_or_default()
+        .iter()
+        .chain(one)
+        .filter_map(Node::as_str);
+    names
+        .filter(|name| name.split('.').count() == 2 && !name.starts_with("ansible."))
+        .map(str::to_owned)
+        .collect()
+}
+
+/// Process-wide module directories added by options and configuration.
+static EXTRA_MODULE_DIRS: Mutex<Vec<PathBuf>> = Mutex::new(Vec::new());
+
+/// Adds directories to the process-wide module search path.
+pub fn also(folders: impl IntoIterator<Item = PathBuf>) {
+    EXTRA_MODULE_DIRS.lock().unwrap_or_else(PoisonError::into_inner).extend(folders);
+}
+
+/// Returns the module directories visible from a task file, nearest first.
+fn folders(first: &[PathBuf], near: &Path) -> Vec<PathBuf> {
+    let near = std::path::absolute(near).unwrap_or_else(|_| near.to_path_buf());
+    let mut folders = first.to_vec();
+    for above in near.ancestors().skip(1).take(MAX_ANCESTOR_DIRS) {
+        folders.push(above.join("library"));
+        // A collection's roles call its modules by short name.
+        if above.join("roles").is_dir() {
+            folders.push(above.join("plugins/modules"));
+        }
+        // The modules of a role that the play uses are available to the play.
+        let roles = std::fs::read_dir(above.join("roles")).into_iter().flatten().flatten();
+        folders.extend(roles.map(|role| role.path().join("library")));
+    }
+    folders.extend(used_folders());
+    folders
+}
+
+/// Returns the module directories of the loaded playbooks and roles in load order, followed by the
+/// configured ones.
+fn used_folders() -> Vec<PathBuf> {
+    let mut folders: Vec<PathBuf> =
+        plugins::bases().into_iter().map(|base| base.join("library")).collect();
+    folders
+        .extend(EXTRA_MODULE_DIRS.lock().unwrap_or_else(PoisonError::into_inner).iter().cloned());
+    folders.extend(home().map(|home| home.join(".ansible/plugins/modules")));
+    folders.push("/usr/share/ansible/plugins/modules".into());
+    folders
+}
+
+/// Finds the module `name` in a directory: a file with that name and any extension, or none.
+fn find_module_file(folder: &Path, name: &str) -> Option<PathBuf> {
+    let mut found: Vec<PathBuf> =
+        std::fs::read_dir(folder).ok()?.flatten().map(|entry| entry.path()).collect();
+    found.retain(|path| {
+        let ending = path
+            .extension()
+            .map(|ending| ending.to_string_lossy().into_owned())
+            .unwrap_or_default();
+        let whole = path.file_name().is_some_and(|file| file == name);
+        let stem = path.file_stem().is_some_and(|stem| stem == name)
+            && !NON_MODULE_EXTENSIONS.contains(&ending.as_str());
+        (whole || stem) && path.is_file()
+    });
+    found.sort();
+    found.into_iter().next()
+}
+
+/// Finds the file of a module by its fully qualified name, following the redirects of collections.
+fn routed_in_collection(name: &str, near: &Path) -> Option<PathBuf> {
+    let near_files = [near.to_path_buf()];
+    [&["modules"][..], &redirects::MODULES].iter().find_map(|keys| {
+        in_collection(&redirects::follow(keys, name, &near_files).ok()?.name, near)
+    })
+}
+
+/// Finds the file of a module by its fully qualified name in its collection's `plugins/modules`,
+/// without following redirects.
+fn in_collection(name: &str, near: &Path) -> Option<PathBuf> {
+    let mut parts: Vec<&str> = name.split('.').collect();
+    let module = parts.pop()?;
+    let beneath: PathBuf = ["plugins", "modules"].iter().chain(&parts[2..]).collect();
+    let collection = parts[..2].join(".");
+    let known = collection_folders(&collection, near);
+    let folder = |root: PathBuf| root.join("ansible_collections").join(parts[0]).join(parts[1]);
+    let mut all = known.into_iter().chain(collections(near).into_iter().map(folder));
+    all.find_map(|root| find_module_file(&root.join(&beneath), module))
+}
+
+/// Finds the Python action plugin for a task's module name, in an `action_plugins` directory or a
+/// collection.
+pub fn action(name: &str) -> Option<Plugin> {
+    action_among(name, &global_collections())
+}
+
+/// Finds the Python action plugin for a task's module name as `action` does, also searching
+/// `collections` for a short name.
+pub fn action_among(name: &str, collections: &[String]) -> Option<Plugin> {
+    let name = name.strip_prefix(REPLACED_BY_ACTION).unwrap_or(name);
+    // An installed Ansible never overrides a built-in action.
+    let native = known_module(name);
+    let find = |name: &str| match !native && name.split('.').count() > 2 {
+        true => routes::action(name),
+        false => plugins::find(plugins::Kind::Action, name, native).ok().flatten(),
+    };
+    let in_used =
+        || collections.iter().find_map(|collection| find(&format!("{collection}.{name}")));
+    let moved = || if native { None } else { find(redirects::moved(name)?) };
+    find(name).or_else(in_used).or_else(moved)
+}
+
+/// Returns true if `name` resolves to a Python action plugin that declares `supports_raw_params`.
+pub fn takes_free_text(name: &str, collections: &[String]) -> bool {
+    let says_so = |text: String| {
+        text.lines().any(|line| line.trim().replace(' ', "") == "supports_raw_params=True")
+    };
+    action_among(name, collections)
+        .is_some_and(|plugin| std::fs::read_to_string(plugin.path).is_ok_and(says_so))
+}
+
+/// Returns true if a task may call this name: a module or action file exists for it, or a
+/// collection redirects it.
+pub fn has(name: &str, near: &Path) -> bool {
+    has_among(name, near, &global_collections())
+}
+
+/// Returns true if an external module, an action plugin or a redirect exists for this name, also
+/// searching `collections` for a short name.
+pub fn has_among(name: &str, near: &Path, collections: &[String]) -> bool {
+    find_among(name, &[], near, collections).is_some()
+        || action_among(name, collections).is_some()
+        || redirects::is_routed(&redirects::MODULES, name, &[near.to_path_buf()])
+        || sent(name, near, collections).is_some()
+}
+
+/// Returns `collection.name` for the first of these collections that has a redirect for the short
+/// module name.
+fn sent(name: &str, near: &Path, collections: &[String]) -> Option<String> {
+    let full = collections
+        .iter()
+        .filter(|_| !name.contains('.'))
+        .map(|collection| format!("{collection}.{name}"));
+    full.into_iter()
+        .find(|full| redirects::is_routed(&redirects::MODULES, full, &[near.to_path_buf()]))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn files_of_a_collection_know_which() {
+        for (path, expected) in [
+            ("/x/ansible_collections/acme/tools/playbooks/site.yml", Some("acme.tools")),
+            ("/x/ansible_collections/acme/tools/site.yml", Some("acme.tools")),
+            ("/x/ansible_collections/acme/site.yml", None),
+            ("/x/collections/acme/tools/site.yml", None),
+        ] {
+            let found = collection_of(Path::new(path))
+                .map(|(namespace, name)| format!("{namespace}.{name}"));
+            assert_eq!(found.as_deref(), expected, "{path}");
+        }
+    }
+
+    #[test]
+    fn finds_modules_near_tasks() {
+        let dir = tempfile::tempdir().expect("a temporary directory");
+        let put = |name: &str| {
+            let path = dir.path().join(name);
+            std::fs::create_dir_all(path.parent().expect("beneath")).expect("made");
+            std::fs::write(&path, "").expect("written");
+            path
+        };
+        let (own, shared) = (put("roles/r/library/greet.sh"), put("library/wave.py"));
+        let collected = put("collections/ansible_collections/ns/col/plugins/modules/mod.py");
+        put("library/wave.md");
+        let own_module = put("src/plugins/modules/mine.py");
+        std::fs::write(put("src/galaxy.yml"), "namespace: my\nname: own\nversion: 1.0.0\n")
+            .expect("written");
+        let tasks = dir.path().join("roles/r/tasks/main.yml");
+        assert_eq!(find("greet", &[], &tasks), Some(own.clone()));
+        assert_eq!(find("wave", &[], &tasks), Some(shared.clone()));
+        assert_eq!(find("greet", &[], &dir.path().join("site.yml")), Some(own));
+        assert_eq!(find("ns.col.mod", &[], &tasks), Some(collected));
+        assert_eq!(find("wave.py", &[], &tasks), Some(shared));
+        let inside = dir.path().join("src/roles/r/tasks/main.yml");
+        assert_eq!(find("my.own.mine", &[], &inside), Some(own_module));
+        assert_eq!(find("my.own.mine", &[], &tasks), None, "outside of its checkout");
+        for none in ["ns.col.none", "no-such-module-here", "../wave", ""] {
+            assert_eq!(find(none, &[], &tasks), None, "{none}");
+        }
+    }
+}

@@ -1,0 +1,184 @@
+//! The loader, through which the rest of the engine reads playbooks, task files, variables and
+//! roles.
+
+use super::files::{Duplicates, Files};
+use super::keywords::Owner;
+use super::reader::Reader;
+use super::role::{self, Role};
+use super::{Item, PlayItem, Playbook, Vars};
+use language::diagnostic::{Diagnostic, Result};
+use language::source::{Place, Source};
+use language::vault::Vault;
+use language::yaml::Node;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+/// Reads playbooks, task files, variable files and roles. Caches them and collects warnings.
+#[derive(Debug)]
+pub struct Loader {
+    files: Arc<Files>,
+    roles_path: Vec<PathBuf>,
+}
+
+impl Loader {
+    /// Creates a loader that searches `roles_path` for roles after the directories next to the
+    /// playbook. If it is empty, ansible-core's default directories are used.
+    pub fn new(roles_path: Vec<PathBuf>) -> Loader {
+        Loader { files: Arc::default(), roles_path }
+    }
+
+    /// Returns a loader that decrypts files with the passwords of `vault`.
+    #[must_use]
+    pub fn decrypting(self, vault: Arc<Vault>) -> Loader {
+        self.reading(vault, Duplicates::default())
+    }
+
+    /// Returns a loader that decrypts files with `vault` and handles duplicate dictionary keys
+    /// according to `duplicates`.
+    #[must_use]
+    pub fn reading(self, vault: Arc<Vault>, duplicates: Duplicates) -> Loader {
+        Loader { files: Arc::new(Files::new(vault, duplicates)), ..self }
+    }
+
+    /// Makes the plugins next to a playbook available to templates, and warns about unsupported
+    /// plugin types.
+    fn register_plugins(&self, playbook: &Path) {
+        let folder = playbook.parent().unwrap_or(Path::new(""));
+        language::plugins::near(folder);
+        for (kind, what) in UNSUPPORTED_PLUGINS {
+            let files = std::fs::read_dir(folder.join(kind))
+                .into_iter()
+                .flatten()
+                .flatten()
+                .map(|entry| entry.path());
+            if let Some(file) =
+                files.filter(|path| path.extension().is_some_and(|ending| ending == "py")).min()
+            {
+                self.files.warn(Diagnostic::input(format!(
+                    "`{}` is not used: {what} of plugins are left out",
+                    file.display()
+                )));
+            }
+        }
+    }
+
+    /// Reads a playbook.
+    ///
+    /// # Errors
+    /// Returns all errors in the file.
+    pub fn playbook(&self, path: &Path) -> Result<Playbook, Vec<Diagnostic>> {
+        self.register_plugins(path);
+        let document = self.files.document(path).map_err(|error| vec![*error])?;
+        let Some(document) = document else {
+            let place = Place { source: Source::new(path, ""), line: 0, column: 0, length: 0 };
+            return Err(vec![Diagnostic::input("the playbook is empty").at(&place)]);
+        };
+        let mut reader = Reader::new(path, &self.files);
+        let plays = reader.plays(&document);
+        reader.finish(Playbook { path: path.to_path_buf(), plays })
+    }
+
+    /// Reads a task file for `import_tasks` or `include_tasks`. It may also contain handlers.
+    ///
+    /// # Errors
+    /// Returns the first error in the file, with the others attached as notes.
+    pub fn tasks(&self, path: &Path) -> Result<Vec<Item>> {
+        role::task_file(&self.files, path, Owner::Handler)
+    }
+
+    /// Returns a file's YAML document, or `None` if the file is empty.
+    ///
+    /// # Errors
+    /// If the file cannot be read or is not valid YAML.
+    pub fn document(&self, path: &Path) -> Result<Option<Node>> {
+        self.files.document(path)
+    }
+
+    /// Parses as much of a playbook as possible, and returns it with all its errors.
+    pub fn survey(&self, path: &Path) -> (Vec<PlayItem>, Vec<Diagnostic>) {
+        self.register_plugins(path);
+        let document = match self.files.document(path) {
+            Ok(document) => document,
+            Err(error) => return (Vec::new(), vec![*error]),
+        };
+        let Some(document) = document else { return (Vec::new(), Vec::new()) };
+        let mut reader = Reader::new(path, &self.files);
+        (reader.plays(&document), reader.errors())
+    }
+
+    /// Parses as much of a task file as possible, and returns it with all its errors.
+    pub fn survey_tasks(&self, path: &Path) -> (Vec<Item>, Vec<Diagnostic>) {
+        match self.files.document(path) {
+            Ok(Some(document)) if document.as_list().is_some() => {
+                let mut reader = Reader::new(path, &self.files);
+                (reader.items(Some(&document), Owner::Handler), reader.errors())
+            }
+            // Not a list. The normal parser reports why.
+            _ => (Vec::new(), self.tasks(path).err().map(|error| *error).into_iter().collect()),
+        }
+    }
+
+    /// Reads a variables file.
+    ///
+    /// # Errors
+    /// If the file cannot be read or is not a dictionary.
+    pub fn variables(&self, path: &Path) -> Result<Vars> {
+        self.files.variables(path)
+    }
+
+    /// Finds and reads a role. Searches collections if the name is fully qualified, then
+    /// `playbook_dir/roles`, the roles path, `near` (the parent directory of the calling role), and
+    /// `playbook_dir`.
+    ///
+    /// # Errors
+    /// If the role is not found, listing the directories searched, or if its files have errors.
+    pub fn role(&self, name: &str, playbook_dir: &Path, near: Option<&Path>) -> Result<Arc<Role>> {
+        role::find(&self.files, &self.roles_path, name, playbook_dir, near)
+    }
+
+    /// Returns true if `text` occurs verbatim in any file read so far.
+    pub fn has_read(&self, text: &str) -> bool {
+        self.files.hold(text)
+    }
+
+    /// Warns about a variable that shadows a keyword or function.
+    pub fn warn_if_reserved(&self, name: &str, place: &Place) {
+        if super::keywords::is_reserved(name) {
+            self.files.warn(
+                Diagnostic::input(format!("Found variable using reserved name '{name}'")).at(place),
+            );
+        }
+    }
+
+    /// Records a warning, which is reported once.
+    pub fn warn(&self, warning: Diagnostic) {
+        self.files.warn(warning);
+    }
+
+    /// Parses `text` and caches it as the content of `path`, which need not exist on disk.
+    ///
+    /// # Errors
+    /// If `text` is not valid YAML.
+    pub fn provide(&self, path: &Path, text: &str) -> Result<()> {
+        self.files.provide(path, text)
+    }
+
+    /// Returns the warnings since the last call. Each is returned only once.
+    pub fn warnings(&self) -> Vec<Diagnostic> {
+        self.files.take_warnings()
+    }
+
+    /// Every file read so far, with its SHA-256 in hexadecimal, sorted by path.
+    pub fn files(&self) -> Vec<(PathBuf, String)> {
+        self.files.digests()
+    }
+}
+
+/// Unsupported plugin types, each with a description of what they provide.
+const UNSUPPORTED_PLUGINS: [(&str, &str); 5] = [
+    ("become_plugins", "ways to become another user"),
+    ("cache_plugins", "places for facts"),
+    ("connection_plugins", "ways to reach hosts"),
+    ("strategy_plugins", "orders of tasks"),
+    ("vars_plugins", "variables"),
+];

@@ -1,0 +1,390 @@
+//! Finds roles and reads their directories.
+
+use super::files::{Files, names_in};
+use super::keywords::{Owner, kind};
+use super::reader::Reader;
+use super::{Item, RoleUse, Table, Vars, library};
+use galaxy::requirements::{Kind, how_to_install};
+use language::diagnostic::{Diagnostic, Result};
+use language::yaml::{Data, Node};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+/// The default roles path of ansible-core.
+pub const ROLES_PATH: &[&str] =
+    &["~/.ansible/roles", "/usr/share/ansible/roles", "/etc/ansible/roles"];
+
+/// The file extensions tried in a role's directories, in order.
+const EXTENSIONS: &[&str] = &[".yml", ".yaml", ".json", ""];
+
+/// The valid keys of `meta/main`. Other keys are ignored with a warning.
+const META_KEYS: &[&str] =
+    &["allow_duplicates", "dependencies", "galaxy_info", "argument_specs", "collections"];
+
+/// A role's files. Task files other than `main` are read on demand with [`Role::tasks`].
+#[derive(Debug, Clone)]
+pub struct Role {
+    /// The role's name: its directory name, or `namespace.collection.role`.
+    pub name: String,
+    /// The role's directory.
+    pub path: PathBuf,
+    /// `defaults/main`, which is a file or a directory of files.
+    pub defaults: Table,
+    /// `vars/main`.
+    pub vars: Table,
+    /// `meta/main`: dependencies.
+    pub dependencies: Vec<RoleUse>,
+    /// `meta/main`: `allow_duplicates`.
+    pub allow_duplicates: bool,
+    /// `meta/main`: `collections`, which the role's tasks search. They do not search those of the
+    /// play.
+    pub collections: Option<Node>,
+    /// `meta/argument_specs` or `argument_specs` in `meta/main`, as written.
+    pub argument_specs: Option<Node>,
+    files: Arc<Files>,
+}
+
+impl Role {
+    /// Parses `tasks/NAME.yml` (or `.yaml`, or no extension). Returns an empty list if `main` does
+    /// not exist.
+    ///
+    /// # Errors
+    /// If the file does not exist or is invalid.
+    pub fn tasks(&self, from: &str) -> Result<Vec<Item>> {
+        self.items("tasks", from, Owner::Task)
+    }
+
+    /// Parses `handlers/NAME.yml`. Returns an empty list if `main` does not exist.
+    ///
+    /// # Errors
+    /// If the file does not exist or is invalid.
+    pub fn handlers(&self, from: &str) -> Result<Vec<Item>> {
+        self.items("handlers", from, Owner::Handler)
+    }
+
+    /// Reads `defaults/NAME` or `vars/NAME`, according to `kind`, for `defaults_from` and
+    /// `vars_from`.
+    ///
+    /// # Errors
+    /// If the file does not exist or is invalid.
+    pub fn variables(&self, kind: &str, from: &str) -> Result<Vars> {
+        self.files.merged(&self.variable_files(kind, from)?)
+    }
+
+    /// Parses the task file `from` in the role's `kind` directory. Returns an empty list if `main`
+    /// does not exist.
+    fn items(&self, kind: &str, from: &str, owner: Owner) -> Result<Vec<Item>> {
+        match self.file(kind, from)? {
+            Some(path) => task_file(&self.files, &path, owner),
+            None => Ok(Vec::new()),
+        }
+    }
+
+    /// Finds the file `from` in one of the role's directories (`tasks`, `handlers`, …). Only `main`
+    /// may be missing.
+    ///
+    /// # Errors
+    /// If the file does not exist or is outside the role.
+    pub fn file(&self, kind: &str, from: &str) -> Result<Option<PathBuf>> {
+        match existing_paths(&self.path.join(kind), from).into_iter().find(|path| path.is_file()) {
+            None if from != "main" => Err(self.missing_file_error(kind, from)),
+            Some(path)
+                if may_escape_directory(from)
+                    && !path
+                        .canonicalize()
+                        .is_ok_and(|path| path.starts_with(whole(&self.path))) =>
+            {
+                let error = Diagnostic::input(format!(
+                    "role `{}` has no `{kind}/{from}`: that leads out of the role",
+                    self.name
+                ));
+                let folder = self.path.join(kind);
+                let why =
+                    format!("as it is not inside the expected role path: '{}'", folder.display());
+                Err(Box::new(
+                    error.said(format!("Failed to find '{from}' for role '{}' {why}", self.name)),
+                ))
+            }
+            found => Ok(found),
+        }
+    }
+
+    /// Returns the file `from` in the role's `kind` directory, or all variable files under it if it
+    /// is a directory. Only `main` may be missing.
+    fn variable_files(&self, kind: &str, from: &str) -> Result<Vec<PathBuf>> {
+        match existing_paths(&self.path.join(kind), from).into_iter().next() {
+            None if from != "main" => Err(self.missing_file_error(kind, from)),
+            None => Ok(Vec::new()),
+            Some(folder) if folder.is_dir() => Ok(files_below(&folder)),
+            Some(file) => Ok(vec![file]),
+        }
+    }
+
+    /// Returns the error for a file `kind/from` that the role lacks, suggesting the closest name.
+    fn missing_file_error(&self, kind: &str, from: &str) -> Box<Diagnostic> {
+        let folder = self.path.join(kind);
+        let names = names_in(&folder);
+        let stems = names.iter().map(|name| name.split('.').next().unwrap_or(name));
+        let error = Diagnostic::input(format!("role `{}` has no `{kind}/{from}.yml`", self.name));
+        Box::new(error.note(format!("searched in {}", folder.display())).nearest(from, stems))
+    }
+
+    /// Reads a role's directory.
+    fn read(name: String, path: PathBuf, files: &Arc<Files>) -> Result<Role> {
+        language::plugins::near(&path);
+        let mut role = Role {
+            name,
+            path,
+            defaults: Table::default(),
+            vars: Table::default(),
+            dependencies: Vec::new(),
+            allow_duplicates: false,
+            collections: None,
+            argument_specs: None,
+            files: Arc::clone(files),
+        };
+        role.defaults = role.variables("defaults", "main")?.into();
+        role.vars = role.variables("vars", "main")?.into();
+        role.read_meta()?;
+        Ok(role)
+    }
+
+    fn read_meta(&mut self) -> Result<()> {
+        if let Some(path) = self.file("meta", "main")?
+            && let Some(meta) = self.files.document(&path)?
+        {
+            let mut reader = Reader::new(&path, &self.files);
+            self.allow_duplicates = reader.allow_duplicates(&meta);
+            self.dependencies = reader.dependencies(&meta);
+            self.files.note_collections(&meta);
+            self.collections = meta.get("collections").cloned();
+            self.argument_specs = meta.get("argument_specs").cloned();
+            reader.finish_with_first(())?;
+        }
+        let specs = existing_paths(&self.path.join("meta"), "argument_specs")
+            .into_iter()
+            .find(|path| path.is_file());
+        if let Some(path) = specs
+            && let Some(document) = self.files.document(&path)?
+        {
+            self.argument_specs =
+                document.get("argument_specs").cloned().or(self.argument_specs.take());
+        }
+        Ok(())
+    }
+}
+
+impl Reader<'_> {
+    /// Parses the `dependencies` of a role's `meta/main`, and warns of unknown keys in that file.
+    fn dependencies(&mut self, meta: &Node) -> Vec<RoleUse> {
+        let Some(pairs) = meta.as_map() else {
+            self.error(
+                Diagnostic::input(format!(
+                    "a role's `meta/main` must be a dictionary, not {}",
+                    kind(meta)
+                ))
+                .at(meta.place()),
+            );
+            return Vec::new();
+        };
+        for (key, _) in pairs {
+            let name = key.as_str().unwrap_or_default();
+            if !META_KEYS.contains(&name) {
+                let warning =
+                    Diagnostic::input(format!("a role's `meta/main` has no key `{name}`"))
+                        .at(key.place());
+                self.files.warn(warning.nearest(name, META_KEYS.iter().copied()));
+            }
+        }
+        let list = meta.get("dependencies").filter(|list| !list.is_null());
+        if let Some(other) = list.filter(|list| list.as_list().is_none()) {
+            self.error(
+                Diagnostic::input(format!("`dependencies` must be a list, not {}", kind(other)))
+                    .at(other.place()),
+            );
+        }
+        self.role_uses(list)
+    }
+
+    fn allow_duplicates(&mut self, meta: &Node) -> bool {
+        let Some(flag) = meta.get("allow_duplicates").filter(|flag| !flag.is_null()) else {
+            return false;
+        };
+        match flag.data() {
+            Data::Bool(yes) => *yes,
+            Data::Str(text) => matches!(
+                text.trim().to_ascii_lowercase().as_str(),
+                "yes" | "true" | "on" | "1" | "y" | "t"
+            ),
+            Data::Int(number) => *number == 1,
+            _ => {
+                self.error(
+                    Diagnostic::input("`allow_duplicates` must be a boolean").at(flag.place()),
+                );
+                false
+            }
+        }
+    }
+}
+
+/// Reads a task file. An empty file has no tasks.
+pub(super) fn task_file(files: &Files, path: &Path, owner: Owner) -> Result<Vec<Item>> {
+    let Some(document) = files.document(path)? else { return Ok(Vec::new()) };
+    if document.as_list().is_none() {
+        let what = format!("a file of tasks must be a list, not {}", kind(&document));
+        let error = Diagnostic::input(what).at(document.place());
+        return Err(Box::new(if document.as_map().is_some() {
+            error.hint("start each task with `- `")
+        } else {
+            error
+        }));
+    }
+    let mut reader = Reader::new(path, files);
+    let items = reader.items(Some(&document), owner);
+    reader.finish_with_first(items)
+}
+
+/// Returns true if a file name is absolute or contains `..`, so it may escape the directory being
+/// searched. Symlinks are allowed to escape.
+fn may_escape_directory(name: &str) -> bool {
+    Path::new(name).is_absolute() || name.split('/').any(|part| part == "..")
+}
+
+/// Returns the canonical path, or the path itself if it cannot be resolved.
+fn whole(path: &Path) -> PathBuf {
+    path.canonicalize().unwrap_or_else(|_| path.to_path_buf())
+}
+
+/// Returns the existing paths for `name` with each extension, in order. If `name` already has an
+/// extension, it comes first.
+fn existing_paths(folder: &Path, name: &str) -> Vec<PathBuf> {
+    let has_ending = EXTENSIONS[..3].iter().any(|ending| name.ends_with(ending));
+    let first = has_ending.then(|| folder.join(name));
+    let rest = EXTENSIONS.iter().map(|ending| folder.join(format!("{name}{ending}")));
+    first.into_iter().chain(rest).filter(|path| path.exists()).collect()
+}
+
+/// Returns the variable files under a directory, sorted by path. Hidden files and backups are
+/// skipped.
+fn files_below(folder: &Path) -> Vec<PathBuf> {
+    let mut files = Vec::new();
+    for name in
+        names_in(folder).into_iter().filter(|name| !name.starts_with('.') && !name.ends_with('~'))
+    {
+        let path = folder.join(&name);
+        if path.is_dir() {
+            files.extend(files_below(&path));
+        } else if !name.contains('.') || EXTENSIONS[..3].iter().any(|ending| name.ends_with(ending))
+        {
+            files.push(path);
+        }
+    }
+    files
+}
+
+/// Finds and reads a role.
+pub(super) fn find(
+    files: &Arc<Files>,
+    roles_path: &[PathBuf],
+    name: &str,
+    playbook_dir: &Path,
+    near: Option<&Path>,
+) -> Result<Arc<Role>> {
+    let folders = search_folders(roles_path, playbook_dir, near);
+    let in_collection = collection_role(name, playbook_dir, near);
+    let plain = folders.iter().map(|folder| folder.join(home(name)));
+    let candidates = in_collection.iter().cloned().chain(plain).chain([home(name)]);
+    let Some(path) = candidates.into_iter().find(|path| path.is_dir()) else {
+        let error = not_found(name, &folders);
+        let playbook = playbook_dir.join("playbook");
+        let how = library::how_to_install_collection(name, &playbook)
+            .or_else(|| how_to_install(Kind::Role, name, &playbook));
+        return Err(Box::new(how.into_iter().fold(error, Diagnostic::hint)));
+    };
+    if let Some(role) = files.known_role(&path) {
+        return Ok(role);
+    }
+    let folder_name = path.file_name().map(|name| name.to_string_lossy().into_owned());
+    let shown = if in_collection.contains(&path) {
+        name.to_string()
+    } else {
+        folder_name.unwrap_or_else(|| name.to_string())
+    };
+    let role = Arc::new(Role::read(shown, path, files)?);
+    files.keep_role(Arc::clone(&role));
+    Ok(role)
+}
+
+/// Returns the directories searched for a role name, in ansible-core's order.
+fn search_folders(
+    roles_path: &[PathBuf],
+    playbook_dir: &Path,
+    near: Option<&Path>,
+) -> Vec<PathBuf> {
+    let mut folders = vec![playbook_dir.join("roles")];
+    if roles_path.is_empty() {
+        folders.extend(ROLES_PATH.iter().map(|path| home(path)));
+    } else {
+        folders.extend(roles_path.iter().cloned());
+    }
+    folders.extend(near.map(Path::to_path_buf));
+    folders.push(playbook_dir.to_path_buf());
+    // A collection's playbooks use its roles by short name.
+    let whole = std::env::current_dir().unwrap_or_default().join(playbook_dir);
+    let around =
+        whole.ancestors().find(|folder| folder.ends_with("playbooks")).and_then(Path::parent);
+    folders.extend(
+        around
+            .filter(|around| {
+                ["galaxy.yml", "MANIFEST.json"].iter().any(|f| around.join(f).is_file())
+            })
+            .map(|a| a.join("roles")),
+    );
+    let mut once = Vec::new();
+    for folder in folders {
+        if !once.contains(&folder) {
+            once.push(folder);
+        }
+    }
+    once
+}
+
+/// Returns the candidate paths for a collection's role (`namespace.collection.role`).
+fn collection_role(name: &str, playbook_dir: &Path, near: Option<&Path>) -> Vec<PathBuf> {
+    let mut parts = name.splitn(3, '.');
+    let (Some(namespace), Some(collection), Some(role)) =
+        (parts.next(), parts.next(), parts.next())
+    else {
+        return Vec::new();
+    };
+    if name.contains('/') || [namespace, collection, role].contains(&"") {
+        return Vec::new();
+    }
+    let collection = format!("{namespace}.{collection}");
+    let from = |near: &Path| library::collection_folders(&collection, near);
+    let folders = near.map(from).unwrap_or_default().into_iter().chain(from(playbook_dir));
+    folders.map(|folder| folder.join("roles").join(role.replace('.', "/"))).collect()
+}
+
+/// Expands a leading `~/` in a path.
+fn home(path: &str) -> PathBuf {
+    match (path.strip_prefix("~/"), std::env::var_os("HOME")) {
+        (Some(rest), Some(home)) => PathBuf::from(home).join(rest),
+        _ => PathBuf::from(path),
+    }
+}
+
+fn not_found(name: &str, folders: &[PathBuf]) -> Diagnostic {
+    let known: Vec<String> =
+        folders.iter().rev().skip(1).rev().flat_map(|folder| names_in(folder)).collect();
+    // The directory is empty if the playbook was given as a bare file name.
+    let here = std::env::current_dir().unwrap_or_default();
+    let whole =
+        |folder: &PathBuf| here.join(folder).display().to_string().trim_end_matches('/').to_owned();
+    let searched: Vec<String> = folders.iter().map(whole).collect();
+    let error = Diagnostic::input(format!("role `{name}` was not found"));
+    let error = error.said(format!("The role '{name}' was not found in: {}", searched.join(":")));
+    error
+        .note(format!("searched in: {}", language::files::listed(folders)))
+        .nearest(name, known.iter().map(String::as_str))
+}

@@ -1,0 +1,378 @@
+//! Parses a task's module and arguments, in every form that Ansible accepts.
+
+use crate::actions::{
+    is_command, is_command_option, known_module, known_names, short_name, takes_text,
+};
+use crate::controller_actions::{self, Trait};
+use crate::key_value::{Finder, Unbalanced};
+use crate::keywords::{is_template, kind};
+use crate::reader::Reader;
+use crate::task_action::file_mode::decimal_mode;
+use crate::{Action, Vars, key_value, library};
+use language::diagnostic::{Diagnostic, Result};
+use language::source::{Place, Source};
+use language::yaml::{Data, Node};
+
+/// Ansible modules whose names look like typos of other modules.
+const LOOKALIKE_MODULES: [&str; 2] = ["dnf5", "pip3"];
+
+/// Returns true if a module name is definitely a typo. Other similar names may belong to a
+/// collection (`snap` resembles `stat`).
+fn is_slip(name: &str) -> bool {
+    let short = short_name(name);
+    // A fully qualified collection name is not a typo.
+    let foreign = name.split('.').count() > 2 && !name.starts_with("ansible.");
+    !foreign
+        && !LOOKALIKE_MODULES.contains(&short)
+        && known_names().any(|known| protocol::arguments::is_slip(short, known))
+}
+
+/// Builds the error for an unknown module, suggesting the closest name.
+pub fn unknown_module(name: &str, place: &Place) -> Diagnostic {
+    let error = Diagnostic::input(format!("unknown module `{name}`"))
+        .at(place)
+        .nearest(short_name(name), known_names());
+    let why = "This often indicates a misspelling, missing collection, or incorrect module path.";
+    let error = error.said(format!("couldn't resolve module/action '{name}'. {why}"));
+    if is_slip(name) {
+        return error;
+    }
+    // Installation instructions make the generic hints unnecessary.
+    if let Some(how) = library::how_to_install_collection(name, place.source.path()) {
+        return error.hint(how);
+    }
+    let error = if error.hints.is_empty() {
+        error.hint("`engine modules` lists all there are")
+    } else {
+        error
+    };
+    error.hint("others are found in `library` beside the playbook or role, in collections, and in an ansible-core installed here")
+}
+
+impl Reader<'_> {
+    /// Parses `module: value`, `action: value` or `local_action: value`, with the task's `args` as
+    /// defaults.
+    pub(crate) fn action(
+        &mut self,
+        key: &Node,
+        value: &Node,
+        args: Option<&Node>,
+    ) -> Option<Action> {
+        let place = key.place().clone();
+        let mut action = match key.as_str()? {
+            word @ ("action" | "local_action") => {
+                let called = self.called(word, value)?;
+                if !known_module(&called.module)
+                    && !is_template(&called.module)
+                    && !self.files.may_have(&called.module, self.path)
+                {
+                    self.unknown_module(&called.module, &called.place, true);
+                }
+                Action { local: word == "local_action", ..called }
+            }
+            module => {
+                let module = self.follow_redirects(module, &place);
+                let mut action = bare_action(place, module);
+                self.fill(&mut action, value);
+                action
+            }
+        };
+        if let Some(args) = args {
+            self.merge_args_keyword(&mut action, args);
+        }
+        Some(action)
+    }
+
+    /// Returns a module's name after collection redirects, and records their warnings and errors.
+    fn follow_redirects(&mut self, name: &str, place: &Place) -> String {
+        if known_module(name) || is_template(name) {
+            return name.to_owned();
+        }
+        match library::routes::meaning(name, self.path).map(|meaning| meaning.module) {
+            Ok(route) => {
+                route
+                    .warnings
+                    .into_iter()
+                    .for_each(|warning| self.files.warn(Diagnostic::input(warning).at(place)));
+                route.name
+            }
+            Err(why) => {
+                self.error(Diagnostic::input(why).at(place));
+                name.to_owned()
+            }
+        }
+    }
+
+    /// Records the error for an unknown module. With `may_wait`, only if the name is clearly a
+    /// typo: the task may never run, so other names are checked when the play is expanded or the
+    /// task is reached.
+    pub(crate) fn unknown_module(&mut self, name: &str, place: &Place, may_wait: bool) {
+        let error = unknown_module(name, place);
+        if !may_wait || is_slip(name) {
+            self.error(error);
+        }
+    }
+
+    /// Parses the value of the keyword `word`, which is `action` or `local_action`: `module k=v`,
+    /// `{module: name, …}` or `{module: name, args: …}`.
+    fn called(&mut self, word: &str, value: &Node) -> Option<Action> {
+        if value.as_map().is_none() {
+            let Some(text) = value.as_str() else {
+                self.error(
+                    Diagnostic::input(format!(
+                        "`{word}` must name a module, not be {}",
+                        kind(value)
+                    ))
+                    .at(value.place()),
+                );
+                return None;
+            };
+            return self.parse_module_and_arguments(word, text, value.place());
+        }
+        let Some(module) = value.get("module") else {
+            self.error(
+                Diagnostic::input(format!("`{word}` needs the key `module`")).at(value.place()),
+            );
+            return None;
+        };
+        let text = module.as_str().unwrap_or_default();
+        let mut action = self.parse_module_and_arguments(word, text, module.place())?;
+        let own = value
+            .as_map()
+            .unwrap_or_default()
+            .iter()
+            .filter(|(key, _)| !matches!(key.as_str(), Some("module" | "args")));
+        // Arguments after the module name override sibling keys, and `args` overrides both.
+        let named = std::mem::take(&mut action.args);
+        self.fill_pairs(&mut action, own);
+        named.into_iter().for_each(|(name, value)| set(&mut action.args, &name, value));
+        if let Some(args) = value.get("args") {
+            self.fill(&mut action, args);
+        }
+        Some(action)
+    }
+
+    /// Parses a string of the form `module k=v …`, the value of the keyword `word`, into a module
+    /// call.
+    fn parse_module_and_arguments(
+        &mut self,
+        word: &str,
+        text: &str,
+        place: &Place,
+    ) -> Option<Action> {
+        let first = match key_value::split(text) {
+            Ok((_, words)) => words.first().map(|word| word.text),
+            Err(error) => {
+                self.report_unbalanced(&error, word, place);
+                return None;
+            }
+        };
+        let Some(module) = first else {
+            self.error(Diagnostic::input(format!("`{word}` names no module")).at(place));
+            return None;
+        };
+        let mut finder = Finder::new(place, text);
+        let place = finder.place(module);
+        let mut action = bare_action(place.clone(), self.follow_redirects(module, &place));
+        let rest = text.trim_start()[module.len()..].trim_start();
+        if !rest.is_empty() {
+            let at = finder.place(rest);
+            self.fill_text(&mut action, &Node::new(at, Data::Str(rest.into())), rest);
+        }
+        Some(action)
+    }
+
+    /// Parses the value of a module key into its arguments.
+    fn fill(&mut self, action: &mut Action, value: &Node) {
+        match value.data() {
+            Data::Null => {}
+            Data::Map(pairs) => self.fill_pairs(action, pairs.iter()),
+            Data::Str(text) => self.fill_text(action, value, text),
+            Data::Unsafe(_) | Data::Vault(_) if takes_text(&action.module) => {
+                action.free_form = Some(value.clone())
+            }
+            _ => {
+                let what = format!(
+                    "the arguments of `{}` must be a dictionary or text, not {}",
+                    action.module,
+                    kind(value)
+                );
+                let mut error = Diagnostic::input(what).at(value.place());
+                if is_command(&action.module) && value.as_list().is_some() {
+                    error = error.hint("a list of words goes under `argv`");
+                }
+                self.error(error);
+            }
+        }
+    }
+
+    /// Adds dictionary entries to the arguments of a module call; `_raw_params` becomes its
+    /// free-form part.
+    fn fill_pairs<'n>(
+        &mut self,
+        action: &mut Action,
+        pairs: impl Iterator<Item = &'n (Node, Node)>,
+    ) {
+        for (key, value) in pairs {
+            match key.as_str() {
+                Some("_raw_params") => action.free_form = Some(value.clone()),
+                Some(name) => {
+                    decimal_mode(&action.module, name, value)
+                        .into_iter()
+                        .for_each(|warning| self.files.warn(warning));
+                    set(&mut action.args, name, value.clone());
+                }
+                None => self.error(
+                    Diagnostic::input(format!(
+                        "the name of an argument of `{}` must be text",
+                        action.module
+                    ))
+                    .at(key.place()),
+                ),
+            }
+        }
+    }
+
+    /// Parses a string into the arguments of a module call: `key=value` words, templates for whole
+    /// argument dictionaries, and free-form text.
+    fn fill_text(&mut self, action: &mut Action, value: &Node, text: &str) {
+        let (lead, words) = match key_value::split(text) {
+            Ok(split) => split,
+            Err(error) => return self.report_unbalanced(&error, &action.module, value.place()),
+        };
+        let command = is_command(&action.module);
+        let dictionary =
+            controller_actions::has(short_name(&action.module), Trait::ArgumentsAreData);
+        if is_lone_template(text) && words.len() == 1 && (dictionary || !takes_text(&action.module))
+        {
+            action.templates.push(value.clone());
+            return;
+        }
+        let option = |word: &key_value::Word<'_>| {
+            key_value::key_value(word.text).filter(|(key, _)| !command || is_command_option(key))
+        };
+        let is_stray = |word: &key_value::Word<'_>| option(word).is_none() && word.text != "\\";
+        // Do not report stray words before the task runs. A template may supply the remaining
+        // arguments, and the task may never run.
+        let mut strays = words.iter().filter(|word| !takes_text(&action.module) && is_stray(word));
+        let templated = strays
+            .next()
+            .filter(|word| strays.next().is_none() && is_lone_template(word.text))
+            .map(|word| word.text);
+        let is_known =
+            known_module(&action.module) || words.iter().any(|word| is_template(word.text));
+        action.stray |= is_known
+            && templated.is_none()
+            && !takes_text(&action.module)
+            && words.iter().any(is_stray);
+        let mut finder = Finder::new(value.place(), text);
+        for word in &words {
+            let place = finder.place(word.text);
+            if let Some((key, given)) = option(word) {
+                set(&mut action.args, &key, Node::new(place, Data::Str(given.into())));
+            } else if templated == Some(word.text) {
+                action.templates.push(Node::new(place, Data::Str(word.text.into())));
+            }
+        }
+        if let Some(free) = key_value::joined(lead, &words, |word| {
+            option(word).is_some() || templated == Some(word.text)
+        }) {
+            let place = if free == text {
+                value.place().clone()
+            } else {
+                Finder::new(value.place(), text).place(&free)
+            };
+            action.free_form = Some(Node::new(place, Data::Str(free.into())));
+        }
+    }
+
+    /// Merges a task's `args` into a module call; the arguments written under the module itself
+    /// win.
+    fn merge_args_keyword(&mut self, action: &mut Action, args: &Node) {
+        match args.data() {
+            Data::Null => {}
+            Data::Map(pairs) => {
+                let own = std::mem::take(&mut action.args);
+                let free = action.free_form.take();
+                self.fill_pairs(action, pairs.iter());
+                action.free_form = free.or(action.free_form.take());
+                for (name, value) in own {
+                    set(&mut action.args, &name, value);
+                }
+            }
+            Data::Str(text) if is_lone_template(text) => {
+                action.templates.insert(0, args.clone());
+            }
+            _ => self.error(
+                Diagnostic::input("`args` must be a dictionary or a template that gives one")
+                    .at(args.place()),
+            ),
+        }
+    }
+
+    /// Records the error for a quote or template that is never closed in a module's arguments.
+    fn report_unbalanced(&mut self, error: &Unbalanced, module: &str, place: &Place) {
+        let error = Diagnostic::input(format!(
+            "`{}` is never closed in the arguments of `{module}`",
+            error.0
+        ))
+        .at(place);
+        self.error(error.hint(
+            "write the arguments as a dictionary, or put text with an apostrophe into quotes",
+        ));
+    }
+}
+
+/// Parses the `key=value` words of a command-line option, such as `-e 'a=1 b="x y"'`.
+///
+/// # Errors
+/// If a quote or template is not closed, or a word is not `key=value`.
+pub fn key_values(text: &str, source: &Source) -> Result<Vars> {
+    let start = Place { source: source.clone(), line: 1, column: 1, length: 0 };
+    let (_, words) = key_value::split(text).map_err(|open| {
+        Diagnostic::input(format!("`{}` is never closed", open.0))
+            .at(&start)
+            .hint("put the text into quotes")
+    })?;
+    let mut finder = Finder::new(&start, text);
+    let mut vars = Vars::new();
+    for word in words {
+        let place = finder.place(word.text);
+        let Some((key, value)) = key_value::key_value(word.text) else {
+            return Err(Box::new(
+                Diagnostic::input(format!("`{}` is not `name=value`", word.text)).at(&place),
+            ));
+        };
+        set(&mut vars, &key, Node::new(place, Data::Str(value.into())));
+    }
+    Ok(vars)
+}
+
+/// Returns a call of `module` without any arguments.
+fn bare_action(place: Place, module: String) -> Action {
+    Action {
+        place,
+        module,
+        args: Vars::new(),
+        free_form: None,
+        templates: Vec::new(),
+        local: false,
+        stray: false,
+    }
+}
+
+/// Returns true if a string starts with `{{` and ends with `}}`, unless one of its templates is the
+/// key of a `key=value` word.
+fn is_lone_template(text: &str) -> bool {
+    let text = text.trim();
+    let names_argument = text.match_indices("}}=").any(|(at, _)| !text[at + 3..].starts_with('='));
+    text.starts_with("{{") && text.ends_with("}}") && !names_argument
+}
+
+/// Sets an argument. The last value wins.
+fn set(args: &mut Vars, name: &str, value: Node) {
+    match args.iter_mut().find(|(known, _)| known == name) {
+        Some((_, old)) => *old = value,
+        None => args.push((name.to_string(), value)),
+    }
+}

@@ -1,0 +1,343 @@
+//! The registry of actions that run wholly or partly on the controller, with their arguments and
+//! traits. They are implemented in `apply/action.rs`.
+
+use Trait::{
+    ArgumentsAreData, ChangesNoHost, DeclaresNothing, GathersFacts, HasModule, ObservesOwnHostOnly,
+    OnlyLooks, ReadsControllerFiles, Repeatable, RunsOncePerPlay, TakesFreeText,
+};
+
+/// The argument name for the free-form text after an action's name.
+pub const FREE: &str = "_raw_params";
+
+/// The valid `meta` actions.
+pub const META: [&str; 11] = [
+    "flush_handlers",
+    "clear_facts",
+    "clear_host_errors",
+    "end_host",
+    "end_play",
+    "end_batch",
+    "end_role",
+    "noop",
+    "refresh_inventory",
+    "reset_connection",
+    "role_complete",
+];
+
+/// A controller action.
+pub struct Action {
+    /// The short name within `ansible.builtin`.
+    pub name: &'static str,
+    /// A one-sentence description.
+    pub doc: &'static str,
+    /// The accepted arguments. If empty, any are accepted.
+    pub arguments: &'static [&'static str],
+    /// The required arguments, each with its alternatives.
+    pub needed: &'static [&'static [&'static str]],
+    /// The action's traits.
+    traits: &'static [Trait],
+}
+
+/// A property of a controller action.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Trait {
+    /// Changes no host, so a plan need not show its possible effects.
+    ChangesNoHost,
+    /// Always read-only, so a plan need not show it.
+    OnlyLooks,
+    /// Leaves no entry in a host's ledger.
+    DeclaresNothing,
+    /// Safe to prepare twice, so it may be prepared before earlier steps have finished.
+    Repeatable,
+    /// Runs on the play's first host on behalf of all hosts.
+    RunsOncePerPlay,
+    /// Observes and changes only its own host, unless its arguments refer to others.
+    ObservesOwnHostOnly,
+    /// Gathers facts.
+    GathersFacts,
+    /// Reads files on the controller.
+    ReadsControllerFiles,
+    /// Accepts free-form text other than `key=value` words.
+    TakesFreeText,
+    /// Its argument names are chosen by the user, for example as host variable names.
+    ArgumentsAreData,
+    /// A module of the same name documents it and validates its arguments.
+    HasModule,
+}
+
+/// Returns the action with this name, unless a module documents it.
+pub fn find(name: &str) -> Option<&'static Action> {
+    documented().find(|action| action.name == name)
+}
+
+/// Returns the actions that no module documents, sorted by name.
+pub fn documented() -> impl Iterator<Item = &'static Action> {
+    ACTIONS.iter().filter(|action| !action.traits.contains(&HasModule))
+}
+
+/// Returns true if the controller action with this short name has the trait `wanted`.
+pub fn has(name: &str, wanted: Trait) -> bool {
+    ACTIONS.iter().any(|action| action.name == name && action.traits.contains(&wanted))
+}
+
+/// The arguments of tasks that import or include a role.
+pub const ROLE: &[&str] = &[
+    "name",
+    "role",
+    "tasks_from",
+    "handlers_from",
+    "vars_from",
+    "defaults_from",
+    "public",
+    "allow_duplicates",
+    "rolespec_validate",
+    "apply",
+    "rescuable",
+];
+/// The arguments of `import_role`, which accepts neither `apply` nor `rescuable`.
+const IMPORTED_ROLE: &[&str] = match ROLE {
+    [others @ .., _, _] => others,
+    _ => ROLE,
+};
+
+/// All controller actions, sorted by name.
+pub(crate) const ACTIONS: &[Action] = &[
+    Action {
+        name: "add_host",
+        doc: "Adds a host to the inventory for the rest of the run. Additional arguments become \
+              its variables.",
+        arguments: &[],
+        needed: &[&["name", "hostname", "host"]],
+        traits: &[RunsOncePerPlay, TakesFreeText, ArgumentsAreData],
+    },
+    Action {
+        name: "assert",
+        doc: "Fails unless all conditions in `that` are true.",
+        arguments: &["that", "fail_msg", "msg", "success_msg", "quiet"],
+        needed: &[&["that"]],
+        traits: &[ChangesNoHost, OnlyLooks, DeclaresNothing, Repeatable, ObservesOwnHostOnly],
+    },
+    Action {
+        name: "async_status",
+        doc: "Returns the status of a background task.",
+        arguments: &[],
+        needed: &[],
+        traits: &[HasModule],
+    },
+    Action {
+        name: "debug",
+        doc: "Prints a message or the value of a variable.",
+        arguments: &["msg", "var", "verbosity"],
+        needed: &[],
+        traits: &[ChangesNoHost, OnlyLooks, DeclaresNothing, Repeatable, ObservesOwnHostOnly],
+    },
+    Action {
+        name: "fail",
+        doc: "Fails with a message.",
+        arguments: &["msg"],
+        needed: &[],
+        traits: &[ChangesNoHost, OnlyLooks, DeclaresNothing, Repeatable, ObservesOwnHostOnly],
+    },
+    Action {
+        name: "fetch",
+        doc: "Copies a file from the host to a directory on the controller.",
+        arguments: &["src", "dest", "flat", "fail_on_missing", "validate_checksum", "mode"],
+        needed: &[&["src"], &["dest"]],
+        traits: &[],
+    },
+    Action {
+        name: "gather_facts",
+        doc: "Gathers facts about the host.",
+        arguments: &[],
+        needed: &[],
+        traits: &[OnlyLooks, Repeatable, GathersFacts, HasModule],
+    },
+    Action {
+        name: "group_by",
+        doc: "Adds the host to a group for the rest of the run. The group name is usually a \
+              template.",
+        arguments: &["key", "parents"],
+        needed: &[&["key"]],
+        traits: &[TakesFreeText, ArgumentsAreData],
+    },
+    Action {
+        name: "import_role",
+        doc: "Inserts a role's tasks at this point, before anything runs.",
+        arguments: IMPORTED_ROLE,
+        needed: &[&["name", "role"]],
+        traits: &[TakesFreeText],
+    },
+    Action {
+        name: "import_tasks",
+        doc: "Inserts a file's tasks at this point, before anything runs.",
+        arguments: &["file"],
+        needed: &[&["file", FREE]],
+        traits: &[TakesFreeText],
+    },
+    Action {
+        name: "include",
+        doc: "The old name of `include_tasks`, removed in Ansible 2.16. Using it prints a \
+              warning. Additional arguments become variables of the included tasks.",
+        arguments: &[],
+        needed: &[&["file", FREE]],
+        traits: &[Repeatable, ObservesOwnHostOnly, ReadsControllerFiles, TakesFreeText],
+    },
+    Action {
+        name: "include_role",
+        doc: "Loads and runs a role when this task is reached.",
+        arguments: ROLE,
+        needed: &[&["name", "role"]],
+        traits: &[Repeatable, ObservesOwnHostOnly, ReadsControllerFiles, TakesFreeText],
+    },
+    Action {
+        name: "include_tasks",
+        doc: "Loads and runs a task file when this task is reached.",
+        arguments: &["file", "apply"],
+        needed: &[&["file", FREE]],
+        traits: &[Repeatable, ObservesOwnHostOnly, ReadsControllerFiles, TakesFreeText],
+    },
+    Action {
+        name: "include_vars",
+        doc: "Loads variables from a file or directory.",
+        arguments: &[
+            "file",
+            "dir",
+            "name",
+            "depth",
+            "files_matching",
+            "ignore_files",
+            "extensions",
+            "ignore_unknown_extensions",
+            "hash_behaviour",
+        ],
+        needed: &[&["file", "dir", FREE]],
+        traits: &[ChangesNoHost, ObservesOwnHostOnly, ReadsControllerFiles, TakesFreeText],
+    },
+    Action {
+        name: "meta",
+        doc: "Controls the run itself: `flush_handlers`, `end_host`, `end_play`, \
+              `reset_connection` and others.",
+        arguments: &[],
+        needed: &[&[FREE]],
+        traits: &[ChangesNoHost, TakesFreeText],
+    },
+    Action {
+        name: "pause",
+        doc: "Waits for a given time, or until Enter is pressed.",
+        arguments: &["minutes", "seconds", "prompt", "echo"],
+        needed: &[],
+        traits: &[ChangesNoHost, OnlyLooks, RunsOncePerPlay],
+    },
+    Action {
+        name: "raw",
+        doc: "Runs a command line directly in the host's shell, and needs nothing else on the \
+              host. As in Ansible, `creates` and `removes` are accepted but ignored.",
+        arguments: &["executable", "creates", "removes"],
+        needed: &[&[FREE]],
+        traits: &[DeclaresNothing],
+    },
+    Action {
+        name: "reboot",
+        doc: "Reboots the host and waits until it is reachable again.",
+        arguments: &[
+            "boot_time_command",
+            "connect_timeout",
+            "connect_timeout_sec",
+            "msg",
+            "post_reboot_delay",
+            "post_reboot_delay_sec",
+            "pre_reboot_delay",
+            "pre_reboot_delay_sec",
+            "reboot_command",
+            "reboot_timeout",
+            "reboot_timeout_sec",
+            "search_paths",
+            "test_command",
+        ],
+        needed: &[],
+        traits: &[],
+    },
+    Action {
+        name: "script",
+        doc: "Runs a local script on the remote host.",
+        arguments: &[],
+        needed: &[],
+        traits: &[HasModule],
+    },
+    Action {
+        name: "set_fact",
+        doc: "Sets a host variable for each argument.",
+        arguments: &[],
+        needed: &[],
+        traits: &[
+            ChangesNoHost,
+            OnlyLooks,
+            DeclaresNothing,
+            ObservesOwnHostOnly,
+            TakesFreeText,
+            ArgumentsAreData,
+        ],
+    },
+    Action {
+        name: "set_stats",
+        doc: "Adds custom statistics to the summary at the end of the run (`show_custom_stats`).",
+        arguments: &["data", "per_host", "aggregate"],
+        needed: &[&["data"]],
+        traits: &[ChangesNoHost],
+    },
+    Action {
+        name: "setup",
+        doc: "Gathers facts about the host.",
+        arguments: &[],
+        needed: &[],
+        traits: &[Repeatable, ObservesOwnHostOnly, GathersFacts, HasModule],
+    },
+    Action {
+        name: "template",
+        doc: "Renders a template on the controller and writes the result to a file on the host.",
+        arguments: &[
+            "src",
+            "dest",
+            "owner",
+            "group",
+            "mode",
+            "backup",
+            "force",
+            "follow",
+            "validate",
+            "trim_blocks",
+            "lstrip_blocks",
+            "newline_sequence",
+            "output_encoding",
+            "block_start_string",
+            "block_end_string",
+            "variable_start_string",
+            "variable_end_string",
+            "comment_start_string",
+            "comment_end_string",
+            "attributes",
+            "attr",
+            "selevel",
+            "serole",
+            "setype",
+            "seuser",
+            "unsafe_writes",
+        ],
+        needed: &[&["src"], &["dest"]],
+        traits: &[ObservesOwnHostOnly, ReadsControllerFiles],
+    },
+    Action {
+        name: "validate_argument_spec",
+        doc: "Checks variables against a role's argument spec.",
+        arguments: &[],
+        needed: &[],
+        traits: &[ReadsControllerFiles, HasModule],
+    },
+    Action {
+        name: "wait_for_connection",
+        doc: "Waits until the host is reachable.",
+        arguments: &["timeout", "delay", "sleep", "connect_timeout"],
+        needed: &[],
+        traits: &[OnlyLooks],
+    },
+];

@@ -1,0 +1,303 @@
+//! Splits the string form of a module's arguments into `key=value` words, as Ansible does.
+
+use language::source::Place;
+
+const DELIMITERS: [(&str, &str); 3] = [("{{", "}}"), ("{%", "%}"), ("{#", "#}")];
+
+/// One word and the whitespace after it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Word<'a> {
+    /// The word as written, quotes included.
+    pub(crate) text: &'a str,
+    /// The spaces and newlines before the next word.
+    pub(crate) gap: &'a str,
+}
+
+/// The quote or template delimiter that is still open at the end of the string.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Unbalanced(pub(crate) &'static str);
+
+/// Splits at spaces and newlines outside quotes and templates. Also returns the leading whitespace.
+pub(crate) fn split(text: &str) -> Result<(&str, Vec<Word<'_>>), Unbalanced> {
+    // Ansible only counts delimiters, so it accepts some strings whose words are not well-formed
+    // templates, such as a raw `{`.
+    split_with(text, word_length)
+        .or_else(|error| split_with(text, |text| counted_word_length(text).ok_or(error)))
+}
+
+fn split_with(
+    text: &str,
+    word_length: impl Fn(&str) -> Result<usize, Unbalanced>,
+) -> Result<(&str, Vec<Word<'_>>), Unbalanced> {
+    let blank = |c: char| c == ' ' || c == '\n';
+    let start = text.len() - text.trim_start_matches(blank).len();
+    let (mut words, mut at) = (Vec::new(), start);
+    while at < text.len() {
+        let end = at + word_length(&text[at..])?;
+        let next = text.len() - text[end..].trim_start_matches(blank).len();
+        words.push(Word { text: &text[at..end], gap: &text[end..next] });
+        at = next;
+    }
+    Ok((&text[..start], words))
+}
+
+/// Returns the length in bytes of the word at the start of `text`.
+fn word_length(text: &str) -> Result<usize, Unbalanced> {
+    let mut quote = None;
+    let mut previous = ' ';
+    let mut at = 0;
+    while let Some(c) = text[at..].chars().next() {
+        if let Some(close) = opened_template(&text[at..]) {
+            at += template_length(&text[at..], close)?;
+            previous = '}';
+            continue;
+        }
+        match (quote, c) {
+            (None, ' ' | '\n') => return Ok(at),
+            (None, '"' | '\'') if previous != '\\' => quote = Some(c),
+            (Some(q), _) if q == c && previous != '\\' => quote = None,
+            _ => {}
+        }
+        previous = c;
+        at += c.len_utf8();
+    }
+    match quote {
+        Some('"') => Err(Unbalanced("\"")),
+        Some(_) => Err(Unbalanced("'")),
+        None => Ok(at),
+    }
+}
+
+/// Returns the length of the first word by Ansible's rule: it ends at the first whitespace outside
+/// quotes at which all template delimiters are balanced. Returns `None` if there is no such
+/// position.
+fn counted_word_length(text: &str) -> Option<usize> {
+    let (mut depths, mut quote, mut start) = ([0usize; 3], None, 0);
+    for piece in text.split([' ', '\n']) {
+        for (_, c) in piece
+            .char_indices()
+            .filter(|(at, c)| matches!(c, '"' | '\'') && !piece[..*at].ends_with('\\'))
+        {
+            quote = if quote == Some(c) { None } else { quote.or(Some(c)) };
+        }
+        for (depth, (open, close)) in depths.iter_mut().zip(DELIMITERS) {
+            *depth =
+                (*depth + piece.matches(open).count()).saturating_sub(piece.matches(close).count());
+        }
+        if quote.is_none() && depths == [0; 3] {
+            return Some(start + piece.len());
+        }
+        start += piece.len() + 1;
+    }
+    None
+}
+
+/// Returns the closing delimiter if `text` begins with `{{`, `{%` or `{#`.
+fn opened_template(text: &str) -> Option<&'static str> {
+    DELIMITERS.iter().find(|(open, _)| text.starts_with(open)).map(|(_, close)| *close)
+}
+
+/// Returns the length in bytes of the template at the start of `text`, including its delimiters.
+/// Quotes inside it may be escaped because of the quotes around the word.
+fn template_length(text: &str, close: &'static str) -> Result<usize, Unbalanced> {
+    let (mut depth, mut quote, mut escaped) = (0usize, None, false);
+    let escaped_quote = |at: usize| text[at..].starts_with("\\\"") || text[at..].starts_with("\\'");
+    let comment = close == "#}";
+    for (at, c) in text.char_indices().skip(2) {
+        if depth == 0 && quote.is_none() && text[at..].starts_with(close) {
+            return Ok(at + 2);
+        }
+        match (quote, c) {
+            _ if comment || std::mem::take(&mut escaped) => {}
+            (None, '\\') if escaped_quote(at) => {
+                quote = Some(&text[at..at + 2]);
+                escaped = true;
+            }
+            (Some(q), _) if text[at..].starts_with(q) => {
+                quote = None;
+                escaped = q.len() > 1;
+            }
+            (Some(_), '\\') => escaped = true,
+            (None, '"' | '\'') => quote = Some(&text[at..=at]),
+            (None, '{') => depth += 1,
+            (None, '}') => depth = depth.saturating_sub(1),
+            _ => {}
+        }
+    }
+    Err(Unbalanced(match close {
+        "}}" => "{{",
+        "%}" => "{%",
+        _ => "{#",
+    }))
+}
+
+/// Returns the key and value of a `key=value` word, or `None` if it has no key. `\=` is not a
+/// separator.
+pub(crate) fn key_value(word: &str) -> Option<(String, String)> {
+    let outside = |i: &usize| word[..*i].matches("{{").count() == word[..*i].matches("}}").count();
+    let at = word
+        .match_indices('=')
+        .map(|(i, _)| i)
+        .filter(outside)
+        .find(|i| !word[..*i].ends_with('\\'))?;
+    let key = word[..at].trim();
+    if key.is_empty() {
+        return None;
+    }
+    Some((key.to_string(), unquote(unescape(&word[at + 1..]).trim()).to_string()))
+}
+
+/// Rejoins the non-option words into free-form text, keeping their spacing. Returns `None` if
+/// nothing is left. `lead` is the whitespace before the first word.
+pub(crate) fn joined(
+    lead: &str,
+    words: &[Word<'_>],
+    is_option: impl Fn(&Word<'_>) -> bool,
+) -> Option<String> {
+    let mut text = String::new();
+    let mut separator = "";
+    for (i, word) in words.iter().enumerate() {
+        // A lone backslash continues the line.
+        if is_option(word) || word.text == "\\" {
+            continue;
+        }
+        text.push_str(if i == 0 { lead } else { separator });
+        let plain = key_value(word.text).is_none();
+        text.push_str(&if plain { word.text.replace("\\=", "=") } else { word.text.to_string() });
+        let last = i + 1 == words.len();
+        match word.gap.strip_suffix(' ') {
+            Some(rest) if !last => {
+                text.push_str(rest);
+                separator = " ";
+            }
+            _ => {
+                text.push_str(word.gap);
+                separator = "";
+            }
+        }
+    }
+    (!text.is_empty()).then_some(text)
+}
+
+fn unquote(text: &str) -> &str {
+    for quote in ['"', '\''] {
+        if let Some(inner) = text.strip_prefix(quote).and_then(|t| t.strip_suffix(quote)) {
+            return if inner.ends_with('\\') { text } else { inner };
+        }
+    }
+    text
+}
+
+/// Resolves Python's backslash escapes: `\n`, `\t`, `\x41`, `\u00e9`, `\\`, `\'`, …. Others are
+/// left unchanged.
+fn unescape(text: &str) -> String {
+    let mut out = String::with_capacity(text.len());
+    let mut rest = text;
+    while let Some(at) = rest.find('\\') {
+        out.push_str(&rest[..at]);
+        rest = &rest[at..];
+        let (c, used) = escape(rest).unwrap_or(('\\', 1));
+        out.push(c);
+        rest = &rest[used..];
+    }
+    out.push_str(rest);
+    out
+}
+
+/// Returns the character for the escape at the start of `text`, and the escape's length in bytes.
+fn escape(text: &str) -> Option<(char, usize)> {
+    let code = |digits: usize| {
+        let hex = text.get(2..2 + digits)?;
+        // `from_str_radix` would accept a sign.
+        let all = hex.chars().all(|c| c.is_ascii_hexdigit());
+        Some((char::from_u32(u32::from_str_radix(hex, 16).ok().filter(|_| all)?)?, 2 + digits))
+    };
+    let plain = match text[1..].chars().next()? {
+        'x' => return code(2),
+        'u' => return code(4),
+        'U' => return code(8),
+        'n' => '\n',
+        't' => '\t',
+        'r' => '\r',
+        'a' => '\x07',
+        'b' => '\x08',
+        'f' => '\x0c',
+        'v' => '\x0b',
+        c @ ('\\' | '\'' | '"') => c,
+        _ => return None,
+    };
+    Some((plain, 2))
+}
+
+/// Finds the source locations of successive words in a YAML scalar.
+pub(crate) struct Finder {
+    scalar: Place,
+    line: u32,
+    column: usize,
+    last: u32,
+}
+
+impl Finder {
+    /// Creates a finder for the scalar at `place`, whose parsed value is `text`.
+    pub(crate) fn new(place: &Place, text: &str) -> Finder {
+        // A folded scalar has more source lines than its value, so estimate them from its length.
+        let lines = text.matches('\n').count() + 1 + text.len() / 60;
+        let column = (place.column as usize).saturating_sub(1);
+        Finder {
+            scalar: place.clone(),
+            line: place.line,
+            column,
+            last: place.line + u32::try_from(lines).unwrap_or(u32::MAX / 2),
+        }
+    }
+
+    /// Returns the location of the next occurrence of `word`, or that of the scalar if escapes
+    /// prevent a match.
+    pub(crate) fn place(&mut self, word: &str) -> Place {
+        let wanted = word.lines().next().unwrap_or_default();
+        if self.scalar.line == 0 || wanted.is_empty() {
+            return self.scalar.clone();
+        }
+        let mut skip = self.column;
+        for number in self.line..=self.last {
+            let Some(line) = self.scalar.source.line(number) else { break };
+            let from = line.char_indices().nth(skip).map_or(line.len(), |(i, _)| i);
+            if let Some(found) = line[from..].find(wanted) {
+                let column = line[..from + found].chars().count();
+                let length = wanted.chars().count();
+                (self.line, self.column) = (number, column + length);
+                return Place {
+                    source: self.scalar.source.clone(),
+                    line: number,
+                    column: u32::try_from(column + 1).unwrap_or(1),
+                    length: u32::try_from(length).unwrap_or(0),
+                };
+            }
+            skip = 0;
+        }
+        self.scalar.clone()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn delimiters_that_are_no_templates_are_counted() {
+        for words in [
+            [
+                "disks=/data{% raw %}{{% endraw %}{{ 1 }}...{{ 2 + 2 }}{% raw %}}{% endraw %}",
+                "count=4",
+            ],
+            ["a={% raw %}{{'}}{% endraw %}'", "b=1"],
+            ["a=}}{{", "b='x y'"],
+        ] {
+            let text = words.join(" ");
+            assert_eq!(
+                split(&text).unwrap().1.iter().map(|word| word.text).collect::<Vec<_>>(),
+                words
+            );
+        }
+    }
+}

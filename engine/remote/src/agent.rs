@@ -1,0 +1,539 @@
+//! The controller's handle to an agent: sends requests, receives responses, and serves the content
+//! that the agent requests.
+
+pub(crate) mod approvals;
+pub(super) mod later_packages;
+pub(super) mod planners;
+mod reader;
+pub(super) mod undeclared;
+
+use super::bootstrap::Started;
+use super::compression::{Compression, Link};
+use super::contents::Contents;
+use super::frames::{frame, write};
+use super::package_files::PackageLists;
+use approvals::Approvals;
+use host::RollbackState;
+use language::diagnostic::{Diagnostic, Kind, Result};
+use later_packages::LaterPackages;
+use protocol::change::Change;
+use protocol::hash_map::HashMap;
+use protocol::ledger::{Ledger, Run};
+use protocol::messages::{
+    self, FromAgent, LockAnswer, PackageFiles, PendingHandler, PlanUse, Request, Response,
+    RunIdentity, Step, ToAgent,
+};
+use reader::{Reader, ended};
+use std::collections::VecDeque;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+use tokio::io::BufReader;
+use tokio::sync::{mpsc, oneshot, watch};
+
+/// Timeouts for an agent to start and to exit.
+const START_TIMEOUT: Duration = Duration::from_secs(60);
+const EXIT_TIMEOUT: Duration = Duration::from_secs(3);
+/// The time allowed for ssh to read the last message to an agent.
+const SSH_FLUSH_TIMEOUT: Duration = Duration::from_millis(20);
+
+/// The buffer size for an agent's output. It fits a typical response, yet is small enough for
+/// thousands of hosts.
+const READ_BUFFER_BYTES: usize = 2048;
+
+/// An empty frame, which closes the agent's stdin.
+const CLOSE: Vec<u8> = Vec::new();
+
+/// One user's ledger on a host.
+#[derive(Debug, Clone)]
+pub struct HostLedger {
+    /// The user.
+    pub user: String,
+    /// The resources managed as this user.
+    pub ledger: Ledger,
+    /// True if root also has a ledger on the host that this user cannot read.
+    pub roots: bool,
+}
+
+/// Handlers for the callbacks that an agent makes while running a request.
+#[derive(Clone, Default)]
+pub(crate) struct Callbacks {
+    pub(crate) later_packages: Arc<LaterPackages>,
+    pub(crate) approvals: Arc<Approvals>,
+}
+
+/// A running agent. Dropping it stops the agent.
+pub(crate) struct Agent {
+    host: String,
+    /// Identifies the agent's file system, to distinguish it from those of other machines.
+    pub(crate) tree: String,
+    /// The user that the agent runs as.
+    pub(crate) user: String,
+    /// The handlers that were pending on the host when the agent started.
+    pub(crate) owed: Vec<PendingHandler>,
+    /// The result of the lock request that the agent was started with.
+    pub(crate) claimed: Option<LockAnswer>,
+    /// Messages for the user about the state stored on the host.
+    pub(crate) notices: Vec<String>,
+    link: Arc<Link>,
+    frames: mpsc::Sender<Vec<u8>>,
+    waiting: Arc<Mutex<Waiting>>,
+    ended: watch::Receiver<bool>,
+    /// The prefetched names in the agent's ledger, until they are taken.
+    names: Mutex<Option<Reply>>,
+}
+
+/// The pending reply to a query.
+struct Reply(oneshot::Receiver<Result<FromAgent>>);
+
+impl Reply {
+    async fn awaited(self) -> Result<FromAgent> {
+        self.0.await.unwrap_or_else(|_| Err(gone()))
+    }
+}
+
+/// A request that is awaiting its response.
+struct Running {
+    /// The ID assigned by the caller.
+    id: u64,
+    reply: oneshot::Sender<Result<Response>>,
+    /// Changes reported ahead of the response.
+    early: Vec<Change>,
+}
+
+/// The requests that are awaiting a response.
+#[derive(Default)]
+struct Waiting {
+    runs: HashMap<u64, Running>,
+    /// Queries that the agent answers in order.
+    asked: VecDeque<oneshot::Sender<Result<FromAgent>>>,
+    /// Queries that the agent answers immediately, even while it is busy.
+    asked_at_once: VecDeque<oneshot::Sender<Result<FromAgent>>>,
+    last: u64,
+    /// Why no more responses will arrive.
+    end: Option<Box<Diagnostic>>,
+}
+
+impl Agent {
+    /// Waits until a started agent is ready.
+    pub(crate) async fn greet(
+        host: &str,
+        started: Started,
+        contents: Arc<Contents>,
+        packages: Arc<PackageLists>,
+        callbacks: Callbacks,
+    ) -> Result<Agent> {
+        let Started { stdin, stdout, said, ending, full } = started;
+        let mut stdout = BufReader::with_capacity(READ_BUFFER_BYTES, stdout);
+        let hello = tokio::time::timeout(START_TIMEOUT, frame(&mut stdout)).await;
+        let (user, owed, tree, claimed, notices) = match hello {
+            Ok(Ok(Some(FromAgent::Hello { version, user, owed, tree, claimed, notices })))
+                if version == messages::VERSION =>
+            {
+                (user, owed, tree, claimed, notices)
+            }
+            Ok(Ok(Some(FromAgent::Hello { version, .. }))) => {
+                let error = Diagnostic::new(
+                    Kind::Unreachable,
+                    format!(
+                        "the agent on {host} is of version {version}, not {}",
+                        messages::VERSION
+                    ),
+                );
+                return Err(Box::new(error.hint("remove ~/.cache/engine there: the right one is sent anew. Agents that lie beside this program have to be of its version")));
+            }
+            Ok(Ok(Some(_))) => {
+                return Err(Box::new(Diagnostic::new(
+                    Kind::Unreachable,
+                    format!("the agent on {host} does not greet first"),
+                )));
+            }
+            Ok(Ok(None)) => return Err(Box::new(ended(host, &said, ending, None).await)),
+            Ok(Err(e)) => return Err(Box::new(ended(host, &said, ending, Some(&e)).await)),
+            Err(_) => {
+                let error = Diagnostic::new(
+                    Kind::Unreachable,
+                    format!(
+                        "the agent on {host} says nothing for {} seconds",
+                        START_TIMEOUT.as_secs()
+                    ),
+                );
+                return Err(Box::new(said.last_lines().into_iter().fold(error, Diagnostic::note)));
+            }
+        };
+        tracing::debug!(host, user, "the agent is ready");
+        let (frames, outgoing) = mpsc::channel(8);
+        let waiting = Arc::new(Mutex::new(Waiting::default()));
+        let (end, ended) = watch::channel(false);
+        let link = Arc::new(Link::new(is_here(&tree)));
+        tokio::spawn(write(stdin, outgoing, link.clone()));
+        let (weak, host) = (frames.downgrade(), host.to_owned());
+        let reader = Reader {
+            host: host.clone(),
+            link: link.clone(),
+            frames: weak,
+            waiting: waiting.clone(),
+            contents,
+            packages,
+            callbacks,
+            full,
+        };
+        tokio::spawn(async move {
+            reader.read(stdout, said, ending).await;
+            let _ = end.send(true);
+        });
+        Ok(Agent {
+            host,
+            user,
+            tree,
+            owed,
+            claimed,
+            notices,
+            link,
+            frames,
+            waiting,
+            ended,
+            names: Mutex::default(),
+        })
+    }
+
+    /// Returns true if the agent sees the same file system as this process, that is, runs on the
+    /// controller.
+    pub(crate) fn is_here(&self) -> bool {
+        self.link.here
+    }
+
+    /// Returns true if the agent is still running.
+    pub(crate) fn alive(&self) -> bool {
+        !*self.ended.borrow() && lock(&self.waiting).end.is_none()
+    }
+
+    /// Sends a request. The response arrives on the returned channel.
+    pub(crate) async fn ask(
+        &self,
+        mut request: Box<Request>,
+    ) -> Result<oneshot::Receiver<Result<Response>>> {
+        let (reply, answer) = oneshot::channel();
+        {
+            let mut waiting = lock(&self.waiting);
+            if let Some(end) = &waiting.end {
+                return Err(end.clone());
+            }
+            waiting.last += 1;
+            let number = waiting.last;
+            waiting.runs.insert(
+                number,
+                Running {
+                    id: std::mem::replace(&mut request.id, number),
+                    reply,
+                    early: Vec::new(),
+                },
+            );
+        }
+        let (number, module) = (request.id, request.module.clone());
+        let speculative = request.turn.is_some_and(|turn| turn.ahead);
+        tracing::debug!(
+            host = self.host,
+            user = self.user,
+            request = number,
+            module,
+            live = request.live,
+            speculative,
+            "sending a request"
+        );
+        match messages::encode(&ToAgent::Run(request)) {
+            // If this fails, the reader is about to report the cause to all pending requests.
+            Ok(frame) => {
+                drop(self.frames.send(Compression::new(self.link.clone()).frame(frame)).await)
+            }
+            Err(e) => {
+                lock(&self.waiting).runs.remove(&number);
+                let error = Diagnostic::new(
+                    Kind::Failed,
+                    format!("the arguments of `{module}` cannot be sent"),
+                )
+                .note(e.to_string());
+                return Err(Box::new(error.hint("give large content as a file, with `src`")));
+            }
+        }
+        Ok(answer)
+    }
+
+    /// Fetches the agent's overlay, serialised: the changes that a plan has simulated in its
+    /// memory.
+    pub(crate) async fn take_overlay(&self) -> Result<Vec<u8>> {
+        match self.question(&ToAgent::TakeOverlay).await? {
+            FromAgent::Overlay(overlay) => Ok(overlay),
+            _ => Err(gone()),
+        }
+    }
+
+    /// Records the end of a run in the agent's ledger; `well` means that it succeeded on all hosts.
+    /// Returns an error message if it could not be recorded.
+    pub(crate) async fn close(&self, run: Run, well: bool) -> Result<Option<String>> {
+        match self.question(&ToAgent::Close { run, well }).await? {
+            FromAgent::Closed(trouble) => Ok(trouble),
+            _ => Err(gone()),
+        }
+    }
+
+    /// Returns the ids of a project's runs that were interrupted on this host.
+    pub(crate) async fn broken(&self, project: &str) -> Result<Vec<String>> {
+        match self.question(&ToAgent::FindBroken(project.to_owned())).await? {
+            FromAgent::Broken(runs) => Ok(runs),
+            _ => Err(gone()),
+        }
+    }
+
+    /// Records on the host that a run applies a saved plan. If another run has applied it already,
+    /// returns when and by whom.
+    pub(crate) async fn use_plan(
+        &self,
+        plan: String,
+        run: String,
+        when: String,
+        by: String,
+    ) -> Result<Option<String>> {
+        match self.question(&ToAgent::UsePlan { plan, run, when, by }).await? {
+            FromAgent::PlanUsed(Ok(earlier)) => Ok(earlier),
+            FromAgent::PlanUsed(Err(why)) => Err(Box::new(Diagnostic::new(
+                Kind::Failed,
+                format!("whether the plan was applied before is not known: {why}"),
+            ))),
+            _ => Err(gone()),
+        }
+    }
+
+    /// Returns the host's record of applying a saved plan; `None` if it was not applied there.
+    pub(crate) async fn find_plan(&self, plan: String) -> Result<Option<PlanUse>> {
+        match self.question(&ToAgent::FindPlan(plan)).await? {
+            FromAgent::PlanFound(found) => {
+                found.map_err(|why| Box::new(Diagnostic::new(Kind::Failed, why)))
+            }
+            _ => Err(gone()),
+        }
+    }
+
+    /// Returns the state of the timed rollback `id` on the host. `disarm` cancels it, so that the
+    /// changes stay.
+    pub(crate) async fn look_at_guard(&self, id: &str, disarm: bool) -> Result<RollbackState> {
+        match self.question(&ToAgent::LookAtGuard { id: id.to_owned(), disarm }).await? {
+            FromAgent::Guard(guarded) => Ok(guarded),
+            _ => Err(gone()),
+        }
+    }
+
+    /// Opens the SSH port in a firewall that the run `run` has enabled. Returns the port and the
+    /// firewall if it opened one.
+    pub(crate) async fn let_in(&self, run: &str) -> Result<Option<String>> {
+        match self.question(&ToAgent::LetIn(run.to_owned())).await? {
+            FromAgent::LetIn(open) => Ok(open),
+            _ => Err(gone()),
+        }
+    }
+
+    /// Returns why the firewall would refuse new logins after the plan, if it would.
+    pub(crate) async fn would_shut(&self) -> Result<Option<String>> {
+        match self.question(&ToAgent::WouldShut).await? {
+            FromAgent::WouldShut(what) => Ok(what),
+            _ => Err(gone()),
+        }
+    }
+
+    /// Rolls back a run's changes to login access.
+    pub(crate) async fn put_back(&self, run: &str) -> Result<RollbackState> {
+        match self.question(&ToAgent::PutBack(run.to_owned())).await? {
+            FromAgent::Guard(guarded) => Ok(guarded),
+            _ => Err(gone()),
+        }
+    }
+
+    /// Notifies the agent that the run succeeded on all hosts, so that it deletes its resume data.
+    pub(crate) async fn forget(&self) {
+        // If this message is lost, the next run cleans up.
+        let _ = self.send(&ToAgent::Forget).await;
+    }
+
+    /// Marks a failed step's result as final, so that a resumed run does not repeat the step.
+    pub(crate) async fn stand(&self, step: Box<Step>) {
+        // If this message is lost, a resumed run repeats the step.
+        let _ = self.send(&ToAgent::Stand(step)).await;
+    }
+
+    /// Renames a project in the ledger, or removes it if `to` is `None`. Returns how many tasks it
+    /// had.
+    pub(crate) async fn rename_project(
+        &self,
+        project: String,
+        to: Option<String>,
+    ) -> Result<usize> {
+        match self.question(&ToAgent::RenameProject { project, to }).await? {
+            FromAgent::ProjectRenamed(Ok(count)) => Ok(count),
+            FromAgent::ProjectRenamed(Err(why)) => Err(Box::new(Diagnostic::new(
+                Kind::Failed,
+                format!("the ledger cannot be changed: {why}"),
+            ))),
+            _ => Err(gone()),
+        }
+    }
+
+    /// Reads the ledger of the agent's user.
+    pub(crate) async fn ledger(&self, host: &str) -> Result<HostLedger> {
+        match self.question(&ToAgent::ReadLedger).await? {
+            FromAgent::Ledger { damaged: Some(why), .. } => Err(unreadable_ledger(host, &why)),
+            FromAgent::Ledger { ledger, roots, .. } => {
+                Ok(HostLedger { user: self.user.clone(), ledger, roots })
+            }
+            _ => Err(gone()),
+        }
+    }
+
+    /// Locks the host against other runs.
+    pub(crate) async fn lock(&self, claim: RunIdentity) -> Result<LockAnswer> {
+        match self.question(&ToAgent::Lock(claim)).await? {
+            FromAgent::Locked(claimed) => Ok(claimed),
+            _ => Err(gone()),
+        }
+    }
+
+    /// Starts sending heartbeats. The agent needs them to detect a lost connection, which cannot be
+    /// reported to it.
+    pub(crate) fn beat(&self) {
+        let frames = self.frames.downgrade();
+        tokio::spawn(async move {
+            loop {
+                tokio::time::sleep(messages::BEAT).await;
+                let (Some(frames), Ok(beat)) = (frames.upgrade(), messages::encode(&ToAgent::Beat))
+                else {
+                    return;
+                };
+                if frames.send(beat).await.is_err() {
+                    return;
+                }
+            }
+        });
+    }
+
+    /// Returns the file lists of those of these packages that are installed on the host.
+    pub(crate) async fn package_files(&self, names: Vec<String>) -> Result<Vec<PackageFiles>> {
+        match self.question(&ToAgent::FindPackageFiles(names)).await? {
+            FromAgent::PackageFiles(found) => Ok(found),
+            _ => Err(gone()),
+        }
+    }
+
+    /// Sends a message other than a module request, and waits for the agent's reply.
+    async fn question(&self, message: &ToAgent) -> Result<FromAgent> {
+        self.send_question(message).await?.awaited().await
+    }
+
+    /// Sends a message other than a module request. Replies are matched to queries by order.
+    async fn send_question(&self, message: &ToAgent) -> Result<Reply> {
+        let (reply, answer) = oneshot::channel();
+        let frame = encode_frame(message)?;
+        // Queries must be queued in the same order as their frames.
+        let permit = self.frames.reserve().await.map_err(|_| gone())?;
+        {
+            let mut waiting = lock(&self.waiting);
+            if let Some(end) = &waiting.end {
+                return Err(end.clone());
+            }
+            let at_once = matches!(message, ToAgent::FindPackageFiles(_));
+            let queue = if at_once { &mut waiting.asked_at_once } else { &mut waiting.asked };
+            queue.push_back(reply);
+            permit.send(frame);
+        }
+        Ok(Reply(answer))
+    }
+
+    /// Prevents the agent from starting requests that were pipelined ahead of their turn.
+    pub(crate) async fn hold(&self) {
+        // An agent that has exited starts nothing anyway.
+        let _ = self.send(&ToAgent::Hold).await;
+    }
+
+    /// Gives the agent the overlay of planned changes from the agent of another user.
+    pub(crate) async fn put_overlay(&self, overlay: Vec<u8>) -> Result<()> {
+        self.send(&ToAgent::PutOverlay(overlay)).await
+    }
+
+    /// Removes these pending handlers from the agent's record, because they have run.
+    pub(crate) async fn settle(&self, done: Vec<PendingHandler>) {
+        if self.alive() {
+            // If this message is lost, the handlers run again, which is safer than not at all.
+            let _ = self.send(&ToAgent::Settle(done)).await;
+        }
+    }
+
+    /// Queues a message for the agent without waiting for a reply. Fails only if it cannot be
+    /// encoded.
+    pub(super) async fn send(&self, message: &ToAgent) -> Result<()> {
+        let _ = self.frames.send(encode_frame(message)?).await;
+        Ok(())
+    }
+
+    /// Stops the agent and waits up to `EXIT_TIMEOUT` for it to exit. Anything it is still running
+    /// is killed, because it would not notice that the run has ended.
+    pub(crate) async fn stop(&self) {
+        self.end(EXIT_TIMEOUT).await;
+    }
+
+    /// Stops the agent at the end of the run. Waits only briefly for an idle remote agent, which
+    /// saves a round trip.
+    pub(crate) async fn leave(&self) {
+        let done = lock(&self.waiting).runs.is_empty();
+        self.end(if done && !self.is_here() { SSH_FLUSH_TIMEOUT } else { EXIT_TIMEOUT }).await;
+    }
+
+    /// Sends `Stop`, or closes the agent's stdin if requests are still running, and waits up to
+    /// `patience` for its exit.
+    async fn end(&self, patience: Duration) {
+        let idle = lock(&self.waiting).runs.is_empty();
+        let last = if idle { messages::encode(&ToAgent::Stop).unwrap_or_default() } else { CLOSE };
+        let _ = self.frames.send(last).await;
+        let mut ended = self.ended.clone();
+        let _ = tokio::time::timeout(patience, ended.wait_for(|ended| *ended)).await;
+    }
+}
+
+/// Returns the error for a ledger that exists but cannot be read.
+pub fn unreadable_ledger(host: &str, why: &str) -> Box<Diagnostic> {
+    let error =
+        Diagnostic::new(Kind::Failed, format!("what was applied to {host} is not known: {why}"));
+    Box::new(
+        error.hint("the next apply keeps that file under another name and begins a new ledger"),
+    )
+}
+
+/// Waits for the response to a request.
+pub(crate) async fn answered(answer: oneshot::Receiver<Result<Response>>) -> Result<Response> {
+    answer.await.unwrap_or_else(|_| Err(gone()))
+}
+
+/// Returns true if an agent sees the same file system as this process. In debug builds, tests can
+/// override this with `ENGINE_ASSUME_FAR`.
+fn is_here(tree: &str) -> bool {
+    tree == host::tree()
+        && !(cfg!(debug_assertions) && std::env::var_os("ENGINE_ASSUME_FAR").is_some())
+}
+
+/// Encodes a message as a frame of the wire protocol.
+fn encode_frame(message: &ToAgent) -> Result<Vec<u8>> {
+    messages::encode(message).map_err(|e| {
+        Box::new(
+            Diagnostic::new(Kind::System, "a message to the agent cannot be sent")
+                .note(e.to_string()),
+        )
+    })
+}
+
+/// Returns the error for an agent that has exited.
+fn gone() -> Box<Diagnostic> {
+    Box::new(Diagnostic::new(Kind::Unreachable, "the agent has ended"))
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+#[cfg(test)]
+mod tests;

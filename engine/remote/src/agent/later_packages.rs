@@ -1,0 +1,44 @@
+//! Answers an agent's mid-task query for the packages that later tasks in the plan will install.
+
+use protocol::hash_map::HashMap;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+/// Computes the package names. It is called only on request, and a host that already has all its
+/// packages never asks.
+type Guess = Arc<dyn Fn() -> Vec<String> + Send + Sync>;
+
+/// The registered callbacks, by the ID of the request that the agent is running.
+#[derive(Default)]
+pub struct LaterPackages(Mutex<HashMap<u64, Guess>>);
+
+/// A guard that unregisters its callback when dropped.
+pub struct Offered(Arc<LaterPackages>, u64);
+
+impl LaterPackages {
+    /// Registers a callback for the agent that runs request `id`.
+    pub fn offer(
+        self: &Arc<Self>,
+        id: u64,
+        guess: impl Fn() -> Vec<String> + Send + Sync + 'static,
+    ) -> Offered {
+        self.all().insert(id, Arc::new(guess));
+        Offered(self.clone(), id)
+    }
+
+    /// Returns the packages for the agent that runs request `id`; empty if no callback is
+    /// registered.
+    pub(super) fn names(&self, id: Option<u64>) -> Vec<String> {
+        let guess = id.and_then(|id| self.all().get(&id).cloned());
+        guess.map(|guess| guess()).unwrap_or_default()
+    }
+
+    fn all(&self) -> MutexGuard<'_, HashMap<u64, Guess>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Drop for Offered {
+    fn drop(&mut self) {
+        self.0.all().remove(&self.1);
+    }
+}

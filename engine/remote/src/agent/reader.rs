@@ -1,0 +1,233 @@
+//! Reads an agent's messages: routes responses to their callers and serves content requests.
+
+use super::{Callbacks, Running, Waiting, gone, lock};
+use crate::compression::{Compression, Link};
+use crate::contents::Contents;
+use crate::frames::{frame, send_content, send_full_agent};
+use crate::package_files::PackageLists;
+use crate::startup::executable::Executable;
+use language::diagnostic::{Diagnostic, Kind};
+use protocol::messages::{self, FromAgent, Response, Status, ToAgent};
+use protocol::review::{APPROVAL, APPROVED};
+use std::io;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+use tokio::io::AsyncRead;
+use tokio::sync::mpsc;
+use transport::{Ending, Tail, lost};
+
+/// Reads and dispatches an agent's messages.
+pub(super) struct Reader {
+    pub(super) host: String,
+    pub(super) link: Arc<Link>,
+    // Weak, so that the agent exits when the last `Agent` is dropped.
+    pub(super) frames: mpsc::WeakSender<Vec<u8>>,
+    pub(super) waiting: Arc<Mutex<Waiting>>,
+    pub(super) contents: Arc<Contents>,
+    pub(super) packages: Arc<PackageLists>,
+    pub(super) callbacks: Callbacks,
+    /// The full agent executable for the host's platform.
+    pub(super) full: Option<Arc<Executable>>,
+}
+
+impl Reader {
+    /// Dispatches the agent's messages until its stdout ends, then fails or refuses all requests
+    /// that still wait.
+    pub(super) async fn read(self, mut stdout: impl AsyncRead + Unpin, said: Tail, ending: Ending) {
+        let error = loop {
+            match frame(&mut stdout).await {
+                Ok(Some(message)) => self.take(message),
+                Ok(None) => break None,
+                Err(e) => break Some(e),
+            }
+        };
+        let error = Box::new(ended(&self.host, &said, ending, error.as_ref()).await);
+        let waiting = &mut *lock(&self.waiting);
+        // If the agent announced its exit, it has not started any of these requests.
+        let not_begun = waiting.end.is_some();
+        waiting.end = Some(error.clone());
+        for (_, Running { id, reply, .. }) in waiting.runs.drain() {
+            let refused = || Response { id, status: Status::Refused, ..Response::default() };
+            let _ = reply.send(if not_begun { Ok(refused()) } else { Err(error.clone()) });
+        }
+        for reply in waiting.asked.drain(..).chain(waiting.asked_at_once.drain(..)) {
+            let _ = reply.send(Err(error.clone()));
+        }
+    }
+
+    /// Handles one message from the agent: routes a reply to its caller, or serves a request for
+    /// content or package information.
+    fn take(&self, message: FromAgent) {
+        match message {
+            FromAgent::Done(mut response) => {
+                tracing::debug!(
+                    host = self.host,
+                    request = response.id,
+                    status = status_name(&response.status),
+                    "received a response"
+                );
+                let run = lock(&self.waiting).runs.remove(&response.id);
+                if let Some(Running { id, reply, mut early }) = run {
+                    response.id = id;
+                    if !early.is_empty() {
+                        early.append(&mut response.changes);
+                        response.changes = early;
+                    }
+                    let _ = reply.send(Ok(response));
+                }
+            }
+            FromAgent::Changes { id, after, changes } => {
+                if let Some(run) = lock(&self.waiting).runs.get_mut(&id) {
+                    run.early.truncate(after);
+                    run.early.extend(changes);
+                }
+            }
+            FromAgent::BreaksOff => lock(&self.waiting).end = Some(gone()),
+            answer @ (FromAgent::Overlay(_)
+            | FromAgent::Closed(_)
+            | FromAgent::Broken(_)
+            | FromAgent::Guard(_)
+            | FromAgent::LetIn(_)
+            | FromAgent::WouldShut(_)
+            | FromAgent::Locked(_)
+            | FromAgent::Undeclared(_)
+            | FromAgent::PlanUsed(_)
+            | FromAgent::PlanFound(_)
+            | FromAgent::ProjectRenamed(_)
+            | FromAgent::Ledger { .. }) => {
+                let reply = lock(&self.waiting).asked.pop_front();
+                if let Some(reply) = reply {
+                    let _ = reply.send(Ok(answer));
+                }
+            }
+            FromAgent::PackageFiles(found) => {
+                let reply = lock(&self.waiting).asked_at_once.pop_front();
+                if let Some(reply) = reply {
+                    let _ = reply.send(Ok(FromAgent::PackageFiles(found)));
+                }
+            }
+            FromAgent::NeedPackageFiles(names) => {
+                let (frames, packages) = (self.frames.clone(), self.packages.clone());
+                tokio::spawn(async move {
+                    let found = packages.find(names).await;
+                    if let Some((frames, answer)) = frames
+                        .upgrade()
+                        .zip(messages::encode(&ToAgent::PackageFiles(found.to_vec())).ok())
+                    {
+                        // If the agent has exited, it no longer needs a reply.
+                        let _ = frames.send(answer).await;
+                    }
+                });
+            }
+            FromAgent::NeedBlob { hash, .. } if hash == messages::FULL_AGENT => {
+                if let Some((frames, full)) = self.frames.upgrade().zip(self.full.clone()) {
+                    tokio::spawn(async move { send_full_agent(&full, &frames).await });
+                }
+            }
+            FromAgent::NeedBlob { hash, .. } if hash == messages::LATER_PACKAGES => {
+                // An agent runs requests in order, so the oldest is the current request.
+                let id = lock(&self.waiting)
+                    .runs
+                    .iter()
+                    .min_by_key(|(number, _)| **number)
+                    .map(|(_, run)| run.id);
+                let (frames, later) = (self.frames.clone(), self.callbacks.later_packages.clone());
+                tokio::spawn(async move {
+                    let names = tokio::task::spawn_blocking(move || later.names(id))
+                        .await
+                        .unwrap_or_default();
+                    let answer = messages::encode(&ToAgent::Blob {
+                        hash,
+                        data: names.join("\n").into_bytes(),
+                        last: true,
+                    });
+                    if let Some((frames, answer)) = frames.upgrade().zip(answer.ok()) {
+                        let _ = frames.send(answer).await;
+                    }
+                });
+            }
+            FromAgent::NeedBlob { hash, .. } if hash == APPROVAL => {
+                let mut waiting = lock(&self.waiting);
+                let oldest = waiting.runs.iter_mut().min_by_key(|(number, _)| **number);
+                let asking = oldest.map(|(_, run)| (run.id, std::mem::take(&mut run.early)));
+                let (frames, approvals) = (self.frames.clone(), self.callbacks.approvals.clone());
+                tokio::spawn(async move {
+                    let is_approved = match asking {
+                        Some((id, changes)) if !changes.is_empty() => {
+                            approvals.decide(id, changes).await
+                        }
+                        _ => false,
+                    };
+                    let data = if is_approved { APPROVED.to_vec() } else { Vec::new() };
+                    if let Some((frames, answer)) = frames
+                        .upgrade()
+                        .zip(messages::encode(&ToAgent::Blob { hash, data, last: true }).ok())
+                    {
+                        // If the agent has exited, it no longer needs a reply.
+                        let _ = frames.send(answer).await;
+                    }
+                });
+            }
+            // Use a separate task, because the agent may need to write more before it reads.
+            FromAgent::NeedBlob { hash, most } => {
+                if let Some(frames) = self.frames.upgrade() {
+                    let (contents, compression) =
+                        (self.contents.clone(), Compression::new(self.link.clone()));
+                    tokio::task::spawn_blocking(move || {
+                        send_content(&contents, hash, most, &frames, compression)
+                    });
+                }
+            }
+            FromAgent::NeedSmallBlobs(hashes) => {
+                if let Some(frames) = self.frames.upgrade() {
+                    let (contents, mut compression) =
+                        (self.contents.clone(), Compression::new(self.link.clone()));
+                    tokio::task::spawn_blocking(move || {
+                        // The agent never requests more than fits in one message.
+                        let small = messages::encode(&ToAgent::SmallBlobs(contents.small(hashes)));
+                        let _ = small.map(|frame| frames.blocking_send(compression.frame(frame)));
+                    });
+                }
+            }
+            FromAgent::Hello { .. } => {}
+        }
+    }
+}
+
+/// Names a status for the log. Its message is left out, because it may quote arguments.
+fn status_name(status: &Status) -> &'static str {
+    match status {
+        Status::Done => "done",
+        Status::Skipped => "skipped",
+        Status::Failed(_) => "failed",
+        Status::Unknown(_) => "unknown",
+        Status::Refused => "refused",
+    }
+}
+
+/// Waits for an agent's exit, and returns the error that explains it from its exit code and last
+/// lines of stderr.
+pub(super) async fn ended(
+    host: &str,
+    said: &Tail,
+    ending: Ending,
+    error: Option<&io::Error>,
+) -> Diagnostic {
+    said.end().await;
+    let code = tokio::time::timeout(Duration::from_secs(2), ending).await.unwrap_or(255);
+    tracing::debug!(host, code, "the agent exited");
+    let told = match code {
+        255 | 0 => lost(host),
+        137 => Diagnostic::new(Kind::Unreachable, format!("the agent on {host} was killed"))
+            .hint("did the host run out of memory? `dmesg` there tells"),
+        126 | 127 => {
+            Diagnostic::new(Kind::Unreachable, format!("the agent does not start on {host}"))
+        }
+        code => Diagnostic::new(
+            Kind::Unreachable,
+            format!("the agent on {host} broke off with exit code {code}"),
+        ),
+    };
+    let told = said.last_lines().into_iter().fold(told, Diagnostic::note);
+    error.map_or(told.clone(), |error| told.note(error.to_string()))
+}

@@ -1,0 +1,215 @@
+//! Tests for `agent.rs`.
+
+use super::*;
+use protocol::messages::{PIECE, Status};
+use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream};
+use transport::Tail;
+
+fn request(id: u64) -> Box<Request> {
+    Box::new(Request { id, module: "ping".into(), live: true, ..Request::default() })
+}
+
+fn response(id: u64) -> Response {
+    Response { id, ..Response::default() }
+}
+
+/// The agent's end of the connection.
+struct FakeAgent {
+    from: DuplexStream,
+    to: DuplexStream,
+    errors: DuplexStream,
+}
+
+impl FakeAgent {
+    async fn say(&mut self, message: &FromAgent) {
+        self.to.write_all(&messages::encode(message).unwrap()).await.unwrap();
+    }
+    async fn hear(&mut self) -> ToAgent {
+        let mut frame = vec![0; 4];
+        self.from.read_exact(&mut frame).await.unwrap();
+        let length = u32::from_le_bytes([frame[0], frame[1], frame[2], frame[3] & 0x7f]) as usize;
+        frame.resize(4 + length, 0);
+        self.from.read_exact(&mut frame[4..]).await.unwrap();
+        messages::read_frame(&mut frame.as_slice()).unwrap().unwrap()
+    }
+}
+
+async fn pair(contents: Contents, code: i32) -> (Agent, FakeAgent) {
+    let (agent, far) = connect_with_version(messages::VERSION, contents, code).await;
+    (agent.unwrap(), far)
+}
+
+async fn connect_with_version(
+    version: &str,
+    contents: Contents,
+    code: i32,
+) -> (Result<Agent>, FakeAgent) {
+    let ((stdin, from), (to, stdout), (errors, stderr)) =
+        (tokio::io::duplex(4096), tokio::io::duplex(4096), tokio::io::duplex(4096));
+    let mut far = FakeAgent { from, to, errors };
+    far.say(&FromAgent::Hello {
+        version: version.into(),
+        user: "app".into(),
+        owed: vec![],
+        tree: String::new(),
+        claimed: None,
+        notices: vec![],
+    })
+    .await;
+    let started = Started {
+        stdin: Box::new(stdin),
+        stdout: Box::new(stdout),
+        said: Tail::follow(stderr, 1024),
+        ending: Box::pin(async move { code }),
+        full: None,
+    };
+    let packages = Arc::new(PackageLists::new(std::sync::Weak::new()));
+    (Agent::greet("web", started, Arc::new(contents), packages, Callbacks::default()).await, far)
+}
+
+#[tokio::test]
+async fn an_agent_of_another_version_is_refused() {
+    let error = connect_with_version("9.9.9", Contents::default(), 0).await.0.err().unwrap();
+    assert_eq!(
+        error.summary,
+        format!("the agent on web is of version 9.9.9, not {}", messages::VERSION)
+    );
+}
+
+#[tokio::test]
+async fn answers_find_their_requests() {
+    let (agent, mut far) = pair(Contents::default(), 0).await;
+    assert_eq!(agent.user, "app");
+    // Use the same ID twice, since each caller picks its own IDs.
+    let (first, second) =
+        (agent.ask(request(7)).await.unwrap(), agent.ask(request(7)).await.unwrap());
+    let mut numbers = Vec::new();
+    for _ in 0..2 {
+        match far.hear().await {
+            ToAgent::Run(request) => numbers.push(request.id),
+            other => panic!("{other:?}"),
+        }
+    }
+    let mut late = response(numbers[0]);
+    late.warnings.push("first".into());
+    far.say(&FromAgent::Done(response(numbers[1]))).await;
+    far.say(&FromAgent::Done(late)).await;
+    assert_eq!(answered(second).await.unwrap().id, 7);
+    assert_eq!(answered(first).await.unwrap().warnings, ["first"]);
+}
+
+#[tokio::test]
+async fn changes_that_are_told_early_come_first() {
+    let (agent, mut far) = pair(Contents::default(), 0).await;
+    let answer = agent.ask(request(3)).await.unwrap();
+    let ToAgent::Run(request) = far.hear().await else { panic!("no request") };
+    let changes = |names: &[&str]| {
+        names
+            .iter()
+            .map(|name| Change::new(protocol::change::Action::Create, "file", *name))
+            .collect()
+    };
+    far.say(&FromAgent::Changes { id: request.id, after: 0, changes: changes(&["a", "wrong"]) })
+        .await;
+    far.say(&FromAgent::Changes { id: request.id, after: 1, changes: changes(&["b"]) }).await;
+    far.say(&FromAgent::Done(Response { changes: changes(&["c"]), ..response(request.id) })).await;
+    let names: Vec<String> =
+        answered(answer).await.unwrap().changes.into_iter().map(|change| change.name).collect();
+    assert_eq!(names, ["a", "b", "c"]);
+}
+
+#[tokio::test]
+async fn small_contents_come_together() {
+    let contents = Contents::default();
+    let known = ["a", "b"].map(|text| contents.keep(text.into()));
+    let large = contents.keep(vec![0; messages::SMALL as usize + 1]);
+    let (_agent, mut far) = pair(contents, 0).await;
+    far.say(&FromAgent::NeedSmallBlobs(vec![
+        known[0].clone(),
+        "none".into(),
+        large,
+        known[1].clone(),
+    ]))
+    .await;
+    let ToAgent::SmallBlobs(all) = far.hear().await else { panic!("no content") };
+    let all: Vec<_> = all.into_iter().map(|blob| (blob.hash, blob.data)).collect();
+    assert_eq!(all, [(known[0].clone(), b"a".to_vec()), (known[1].clone(), b"b".to_vec())]);
+}
+
+#[tokio::test]
+async fn content_goes_in_pieces() {
+    let contents = Contents::default();
+    let sizes = [0, 1, PIECE, PIECE + 1, 2 * PIECE];
+    let hashes: Vec<String> = sizes.iter().map(|size| contents.keep(vec![b'x'; *size])).collect();
+    let (_agent, mut far) = pair(contents, 0).await;
+    for (size, wanted) in sizes.iter().zip(&hashes) {
+        far.say(&FromAgent::NeedBlob { hash: wanted.clone(), most: u64::MAX }).await;
+        let mut received = 0;
+        loop {
+            let ToAgent::Blob { hash, data, last } = far.hear().await else { panic!("no content") };
+            assert_eq!(&hash, wanted);
+            received += data.len();
+            if last {
+                break;
+            }
+        }
+        assert_eq!(received, *size);
+    }
+    far.say(&FromAgent::NeedBlob { hash: "none".into(), most: u64::MAX }).await;
+    assert!(matches!(far.hear().await, ToAgent::NoBlob { .. }));
+}
+
+#[tokio::test]
+async fn a_lost_connection_is_told_to_all_who_wait() {
+    for (code, summary) in [
+        (255, "connection to web lost"),
+        (137, "the agent on web was killed"),
+        (101, "the agent on web broke off with exit code 101"),
+    ] {
+        let (agent, mut far) = pair(Contents::default(), code).await;
+        let (one, two) =
+            (agent.ask(request(1)).await.unwrap(), agent.ask(request(2)).await.unwrap());
+        far.errors.write_all(b"last words\n").await.unwrap();
+        drop(far);
+        for waiting in [one, two] {
+            let error = answered(waiting).await.unwrap_err();
+            assert_eq!((error.summary.as_str(), error.kind), (summary, Kind::Unreachable));
+            assert_eq!(error.notes[0], "last words");
+        }
+        assert!(!agent.alive());
+        assert!(agent.ask(request(3)).await.is_err());
+    }
+}
+
+#[tokio::test]
+async fn what_an_agent_that_breaks_off_has_not_begun_can_be_asked_again() {
+    let (agent, mut far) = pair(Contents::default(), 1).await;
+    let (one, two) = (agent.ask(request(7)).await.unwrap(), agent.ask(request(8)).await.unwrap());
+    let ToAgent::Run(at_work) = far.hear().await else { panic!("no request") };
+    far.say(&FromAgent::BreaksOff).await;
+    far.say(&FromAgent::Done(Response { status: Status::Skipped, ..response(at_work.id) })).await;
+    assert!(matches!(answered(one).await.unwrap().status, Status::Skipped));
+    assert!(!agent.alive(), "nobody asks it for what comes next");
+    drop(far);
+    let again = answered(two).await.unwrap();
+    assert!(again.id == 8 && matches!(again.status, Status::Refused), "{again:?}");
+}
+
+#[tokio::test]
+async fn a_stop_kills_what_still_runs() {
+    let (agent, mut far) = pair(Contents::default(), 0).await;
+    let _answer = agent.ask(request(1)).await.unwrap();
+    far.hear().await;
+    let far = async {
+        assert_eq!(far.from.read(&mut [0]).await.unwrap(), 0, "the input ends without `Stop`");
+        drop(far);
+    };
+    tokio::join!(agent.stop(), far);
+}
+
+#[tokio::test]
+async fn a_dropped_agent_sees_its_end() {
+    let (agent, mut far) = pair(Contents::default(), 0).await;
+    drop(agent);
+    assert_eq!(far.from.read(&mut [0]).await.unwrap(), 0);
+}

@@ -1,0 +1,672 @@
+//! One host of a run: its transport and its agents, one for each user.
+
+mod users_to_come;
+
+use super::agent::planners::Planners;
+use super::agent::{Agent, HostLedger, answered};
+use super::shared_once::SharedOnce;
+use super::timings::Step;
+use super::{Shared, bootstrap, raw};
+use host::{Output, RollbackState};
+use language::diagnostic::{Diagnostic, Kind, Result};
+use protocol::hash_map::HashMap;
+use protocol::ledger;
+use protocol::messages::{
+    self, PackageFiles, PlanUse, Request, Response, RunIdentity, ToAgent, Undeclared,
+};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use tokio::sync::oneshot;
+use transport::{Become, Connection, ConnectionKind, REFUSED, StartError, Transport, lost};
+
+type Agents = HashMap<Option<Become>, Arc<SharedOnce<Arc<Agent>>>>;
+
+/// A host that is used in this run.
+pub(crate) struct Host {
+    connection: Connection,
+    transport: SharedOnce<Transport>,
+    agents: Mutex<Agents>,
+    /// The agents that hold the plan's overlay.
+    planners: Arc<Planners>,
+    /// True once a plan has found that this connection cannot log in until the plan is applied.
+    awaits_login: AtomicBool,
+}
+
+impl Host {
+    /// Creates a host that is not connected yet. `beside` is the same host over another connection,
+    /// with which it shares the plan's overlay.
+    pub(crate) fn new(connection: Connection, beside: Option<&Host>) -> Host {
+        let planners = beside.map(|host| host.planners.clone()).unwrap_or_default();
+        Host {
+            connection,
+            transport: SharedOnce::default(),
+            agents: Mutex::default(),
+            planners,
+            awaits_login: AtomicBool::new(false),
+        }
+    }
+
+    /// Sends a module request to the agent of the `become` user, starting it if needed. In a plan,
+    /// uses another agent if the plan has yet to create that user or login.
+    pub(crate) async fn ask(
+        self: &Arc<Self>,
+        shared: &Arc<Shared>,
+        user: Option<&Become>,
+        request: Box<Request>,
+    ) -> Result<PendingResponse> {
+        if let Some(name) = removed_user(&request) {
+            Box::pin(self.stop_agents_of_user(&name)).await;
+        }
+        // Retry the login only once the apply has begun, as it may have created the user. Repeated
+        // failed logins would look like an attack.
+        self.awaits_login.fetch_and(!request.live, Ordering::Relaxed);
+        let agent = if self.awaits_login.load(Ordering::Relaxed) {
+            Err(Box::new(Diagnostic::new(
+                Kind::Unreachable,
+                format!("{}{REFUSED}", self.connection.host),
+            )))
+        } else {
+            self.agent(shared, self.other(user)).await
+        };
+        let agent = match (agent, user) {
+            (Err(error), Some(user)) if error.kind == Kind::NoUser && !request.live => {
+                let response = Box::pin(self.plan_for_user_to_come(&user.user, request))
+                    .await
+                    .unwrap_or(Err(error));
+                return Ok(PendingResponse::answered(response));
+            }
+            (Err(error), user)
+                if error.kind == Kind::Unreachable
+                    && !request.live
+                    && self.transport.present().is_none() =>
+            {
+                return Box::pin(self.plan_for_login_to_come(shared, user, request, &error))
+                    .await
+                    .unwrap_or(Err(error));
+            }
+            (agent, _) => agent?,
+        };
+        shared.owed.note(&agent, &request.owes, false);
+        let answer = if request.live {
+            agent.ask(request).await?
+        } else {
+            self.plan(&agent, request).await?
+        };
+        Ok(PendingResponse { answer, here: agent.is_here() })
+    }
+
+    /// Sends a request to every agent that still responds.
+    pub(crate) async fn ask_running_agents(&self, request: &Request) -> Vec<PendingResponse> {
+        let mut pending = Vec::new();
+        for agent in self.live_agents() {
+            let request = Box::new(request.clone());
+            let asked = if request.live {
+                agent.ask(request).await
+            } else {
+                self.plan(&agent, request).await
+            };
+            pending.push(asked.map_or_else(
+                |error| PendingResponse::answered(Err(error)),
+                |answer| PendingResponse { answer, here: agent.is_here() },
+            ));
+        }
+        pending
+    }
+
+    /// Stops a user's agents, because an account with running processes cannot be removed.
+    async fn stop_agents_of_user(&self, name: &str) {
+        let is_theirs = |user: &Option<Become>| user.as_ref().is_some_and(|user| user.user == name);
+        let gone: Vec<Arc<SharedOnce<Arc<Agent>>>> = {
+            let mut agents = self.agents();
+            let users: Vec<Option<Become>> =
+                agents.keys().filter(|user| is_theirs(user)).cloned().collect();
+            users.iter().filter_map(|user| agents.remove(user)).collect()
+        };
+        let agents: Vec<Arc<Agent>> = gone.iter().filter_map(|slot| slot.present()).collect();
+        futures::future::join_all(agents.iter().map(|agent| agent.stop())).await;
+    }
+
+    /// Records the end of a run on all live agents; `well` means that it succeeded on all hosts.
+    /// Returns an error message for each agent that could not record it.
+    pub(crate) async fn close(&self, run: ledger::Run, well: bool) -> Vec<String> {
+        let agents = self.live_agents();
+        let closed =
+            futures::future::join_all(agents.iter().map(|agent| agent.close(run.clone(), well)))
+                .await;
+        let trouble = closed
+            .into_iter()
+            .filter_map(|closed| closed.unwrap_or_else(|error| Some(error.summary.clone())));
+        trouble.map(|why| format!("{}: {why}", self.connection.host)).collect()
+    }
+
+    /// Makes the agents delete their resume data, because no host has anything to resume.
+    pub(crate) async fn forget(&self) {
+        let agents: Vec<Arc<Agent>> =
+            self.agents().values().filter_map(|slot| slot.present()).collect();
+        futures::future::join_all(agents.iter().map(|agent| agent.forget())).await;
+    }
+
+    /// Returns true if every agent that was started is still running.
+    pub(crate) fn is_whole(&self) -> bool {
+        self.agents().values().filter_map(|slot| slot.present()).all(|agent| agent.alive())
+    }
+
+    /// Returns the host's inventory name.
+    pub(crate) fn name(&self) -> &str {
+        &self.connection.host
+    }
+
+    /// Returns the host's connection settings.
+    pub(crate) fn connection(&self) -> &Connection {
+        &self.connection
+    }
+
+    /// Returns the resources in a user's ledger that would be left undeclared if the run ended now.
+    pub(crate) async fn undeclared(
+        self: &Arc<Self>,
+        shared: &Arc<Shared>,
+        user: Option<&Become>,
+        run: ledger::Run,
+    ) -> Result<Undeclared> {
+        self.agent(shared, self.other(user)).await?.undeclared(&self.connection.host, run).await
+    }
+
+    /// Returns the ids of a project's runs that were interrupted on this host, as the agent of
+    /// `user` sees them.
+    pub(crate) async fn broken(
+        self: &Arc<Self>,
+        shared: &Arc<Shared>,
+        user: Option<&Become>,
+        project: &str,
+    ) -> Result<Vec<String>> {
+        self.agent(shared, self.other(user)).await?.broken(project).await
+    }
+
+    /// Returns the file lists of those of these packages that are installed, from any agent that
+    /// runs or is starting. Empty if there is none.
+    pub(crate) async fn package_files(&self, names: &[String]) -> Vec<PackageFiles> {
+        // Package file lists are world-readable, so any agent will do.
+        let slots: Vec<_> = self.agents().values().cloned().collect();
+        for slot in slots {
+            if let Some(agent) = slot.awaited().await.filter(|agent| agent.alive()) {
+                return agent.package_files(names.to_vec()).await.unwrap_or_default();
+            }
+        }
+        Vec::new()
+    }
+
+    /// Records on the host that a run applies a saved plan. If another run has applied it already,
+    /// returns when and by whom.
+    pub(crate) async fn use_plan(
+        self: &Arc<Self>,
+        shared: &Arc<Shared>,
+        plan: &str,
+        run: &RunIdentity,
+    ) -> Result<Option<String>> {
+        self.agent(shared, None)
+            .await?
+            .use_plan(plan.into(), run.run.clone(), run.since.clone(), run.by.clone())
+            .await
+    }
+
+    /// Returns the host's record of applying a saved plan; `None` if it was not applied there.
+    pub(crate) async fn find_plan(
+        self: &Arc<Self>,
+        shared: &Arc<Shared>,
+        plan: &str,
+    ) -> Result<Option<PlanUse>> {
+        self.agent(shared, None).await?.find_plan(plan.into()).await
+    }
+
+    /// Records on the host that a saved plan was applied in full on all its hosts.
+    pub(crate) async fn finish_plan(
+        self: &Arc<Self>,
+        shared: &Arc<Shared>,
+        plan: &str,
+    ) -> Result<()> {
+        self.agent(shared, None).await?.send(&ToAgent::FinishPlan(plan.into())).await
+    }
+
+    /// Returns the state of the timed rollback `id` on the host. `disarm` cancels it, so that the
+    /// changes stay.
+    pub(crate) async fn look_at_guard(
+        self: &Arc<Self>,
+        shared: &Arc<Shared>,
+        user: Option<&Become>,
+        id: &str,
+        disarm: bool,
+    ) -> Result<RollbackState> {
+        self.agent(shared, self.other(user)).await?.look_at_guard(id, disarm).await
+    }
+
+    /// Opens the SSH port in a firewall that the run `run` has enabled. Returns the port and the
+    /// firewall if it opened one.
+    pub(crate) async fn let_in(
+        self: &Arc<Self>,
+        shared: &Arc<Shared>,
+        user: Option<&Become>,
+        run: &str,
+    ) -> Result<Option<String>> {
+        self.agent(shared, self.other(user)).await?.let_in(run).await
+    }
+
+    /// Returns why the firewall would refuse new logins after the plan is applied, if it would.
+    pub(crate) async fn would_shut(
+        self: &Arc<Self>,
+        shared: &Arc<Shared>,
+        user: Option<&Become>,
+    ) -> Result<Option<String>> {
+        self.agent(shared, self.other(user)).await?.would_shut().await
+    }
+
+    /// Rolls back a run's changes to login access.
+    pub(crate) async fn put_back(
+        self: &Arc<Self>,
+        shared: &Arc<Shared>,
+        user: Option<&Become>,
+        run: &str,
+    ) -> Result<RollbackState> {
+        self.agent(shared, self.other(user)).await?.put_back(run).await
+    }
+
+    /// Marks a failed step's result as final on the user's agent, if it is running, so that a
+    /// resumed run does not repeat the step.
+    pub(crate) async fn stand(&self, user: Option<&Become>, step: Box<messages::Step>) {
+        let agent = self.agents().get(&self.other(user).cloned()).and_then(|slot| slot.present());
+        if let Some(agent) = agent.filter(|agent| agent.alive()) {
+            agent.stand(step).await;
+        }
+    }
+
+    /// Returns the `become` users whose agents are alive; `None` stands for the login user.
+    pub(crate) fn users(&self) -> Vec<Option<Become>> {
+        self.agents()
+            .iter()
+            .filter(|(_, slot)| slot.present().is_some_and(|agent| agent.alive()))
+            .map(|(user, _)| user.clone())
+            .collect()
+    }
+
+    /// Renames a project in a user's ledger, or removes it if `to` is `None`. Returns how many
+    /// tasks it had.
+    pub(crate) async fn rename_project(
+        self: &Arc<Self>,
+        shared: &Arc<Shared>,
+        user: Option<&Become>,
+        project: &str,
+        to: Option<&str>,
+    ) -> Result<usize> {
+        self.agent(shared, self.other(user))
+            .await?
+            .rename_project(project.into(), to.map(str::to_owned))
+            .await
+    }
+
+    /// Reads a user's ledger of managed resources from the host.
+    pub(crate) async fn ledger(
+        self: &Arc<Self>,
+        shared: &Arc<Shared>,
+        user: Option<&Become>,
+    ) -> Result<HostLedger> {
+        self.agent(shared, self.other(user)).await?.ledger(&self.connection.host).await
+    }
+
+    /// Runs a command line without an agent.
+    pub(crate) async fn raw(
+        self: &Arc<Self>,
+        shared: &Arc<Shared>,
+        user: Option<&Become>,
+        line: &str,
+    ) -> Result<Output> {
+        let transport = {
+            let _turn = shared.connecting.acquire().await.map_err(closed)?;
+            self.transport(shared).await?
+        };
+        raw::run(&self.connection.host, &transport, self.other(user), line).await
+    }
+
+    /// Prevents all agents from starting requests that were pipelined ahead of their turn.
+    pub(crate) async fn hold(&self) {
+        let agents: Vec<Arc<Agent>> =
+            self.agents().values().filter_map(|slot| slot.present()).collect();
+        futures::future::join_all(agents.iter().map(|agent| agent.hold())).await;
+    }
+
+    /// Stops the agents.
+    pub(crate) async fn stop(&self) {
+        futures::future::join_all(self.take_agents().await.iter().map(|agent| agent.stop())).await;
+    }
+
+    /// Stops the agents at the end of the run, waiting only briefly for idle remote agents.
+    pub(crate) async fn leave(&self) {
+        futures::future::join_all(self.take_agents().await.iter().map(|agent| agent.leave())).await;
+    }
+
+    async fn take_agents(&self) -> Vec<Arc<Agent>> {
+        let gone: Vec<Arc<Agent>> =
+            self.agents().drain().filter_map(|(_, slot)| slot.present()).collect();
+        self.planners.forget(&gone).await;
+        gone
+    }
+
+    /// Returns the agents that were started.
+    fn present(&self) -> Vec<Arc<Agent>> {
+        self.agents().values().filter_map(|slot| slot.present()).collect()
+    }
+
+    /// Returns the running agents, without duplicates.
+    pub(super) fn live_agents(&self) -> Vec<Arc<Agent>> {
+        let mut agents: Vec<Arc<Agent>> =
+            self.present().into_iter().filter(|agent| agent.alive()).collect();
+        // Different `become` settings for the same user share an agent.
+        agents.sort_by(|one, other| {
+            (&one.user, Arc::as_ptr(one)).cmp(&(&other.user, Arc::as_ptr(other)))
+        });
+        agents.dedup_by(|one, other| Arc::ptr_eq(one, other));
+        agents
+    }
+
+    /// Closes the connection.
+    pub(crate) async fn shut(&self) {
+        if let Some(transport) = self.transport.present() {
+            self.transport.clear();
+            transport.shut().await;
+        }
+    }
+
+    /// Sends a plan request to `agent` after moving the plan's overlay to it. The returned channel
+    /// gives the response.
+    async fn plan(
+        &self,
+        agent: &Arc<Agent>,
+        request: Box<Request>,
+    ) -> Result<oneshot::Receiver<Result<Response>>> {
+        let _turn = self.planners.hand_over(agent).await?;
+        agent.ask(request).await
+    }
+
+    /// Sends a message about the plan, such as that a path is unknown, to the agent of `user` after
+    /// moving the plan's overlay to it.
+    pub(crate) async fn tell_planner(
+        self: &Arc<Self>,
+        shared: &Arc<Shared>,
+        user: Option<&Become>,
+        message: ToAgent,
+    ) -> Result<()> {
+        if let Some(standing) =
+            self.standing(shared).filter(|_| self.awaits_login.load(Ordering::Relaxed))
+        {
+            return Box::pin(standing.tell_planner(shared, user, message)).await;
+        }
+        let agent = self.agent(shared, self.other(user)).await?;
+        let _turn = self.planners.hand_over(&agent).await?;
+        agent.send(&message).await
+    }
+
+    /// Returns the `become` user, or `None` if it is the login user.
+    fn other<'a>(&self, user: Option<&'a Become>) -> Option<&'a Become> {
+        let login = match &self.connection.kind {
+            ConnectionKind::Ssh(ssh) | ConnectionKind::SshClient(_, ssh) => ssh.user.clone(),
+            ConnectionKind::Inside(inside) => inside.user.clone(),
+            ConnectionKind::Socket(listening) => Some(listening.user.clone()),
+            ConnectionKind::Bus(outward) => Some(outward.user.clone()),
+            ConnectionKind::Local => own_name(),
+        };
+        user.filter(|user| login.as_ref() != Some(&user.user))
+    }
+
+    /// Returns the host's transport, opening it if needed and reopening it if it is dead. The
+    /// caller must hold a permit of `connecting`.
+    async fn transport(self: &Arc<Self>, shared: &Arc<Shared>) -> Result<Transport> {
+        let open = || {
+            let (host, shared) = (self.clone(), shared.clone());
+            async move {
+                let opening = shared.open(&host.connection);
+                shared.timings.note(&host.connection.host, Step::Connection, opening).await
+            }
+        };
+        let transport = self.transport.obtain(|_| true, open).await?;
+        if transport.alive().await {
+            return Ok(transport);
+        }
+        tracing::debug!(host = self.name(), "the connection is dead; reconnecting");
+        self.transport.clear();
+        self.transport.obtain(|_| true, open).await
+    }
+
+    /// Returns the live agent of a `become` user, or of the login user for `None`, and starts one
+    /// if there is none.
+    async fn agent(
+        self: &Arc<Self>,
+        shared: &Arc<Shared>,
+        user: Option<&Become>,
+    ) -> Result<Arc<Agent>> {
+        let slot = self.agents().entry(user.cloned()).or_default().clone();
+        let start = || {
+            let (host, shared, user) = (self.clone(), shared.clone(), user.cloned());
+            async move { host.start(&shared, user.as_ref()).await }
+        };
+        slot.obtain(|agent| agent.alive(), start).await
+    }
+
+    /// Starts an agent for a user, reconnecting if the transport turns out to be dead, and takes
+    /// the run's lock on the host if it needs one. Returns an existing agent if one runs as that
+    /// user.
+    async fn start(
+        self: &Arc<Self>,
+        shared: &Arc<Shared>,
+        user: Option<&Become>,
+    ) -> Result<Arc<Agent>> {
+        // Hold one permit for both steps: ssh closes a connection that is idle for a minute, and
+        // logging in to many hosts can take that long.
+        let _turn = shared.connecting.acquire().await.map_err(closed)?;
+        let transport = self.transport(shared).await?;
+        let started = match self.start_via(&transport, shared, user).await {
+            Err(StartError::NoChannel(error)) => {
+                self.start_on_new_connection(shared, user, *error).await?
+            }
+            // Hardened hosts forbid execution from the directories that a user without a home
+            // directory can write to.
+            Err(StartError::NoDirectory(error)) => {
+                let root = user
+                    .filter(|user| user.user != "root")
+                    .map(|user| Become { user: "root".into(), ..user.clone() });
+                let Some(root) = root else { return Err(error) };
+                if bootstrap::share(
+                    &self.connection.host,
+                    &transport,
+                    &shared.program,
+                    self.other(Some(&root)),
+                )
+                .await
+                .is_err()
+                {
+                    return Err(error);
+                }
+                self.start_via(&transport, shared, user).await?
+            }
+            Err(_) if self.idle() && !transport.alive().await => {
+                self.shut().await;
+                let transport = self.transport(shared).await?;
+                self.start_via(&transport, shared, user).await?
+            }
+            other => other?,
+        };
+        let same = self
+            .agents()
+            .values()
+            .filter_map(|slot| slot.present())
+            .find(|agent| agent.user == started.user && agent.alive());
+        if let Some(same) = same {
+            // Anything the new agent reported has already been handled.
+            return Ok(same);
+        }
+        let agent = Arc::new(started);
+        let owed = match shared.claimant() {
+            Some(claimant) => {
+                let owed = claimant.take(&self.connection.host, &agent).await?;
+                agent.ask_names().await;
+                owed
+            }
+            None => agent.owed.clone(),
+        };
+        if let Some((resumed, login)) = shared.resumed().zip(self.login_agent()) {
+            resumed.look_again(&self.connection.host, &login).await?;
+        }
+        agent
+            .notices
+            .iter()
+            .for_each(|notice| shared.tell(format!("{}: {notice}", self.connection.host)));
+        shared.owed.note(&agent, &owed, true);
+        Ok(agent)
+    }
+
+    /// Returns the login user's agent, if it is running.
+    fn login_agent(&self) -> Option<Arc<Agent>> {
+        self.agents().get(&None).and_then(|slot| slot.present()).filter(|agent| agent.alive())
+    }
+
+    /// Starts an agent over a dedicated connection, because the host allows no more sessions on the
+    /// existing connection. The connection closes with the agent.
+    async fn start_on_new_connection(
+        &self,
+        shared: &Shared,
+        user: Option<&Become>,
+        refused: Diagnostic,
+    ) -> Result<Agent> {
+        // The extra connections of other users may be full as well.
+        let taken = self.agents().values().filter(|slot| slot.present().is_some()).count();
+        let mut refused = Box::new(refused);
+        for number in (taken + 1)..(taken + 4) {
+            tracing::debug!(
+                host = self.name(),
+                "no session is left on the connection; opening another"
+            );
+            let transport = shared.open(&self.connection.further(number + 1)).await?;
+            match self.start_via(&transport, shared, user).await {
+                Err(StartError::NoChannel(error)) => refused = error,
+                other => return Ok(other?),
+            }
+        }
+        Err(refused)
+    }
+
+    /// Starts an agent over this transport and waits for its greeting.
+    async fn start_via(
+        &self,
+        transport: &Transport,
+        shared: &Shared,
+        user: Option<&Become>,
+    ) -> Result<Agent, StartError> {
+        let host = &self.connection.host;
+        let starting = async {
+            let claimant = shared.claimant();
+            let claim = claimant.as_deref().map(|claimant| &claimant.claim);
+            let started = bootstrap::start(host, transport, &shared.program, user, claim).await?;
+            tokio::select! {
+                greeted = Agent::greet(host, started, shared.contents.clone(), shared.packages.clone(), shared.callbacks.clone()) => Ok(greeted?),
+                () = transport.silence() => Err(StartError::Other(Box::new(lost(host).note("it answers no more")))),
+            }
+        };
+        shared.timings.note(host, Step::Agent, starting).await
+    }
+
+    /// Returns true if no agent runs.
+    fn idle(&self) -> bool {
+        !self.agents().values().filter_map(|slot| slot.present()).any(|agent| agent.alive())
+    }
+
+    fn agents(&self) -> MutexGuard<'_, Agents> {
+        self.agents.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// The pending response to a module request.
+pub struct PendingResponse {
+    answer: oneshot::Receiver<Result<Response>>,
+    /// True if the host is the controller.
+    pub here: bool,
+}
+
+impl PendingResponse {
+    /// Returns a pending response that already has its result.
+    fn answered(response: Result<Response>) -> PendingResponse {
+        let (reply, answer) = oneshot::channel();
+        // The receiver is still in scope, so this cannot fail.
+        let _ = reply.send(response);
+        PendingResponse { answer, here: true }
+    }
+
+    /// Waits for the module's response.
+    ///
+    /// # Errors
+    /// Kind `Unreachable` when the connection died.
+    pub async fn answer(self) -> Result<Response> {
+        answered(self.answer).await
+    }
+}
+
+/// Returns true if a request removes a user account. That stops the user's agents, so it must not
+/// be sent before they are done.
+pub fn ends_agents(request: &Request) -> bool {
+    removed_user(request).is_some()
+}
+
+/// Returns the name of the account that a request removes.
+fn removed_user(request: &Request) -> Option<String> {
+    let removes = request.live
+        && request.module == "user"
+        && request.args.get("state").is_some_and(|state| state.as_str() == Some("absent"));
+    removes
+        .then(|| {
+            request
+                .args
+                .get("name")
+                .or_else(|| request.args.get("user"))?
+                .as_str()
+                .map(str::to_owned)
+        })
+        .flatten()
+}
+
+/// Returns the error for a closed semaphore of connections.
+fn closed(_: tokio::sync::AcquireError) -> Box<Diagnostic> {
+    Box::new(Diagnostic::new(Kind::System, "connections are closed"))
+}
+
+/// Returns the name of the user that this process runs as.
+pub(crate) fn own_name() -> Option<String> {
+    static NAME: OnceLock<Option<String>> = OnceLock::new();
+    let find = || {
+        let own = rustix::process::geteuid().as_raw().to_string();
+        let users = std::fs::read_to_string("/etc/passwd").ok()?;
+        let line = users.lines().find(|line| line.split(':').nth(2) == Some(&own))?;
+        line.split(':').next().map(str::to_owned)
+    };
+    NAME.get_or_init(find).clone()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use protocol::value::{Map, Value};
+
+    #[test]
+    fn whose_agents_end_before_an_account_goes() {
+        let request = |module: &str, live, args: &[(&str, &str)]| Request {
+            id: 1,
+            module: module.into(),
+            args: args.iter().map(|(k, v)| (Value::str(k), Value::str(v))).collect::<Map>(),
+            live,
+            ..Request::default()
+        };
+        let removal = [("name", "joe"), ("state", "absent")];
+        assert_eq!(removed_user(&request("user", true, &removal)).as_deref(), Some("joe"));
+        assert_eq!(removed_user(&request("user", false, &removal)), None, "a plan removes nobody");
+        assert_eq!(
+            removed_user(&request("user", true, &[("name", "joe"), ("state", "present")])),
+            None
+        );
+        assert_eq!(removed_user(&request("group", true, &removal)), None);
+    }
+}

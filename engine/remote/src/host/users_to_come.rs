@@ -1,0 +1,168 @@
+//! Plans tasks for users and logins that do not exist until the plan is applied.
+
+use super::{Host, PendingResponse};
+use crate::Shared;
+use crate::agent::answered;
+use host::overlay::Overlay;
+use language::diagnostic::{Diagnostic, Result};
+use protocol::change::Action;
+use protocol::messages::{Request, Response, Status};
+use protocol::value::{Map, Value};
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use transport::Become;
+
+impl Host {
+    /// Plans a task for a `become` user that the plan itself may create, on another user's agent,
+    /// so that later tasks see its changes. `None` if nothing planned so far can create the user.
+    pub(super) async fn plan_for_user_to_come(
+        &self,
+        user: &str,
+        request: Box<Request>,
+    ) -> Option<Result<Response>> {
+        let planner = self.planners.beside(&self.present()).await?;
+        let overlay = match planner.take_overlay().await {
+            Ok(bytes) => Overlay::parse(&bytes).ok()?,
+            Err(error) => return Some(Err(error)),
+        };
+        if !overlay.may_have_user(user) {
+            return None;
+        }
+        // Another user's agent would expand `~` to the wrong directory.
+        let home = overlay.home_of(user).map(str::to_owned);
+        let knows_home =
+            home.is_some() || !request.args.values().any(|arg| arg.to_string().contains('~'));
+        let mut request = request;
+        request.environment.extend(home.clone().map(|home| ("HOME".to_owned(), home)));
+        let answer = match planner.ask(request).await {
+            Ok(answer) => answered(answer).await,
+            Err(error) => Err(error),
+        };
+        Some(answer.map(|mut response| {
+            if let Some(Value::Map(facts)) = response.returns.get_mut("ansible_facts") {
+                rewrite_user_facts(user, home.as_deref(), Arc::make_mut(facts));
+            }
+            adjust_for_planned_user(user, response, knows_home)
+        }))
+    }
+
+    /// Plans a task whose SSH login fails now but may work after earlier planned changes, over
+    /// another open connection to the host. `None` if there is none, or nothing planned so far
+    /// affects logins.
+    pub(super) async fn plan_for_login_to_come(
+        &self,
+        shared: &Arc<Shared>,
+        user: Option<&Become>,
+        request: Box<Request>,
+        error: &Diagnostic,
+    ) -> Option<Result<PendingResponse>> {
+        let login = self.connection.kind.ssh()?.user.clone();
+        let standing = self.standing(shared)?;
+        let planner = self.planners.beside(&[]).await?;
+        if !self.awaits_login.load(Ordering::Relaxed) {
+            let overlay =
+                planner.take_overlay().await.ok().and_then(|bytes| Overlay::parse(&bytes).ok())?;
+            if !login.as_ref().is_some_and(|login| overlay.may_have_user(login))
+                && !overlay.may_change_logins()
+            {
+                return None;
+            }
+            let is_planned =
+                overlay.states_of("user").any(|(name, _)| login.as_deref() == Some(name));
+            if !self.awaits_login.swap(true, Ordering::Relaxed) && !is_planned {
+                shared
+                    .tell(format!("{}: its plan goes on over a connection that stands, as apply may open this one before", error.summary));
+            }
+        }
+        let own = login.map(|user| {
+            // Root does not need sudo, which minimal systems lack.
+            let method = if planner.user == "root" { "su" } else { "sudo" };
+            Become { method: method.into(), user, exe: None, flags: None, password: None }
+        });
+        Some(standing.ask(shared, user.or(own.as_ref()), request).await)
+    }
+
+    /// Returns the same host over another SSH connection that has a live agent.
+    pub(super) fn standing(&self, shared: &Shared) -> Option<Arc<Host>> {
+        let stands = |host: &&Arc<Host>| {
+            host.connection.kind.ssh().is_some()
+                && !std::ptr::eq(&raw const ***host, self)
+                && !host.idle()
+        };
+        shared.hosts().named(self.name()).iter().find(stands).cloned()
+    }
+}
+
+/// Adjusts a response that another user's agent planned for a user who does not exist yet: new
+/// files get that owner and an unknown group. The status is unknown without `knows_home`, or if the
+/// task did not succeed.
+fn adjust_for_planned_user(user: &str, mut response: Response, knows_home: bool) -> Response {
+    if !knows_home || !matches!(response.status, Status::Done | Status::Skipped) {
+        return Response {
+            status: Status::Unknown(format!("runs as the user {user}, to be made first")),
+            ..response
+        };
+    }
+    let made = response.changes.iter_mut().filter(|change| change.action == Action::Create);
+    for field in made
+        .filter(|change| matches!(change.kind.as_str(), "file" | "directory" | "link"))
+        .flat_map(|change| &mut change.fields)
+    {
+        match field.name.as_str() {
+            "owner" => field.after = Value::str(user),
+            "group" => field.after = Value::unknown(format!("the group of {user}")),
+            _ => {}
+        }
+    }
+    response
+}
+
+/// Rewrites the user facts that another user gathered so that they describe `user`, who does not
+/// exist yet; ids, GECOS and shell become unknown.
+fn rewrite_user_facts(user: &str, home: Option<&str>, facts: &mut Map) {
+    let later = || Value::unknown(format!("an account of {user}, to be made first"));
+    for (name, value) in facts.iter_mut() {
+        match name.as_str() {
+            Some("ansible_user_id") => *value = Value::str(user),
+            Some("ansible_user_dir") => *value = home.map_or_else(later, Value::str),
+            Some(
+                "ansible_user_uid"
+                | "ansible_user_gid"
+                | "ansible_user_gecos"
+                | "ansible_user_shell"
+                | "ansible_real_user_id"
+                | "ansible_effective_user_id"
+                | "ansible_real_group_id"
+                | "ansible_effective_group_id",
+            ) => *value = later(),
+            _ => {}
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn facts_are_those_of_the_user_to_come() {
+        let text = |text: &str| Value::str(text);
+        let facts = || {
+            [
+                ("ansible_user_id", "root"),
+                ("ansible_user_dir", "/root"),
+                ("ansible_user_uid", "0"),
+                ("ansible_system", "Linux"),
+            ]
+        };
+        let mut told: Map =
+            facts().into_iter().map(|(name, value)| (text(name), text(value))).collect();
+        rewrite_user_facts("deploy", Some("/home/deploy"), &mut told);
+        let fact = |name: &str| told.get(name).cloned().unwrap_or_default();
+        assert_eq!(
+            [fact("ansible_user_id"), fact("ansible_user_dir"), fact("ansible_system")],
+            ["deploy", "/home/deploy", "Linux"].map(text)
+        );
+        assert!(fact("ansible_user_uid").first_unknown().is_some());
+    }
+}

@@ -1,0 +1,40 @@
+//! An index of a run's hosts by name.
+
+use super::host::Host;
+use protocol::hash_map::HashMap;
+use std::sync::Arc;
+use transport::Connection;
+
+/// Hosts by name. Most have one connection; some have several, such as one per user.
+#[derive(Default)]
+pub(super) struct Hosts(HashMap<String, Vec<Arc<Host>>>);
+
+impl Hosts {
+    /// Returns the host for a connection, creating it on first use.
+    pub(super) fn over(&mut self, connection: &Connection) -> Arc<Host> {
+        let named = self.named(&connection.host);
+        if let Some(host) = named.iter().find(|host| host.connection() == connection) {
+            return host.clone();
+        }
+        let host = Arc::new(Host::new(connection.clone(), named.first().map(|host| &**host)));
+        self.0.entry(connection.host.clone()).or_default().push(host.clone());
+        host
+    }
+
+    /// Returns the hosts with this inventory name, one for each connection.
+    pub(super) fn named(&self, name: &str) -> &[Arc<Host>] {
+        self.0.get(name).map_or(&[], Vec::as_slice)
+    }
+
+    /// Returns all hosts.
+    pub(super) fn all(&self) -> Vec<Arc<Host>> {
+        self.0.values().flatten().cloned().collect()
+    }
+
+    /// Removes the host for a connection.
+    pub(super) fn remove(&mut self, connection: &Connection) -> Option<Arc<Host>> {
+        let named = self.0.get_mut(&connection.host)?;
+        let place = named.iter().position(|host| host.connection() == connection)?;
+        Some(named.remove(place))
+    }
+}

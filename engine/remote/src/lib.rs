@@ -1,0 +1,526 @@
+//! Manages agents on hosts: one per user, started over a transport and driven by the wire protocol.
+//!
+//! This is an internal crate with no stable interface. Other programs should use `engine`.
+
+// All output must go through `terminal::output`, which escapes control characters.
+#![warn(clippy::print_stdout, clippy::print_stderr)]
+
+mod agent;
+mod compat;
+mod frames;
+mod host;
+mod hosts;
+mod package_files;
+mod pending_handlers;
+mod raw;
+mod run_lock;
+mod startup;
+mod timings;
+mod transfer;
+
+use transfer::{compression, contents, shared_once};
+
+pub use startup::escalation;
+use startup::{bootstrap, program};
+
+pub use agent::HostLedger;
+pub use agent::unreadable_ledger;
+pub use contents::Contents;
+pub use run_lock::LockingRun;
+pub use run_lock::ResumedRun;
+pub use run_lock::somebody;
+pub use timings::{Step, Timing};
+
+#[doc(hidden)]
+pub use crate::compat::*;
+
+use ::host::RollbackState;
+use agent::approvals::Approver;
+use agent::later_packages::LaterPackages;
+use agent::{Agent, Callbacks};
+use host::Host;
+pub use host::PendingResponse;
+pub use host::ends_agents;
+pub(crate) use host::own_name;
+use hosts::Hosts;
+use language::diagnostic::{Diagnostic, Result};
+use package_files::PackageLists;
+use pending_handlers::PendingHandlers;
+pub use program::AGENT_BUILD_ID;
+use program::Program;
+use protocol::hash_map::HashMap;
+use protocol::ledger::{self, HostRun};
+use protocol::messages::{self, PendingHandler, Request, Response, ToAgent, Undeclared};
+use std::path::Path;
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use timings::Timings;
+use tokio::sync::Semaphore;
+use transport::bus::Bus;
+use transport::{Become, Connection, Transport};
+
+/// The maximum number of connections being opened concurrently.
+const MAX_CONCURRENT_CONNECTS: usize = 32;
+/// The additional number allowed if bus workers open the connections.
+const EXTRA_CONNECTS_OVER_BUS: usize = 224;
+
+/// All connections of a run. Clones share the same state.
+#[derive(Clone)]
+pub struct Remotes {
+    shared: Arc<Shared>,
+}
+
+/// State shared by all connections.
+pub(crate) struct Shared {
+    contents: Arc<Contents>,
+    program: Program,
+    connecting: Semaphore,
+    owed: PendingHandlers,
+    timings: Timings,
+    /// The run that locks and changes hosts; `None` if hosts are only read.
+    claimant: Mutex<Option<Arc<LockingRun>>>,
+    /// The run that this one resumes, if any.
+    resumed: Mutex<Option<Arc<ResumedRun>>>,
+    /// Receives warnings about hosts.
+    listener: Mutex<Option<Listener>>,
+    hosts: Mutex<Hosts>,
+    /// The message bus, if hosts are not reached directly.
+    bus: OnceLock<Arc<Bus>>,
+    packages: Arc<PackageLists>,
+    callbacks: Callbacks,
+}
+
+/// A callback for warnings.
+type Listener = Arc<dyn Fn(Diagnostic) + Send + Sync>;
+
+impl Shared {
+    /// Passes a warning to the listener, if one is set.
+    fn tell(&self, text: String) {
+        let listener = self.listener.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        listener.iter().for_each(|listener| listener(Diagnostic::input(text.clone())));
+    }
+    /// Opens the transport to a host, over the bus if that carries this connection, or reuses an
+    /// open one.
+    async fn open(&self, connection: &Connection) -> Result<Transport> {
+        match self.bus.get().filter(|_| Bus::carries(connection)) {
+            Some(bus) => bus.open(connection).await,
+            None => Transport::open(connection, &self.program.path).await,
+        }
+    }
+    /// Returns the run that locks the hosts it changes; `None` if hosts are only read.
+    fn claimant(&self) -> Option<Arc<LockingRun>> {
+        self.claimant.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+    fn resumed(&self) -> Option<Arc<ResumedRun>> {
+        self.resumed.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+    fn hosts(&self) -> MutexGuard<'_, Hosts> {
+        self.hosts.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Remotes {
+    /// Creates an empty pool of connections that serves files from `contents` and uses this program
+    /// as the agent.
+    pub fn new(contents: Arc<Contents>) -> Remotes {
+        Remotes::build(contents, Program::own())
+    }
+    /// Creates a pool of connections as `new` does, with the `engine` executable `program` as the
+    /// agent.
+    pub fn with_program(contents: Arc<Contents>, program: &Path) -> Remotes {
+        Remotes::build(contents, Program::at(program))
+    }
+    fn build(contents: Arc<Contents>, program: Program) -> Remotes {
+        Remotes {
+            shared: Arc::new_cyclic(|shared| Shared {
+                contents,
+                program,
+                connecting: Semaphore::new(MAX_CONCURRENT_CONNECTS),
+                owed: PendingHandlers::default(),
+                timings: Timings::default(),
+                claimant: Mutex::default(),
+                resumed: Mutex::default(),
+                listener: Mutex::default(),
+                hosts: Mutex::default(),
+                bus: OnceLock::new(),
+                packages: Arc::new(PackageLists::new(shared.clone())),
+                callbacks: Callbacks::default(),
+            }),
+        }
+    }
+    /// Sets the directory in which a host stores its agent if the user's home cannot hold it.
+    pub fn keep_agent_in(&self, host: &str, folder: &str) {
+        self.shared.program.place(host, folder);
+    }
+    /// Sets the run for which agents started from now on lock their hosts against other runs; with
+    /// `None` they take no lock. Also forgets pending handlers and the resumed run.
+    pub fn claim(&self, claimant: Option<LockingRun>) {
+        // Handlers that were pending during the plan may have run since.
+        self.shared.owed.forget();
+        *self.shared.resumed.lock().unwrap_or_else(PoisonError::into_inner) = None;
+        *self.shared.claimant.lock().unwrap_or_else(PoisonError::into_inner) =
+            claimant.map(Arc::new);
+    }
+    /// Sets the run that is being resumed, so that agents started from now on check that it is
+    /// still unfinished.
+    pub fn resume(&self, resumed: ResumedRun) {
+        *self.shared.resumed.lock().unwrap_or_else(PoisonError::into_inner) =
+            Some(Arc::new(resumed));
+    }
+    /// Sets the callback that receives warnings about hosts.
+    pub fn hear(&self, listener: impl Fn(Diagnostic) + Send + Sync + 'static) {
+        *self.shared.listener.lock().unwrap_or_else(PoisonError::into_inner) =
+            Some(Arc::new(listener));
+    }
+    /// Reaches hosts over this bus from now on. Only the first call has an effect.
+    pub fn join(&self, bus: Bus) {
+        if self.shared.bus.set(Arc::new(bus)).is_ok() {
+            // The workers perform the logins, so more can run concurrently.
+            self.shared.connecting.add_permits(EXTRA_CONNECTS_OVER_BUS);
+        }
+    }
+    /// Returns the bus, if hosts are reached over one.
+    pub fn bus(&self) -> Option<&Arc<Bus>> {
+        self.shared.bus.get()
+    }
+    /// Returns the callbacks that provide agents with the packages that later tasks will install.
+    pub fn later_packages(&self) -> &Arc<LaterPackages> {
+        &self.shared.callbacks.later_packages
+    }
+
+    /// Makes the caller the approver for the changes of request `id`.
+    pub fn approver(&self, id: u64) -> Approver {
+        self.shared.callbacks.approvals.register(id)
+    }
+    /// The content store.
+    pub fn contents(&self) -> &Arc<Contents> {
+        &self.shared.contents
+    }
+    /// Runs a module on a host as a user. On first use, connects, uploads the agent and starts it.
+    /// Requests to one host are answered in order.
+    ///
+    /// # Errors
+    /// Kind `Unreachable` if the host is unreachable, rejects the key or drops the connection;
+    /// `Failed` or `NoUser` if privilege escalation fails.
+    pub async fn run(
+        &self,
+        connection: &Connection,
+        user: Option<&Become>,
+        request: Request,
+    ) -> Result<Response> {
+        self.ask(connection, user, Box::new(request)).await?.answer().await
+    }
+    /// Sends a module request as `run` does, but returns without waiting for the response.
+    ///
+    /// # Errors
+    /// As for [`Remotes::run`].
+    pub async fn ask(
+        &self,
+        connection: &Connection,
+        user: Option<&Become>,
+        request: Box<Request>,
+    ) -> Result<PendingResponse> {
+        self.host(connection).ask(&self.shared, user, request).await
+    }
+    /// Runs a command line over the bare transport, without an agent: for `raw`.
+    ///
+    /// # Errors
+    /// Kind `Unreachable`, as for [`Remotes::run`].
+    pub async fn raw(
+        &self,
+        connection: &Connection,
+        user: Option<&Become>,
+        line: &str,
+    ) -> Result<::host::Output> {
+        self.host(connection).raw(&self.shared, user, line).await
+    }
+    /// Drops the agents of a host, for `meta: reset_connection` and after a reboot.
+    pub async fn reset(&self, connection: &Connection) {
+        let host = self.hosts().remove(connection);
+        if let Some(host) = host {
+            host.stop().await;
+            host.shut().await;
+        }
+    }
+    /// Returns the connection timings recorded so far.
+    pub fn timings(&self) -> Vec<Timing> {
+        self.shared.timings.all()
+    }
+    /// Takes the handlers that earlier runs notified but did not run for a play on a host, as the
+    /// agents started so far report; each is returned once. Those of the run `but` stay pending.
+    pub fn take_owed(&self, host: &str, play: &str, but: Option<&str>) -> Vec<PendingHandler> {
+        self.shared.owed.take(host, play, but)
+    }
+    /// Clears on a host the pending handlers of a play that this run notified or took over, and
+    /// those of the run `resumed`, except those named in `left`.
+    pub async fn settle(&self, host: &str, play: &str, left: &[String], resumed: Option<&str>) {
+        for (agent, done) in self.shared.owed.settle(host, play, left, resumed) {
+            agent.settle(done).await;
+        }
+    }
+    /// Clears on a host the pending handlers with these names that this run has recorded.
+    pub async fn withdraw(&self, host: &str, play: &str, names: &[String]) {
+        for (agent, done) in self.shared.owed.withdraw(host, play, names) {
+            agent.settle(done).await;
+        }
+    }
+    /// Records on a host that the handlers of these names have run, whichever run notified them.
+    pub async fn handled(&self, host: &str, play: &str, names: &[String]) {
+        for (agent, done) in self.shared.owed.handled(host, play, names) {
+            agent.settle(done).await;
+        }
+    }
+    /// Records the end of a run on every agent; `well` means that it succeeded on all hosts.
+    /// Returns an error message for each agent that could not record it. If everything succeeded,
+    /// the resume data is deleted.
+    pub async fn write_down(&self, run: &ledger::Run, well: bool) -> Vec<String> {
+        let hosts = self.hosts().all();
+        let mut own: HashMap<&str, Vec<HostRun>> = HashMap::default();
+        run.hosts.iter().for_each(|host| own.entry(&host.host).or_default().push(host.clone()));
+        let close = |host: &Arc<Host>| {
+            let (host, run) =
+                (host.clone(), with_hosts(run, own.get(host.name()).cloned().unwrap_or_default()));
+            async move { host.close(run, well).await }
+        };
+        let closed = futures::future::join_all(hosts.iter().map(close)).await;
+        let troubles: Vec<String> = closed.into_iter().flatten().collect();
+        if well && troubles.is_empty() && hosts.iter().all(|host| host.is_whole()) {
+            futures::future::join_all(hosts.iter().map(|host| host.forget())).await;
+        }
+        troubles
+    }
+    /// Returns the ids of a project's runs that were interrupted on a host, as the agent of `user`
+    /// sees them.
+    ///
+    /// # Errors
+    /// As for [`Remotes::run`].
+    pub async fn broken(
+        &self,
+        connection: &Connection,
+        user: Option<&Become>,
+        project: &str,
+    ) -> Result<Vec<String>> {
+        self.host(connection).broken(&self.shared, user, project).await
+    }
+    /// Records on a host that a run applies a saved plan. If another run has applied it already,
+    /// returns when and by whom.
+    ///
+    /// # Errors
+    /// As for [`Remotes::run`], and kind `Failed` if earlier use cannot be determined.
+    pub async fn use_plan(
+        &self,
+        connection: &Connection,
+        plan: &str,
+        run: &messages::RunIdentity,
+    ) -> Result<Option<String>> {
+        self.host(connection).use_plan(&self.shared, plan, run).await
+    }
+    /// Returns a host's record of applying a saved plan, if any.
+    ///
+    /// # Errors
+    /// As for [`Remotes::run`], and kind `Failed` if the record cannot be read.
+    pub async fn find_plan(
+        &self,
+        connection: &Connection,
+        plan: &str,
+    ) -> Result<Option<messages::PlanUse>> {
+        self.host(connection).find_plan(&self.shared, plan).await
+    }
+    /// Records on a host that a saved plan was fully applied on all its hosts.
+    ///
+    /// # Errors
+    /// As for [`Remotes::run`].
+    pub async fn finish_plan(&self, connection: &Connection, plan: &str) -> Result<()> {
+        self.host(connection).finish_plan(&self.shared, plan).await
+    }
+    /// Marks the content of `path` as unknown for the rest of a host's plan. Without a path,
+    /// anything that is missing becomes unknown. `why` names the cause.
+    ///
+    /// # Errors
+    /// As for [`Remotes::run`].
+    pub async fn leave_open(
+        &self,
+        connection: &Connection,
+        user: Option<&Become>,
+        path: Option<String>,
+        why: String,
+    ) -> Result<()> {
+        self.host(connection)
+            .tell_planner(&self.shared, user, ToAgent::LeaveOpen { path, why })
+            .await
+    }
+    /// Records in a host's plan that a task may or may not run, so anything it would create may
+    /// exist from now on. `what` names the task.
+    ///
+    /// # Errors
+    /// As for [`Remotes::run`].
+    pub async fn may_run(
+        &self,
+        connection: &Connection,
+        user: Option<&Become>,
+        request: Box<Request>,
+        what: String,
+    ) -> Result<()> {
+        self.host(connection)
+            .tell_planner(&self.shared, user, ToAgent::MayRun { request, what })
+            .await
+    }
+    /// Returns the state of the timed rollback `id` on a host. `disarm` cancels it, so that the
+    /// changes stay.
+    ///
+    /// # Errors
+    /// As for [`Remotes::run`].
+    pub async fn look_at_guard(
+        &self,
+        connection: &Connection,
+        user: Option<&Become>,
+        id: &str,
+        disarm: bool,
+    ) -> Result<RollbackState> {
+        self.host(connection).look_at_guard(&self.shared, user, id, disarm).await
+    }
+    /// Opens the SSH port in a firewall that the run `run` has enabled. Returns the port and the
+    /// firewall if it opened one.
+    ///
+    /// # Errors
+    /// As for [`Remotes::run`].
+    pub async fn let_in(
+        &self,
+        connection: &Connection,
+        user: Option<&Become>,
+        run: &str,
+    ) -> Result<Option<String>> {
+        self.host(connection).let_in(&self.shared, user, run).await
+    }
+    /// Returns why a host's firewall would refuse new logins after the plan is applied, if it
+    /// would.
+    ///
+    /// # Errors
+    /// As for [`Remotes::run`].
+    pub async fn would_shut(
+        &self,
+        connection: &Connection,
+        user: Option<&Become>,
+    ) -> Result<Option<String>> {
+        self.host(connection).would_shut(&self.shared, user).await
+    }
+    /// Rolls back a run's changes to login access on a host.
+    ///
+    /// # Errors
+    /// As for [`Remotes::run`].
+    pub async fn put_back(
+        &self,
+        connection: &Connection,
+        user: Option<&Become>,
+        run: &str,
+    ) -> Result<RollbackState> {
+        self.host(connection).put_back(&self.shared, user, run).await
+    }
+    /// Records on a host that the result of a failed step is final, so that a resumed run does not
+    /// repeat it.
+    pub async fn stand(
+        &self,
+        connection: &Connection,
+        user: Option<&Become>,
+        step: Box<messages::Step>,
+    ) {
+        self.host(connection).stand(user, step).await;
+    }
+    /// Returns each pair of connection and `become` user that has a live agent on a host; `None`
+    /// stands for the login user.
+    pub fn ways(&self, host: &str) -> Vec<(Connection, Option<Become>)> {
+        let hosts = self.hosts().named(host).to_vec();
+        hosts
+            .iter()
+            .flat_map(|host| host.users().into_iter().map(|user| (host.connection().clone(), user)))
+            .collect()
+    }
+    /// Returns the resources in a user's ledger on a host that would be left undeclared if the run
+    /// ended now.
+    ///
+    /// # Errors
+    /// As for [`Remotes::run`].
+    pub async fn undeclared(
+        &self,
+        connection: &Connection,
+        user: Option<&Become>,
+        run: &ledger::Run,
+    ) -> Result<Undeclared> {
+        let own = run.hosts.iter().filter(|host| host.host == connection.host).cloned().collect();
+        self.host(connection).undeclared(&self.shared, user, with_hosts(run, own)).await
+    }
+    /// Sends a request to every live agent of a host, and returns without waiting for the
+    /// responses.
+    pub async fn ask_running_agents(&self, host: &str, request: &Request) -> Vec<PendingResponse> {
+        let (hosts, mut pending) = (self.hosts().named(host).to_vec(), Vec::new());
+        for host in hosts {
+            pending.extend(host.ask_running_agents(request).await);
+        }
+        pending
+    }
+    /// Takes the project and host names under which the ledgers of a host's live agents have tasks.
+    /// Agents report them after locking the host, so they are unavailable in a plan.
+    pub async fn take_ledger_names(&self, host: &str) -> Option<Vec<ledger::Name>> {
+        let mut names = Vec::new();
+        for agent in self.live_agents(host) {
+            names.extend(agent.take_names().await?);
+        }
+        Some(names)
+    }
+    /// Renames a project in a user's ledger on a host, or removes it if `to` is `None`. Returns how
+    /// many tasks it had.
+    ///
+    /// # Errors
+    /// As for [`Remotes::run`], and kind `Failed` if the ledger cannot be written.
+    pub async fn rename_project(
+        &self,
+        connection: &Connection,
+        user: Option<&Become>,
+        project: &str,
+        to: Option<&str>,
+    ) -> Result<usize> {
+        self.host(connection).rename_project(&self.shared, user, project, to).await
+    }
+    /// Reads a user's ledger of managed resources from a host.
+    ///
+    /// # Errors
+    /// As for [`Remotes::run`].
+    pub async fn ledger(
+        &self,
+        connection: &Connection,
+        user: Option<&Become>,
+    ) -> Result<HostLedger> {
+        self.host(connection).ledger(&self.shared, user).await
+    }
+    /// Prevents the agents of all hosts from starting requests that were pipelined ahead of their
+    /// turn.
+    pub async fn hold(&self) {
+        let hosts = self.hosts().all();
+        futures::future::join_all(hosts.iter().map(|host| host.hold())).await;
+    }
+    /// Stops all agents. Connections stay open for the next run for as long as ssh keeps them.
+    pub async fn close(&self) {
+        let hosts = std::mem::take(&mut *self.hosts()).all();
+        futures::future::join_all(hosts.iter().map(|host| host.leave())).await;
+        if let Some(bus) = self.bus() {
+            bus.leave().await;
+        }
+    }
+    fn live_agents(&self, host: &str) -> Vec<Arc<Agent>> {
+        let hosts = self.hosts().named(host).to_vec();
+        hosts.iter().flat_map(|host| host.live_agents()).collect()
+    }
+    fn host(&self, connection: &Connection) -> Arc<Host> {
+        self.hosts().over(connection)
+    }
+    fn hosts(&self) -> MutexGuard<'_, Hosts> {
+        self.shared.hosts()
+    }
+}
+
+/// Returns a copy of `run` with only these hosts.
+fn with_hosts(run: &ledger::Run, hosts: Vec<HostRun>) -> ledger::Run {
+    let ledger::Run { id, project, by, began, ended, hosts: _, clone } = run;
+    let (id, project, by, began, ended) =
+        (id.clone(), project.clone(), by.clone(), began.clone(), ended.clone());
+    ledger::Run { id, project, by, began, ended, hosts, clone: clone.clone() }
+}

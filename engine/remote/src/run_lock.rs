@@ -1,0 +1,133 @@
+//! The host lock, which lets only one run change a host at a time.
+
+use super::agent::Agent;
+use language::diagnostic::{Diagnostic, Kind, Result};
+use protocol::messages::{LockAnswer, PendingHandler, RunIdentity};
+use std::collections::HashSet;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+/// How often to retry the lock on a busy host.
+const LOCK_POLL_INTERVAL: Duration = Duration::from_millis(500);
+/// The minimum wait for a process left behind by a dead run. A package manager takes minutes, not
+/// hours.
+const LEFTOVER_PROCESS_TIMEOUT: Duration = Duration::from_secs(600);
+
+/// A run that changes hosts.
+pub struct LockingRun {
+    /// Identifies this run to other runs.
+    pub claim: RunIdentity,
+    /// How long to wait for a host that another run has locked.
+    pub patience: Duration,
+    /// Receives warnings, such as that the run is waiting for a lock.
+    pub tell: Arc<dyn Fn(Diagnostic) + Send + Sync>,
+}
+
+/// An interrupted run that is being resumed.
+pub struct ResumedRun {
+    /// The run's project.
+    pub project: String,
+    /// The run's ID.
+    pub run: String,
+    /// The hosts that have a record of the run.
+    pub hosts: HashSet<String>,
+}
+
+impl ResumedRun {
+    /// Rechecks that the resumed run is still interrupted on a host, now that the host's lock is
+    /// held. Without the lock, the login user's agent cannot see whether the run is continuing as
+    /// another user.
+    ///
+    /// # Errors
+    /// The run has finished in the meantime, so there is nothing to resume.
+    pub(super) async fn look_again(&self, host: &str, login: &Agent) -> Result<()> {
+        if !self.hosts.contains(host) || login.broken(&self.project).await?.contains(&self.run) {
+            return Ok(());
+        }
+        let error = Diagnostic::new(
+            Kind::Unreachable,
+            format!("the apply that was to be resumed on {host} has come to its end by itself"),
+        );
+        Err(Box::new(
+            error
+                .note("nothing was changed for this one")
+                .hint("without `--resume`, all of it is done once more"),
+        ))
+    }
+}
+
+/// Returns the current user and machine as `user@machine`.
+pub fn somebody() -> String {
+    let user = ["USER", "LOGNAME"]
+        .iter()
+        .find_map(|name| std::env::var(name).ok())
+        .filter(|user| !user.is_empty());
+    let user = user
+        .or_else(super::own_name)
+        .unwrap_or_else(|| rustix::process::geteuid().as_raw().to_string());
+    format!("{user}@{}", rustix::system::uname().nodename().to_string_lossy())
+}
+
+impl LockingRun {
+    /// Acquires the lock on a host through an agent, waiting for another run up to the timeout, and
+    /// starts the heartbeat. Returns the handlers that earlier runs left pending.
+    pub(super) async fn take(&self, host: &str, agent: &Agent) -> Result<Vec<PendingHandler>> {
+        let began = Instant::now();
+        let (mut told, mut claimed) = (None, agent.claimed.clone());
+        loop {
+            let LockAnswer { holder, trouble, doing, owed, notices } = match claimed.take() {
+                Some(claimed) => claimed,
+                None => agent.lock(self.claim.clone()).await?,
+            };
+            if let Some(why) = trouble {
+                (self.tell)(Diagnostic::input(format!(
+                    "{host}: other runs will not wait for this one: {why}"
+                )));
+            }
+            notices
+                .into_iter()
+                .for_each(|notice| (self.tell)(Diagnostic::input(format!("{host}: {notice}"))));
+            let Some(holder) = holder else {
+                agent.beat();
+                return Ok(owed);
+            };
+            let RunIdentity { project, by, since, .. } = &holder;
+            // A timeout of zero never waits, even for leftover processes.
+            let patience = self.patience.max(
+                doing
+                    .as_ref()
+                    .filter(|_| !self.patience.is_zero())
+                    .map_or(Duration::ZERO, |_| LEFTOVER_PROCESS_TIMEOUT),
+            );
+            let left = patience.saturating_sub(began.elapsed());
+            let what = doing
+                .map(|program| format!(": `{program}` comes to its end, though that run is gone"))
+                .unwrap_or_default();
+            if left.is_zero() {
+                let waited = if patience.is_zero() {
+                    String::new()
+                } else {
+                    format!(" after {} s", patience.as_secs())
+                };
+                let error = Diagnostic::new(
+                    Kind::Unreachable,
+                    format!("{host} is still being changed by {by}, since {since}{waited}{what}"),
+                );
+                let error = error.note(format!(
+                    "by a run of the project {project}; nothing was changed for this one"
+                ));
+                return Err(Box::new(error.hint(
+                    "`--lock-timeout SECONDS` waits longer; a run that was killed holds nothing",
+                )));
+            }
+            let now = Some((holder.clone(), what.clone()));
+            if told != now {
+                (self.tell)(Diagnostic::input(format!(
+                    "waiting for {host}: {by} changes it since {since} (project {project}){what}"
+                )));
+                told = now;
+            }
+            tokio::time::sleep(left.min(LOCK_POLL_INTERVAL)).await;
+        }
+    }
+}

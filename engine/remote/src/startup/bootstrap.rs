@@ -1,0 +1,440 @@
+//! Starts the agent on a host with a one-line shell script that finds or receives the agent and
+//! then executes it.
+
+mod script;
+
+use super::agent_log;
+use crate::escalation;
+use crate::escalation::Escalation;
+use crate::program::Program;
+use crate::startup::executable::{Executable, Form};
+use language::diagnostic::{Diagnostic, Kind, Result};
+use protocol::messages::RunIdentity;
+use script::{Place, arguments, script};
+use std::path::Path;
+use std::pin::pin;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::io::{AsyncBufReadExt, AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, BufReader};
+use tokio::net::UnixStream;
+use transport::{Become, Channel, Ending, StartError, TAIL, Tail, Transport, lost};
+
+/// Marks the output lines meant for the controller. Anything else that a login shell prints is
+/// ignored.
+pub(crate) const MARK: &str = "ENGINE-AGENT ";
+/// The timeout for the login shell, `sudo` and its PAM modules.
+const START_TIMEOUT: Duration = Duration::from_secs(120);
+/// The timeout for a login shell to start running the script. It never does if its profile waits
+/// for input.
+const LOGIN_SHELL_TIMEOUT: Duration = Duration::from_secs(20);
+/// The script's first message.
+const BEGUN: &str = "begun";
+/// The agent is uploaded in chunks of this size.
+const PIECE: usize = 1 << 20;
+
+/// The streams of a running agent.
+pub(crate) struct Started {
+    pub(crate) stdin: Box<dyn AsyncWrite + Send + Unpin>,
+    pub(crate) stdout: Box<dyn AsyncRead + Send + Unpin>,
+    pub(crate) said: Tail,
+    pub(crate) ending: Ending,
+    /// The full agent, to send if a core agent requests it.
+    pub(crate) full: Option<Arc<Executable>>,
+}
+
+/// Starts the agent over a transport, as the login user or another. `claim` is the lock for a run
+/// that changes hosts.
+pub(crate) async fn start(
+    host: &str,
+    transport: &Transport,
+    program: &Program,
+    user: Option<&Become>,
+    claim: Option<&RunIdentity>,
+) -> Result<Started, StartError> {
+    let claim = claim.map(RunIdentity::to_word);
+    if let (Transport::Local, None) = (transport, user) {
+        let channel = Channel::local(&program.file, &program.path, &arguments(claim.as_deref()))
+            .map_err(|e| transport::cannot_start(&program.path.to_string_lossy(), &e))?;
+        let Channel { stdin, stdout, stderr, ending } = channel;
+        return Ok(Started {
+            stdin,
+            stdout,
+            said: agent_log::follow(host, stderr),
+            ending,
+            full: None,
+        });
+    }
+    if let (Transport::Socket(path), None) = (transport, user) {
+        return Ok(connect_to_socket(host, path).await?);
+    }
+    start_from(Place::Home, host, transport, program, user, claim).await
+}
+
+/// Installs the agent where every user on the host can run it. `root` specifies how to become root,
+/// unless the login user is root.
+pub(crate) async fn share(
+    host: &str,
+    transport: &Transport,
+    program: &Program,
+    root: Option<&Become>,
+) -> Result<(), StartError> {
+    // The agent has no work to do and exits as soon as it is dropped.
+    start_from(Place::Shared, host, transport, program, root, None).await.map(drop)
+}
+
+/// Runs the bootstrap script, which finds or uploads the agent at `place`, and returns the running
+/// agent. Retries with a terminal, or with another compression, agent or directory, if that may
+/// help.
+async fn start_from(
+    mut place: Place,
+    host: &str,
+    transport: &Transport,
+    program: &Program,
+    user: Option<&Become>,
+    claim: Option<String>,
+) -> Result<Started, StartError> {
+    let all = if matches!(transport, Transport::Ssh(_) | Transport::Bus(_)) {
+        Form::ALL.to_vec()
+    } else {
+        Vec::new()
+    };
+    let (mut forms, mut terminal, mut foreign) = (all.clone(), false, false);
+    loop {
+        let boot = script(
+            &program.agents().await?,
+            &forms,
+            claim.as_deref(),
+            place,
+            program.place_on(host).as_deref(),
+        );
+        let escalation = user.map(|user| Escalation::new(host, user)).transpose()?;
+        let escalation = escalation
+            .map(|escalation| if terminal { escalation.with_terminal() } else { escalation });
+        let line = escalation
+            .as_ref()
+            .map_or_else(|| boot.clone(), |escalation| escalation.wrap_known(&boot, MARK));
+        let line = format!("echo; echo \"{MARK}{BEGUN}\"; {line}");
+        let wants_terminal = |error: &Diagnostic| {
+            escalation.as_ref().is_some_and(|escalation| escalation.wants_terminal(error))
+        };
+        tracing::debug!(
+            host,
+            become_user = user.map(|user| user.user.as_str()),
+            ?place,
+            terminal,
+            "starting the agent"
+        );
+        match receive(
+            host,
+            transport.start(host, &line).await?,
+            program,
+            escalation.clone(),
+            transport.silence(),
+        )
+        .await
+        {
+            Err(error) if wants_terminal(&error) => terminal = true,
+            // Retry once with the agent that was found for this platform.
+            Ok(Received::Foreign(uname)) if !foreign => {
+                program.find(host, &uname)?;
+                foreign = true;
+            }
+            Ok(Received::NoDirectory(error)) => return Err(StartError::NoDirectory(error)),
+            received => match received?.or_without(&mut forms) {
+                Ok(Some(started)) => return Ok(started),
+                Ok(None) => {}
+                // The user may have no room in the home directory, even if the disk has free space.
+                Err(_) if place == Place::Home => (forms, place) = (all.clone(), Place::Elsewhere),
+                Err(error) => return Err(error.into()),
+            },
+        }
+    }
+}
+
+/// The outcome of one attempt to start the agent.
+enum Received {
+    Started(Started),
+    /// The agent arrived corrupted in this compression format.
+    Broken(Form, Box<Diagnostic>),
+    /// No loaded agent matches the host. Holds the output of `uname -sm`.
+    Foreign(String),
+    /// The user has no directory from which programs can run.
+    NoDirectory(Box<Diagnostic>),
+}
+
+impl Received {
+    /// Returns the running agent, or `None` to retry after removing the failed compression format
+    /// from `forms`: the host's decompressor may be an unrelated program with the same name.
+    fn or_without(self, forms: &mut Vec<Form>) -> Result<Option<Started>> {
+        match self {
+            Received::Started(started) => Ok(Some(started)),
+            Received::Broken(form, _) if forms.contains(&form) => {
+                forms.retain(|other| *other != form);
+                Ok(None)
+            }
+            Received::Broken(_, error) | Received::NoDirectory(error) => Err(error),
+            Received::Foreign(uname) => Err(Box::new(Diagnostic::new(
+                Kind::Unreachable,
+                format!("no agent fits the machine `{uname}`"),
+            ))),
+        }
+    }
+}
+
+/// Connects to an agent that listens on a Unix socket.
+async fn connect_to_socket(host: &str, path: &Path) -> Result<Started> {
+    let stream = UnixStream::connect(path).await.map_err(|e| {
+        let error = Diagnostic::new(
+            Kind::Unreachable,
+            format!("no agent answers for {host} at {}", path.display()),
+        );
+        Box::new(
+            error
+                .note(e.to_string())
+                .hint("a systemd socket with `Accept=yes` starts `engine agent` there"),
+        )
+    })?;
+    let (stdout, stdin) = stream.into_split();
+    let said = Tail::follow(tokio::io::empty(), TAIL);
+    Ok(Started {
+        stdin: Box::new(stdin),
+        stdout: Box::new(BufReader::new(stdout)),
+        said,
+        ending: Box::pin(async { 0 }),
+        full: None,
+    })
+}
+
+/// Drives the bootstrap script until it has executed the agent. `silence` completes if the host
+/// stops responding.
+async fn receive(
+    host: &str,
+    channel: Channel,
+    program: &Program,
+    escalation: Option<Escalation>,
+    silence: impl Future<Output = ()>,
+) -> Result<Received> {
+    let Channel { mut stdin, stdout, stderr, ending } = channel;
+    let (stdout, said) = (BufReader::new(stdout), agent_log::follow(host, stderr));
+    let mut start = Start {
+        host,
+        stdout,
+        said,
+        noise: Vec::new(),
+        escalation,
+        ending: Some(ending),
+        begun: false,
+    };
+    let first = tokio::select! {
+        first = start.answer(&mut stdin) => first?,
+        () = silence => return Err(Box::new(lost(host).note("it answers no more"))),
+    };
+    let (mut answer, mut sent) = (first, None);
+    let agents = program.agents().await?;
+    let agent_for = |machine: &str| {
+        agents.iter().map(|(agent, _)| agent).find(|agent| agent.machine.name == machine)
+    };
+    if let ["need", form, machine, part] = answer.split(' ').collect::<Vec<_>>()[..]
+        && let Some(agent) = agent_for(machine)
+    {
+        let form = Form::ALL.into_iter().find(|known| known.word() == form).unwrap_or(Form::Raw);
+        let agent = agent.core.as_deref().filter(|_| part == "core").unwrap_or(agent);
+        tracing::debug!(host, machine, part, compression = form.word(), "uploading the agent");
+        answer = start.send(&mut stdin, agent.packed(form).await?).await?;
+        sent = Some(form);
+    }
+    if let Some(uname) = answer.strip_prefix("machine ") {
+        return Ok(Received::Foreign(uname.to_owned()));
+    }
+    if answer == escalation::NOBODY
+        && let Some(escalation) = &start.escalation
+    {
+        return Err(Box::new(escalation.no_user()));
+    }
+    let Some(machine) = answer.strip_prefix("have ") else {
+        start.said.end().await;
+        let error = Box::new(script_error(host, &answer, &start.said));
+        return match sent {
+            Some(form) if answer == "broken" => Ok(Received::Broken(form, error)),
+            _ if answer == "nowhere" => Ok(Received::NoDirectory(error)),
+            _ => Err(error),
+        };
+    };
+    let full = agent_for(machine).cloned();
+    let ending = start.ending.take().unwrap_or_else(|| Box::pin(async { 255 }));
+    Ok(Received::Started(Started {
+        stdin,
+        stdout: Box::new(start.stdout),
+        said: start.said,
+        ending,
+        full,
+    }))
+}
+
+/// A bootstrap script that is running on a host.
+struct Start<'a> {
+    host: &'a str,
+    stdout: BufReader<Box<dyn AsyncRead + Send + Unpin>>,
+    said: Tail,
+    noise: Vec<String>,
+    escalation: Option<Escalation>,
+    ending: Option<Ending>,
+    /// True once the login shell has started running the script.
+    begun: bool,
+}
+
+impl Start<'_> {
+    /// Uploads the agent and returns the script's next message. The script requests each chunk;
+    /// otherwise sshd would buffer the data not yet decompressed, and copy that buffer for every
+    /// packet.
+    async fn send(
+        &mut self,
+        stdin: &mut (impl AsyncWrite + Unpin),
+        bytes: &[u8],
+    ) -> Result<String> {
+        for piece in bytes.chunks(PIECE).chain([&[][..]]) {
+            write_chunk(stdin, piece).await;
+            let answer = self.answer(stdin).await?;
+            if answer != "more" {
+                return Ok(answer);
+            }
+        }
+        self.answer(stdin).await
+    }
+
+    /// Returns the error for a login shell that never started running the script.
+    fn not_begun(&mut self) -> Diagnostic {
+        let error = Diagnostic::new(
+            Kind::Unreachable,
+            format!("the login shell on {} does not get to run commands", self.host),
+        );
+        let error = self
+            .said
+            .last_lines()
+            .into_iter()
+            .chain(self.noise.drain(..))
+            .fold(error, Diagnostic::note);
+        error.note(format!("waited for {} seconds", LOGIN_SHELL_TIMEOUT.as_secs())).hint(
+            "something in ~/.bashrc, ~/.profile, ~/.ssh/rc or another startup file of the user waits for an answer or does not end: \
+             let it do so only at a terminal",
+        )
+    }
+
+    /// Reads the script's next message, answering any password prompts.
+    async fn answer(&mut self, stdin: &mut (impl AsyncWrite + Unpin)) -> Result<String> {
+        loop {
+            match self.next(stdin).await? {
+                Some(answer) if answer == BEGUN => self.begun = true,
+                Some(answer) => return Ok(answer),
+                None => return Err(Box::new(self.silence().await)),
+            }
+        }
+    }
+
+    /// Reads the script's next marked line, answering password prompts; `None` at the end of its
+    /// output. Fails on a timeout.
+    async fn next(&mut self, stdin: &mut (impl AsyncWrite + Unpin)) -> Result<Option<String>> {
+        let said = self.said.clone();
+        let patience = if self.begun { START_TIMEOUT } else { LOGIN_SHELL_TIMEOUT };
+        {
+            let mut marked = pin!(marked(&mut self.stdout, &mut self.noise));
+            let mut deadline = pin!(tokio::time::sleep(patience));
+            loop {
+                tokio::select! {
+                    heard = &mut marked => return Ok(heard),
+                    prompted = escalation::prompted(self.escalation.as_mut(), &said) => prompted?.give(stdin).await,
+                    () = &mut deadline => break,
+                }
+            }
+        }
+        if !self.begun {
+            return Err(Box::new(self.not_begun()));
+        }
+        let error = Diagnostic::new(
+            Kind::Unreachable,
+            format!(
+                "{} did not start the agent within {} seconds",
+                self.host,
+                START_TIMEOUT.as_secs()
+            ),
+        );
+        Err(Box::new(said.last_lines().into_iter().fold(error, Diagnostic::note)))
+    }
+
+    /// Returns the error that explains why the script ended without a message, from its exit code
+    /// and stderr.
+    async fn silence(&mut self) -> Diagnostic {
+        self.said.end().await;
+        let code = match self.ending.take() {
+            Some(ending) => {
+                tokio::time::timeout(Duration::from_secs(2), ending).await.unwrap_or(255)
+            }
+            None => 255,
+        };
+        let text = self.said.text();
+        if let Some(escalation) = &self.escalation {
+            return escalation.refused(&text, std::mem::take(&mut self.noise), code);
+        }
+        let mut error = if code == 255 {
+            lost(self.host)
+        } else {
+            Diagnostic::new(Kind::Unreachable, format!("{} does not run commands of a shell", self.host))
+                .note(format!("`sh` ended with exit code {code}"))
+                .hint("is the user's login shell a real one, and does its startup file leave `ssh host sh` alone?")
+        };
+        for line in self.said.last_lines().into_iter().chain(self.noise.drain(..)) {
+            error = error.note(line);
+        }
+        error
+    }
+}
+
+/// Writes a chunk after a line with its length. Ignores errors, as the host's output then ends.
+async fn write_chunk(stdin: &mut (impl AsyncWrite + Unpin), piece: &[u8]) {
+    let length = format!("{}\n", piece.len());
+    let _ = async {
+        stdin.write_all(length.as_bytes()).await?;
+        stdin.write_all(piece).await?;
+        stdin.flush().await
+    }
+    .await;
+}
+
+/// Returns the next line that starts with `MARK`, without that prefix; `None` at end of input.
+/// Collects up to five other lines in `noise`.
+async fn marked(
+    from: &mut BufReader<impl AsyncRead + Unpin>,
+    noise: &mut Vec<String>,
+) -> Option<String> {
+    loop {
+        let mut line = Vec::new();
+        // Limit the line length, so that a host cannot exhaust the controller's memory.
+        let length = from.take(64 << 10).read_until(b'\n', &mut line).await.ok()?;
+        if length == 0 {
+            return None;
+        }
+        let line = String::from_utf8_lossy(&line);
+        match line.strip_prefix(MARK) {
+            Some(rest) => return Some(rest.trim().to_owned()),
+            None if noise.len() < 5 && !line.trim().is_empty() => {
+                noise.push(line.trim().to_owned())
+            }
+            None => {}
+        }
+    }
+}
+
+/// Converts the script's failure message to an error.
+fn script_error(host: &str, answer: &str, said: &Tail) -> Diagnostic {
+    let error = match answer {
+        "nowhere" => Diagnostic::new(Kind::Unreachable, format!("{host} has no folder for the agent"))
+            .note("tried the user's cache folder, `ansible_remote_tmp`, /var/tmp, /tmp and /dev/shm: each is missing, full, mounted `noexec` or another's")
+            .hint("make ~/.cache/engine a folder of the user, on a file system that runs programs"),
+        _ => Diagnostic::new(Kind::Unreachable, format!("the agent did not arrive whole on {host}"))
+            .hint("is the disk full? `df -h ~/.cache /var/tmp` there tells"),
+    };
+    said.last_lines().into_iter().fold(error, Diagnostic::note)
+}
+
+#[cfg(test)]
+mod tests;

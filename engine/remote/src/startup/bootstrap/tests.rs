@@ -1,0 +1,281 @@
+//! Tests for `bootstrap.rs`.
+
+use super::*;
+use crate::startup::executable::{Executable, Identity};
+use crate::startup::machine::Machine;
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
+
+const CLAIM: &str = "Y2xhaW0";
+
+/// Creates a fake agent script that prints its first argument and `number` if it receives the
+/// claim.
+fn program(dir: &Path, number: u32) -> Program {
+    let path = dir.join(format!("program-{number}"));
+    std::fs::write(
+        &path,
+        format!("#!/bin/sh\n[ \"$2$3\" = --claim{CLAIM} ] && echo \"$1 {number} $(umask)\"\n"),
+    )
+    .unwrap();
+    Program::at(&path)
+}
+
+/// Runs the bootstrap script in `shell` with this home directory, and returns the agent's output.
+async fn boot(
+    shell: &[&str],
+    home: &Path,
+    program: &Program,
+    forms: &[Form],
+    before: &str,
+) -> Result<String> {
+    let home = format!("HOME={}", home.display());
+    let mut forms = forms.to_vec();
+    let mut started = loop {
+        let line = format!(
+            "{before}{}",
+            script(
+                &program.agents().await?,
+                &forms,
+                Some(CLAIM),
+                Place::Home,
+                program.place_on("web").as_deref()
+            )
+        );
+        let args: Vec<&str> = ["-u", "XDG_CACHE_HOME", &home]
+            .into_iter()
+            .chain(shell.iter().copied())
+            .chain(["-c", &line])
+            .collect();
+        let channel = Channel::local("/usr/bin/env".as_ref(), "env".as_ref(), &args).unwrap();
+        match receive("web", channel, program, None, std::future::pending()).await? {
+            Received::Foreign(uname) => program.find("web", &uname)?,
+            received => {
+                if let Some(started) = received.or_without(&mut forms)? {
+                    break started;
+                }
+            }
+        }
+    };
+    let mut said = String::new();
+    started.stdout.read_to_string(&mut said).await.unwrap();
+    Ok(said)
+}
+
+fn cached(home: &Path) -> Vec<PathBuf> {
+    let found = std::fs::read_dir(home.join(".cache/engine")).unwrap().map(|e| e.unwrap().path());
+    let mut found: Vec<PathBuf> =
+        found.filter(|path| path.to_string_lossy().contains("/agent-")).collect();
+    found.sort();
+    found
+}
+
+fn shells() -> Vec<Vec<&'static str>> {
+    let all = [vec!["sh"], vec!["bash"], vec!["busybox", "sh"]];
+    all.into_iter()
+        .filter(|shell| {
+            std::process::Command::new(shell[0])
+                .args(&shell[1..])
+                .args(["-c", ":"])
+                .output()
+                .is_ok()
+        })
+        .collect()
+}
+
+#[test]
+fn every_login_shell_can_pass_it_on() {
+    for place in [Place::Home, Place::Elsewhere, Place::Shared] {
+        let agent = Executable::at("agent".as_ref(), "agent".as_ref(), Machine::own());
+        let script = script(
+            &[(agent.into(), Identity { hash: "ab".repeat(32), size: 5, core: None })],
+            &Form::ALL,
+            None,
+            place,
+            Some("$HOME/tmp"),
+        );
+        assert!(!script.contains(['\'', '\\', '!', '\n']), "{script}");
+    }
+}
+
+#[tokio::test]
+async fn sent_once_then_found_then_sent_again_when_broken() {
+    for shell in shells() {
+        for forms in (0..=Form::ALL.len()).map(|from| &Form::ALL[from..]) {
+            let dir = tempfile::tempdir().unwrap();
+            let program = program(dir.path(), 1);
+            let umask = String::from_utf8(
+                std::process::Command::new("sh").args(["-c", "umask"]).output().unwrap().stdout,
+            )
+            .unwrap();
+            let expected = format!("agent 1 {umask}");
+            assert_eq!(
+                boot(&shell, dir.path(), &program, forms, "").await.unwrap(),
+                expected,
+                "{shell:?}"
+            );
+            let files = cached(dir.path());
+            assert_eq!(files.len(), 1, "{files:?}");
+            let inode = std::fs::metadata(&files[0]).unwrap().ino();
+            assert_eq!(std::fs::metadata(&files[0]).unwrap().mode() & 0o777, 0o700);
+            assert_eq!(
+                boot(&shell, dir.path(), &program, forms, "echo Welcome; printf unended;")
+                    .await
+                    .unwrap(),
+                expected
+            );
+            assert_eq!(std::fs::metadata(&files[0]).unwrap().ino(), inode, "found, not sent");
+            let unread = "sha256sum() { echo read again >&2; return 1; };";
+            assert_eq!(boot(&shell, dir.path(), &program, forms, unread).await.unwrap(), expected);
+            assert_eq!(std::fs::metadata(&files[0]).unwrap().ino(), inode, "found, not read");
+            let broken = std::fs::read_to_string(&files[0]).unwrap().replace('1', "2");
+            std::fs::write(&files[0], broken).unwrap();
+            assert_eq!(boot(&shell, dir.path(), &program, forms, "").await.unwrap(), expected);
+            assert_ne!(std::fs::metadata(&files[0]).unwrap().ino(), inode, "sent again");
+        }
+    }
+}
+
+#[tokio::test]
+async fn another_form_where_one_cannot_be_unpacked() {
+    let dir = tempfile::tempdir().unwrap();
+    let program = program(dir.path(), 1);
+    let wrong = "zstd() { cat; }; xz() { echo XZ Utils; }; gzip() { echo; };";
+    assert!(
+        boot(&["sh"], dir.path(), &program, &Form::ALL, wrong)
+            .await
+            .unwrap()
+            .starts_with("agent 1 ")
+    );
+    assert_eq!(cached(dir.path()).len(), 1);
+}
+
+#[tokio::test]
+async fn large_agents_go_in_pieces() {
+    let dir = tempfile::tempdir().unwrap();
+    let path = dir.path().join("program");
+    let mut bytes = b"#!/bin/sh\nwc -c < $0\nexit\n".to_vec();
+    let mut state = 1_u64;
+    bytes.extend((0..3 * PIECE).map(|_| {
+        state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
+        (state >> 56) as u8
+    }));
+    std::fs::write(&path, &bytes).unwrap();
+    let program = Program::at(&path);
+    assert!(
+        program.agents().await.unwrap()[0].0.packed(Form::Gzip).await.unwrap().len() > 2 * PIECE
+    );
+    for forms in (0..=Form::ALL.len()).map(|from| &Form::ALL[from..]) {
+        let home = dir.path().join(forms.len().to_string());
+        std::fs::create_dir(&home).unwrap();
+        let said = boot(&["sh"], &home, &program, forms, "").await.unwrap();
+        assert_eq!(said.trim(), bytes.len().to_string());
+    }
+}
+
+#[tokio::test]
+async fn links_do_not_count_and_old_agents_go() {
+    let dir = tempfile::tempdir().unwrap();
+    for number in 1..=4 {
+        let program = program(dir.path(), number);
+        assert!(
+            boot(&["sh"], dir.path(), &program, &Form::ALL[1..], "")
+                .await
+                .unwrap()
+                .starts_with(&format!("agent {number} "))
+        );
+    }
+    assert_eq!(cached(dir.path()).len(), 2);
+    assert_eq!(
+        std::fs::read_dir(dir.path().join(".cache/engine")).unwrap().count(),
+        4,
+        "each with what was seen of it"
+    );
+    let program = program(dir.path(), 5);
+    let place = dir
+        .path()
+        .join(".cache/engine")
+        .join(format!("agent-{}", program.agents().await.unwrap()[0].1.hash));
+    std::fs::set_permissions(&program.path, std::os::unix::fs::PermissionsExt::from_mode(0o755))
+        .unwrap();
+    std::os::unix::fs::symlink(&program.path, &place).unwrap();
+    boot(&["sh"], dir.path(), &program, &Form::ALL[1..], "").await.unwrap();
+    assert!(
+        std::fs::symlink_metadata(&place).unwrap().is_file(),
+        "a link is replaced by the agent itself"
+    );
+}
+
+#[tokio::test]
+async fn what_was_cut_off_goes_in_time() {
+    let dir = tempfile::tempdir().unwrap();
+    let folder = dir.path().join(".cache/engine");
+    std::fs::create_dir_all(&folder).unwrap();
+    let hours = |hours: u64| std::time::SystemTime::now() - Duration::from_secs(hours * 3600);
+    for (name, age) in [(".new-1", 2), (".new-2.zst", 2), (".new-3", 0)] {
+        std::fs::File::create(folder.join(name)).unwrap().set_modified(hours(age)).unwrap();
+    }
+    boot(&["sh"], dir.path(), &program(dir.path(), 1), &Form::ALL[1..], "").await.unwrap();
+    let left = std::fs::read_dir(&folder)
+        .unwrap()
+        .map(|entry| entry.unwrap().file_name().into_string().unwrap());
+    assert_eq!(left.filter(|name| name.starts_with(".new-")).collect::<Vec<_>>(), [".new-3"]);
+}
+
+#[tokio::test]
+async fn each_machine_gets_its_own_agent() {
+    for shell in shells() {
+        let dir = tempfile::tempdir().unwrap();
+        let own = program(dir.path(), 1);
+        std::fs::copy(&program(dir.path(), 2).path, dir.path().join("engine-agent-i686")).unwrap();
+        let other = "uname() { echo Linux i686; }; read() { if [ \"$2\" = m ]; then m=i686; else command read \"$@\"; fi; };";
+        for (before, number) in [("", 1), (other, 2), (other, 2), ("", 1)] {
+            let said = boot(&shell, dir.path(), &own, &Form::ALL[1..], before).await.unwrap();
+            assert!(said.starts_with(&format!("agent {number} ")), "{shell:?}: {said}");
+        }
+        assert_eq!(cached(dir.path()).len(), 2, "both are kept");
+    }
+}
+
+#[tokio::test]
+async fn a_named_folder_stands_for_the_home() {
+    let dir = tempfile::tempdir().unwrap();
+    let (program, place) = (program(dir.path(), 1), dir.path().join("named"));
+    program.place("web", &place.display().to_string());
+    let said =
+        boot(&["sh"], &dir.path().join("missing"), &program, &Form::ALL[1..], "").await.unwrap();
+    assert!(said.starts_with("agent 1 "), "{said}");
+    let kept = std::fs::read_dir(place)
+        .unwrap()
+        .map(|entry| entry.unwrap().file_name().into_string().unwrap());
+    assert!(kept.into_iter().all(|name| name.starts_with(".engine-")));
+}
+
+#[tokio::test]
+async fn hosts_that_cannot_are_told() {
+    let dir = tempfile::tempdir().unwrap();
+    let program = program(dir.path(), 1);
+    let foreign = "uname() { echo Linux riscv64; };";
+    let error = boot(&["sh"], dir.path(), &program, &Form::ALL[1..], foreign).await.err().unwrap();
+    assert_eq!(
+        error.summary,
+        "web is a `Linux riscv64` machine, and this program has no agent for it"
+    );
+    let full = "head() { echo no space >&2; return 1; };";
+    let error = boot(&["sh"], dir.path(), &program, &[Form::Gzip], full).await.err().unwrap();
+    assert_eq!(
+        (error.summary.as_str(), &error.notes[0][..]),
+        ("the agent did not arrive whole on web", "no space")
+    );
+    let error = boot(
+        &["sh"],
+        dir.path(),
+        &program,
+        &Form::ALL[1..],
+        "echo This account is closed; exit 1;",
+    )
+    .await
+    .err()
+    .unwrap();
+    assert_eq!(error.summary, "web does not run commands of a shell");
+    assert!(error.notes.iter().any(|note| note == "This account is closed"), "{:?}", error.notes);
+}

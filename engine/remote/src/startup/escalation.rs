@@ -1,0 +1,440 @@
+//! Privilege escalation: builds the `sudo`, `su` or `doas` command, and handles its prompts and
+//! errors.
+
+use language::diagnostic::{Diagnostic, Kind, Result};
+use tokio::io::{AsyncWrite, AsyncWriteExt};
+use transport::{Become, Tail, quote, refuse_user, split_args};
+
+/// The custom prompt passed to sudo.
+const PROMPT: &str = "[engine asks for the sudo password]";
+
+/// The script's message if the user does not exist. The tools' own messages vary by implementation
+/// and locale.
+pub(crate) const NOBODY: &str = "nobody";
+
+/// How to become a user.
+#[derive(Debug, Clone)]
+pub struct Escalation {
+    host: String,
+    method: Method,
+    user: String,
+    words: Vec<String>,
+    password: Option<String>,
+    given: usize,
+    /// True if a login shell parses the command line a second time.
+    read_again: bool,
+    /// True if the command gets a pseudo-terminal, which sudo may require without using it.
+    terminal: bool,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Method {
+    Sudo,
+    Su,
+    Doas,
+}
+
+impl Escalation {
+    /// Builds the `sudo`, `su` or `doas` command for becoming a user. Fails for another method or
+    /// an invalid user name.
+    pub fn new(host: &str, user: &Become) -> Result<Escalation> {
+        refuse_user(&user.user)?;
+        let method = match user.method.rsplit('.').next().unwrap_or_default() {
+            "sudo" => Method::Sudo,
+            "su" => Method::Su,
+            "doas" => Method::Doas,
+            other => {
+                return Err(Box::new(
+                    Diagnostic::input(format!("become method `{other}` is not supported"))
+                        .hint("use `sudo`, `su` or `doas`"),
+                ));
+            }
+        };
+        let mut words = split_args(user.exe.as_deref().unwrap_or(method.name()))?;
+        let flags = split_args(user.flags.as_deref().unwrap_or(if method == Method::Sudo {
+            "-H -S -n"
+        } else {
+            ""
+        }))?;
+        let password = user.password.clone().filter(|_| method != Method::Doas);
+        let read_again = method == Method::Sudo && flags.iter().any(|flag| starts_shell(flag));
+        match method {
+            Method::Sudo => {
+                words.extend(
+                    flags.into_iter().filter(|flag| flag != "-n" && flag != "--non-interactive"),
+                );
+                words.extend(password.is_none().then(|| "-n".to_owned()));
+                words.extend(
+                    ["-S", "-p", PROMPT, "-u", &user.user, "--", "sh", "-c"].map(str::to_owned),
+                );
+            }
+            Method::Su => {
+                words.extend(flags);
+                words.extend([user.user.clone(), "-c".to_owned()]);
+            }
+            Method::Doas => {
+                words.extend(flags);
+                words.extend(["-n", "-u", &user.user, "sh", "-c"].map(str::to_owned));
+            }
+        }
+        Ok(Escalation {
+            host: host.to_owned(),
+            method,
+            user: user.user.clone(),
+            words,
+            password,
+            given: 0,
+            read_again,
+            terminal: false,
+        })
+    }
+
+    /// Returns a copy that runs the escalation command in a pseudo-terminal, with no password given
+    /// yet.
+    pub(crate) fn with_terminal(&self) -> Escalation {
+        Escalation { terminal: true, given: 0, ..self.clone() }
+    }
+
+    /// Returns true if sudo failed with a message that mentions a `tty`, in whatever language, so
+    /// that a retry with a terminal may succeed.
+    pub(crate) fn wants_terminal(&self, error: &Diagnostic) -> bool {
+        let names_terminal = |line: &String| line.to_lowercase().contains("tty");
+        self.method == Method::Sudo
+            && !self.terminal
+            && self.given == 0
+            && error.notes.iter().any(names_terminal)
+    }
+
+    /// Returns the shell line of `wrap`, after a check that the user exists; if not, it prints
+    /// `mark` followed by `NOBODY` and exits.
+    pub(crate) fn wrap_known(&self, script: &str, mark: &str) -> String {
+        // sudo accepts `#UID`, which is not a user name.
+        if self.user.starts_with('#') {
+            return self.wrap(script);
+        }
+        let user = quote(&self.user);
+        let known = format!("id -u {user} >/dev/null 2>&1 || id -u -- {user} >/dev/null 2>&1");
+        format!(
+            "if {known}; then :; else echo; echo {}; exit 0; fi; {}",
+            quote(&format!("{mark}{NOBODY}")),
+            self.wrap(script)
+        )
+    }
+
+    /// Returns the shell line that runs `script` as the `become` user, or directly if the login
+    /// user is that user already.
+    pub(crate) fn wrap(&self, script: &str) -> String {
+        // su passes the command to the user's login shell, which may not be POSIX.
+        let script = match self.method {
+            Method::Su => format!("sh -c {}", quote(script)),
+            _ if self.read_again => octal_escaped_eval(script),
+            _ => script.to_owned(),
+        };
+        let words: Vec<String> = self.words.iter().map(|word| quote(word)).collect();
+        // su's prompt is matched as text, so it must be in English.
+        let english =
+            if self.method == Method::Su && self.password.is_some() { "env LC_ALL=C " } else { "" };
+        let user = quote(&self.user);
+        let line = format!("exec {english}{} \"$b\"", words.join(" "));
+        let line = if self.terminal { on_terminal(&line) } else { line };
+        format!(
+            "b={}; if [ \"$(id -un)\" = {user} ]; then exec sh -c \"$b\"; fi; {line}",
+            quote(&script)
+        )
+    }
+
+    /// Returns the escalation command as a quoted shell line, for messages.
+    pub fn line(&self) -> String {
+        self.words.iter().map(|word| quote(word)).collect::<Vec<_>>().join(" ")
+    }
+
+    /// Returns true if a password is configured.
+    pub(crate) fn has_password(&self) -> bool {
+        self.password.is_some()
+    }
+
+    /// Returns the text that identifies a password prompt.
+    fn prompt(&self) -> &'static str {
+        if self.method == Method::Sudo { PROMPT } else { "assword:" }
+    }
+
+    /// Returns stderr without the password prompt that was answered.
+    pub(crate) fn without_prompt(&self, said: Vec<u8>) -> Vec<u8> {
+        let prompt = if self.method == Method::Sudo { PROMPT } else { "Password: " };
+        if self.given == 0 {
+            return said;
+        }
+        match said.windows(prompt.len()).position(|part| part == prompt.as_bytes()) {
+            Some(at) => [&said[..at], &said[at + prompt.len()..]].concat(),
+            None => said,
+        }
+    }
+
+    /// Returns the error that explains a failed escalation, from its stderr `said`, the host's
+    /// other output `noise` and the exit code.
+    pub(crate) fn refused(&self, said: &str, noise: Vec<String>, code: i32) -> Diagnostic {
+        let (name, user, host) = (self.method.name(), &self.user, &self.host);
+        let any = |words: &[&str]| words.iter().any(|word| said.contains(word));
+        let told = |summary: String| Diagnostic::new(Kind::Failed, summary);
+        let closed = noise.iter().any(|line| line.contains("account is currently not available"));
+        let error = if closed {
+            told(format!(
+                "{name} to `{user}` failed on {host}: an account there has no login shell"
+            ))
+        } else if any(&["not in the sudoers", "not allowed to", "Operation not permitted"]) {
+            told(format!("the login user may not become `{user}` on {host}"))
+                .hint(format!("the host's {name} configuration has to allow it"))
+        } else if any(&["unknown user", "does not exist", "no passwd entry", "unknown user:"]) {
+            self.no_user()
+        } else if code == 127 || any(&["command not found", ": not found"]) {
+            told(format!("{name} is not installed on {host}"))
+                .hint("set `become_method`, or log in as the user with `ansible_user`")
+        } else if self.given > 0 {
+            self.wrong_password()
+        } else if self.method == Method::Doas
+            || any(&[
+                "password is required",
+                "uthentication fail",
+                "uthentication token",
+                "a terminal is required",
+            ])
+        {
+            self.needs_password()
+        } else {
+            told(format!("{name} to `{user}` failed on {host}"))
+        };
+        let error = transport::last_lines(&said.replace(PROMPT, ""))
+            .into_iter()
+            .chain(noise)
+            .fold(error, Diagnostic::note);
+        error.note(format!("{name} ended with exit code {code}"))
+    }
+
+    /// Returns the error for a user that does not exist.
+    pub(crate) fn no_user(&self) -> Diagnostic {
+        Diagnostic::new(
+            Kind::NoUser,
+            format!("user `{}` does not exist on {}", self.user, self.host),
+        )
+        .hint("if a task makes it, that task has to come first")
+    }
+
+    fn wrong_password(&self) -> Diagnostic {
+        Diagnostic::new(
+            Kind::Failed,
+            format!("wrong {} password for `{}` on {}", self.method.name(), self.user, self.host),
+        )
+        .said(format!("Incorrect {} password", self.method.name()))
+        .hint("`-K` asks for it, `ansible_become_password` holds it")
+    }
+
+    fn needs_password(&self) -> Diagnostic {
+        let error = Diagnostic::new(
+            Kind::Failed,
+            format!("{} needs a password for `{}` on {}", self.method.name(), self.user, self.host),
+        )
+        .said(format!("Missing {} password", self.method.name()));
+        match self.method {
+            Method::Doas => {
+                error.hint("doas takes passwords only at a terminal: add `permit nopass` to doas.conf, or use `become_method: sudo`")
+            }
+            Method::Sudo | Method::Su => error.hint("give it with `-K` or `ansible_become_password`"),
+        }
+    }
+}
+
+/// Returns true if this flag makes sudo start the user's shell, which parses the command line
+/// again.
+fn starts_shell(flag: &str) -> bool {
+    let short = flag.strip_prefix('-').filter(|rest| !rest.starts_with('-'));
+    matches!(flag, "--login" | "--shell")
+        || short.is_some_and(|letters| letters.contains(['i', 's']))
+}
+
+/// Wraps a script in `eval` with `$`, quotes, backslashes and newlines as octal escapes, so that it
+/// survives the extra shell of `sudo -i` or `-s`: sudo escapes every character for that but the
+/// dollar.
+fn octal_escaped_eval(script: &str) -> String {
+    let signs = script.chars().map(|sign| match sign {
+        '$' | '"' | '`' | '\\' | '\'' | '\n' => format!("\\0{:03o}", sign as u32),
+        other => other.to_string(),
+    });
+    format!("eval \"`printf %b '{}'`\"", signs.collect::<String>())
+}
+
+/// Wraps a shell line in `script`, so that it gets a pseudo-terminal while stdin, stdout and stderr
+/// stay what they are.
+fn on_terminal(line: &str) -> String {
+    let inside = format!("{line} <&3 >&4 2>&5 3<&- 4>&- 5>&-");
+    format!(
+        "export b; SHELL=/bin/sh exec script -qec {} /dev/null 3<&0 4>&1 5>&2 </dev/null >/dev/null",
+        quote(&inside)
+    )
+}
+
+impl Method {
+    fn name(self) -> &'static str {
+        match self {
+            Method::Sudo => "sudo",
+            Method::Su => "su",
+            Method::Doas => "doas",
+        }
+    }
+}
+
+/// A password to send in response to a prompt.
+pub(crate) struct Prompted(String);
+
+impl Prompted {
+    /// Writes the password and a newline to stdin. Ignores errors, as the program's exit then
+    /// reports the failure.
+    pub(crate) async fn give(self, stdin: &mut (impl AsyncWrite + Unpin)) {
+        let _ = stdin.write_all(format!("{}\n", self.0).as_bytes()).await;
+        let _ = stdin.flush().await;
+    }
+}
+
+/// Waits until `sudo` or `su` prompts for a password on stderr, and returns the password to write.
+/// Never returns if `escalation` is `None`.
+///
+/// # Errors
+/// No password is configured, or the prompt appears a second time.
+pub(crate) async fn prompted(escalation: Option<&mut Escalation>, said: &Tail) -> Result<Prompted> {
+    let Some(escalation) = escalation else { return std::future::pending().await };
+    said.said(escalation.prompt(), escalation.given + 1).await;
+    match &escalation.password {
+        None => Err(Box::new(escalation.needs_password())),
+        Some(_) if escalation.given > 0 => Err(Box::new(escalation.wrong_password())),
+        Some(password) => {
+            escalation.given += 1;
+            Ok(Prompted(password.clone()))
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn become_user(method: &str, password: Option<&str>) -> Become {
+        Become {
+            method: method.into(),
+            user: "app".into(),
+            exe: None,
+            flags: None,
+            password: password.map(Into::into),
+        }
+    }
+
+    #[test]
+    fn lines() {
+        let line = |user: &Become| Escalation::new("web", user).unwrap().wrap("echo 'x'");
+        let sudo = line(&become_user("sudo", None));
+        assert!(sudo.ends_with(r#"; exec sudo -H -S -n -S -p '[engine asks for the sudo password]' -u app -- sh -c "$b""#), "{sudo}");
+        let secret = line(&become_user("ansible.builtin.sudo", Some("hunter2")));
+        assert!(!secret.contains("-n ") && !secret.contains("hunter2"), "{secret}");
+        assert!(line(&become_user("su", None)).ends_with(r#"fi; exec su app -c "$b""#));
+        assert!(line(&become_user("doas", None)).ends_with(r#"exec doas -n -u app sh -c "$b""#));
+        assert!(Escalation::new("web", &become_user("pbrun", None)).is_err());
+        assert!(
+            Escalation::new("web", &Become { user: "-x".into(), ..become_user("sudo", None) })
+                .is_err()
+        );
+    }
+
+    #[test]
+    fn scripts_come_through_a_shell_that_reads_them_first() {
+        let flagged = |flags: &str| {
+            Escalation::new(
+                "web",
+                &Become { flags: Some(flags.into()), ..become_user("sudo", None) },
+            )
+            .unwrap()
+        };
+        assert!(
+            flagged("-i").read_again
+                && flagged("-Hs").read_again
+                && flagged("--login").read_again
+                && !flagged("-H -S -n").read_again
+        );
+        let script = "v='it is'; echo \"$v $(echo `echo 5`) a\\\\b\" \n echo more";
+        let out = |line: &str| {
+            std::process::Command::new("sh").args(["-c", line]).output().unwrap().stdout
+        };
+        let plain = out(script);
+        // Mimic sudo, which backslash-escapes everything except letters, digits, `_`, `-` and `$`.
+        let escaped: String = octal_escaped_eval(script)
+            .chars()
+            .flat_map(|c| {
+                (!c.is_alphanumeric() && !"_-$".contains(c)).then_some('\\').into_iter().chain([c])
+            })
+            .collect();
+        assert_eq!(
+            String::from_utf8(out(&format!("sh -c {escaped}"))).unwrap(),
+            String::from_utf8(plain).unwrap()
+        );
+    }
+
+    #[test]
+    fn a_terminal_leaves_streams_alone() {
+        let line = format!(
+            "b=x; {}",
+            on_terminal("exec sh -c 'cat; tty </dev/tty >/dev/null && echo \"terminal $b\"'")
+        );
+        let mut child = std::process::Command::new("sh");
+        let mut child = child
+            .args(["-c", &line])
+            .stdin(std::process::Stdio::piped())
+            .stdout(std::process::Stdio::piped())
+            .spawn()
+            .unwrap();
+        std::io::Write::write_all(&mut child.stdin.take().unwrap(), b"a\r\x04\nb\n").unwrap();
+        assert_eq!(child.wait_with_output().unwrap().stdout, b"a\r\x04\nb\nterminal x\n");
+    }
+
+    #[test]
+    fn who_is_the_user_runs_the_script_at_once() {
+        let own = std::process::Command::new("id").arg("-un").output().unwrap();
+        let user = Become {
+            user: String::from_utf8(own.stdout).unwrap().trim().into(),
+            exe: Some("/no/such/sudo".into()),
+            ..become_user("sudo", None)
+        };
+        let line = Escalation::new("web", &user).unwrap().wrap("echo \"it's $((1+1))\"");
+        let out = std::process::Command::new("sh").args(["-c", &line]).output().unwrap();
+        assert_eq!(String::from_utf8_lossy(&out.stdout), "it's 2\n");
+    }
+
+    #[test]
+    fn refusals_are_told() {
+        let table = [
+            ("sudo: a password is required\n", 1, "sudo needs a password for `app` on web"),
+            (
+                "sudo: unknown user app\nsudo: error initializing audit plugin",
+                1,
+                "user `app` does not exist on web",
+            ),
+            ("sh: 1: exec: sudo: not found\n", 127, "sudo is not installed on web"),
+            ("me is not in the sudoers file.\n", 1, "the login user may not become `app` on web"),
+            ("odd\n", 1, "sudo to `app` failed on web"),
+        ];
+        for (said, code, summary) in table {
+            let error = Escalation::new("web", &become_user("sudo", None)).unwrap().refused(
+                said,
+                vec![],
+                code,
+            );
+            // The host is reachable, so only its tasks fail, and `rescue` and `ignore_errors`
+            // apply.
+            let kind = if summary.starts_with("user") { Kind::NoUser } else { Kind::Failed };
+            assert_eq!((error.summary.as_str(), error.kind), (summary, kind));
+        }
+        let noise = vec!["This account is currently not available.".to_owned()];
+        let closed =
+            Escalation::new("web", &become_user("su", None)).unwrap().refused("", noise, 1);
+        assert_eq!(
+            closed.summary,
+            "su to `app` failed on web: an account there has no login shell"
+        );
+    }
+}

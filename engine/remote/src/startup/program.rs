@@ -1,0 +1,310 @@
+//! The agents that this program can send to hosts, by platform.
+
+use crate::startup::executable::{Executable, Identity};
+use crate::startup::machine::Machine;
+use language::diagnostic::{Diagnostic, Kind, Result};
+use protocol::hash_map::HashMap;
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+/// The environment variable that names a directory with agents for other platforms.
+const AGENTS_DIR_VARIABLE: &str = "ENGINE_AGENTS";
+
+/// Identifies the sources of the agents that belong to this program; see `build.rs`.
+pub const AGENT_BUILD_ID: &str = env!("ENGINE_AGENT_BUILD_ID");
+
+/// An `engine` executable and its agents.
+pub(crate) struct Program {
+    /// Its path, for messages and for ssh.
+    pub(crate) path: PathBuf,
+    /// The path to open and execute. For the running program this is `/proc/self/exe`, which stays
+    /// valid if the file is replaced.
+    pub(crate) file: PathBuf,
+    /// The loaded agents. Agents in `folders` are added when a host needs them.
+    agents: Mutex<Vec<Arc<Executable>>>,
+    /// The directories to search for other agents.
+    folders: Vec<PathBuf>,
+    /// Each host's fallback directory for the agent, if its home directory is unusable.
+    places: Mutex<HashMap<String, String>>,
+}
+
+impl Program {
+    /// The running program.
+    pub(crate) fn own() -> Program {
+        let path = std::env::current_exe().unwrap_or_else(|_| PathBuf::from("engine"));
+        let file =
+            if cfg!(target_os = "linux") { PathBuf::from("/proc/self/exe") } else { path.clone() };
+        let named = std::env::var_os(AGENTS_DIR_VARIABLE)
+            .filter(|folder| !folder.is_empty())
+            .map(PathBuf::from);
+        let folders: Vec<PathBuf> =
+            named.into_iter().chain(path.parent().map(Path::to_owned)).collect();
+        let agents = Executable::carried().into_iter().map(Arc::new).collect();
+        Program { path, file, agents: Mutex::new(agents), folders, places: Mutex::default() }
+    }
+
+    /// Locks the list of agents. On first use, adds the agent for this machine's architecture
+    /// unless one is embedded.
+    fn loaded(&self) -> MutexGuard<'_, Vec<Arc<Executable>>> {
+        let mut agents = self.agents.lock().unwrap_or_else(PoisonError::into_inner);
+        if !agents.iter().any(|agent| agent.machine == Machine::own()) {
+            let agent = Program::uncarried(&self.path, &self.file, &self.folders);
+            tracing::debug!(
+                "hosts with this machine's architecture receive {}",
+                agent.path().display()
+            );
+            agents.insert(0, Arc::new(agent));
+        }
+        agents
+    }
+
+    /// Chooses the agent for this machine's architecture if none is embedded. In order of
+    /// preference:
+    ///
+    /// 1. `engine-agent-ARCH` in one of `folders`, unless it is older than the program;
+    /// 2. `engine-agent` beside the program, if it was built from the same sources;
+    /// 3. the program itself, which is several times larger.
+    fn uncarried(path: &Path, file: &Path, folders: &[PathBuf]) -> Executable {
+        let own = Machine::own();
+        let changed = |path: &Path| path.metadata().and_then(|data| data.modified()).ok();
+        let name = format!("engine-agent-{}", own.name);
+        let is_current = |agent: &Path| changed(agent).is_some_and(|at| Some(at) >= changed(file));
+        if let Some(agent) =
+            folders.iter().map(|folder| folder.join(&name)).find(|agent| is_current(agent))
+        {
+            return Executable::in_folder(&agent, &core_name(own), own, is_current);
+        }
+        let beside = path.with_file_name("engine-agent");
+        if is_same_build(&beside) {
+            Executable::in_folder(&beside, "engine-core-agent", own, is_same_build)
+        } else {
+            Executable::at(path, file, own)
+        }
+    }
+
+    /// Describes the executable at `path`, rather than the running one. It serves as its own agent.
+    pub(crate) fn at(path: &Path) -> Program {
+        let agent = Executable::at(path, path, Machine::own());
+        let folders = path.parent().map(Path::to_owned).into_iter().collect();
+        Program {
+            path: path.to_owned(),
+            file: path.to_owned(),
+            agents: Mutex::new(vec![Arc::new(agent)]),
+            folders,
+            places: Mutex::default(),
+        }
+    }
+
+    /// Sets the directory (`ansible_remote_tmp`) in which a host stores the agent if its user's
+    /// home is unusable. The path becomes part of a shell command, so it is ignored unless it
+    /// starts with `/`, `~/` or `$HOME/` and has no other special characters.
+    pub(crate) fn place(&self, host: &str, folder: &str) {
+        let folder = folder
+            .strip_prefix("~/")
+            .map_or_else(|| folder.to_owned(), |inner| format!("$HOME/{inner}"));
+        let plain = |path: &str| {
+            path.chars().all(|sign| sign.is_alphanumeric() || "/._-+@%,: ".contains(sign))
+        };
+        if folder.strip_prefix("$HOME").unwrap_or(&folder).starts_with('/')
+            && plain(folder.strip_prefix("$HOME").unwrap_or(&folder))
+        {
+            self.places
+                .lock()
+                .unwrap_or_else(PoisonError::into_inner)
+                .insert(host.to_owned(), folder);
+        }
+    }
+
+    /// Returns the fallback directory that `place` set for a host, if any.
+    pub(crate) fn place_on(&self, host: &str) -> Option<String> {
+        self.places.lock().unwrap_or_else(PoisonError::into_inner).get(host).cloned()
+    }
+
+    /// Returns the loaded agents with their identities.
+    pub(crate) async fn agents(&self) -> Result<Vec<(Arc<Executable>, Identity)>> {
+        let agents = self.loaded().clone();
+        let mut known = Vec::new();
+        for agent in agents {
+            let identity = agent.identity().await?.clone();
+            known.push((agent, identity));
+        }
+        Ok(known)
+    }
+
+    /// Finds and loads the agent file for a host whose `uname -sm` matches no loaded agent. Fails
+    /// as unreachable if there is none.
+    pub(crate) fn find(&self, host: &str, uname: &str) -> Result<()> {
+        let Some(machine) = Machine::of(uname) else {
+            let error = Diagnostic::new(
+                Kind::Unreachable,
+                format!("{host} is a `{uname}` machine, for which there is no agent"),
+            );
+            return Err(Box::new(error.hint("only `raw` works there")));
+        };
+        let name = format!("engine-agent-{}", machine.name);
+        let found =
+            self.folders.iter().map(|folder| folder.join(&name)).find(|path| path.is_file());
+        let Some(path) = found else {
+            return Err(Box::new(self.missing_agent_error(host, uname, machine, &name)));
+        };
+        let mut agents = self.loaded();
+        // Another host may have loaded it concurrently.
+        if !agents.iter().any(|agent| agent.machine == machine) {
+            agents.push(Arc::new(Executable::in_folder(
+                &path,
+                &core_name(machine),
+                machine,
+                Path::is_file,
+            )));
+        }
+        Ok(())
+    }
+
+    /// Returns the error for an agent that is neither embedded nor found, with the command that
+    /// builds it.
+    fn missing_agent_error(
+        &self,
+        host: &str,
+        uname: &str,
+        machine: &Machine,
+        name: &str,
+    ) -> Diagnostic {
+        let Machine { target, compiler, .. } = machine;
+        let folder =
+            self.folders.first().map_or_else(|| ".".into(), |folder| folder.display().to_string());
+        let linker = format!("CARGO_TARGET_{}_LINKER", target.to_uppercase().replace('-', "_"));
+        Diagnostic::new(Kind::Unreachable, format!("{host} is a `{uname}` machine, and this program has no agent for it"))
+            .note(format!("published programs carry it; this one looked for {name} in {}", self.places()))
+            .hint(format!(
+                "in a clone of engine {}: `rustup target add {target} && {linker}={compiler}-gcc cargo build --profile agent -p modules \
+                 --bin engine-agent --features agent --target {target} && cp target/{target}/agent/engine-agent {folder}/{name}`",
+                env!("CARGO_PKG_VERSION")
+            ))
+    }
+
+    /// Lists the directories that are searched for agents, for an error message.
+    fn places(&self) -> String {
+        let places: Vec<String> =
+            self.folders.iter().map(|folder| folder.display().to_string()).collect();
+        places.join(" and ")
+    }
+}
+
+fn core_name(machine: &Machine) -> String {
+    format!("engine-core-agent-{}", machine.name)
+}
+
+/// Returns true if `agent` was built from the same sources as this program. A file that another
+/// user could have planted is not run.
+fn is_same_build(agent: &Path) -> bool {
+    let owner = |path: &Path| path.metadata().map(|metadata| metadata.uid()).ok();
+    // The program's owner is trusted, since that user could replace the program itself.
+    let is_trusted = owner(agent) == owner(Path::new("/proc/self/exe"))
+        || language::files::trust::doubt(agent).is_none();
+    let build_id = || Command::new(agent).arg("--build-id").stdin(Stdio::null()).output();
+    agent.is_absolute()
+        && is_trusted
+        && build_id().is_ok_and(|output| output.stdout.trim_ascii() == AGENT_BUILD_ID.as_bytes())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn folders_are_no_commands() {
+        let program = Program::at(Path::new("/engine"));
+        for (given, kept) in [
+            ("/opt/tmp", Some("/opt/tmp")),
+            ("~/.ansible/tmp", Some("$HOME/.ansible/tmp")),
+            ("/a$(b)", None),
+            ("tmp", None),
+        ] {
+            program.place(given, given);
+            assert_eq!(program.place_on(given).as_deref(), kept);
+        }
+    }
+
+    #[test]
+    fn an_agent_at_hand_goes_in_place_of_the_program_unless_it_is_older() {
+        let dir = tempfile::tempdir().unwrap();
+        let (program, agent) = (
+            dir.path().join("engine"),
+            dir.path().join(format!("engine-agent-{}", Machine::own().name)),
+        );
+        let sent =
+            || Program::uncarried(&program, &program, &[dir.path().to_owned()]).path().to_owned();
+        std::fs::write(&program, "own").unwrap();
+        assert_eq!(sent(), program);
+        std::fs::write(&agent, "agent").unwrap();
+        assert_eq!(sent(), agent);
+        let past = std::time::SystemTime::now() - std::time::Duration::from_secs(60);
+        std::fs::File::options().append(true).open(&agent).unwrap().set_modified(past).unwrap();
+        assert_eq!(sent(), program);
+    }
+
+    #[test]
+    fn the_agent_beside_the_program_is_sent_only_if_it_is_of_the_same_build() {
+        let dir = tempfile::tempdir().unwrap();
+        let [program, agent, core] =
+            ["engine", "engine-agent", "engine-core-agent"].map(|name| dir.path().join(name));
+        // A child process writes the script: a descriptor that another test's fork inherits would
+        // make it "text file busy".
+        let install = |path: &Path, build_id: &str| {
+            let write = "printf '#!/bin/sh\\necho %s\\n' \"$1\" >\"$0\" && chmod 755 \"$0\"";
+            assert!(
+                Command::new("sh")
+                    .args(["-c", write])
+                    .arg(path)
+                    .arg(build_id)
+                    .status()
+                    .unwrap()
+                    .success()
+            );
+        };
+        let sent = || {
+            let chosen = Program::uncarried(&program, &program, &[]);
+            (chosen.path().to_owned(), chosen.core.map(|core| core.path().to_owned()))
+        };
+        install(&agent, "0.1.0-older");
+        install(&core, "0.1.0-older");
+        assert_eq!(sent(), (program.clone(), None));
+        install(&agent, AGENT_BUILD_ID);
+        assert_eq!(sent(), (agent.clone(), None));
+        install(&core, AGENT_BUILD_ID);
+        assert_eq!(sent(), (agent, Some(core)));
+    }
+
+    #[tokio::test]
+    async fn agents_for_other_machines_lie_beside_the_program() {
+        let dir = tempfile::tempdir().unwrap();
+        let program = Program::at(&dir.path().join("engine"));
+        std::fs::write(&program.path, "own").unwrap();
+        let error = program.find("pi", "Linux armv7l").unwrap_err();
+        assert_eq!(
+            error.summary,
+            "pi is a `Linux armv7l` machine, and this program has no agent for it"
+        );
+        let hint = error.hints.join("");
+        assert!(
+            hint.contains("rustup target add armv7-unknown-linux-gnueabihf && ")
+                && !hint.contains('\n'),
+            "{hint}"
+        );
+        let place = dir.path().join("engine-agent-armv7");
+        assert!(hint.ends_with(&format!("{}`", place.display())), "{hint}");
+        std::fs::write(&place, "other").unwrap();
+        for _ in 0..2 {
+            program.find("pi", "Linux armv7l").unwrap();
+        }
+        let known = program.agents().await.unwrap();
+        let sizes: Vec<_> =
+            known.iter().map(|(agent, identity)| (agent.machine.name, identity.size)).collect();
+        assert_eq!(sizes, [(Machine::own().name, 3), ("armv7", 5)]);
+        assert!(
+            program.find("vax", "NetBSD vax").unwrap_err().summary.contains("there is no agent")
+        );
+    }
+}

@@ -1,0 +1,140 @@
+//! Compresses content for remote hosts if that speeds up the transfer.
+
+use protocol::messages::{self, PIECE};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::{Duration, Instant};
+
+/// The number of chunks sent uncompressed after an incompressible chunk, since the following data
+/// is probably similar.
+const CHUNKS_TO_SKIP: usize = 60;
+
+/// The smallest write that measures link speed. Smaller writes are absorbed by buffers.
+const MIN_MEASURED_BYTES: usize = PIECE / 4;
+
+/// Speed estimates for the link to a host.
+#[derive(Debug)]
+pub(crate) struct Link {
+    /// True if the host is the controller.
+    pub(crate) here: bool,
+    sending: Pace,
+    compressing: Pace,
+}
+
+/// A moving average of nanoseconds per chunk; 0 until the first measurement.
+#[derive(Debug, Default)]
+struct Pace(AtomicU64);
+
+impl Pace {
+    /// Adds a measurement to the moving average.
+    fn note(&self, bytes: usize, took: Duration) {
+        let piece = (took.as_nanos() as u64).saturating_mul(PIECE as u64) / bytes as u64;
+        let before = self.0.load(Ordering::Relaxed);
+        // Smooth out slow outliers caused by concurrent work.
+        let smoothed = if before == 0 { piece } else { before - before / 4 + piece / 4 };
+        self.0.store(smoothed.max(1), Ordering::Relaxed);
+    }
+
+    /// Returns the average nanoseconds per chunk, or `None` before the first measurement.
+    fn of_piece(&self) -> Option<u64> {
+        Some(self.0.load(Ordering::Relaxed)).filter(|nanoseconds| *nanoseconds > 0)
+    }
+}
+
+impl Link {
+    pub(crate) fn new(here: bool) -> Link {
+        Link { here, sending: Pace::default(), compressing: Pace::default() }
+    }
+
+    /// Records that sending `bytes` took this long, to estimate the link's speed. Small writes are
+    /// ignored.
+    pub(crate) fn sent(&self, bytes: usize, took: Duration) {
+        if bytes >= MIN_MEASURED_BYTES {
+            self.sending.note(bytes, took);
+        }
+    }
+
+    /// Returns true if compressing takes at most half as long as sending. The margin leaves CPU
+    /// time for ssh.
+    fn is_slow(&self) -> bool {
+        let known = self.sending.of_piece().zip(self.compressing.of_piece());
+        !self.here && known.is_none_or(|(sending, compressing)| compressing * 2 <= sending)
+    }
+}
+
+/// Compresses the chunks of one blob.
+#[derive(Debug)]
+pub(crate) struct Compression {
+    link: Arc<Link>,
+    left_alone: usize,
+}
+
+impl Compression {
+    pub(crate) fn new(link: Arc<Link>) -> Compression {
+        Compression { link, left_alone: 0 }
+    }
+
+    /// Returns the size of the next chunk. Each host has a few in memory, so they are only large if
+    /// they will be compressed.
+    pub(crate) fn piece(&self) -> usize {
+        if self.left_alone == 0 && self.link.is_slow() { PIECE } else { MIN_MEASURED_BYTES }
+    }
+
+    /// Returns the frame to send: compressed if the link is slow and recent frames shrank, else
+    /// unchanged.
+    pub(crate) fn frame(&mut self, frame: Vec<u8>) -> Vec<u8> {
+        if self.left_alone > 0 {
+            self.left_alone -= 1;
+            return frame;
+        }
+        if !self.link.is_slow() {
+            return frame;
+        }
+        let (size, begun) = (frame.len(), Instant::now());
+        let compressed = messages::compressed(frame);
+        if compressed.len() == size {
+            self.left_alone = CHUNKS_TO_SKIP;
+        } else {
+            self.link.compressing.note(size, begun.elapsed());
+        }
+        compressed
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn frame() -> Vec<u8> {
+        messages::encode(&"a line\n".repeat(PIECE / 6)).unwrap()
+    }
+
+    #[test]
+    fn less_is_sent_where_the_link_is_slow() {
+        let (link, size) = (Arc::new(Link::new(false)), frame().len());
+        let sent = || Compression::new(link.clone()).frame(frame()).len();
+        assert!(sent() < size / 10, "nobody knows yet");
+        link.sent(PIECE, Duration::from_nanos(1));
+        assert_eq!(sent(), size, "it takes longer to compress than to send");
+        link.sent(100, Duration::from_secs(60));
+        assert_eq!(sent(), size, "what little takes says nothing");
+        link.sent(PIECE, Duration::from_secs(60));
+        assert!(sent() < size / 10);
+        assert_eq!(
+            Compression::new(Arc::new(Link::new(true))).frame(frame()).len(),
+            size,
+            "it stays here"
+        );
+    }
+
+    #[test]
+    fn what_does_not_shrink_is_left_alone_for_a_while() {
+        let mut compression = Compression::new(Arc::new(Link::new(false)));
+        let noise = (0..PIECE as u64 / 8)
+            .flat_map(|n| n.wrapping_mul(0x9E37_79B9_7F4A_7C15).wrapping_pow(3).to_le_bytes());
+        compression.frame(noise.collect());
+        let size = frame().len();
+        let first = (0..=CHUNKS_TO_SKIP).position(|_| compression.frame(frame()).len() < size);
+        assert_eq!(first, Some(CHUNKS_TO_SKIP));
+    }
+}

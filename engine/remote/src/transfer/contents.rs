@@ -1,0 +1,206 @@
+//! A store of file content that agents can request by hash.
+
+use host::formats::digest::{self, Naming};
+use language::diagnostic::{Diagnostic, Kind, Result};
+use language::files::file_cache::FileCache;
+use protocol::byte_text;
+use protocol::messages::{SMALL, SmallBlob};
+use std::collections::{HashMap, VecDeque};
+use std::fs::File;
+use std::io::{self, Read};
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, PoisonError};
+
+/// File content that agents can request by its hex digest. Shared by the whole run.
+#[derive(Default)]
+pub struct Contents {
+    kept: Mutex<HashMap<String, Kept>>,
+    /// Cached hashes of files and strings, so that content sent to many hosts is hashed once.
+    files: FileCache<String>,
+    texts: Mutex<VecDeque<(Arc<str>, String)>>,
+}
+
+/// The buffer size for hashing a file. Every host may be hashing one at the same time.
+const HASH_BUFFER_BYTES: usize = 64 << 10;
+/// The number of recent strings whose hashes are cached.
+const MAX_CACHED_TEXTS: usize = 8;
+
+/// Where content is stored.
+#[derive(Clone)]
+enum Kept {
+    Memory(Arc<Vec<u8>>),
+    File(PathBuf),
+}
+
+impl Contents {
+    /// Stores bytes and returns their hash.
+    pub fn keep(&self, bytes: Vec<u8>) -> String {
+        let hash = digest::content(&bytes);
+        self.lock().entry(hash.clone()).or_insert_with(|| Kept::Memory(Arc::new(bytes)));
+        hash
+    }
+    /// Like `keep`, for a shared string. The hashes of recent strings are cached, since many hosts
+    /// receive the same one.
+    pub fn keep_text(&self, text: &Arc<str>) -> String {
+        let texts = || self.texts.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some((_, hash)) = texts().iter().find(|(known, _)| Arc::ptr_eq(known, text)) {
+            return hash.clone();
+        }
+        let hash = self.keep(byte_text::restored(text));
+        let mut texts = texts();
+        texts.push_front((text.clone(), hash.clone()));
+        texts.truncate(MAX_CACHED_TEXTS);
+        hash
+    }
+    /// Registers a file on the controller and returns its hash. The file is read again on request.
+    ///
+    /// # Errors
+    /// Kind `Input` if the file cannot be read.
+    pub fn keep_file(&self, path: &Path) -> Result<String> {
+        let hash = self.files.of(path, || {
+            let mut naming = Naming::default();
+            // Most files are small, and allocating a large buffer would take longer than reading
+            // them.
+            let room = |file: &File| {
+                file.metadata().map_or(HASH_BUFFER_BYTES, |found| {
+                    (found.len() as usize + 1).clamp(1 << 10, HASH_BUFFER_BYTES)
+                })
+            };
+            let named = File::open(path).and_then(|file| {
+                io::copy(&mut io::BufReader::with_capacity(room(&file), file), &mut naming)
+            });
+            named.map_err(|e| language::files::unreadable(path, &e))?;
+            Ok(naming.name())
+        })?;
+        language::files::inputs::note(path, hash.clone());
+        // The most recently seen file is the most likely to still exist.
+        let mut kept = self.lock();
+        if !matches!(kept.get(&hash), Some(Kept::Memory(_))) {
+            kept.insert(hash.clone(), Kept::File(path.to_owned()));
+        }
+        Ok(hash)
+    }
+    /// Returns whether content is stored under a hash.
+    pub fn has(&self, hash: &str) -> bool {
+        self.lock().contains_key(hash)
+    }
+    /// Returns the content stored under a hash.
+    ///
+    /// # Errors
+    /// Kind `Input` if the hash is unknown, or its file has changed or cannot be read.
+    pub fn bytes(&self, hash: &str) -> Result<Vec<u8>> {
+        let mut bytes = Vec::new();
+        let (_, mut reader) = self.reader(hash).map_err(|why| Box::new(Diagnostic::input(why)))?;
+        reader.read_to_end(&mut bytes).map_err(|e| {
+            Box::new(Diagnostic::new(Kind::Input, "cannot read content again").note(e.to_string()))
+        })?;
+        if digest::content(&bytes) != hash {
+            return Err(Box::new(
+                Diagnostic::input("a file has changed while it was used")
+                    .note(format!("its digest was {hash}")),
+            ));
+        }
+        Ok(bytes)
+    }
+    /// Returns the size of the content under a hash and a reader for it. A file may have changed
+    /// since, which the agent detects by its hash.
+    pub(crate) fn reader(&self, hash: &str) -> Result<(u64, Box<dyn io::Read + Send>), String> {
+        let kept = self
+            .lock()
+            .get(hash)
+            .cloned()
+            .ok_or_else(|| format!("no content is kept under {hash}"))?;
+        match kept {
+            Kept::Memory(bytes) => Ok((bytes.len() as u64, Box::new(Memory { bytes, read: 0 }))),
+            Kept::File(path) => {
+                match File::open(&path).and_then(|file| Ok((file.metadata()?.len(), file))) {
+                    Ok((size, file)) => Ok((size, Box::new(file))),
+                    Err(e) => Err(format!("cannot read `{}`: {e}", path.display())),
+                }
+            }
+        }
+    }
+    /// Reads the contents under these hashes for one batch. Omits those that are unreadable or
+    /// exceed `SMALL`; the agent then requests them individually.
+    pub(crate) fn small(&self, hashes: Vec<String>) -> Vec<SmallBlob> {
+        let read = |hash: String| {
+            let (_, reader) = self.reader(&hash).ok()?;
+            let mut data = Vec::new();
+            let length = reader.take(SMALL + 1).read_to_end(&mut data).ok()?;
+            (length as u64 <= SMALL).then_some(SmallBlob { hash, data })
+        };
+        hashes.into_iter().filter_map(read).collect()
+    }
+    fn lock(&self) -> std::sync::MutexGuard<'_, HashMap<String, Kept>> {
+        self.kept.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// A reader over shared bytes.
+struct Memory {
+    bytes: Arc<Vec<u8>>,
+    read: usize,
+}
+
+impl io::Read for Memory {
+    fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
+        let length = io::Read::read(&mut &self.bytes[self.read..], into)?;
+        self.read += length;
+        Ok(length)
+    }
+}
+
+/// Encodes bytes as hex.
+pub(crate) fn hex(bytes: &[u8]) -> String {
+    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn content_comes_back_by_its_hash() {
+        let contents = Contents::default();
+        let hash = contents.keep(b"abc".to_vec());
+        assert_eq!(hash, "6437b3ac38465133ffb63b75273a8db548c558465d79db03fd359c6cd5bd9d85");
+        assert_eq!(contents.bytes(&hash).unwrap(), b"abc");
+        assert!(contents.bytes("00").is_err());
+    }
+
+    #[test]
+    fn a_file_that_changes_is_noticed() {
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("f");
+        std::fs::write(&path, "one").unwrap();
+        let contents = Contents::default();
+        let hash = contents.keep_file(&path).unwrap();
+        assert_eq!(contents.bytes(&hash).unwrap(), b"one");
+        std::fs::write(&path, "two").unwrap();
+        assert!(contents.bytes(&hash).unwrap_err().summary.contains("changed"));
+        assert!(contents.keep_file(&dir.path().join("none")).is_err());
+        let other = dir.path().join("other");
+        std::fs::copy(&path, &other).unwrap();
+        let (hash, same) =
+            (contents.keep_file(&path).unwrap(), contents.keep_file(&other).unwrap());
+        std::fs::remove_file(&path).unwrap();
+        assert_eq!(
+            (same, contents.bytes(&hash).unwrap()),
+            (hash, b"two".to_vec()),
+            "the same content elsewhere"
+        );
+    }
+
+    #[test]
+    fn the_same_content_is_found_wherever_it_is_left() {
+        let dir = tempfile::tempdir().unwrap();
+        let [one, other] = ["one", "other"].map(|name| dir.path().join(name));
+        [&one, &other].into_iter().for_each(|path| std::fs::write(path, "same").unwrap());
+        // Wait until the files are old enough for their hashes to be cached.
+        std::thread::sleep(std::time::Duration::from_secs(3));
+        let contents = Contents::default();
+        [&one, &other].into_iter().for_each(|path| drop(contents.keep_file(path).unwrap()));
+        std::fs::remove_file(&other).unwrap();
+        assert_eq!(contents.bytes(&contents.keep_file(&one).unwrap()).unwrap(), b"same");
+    }
+}

@@ -1,0 +1,586 @@
+//! Output in the style of `ansible-playbook`: task headings, one line per host, and the recap.
+
+mod console;
+mod details;
+pub(super) mod diff;
+mod included;
+mod job_events;
+mod job_files;
+mod notices;
+mod places;
+
+use super::minimal::Minimal;
+pub use console::Console;
+pub use details::ResultLayout;
+pub(super) use details::four_spaces;
+pub(super) use details::one_line;
+use included::{IncludedFiles, includes};
+use indexmap::IndexMap;
+pub use job_events::{JobEvent, JobEvents, Listener};
+use language::diagnostic::Diagnostic;
+use language::locks::lock;
+use language::source::Place;
+use notices::told;
+pub use places::complaint;
+use places::{excerpt, path_line};
+use plan::event::{
+    Changed, Counts, Event, FAILED_WHEN, Notice, Observer, Status, TaskName, TaskResult,
+};
+use playbook::short_name;
+use protocol::value::{Map, Value};
+use std::collections::{HashMap, HashSet};
+use std::fmt::Write;
+use std::sync::Mutex;
+use terminal::legible;
+use terminal::legible::{line, lines};
+use terminal::paint::Paint;
+
+#[doc(hidden)]
+pub use crate::compat::ansible::*;
+
+/// The options of Ansible's default output callback.
+#[derive(Debug, Clone)]
+pub struct Style {
+    /// The number of `-v` flags.
+    pub verbosity: u8,
+    /// True in check mode.
+    pub checks: bool,
+    /// `display_skipped_hosts`.
+    pub skipped: bool,
+    /// `display_ok_hosts`.
+    pub ok: bool,
+    /// `display_failed_stderr`.
+    pub failures_apart: bool,
+    /// `check_mode_markers`.
+    pub markers: bool,
+    /// `show_task_path_on_failure`.
+    pub paths: bool,
+    /// `show_per_host_start`.
+    pub starts: bool,
+    /// `display_included_hosts`.
+    pub included: bool,
+    /// `display_args_to_stdout`: headings include task arguments.
+    pub arguments: bool,
+    /// `callback_result_format`: YAML instead of JSON.
+    pub yaml: bool,
+    /// `callback_format_pretty`.
+    pub pretty: Option<bool>,
+}
+
+impl Default for Style {
+    fn default() -> Style {
+        Style {
+            verbosity: 0,
+            checks: false,
+            skipped: true,
+            ok: true,
+            failures_apart: false,
+            markers: false,
+            paths: false,
+            starts: false,
+            included: true,
+            arguments: false,
+            yaml: false,
+            pretty: None,
+        }
+    }
+}
+
+/// Prints a run to stdout in Ansible's format.
+pub struct AnsibleOutput {
+    paint: Paint,
+    style: Style,
+    layout: ResultLayout,
+    console: Console,
+    /// Job events for the calling program, if it reads them.
+    events: Option<JobEvents>,
+    /// Set for `minimal` and `oneline`, which print only results.
+    alone: Option<Minimal>,
+    state: Mutex<State>,
+}
+
+#[derive(Default)]
+struct State {
+    /// The step whose heading was printed last.
+    heading: Option<u32>,
+    /// True under the `free` strategy, where a heading is printed whenever results switch to
+    /// another task.
+    free: bool,
+    included: IncludedFiles,
+    /// Errors and warnings already printed, so that each appears once.
+    told: HashSet<String>,
+}
+
+impl AnsibleOutput {
+    /// Creates the output, and prints the `DRY RUN` banner if check mode markers apply.
+    pub fn new(style: Style, console: Console, paint: Paint) -> AnsibleOutput {
+        let familiar = AnsibleOutput {
+            paint,
+            style,
+            layout: ResultLayout::default(),
+            console,
+            events: None,
+            alone: None,
+            state: Mutex::default(),
+        };
+        familiar.dry_run();
+        familiar
+    }
+
+    /// Sets the indentation and line width of printed results.
+    pub fn with_result_layout(self, layout: ResultLayout) -> AnsibleOutput {
+        AnsibleOutput { layout, ..self }
+    }
+
+    /// Sets the emitter of job events for callbacks and ansible-runner.
+    pub fn with_events(self, events: Option<JobEvents>) -> AnsibleOutput {
+        AnsibleOutput { events, ..self }
+    }
+
+    /// Makes the output print only results, through `results`, without headings and recap.
+    pub fn with_results_alone(self, results: Minimal) -> AnsibleOutput {
+        AnsibleOutput { alone: Some(results), ..self }
+    }
+
+    /// Prints a heading or recap text, unless the output shows results only.
+    fn print_unless_results_only(&self, text: &str) {
+        if self.alone.is_none() {
+            self.console.say(text);
+        }
+    }
+
+    /// Passes the host patterns of plays, keyed by play name, to the job events. Calls `patterns`
+    /// only if events are emitted.
+    pub fn know_patterns(&self, patterns: impl FnOnce() -> HashMap<String, String>) {
+        if let Some(events) = &self.events {
+            events.know_patterns(patterns());
+        }
+    }
+
+    /// Prints the `DRY RUN` banner in check mode, if `check_mode_markers` is on.
+    fn dry_run(&self) {
+        if self.style.markers && self.style.checks {
+            self.console.say(&format!("\n{}", banner("DRY RUN")));
+        }
+    }
+
+    /// Prints the recap: one line per host, sorted by name.
+    pub fn recap(&self, counts: &[(String, Counts)]) {
+        self.recap_with(counts, &IndexMap::new());
+    }
+
+    /// Prints the `PLAY RECAP`, and emits the final job event with the run-wide data of
+    /// `set_stats`.
+    pub fn recap_with(&self, counts: &[(String, Counts)], stats: &IndexMap<Option<String>, Map>) {
+        self.print_pending_includes();
+        let mut out = format!("\n{}\n", banner("PLAY RECAP"));
+        let all = counts;
+        let mut counts: Vec<_> = counts.iter().filter(|(_, c)| *c != Counts::default()).collect();
+        counts.sort_by(|a, b| a.0.cmp(&b.0));
+        for (host, c) in counts {
+            let host = format!("{:<26}", line(host));
+            let host = match (c.failed + c.unreachable, c.changed) {
+                (0, 0) => self.paint.green(&host),
+                (0, _) => self.paint.yellow(&host),
+                _ => self.paint.red(&host),
+            };
+            let _ = writeln!(
+                out,
+                "{host} : ok={:<4} changed={:<4} unreachable={:<4} failed={:<4} skipped={:<4} rescued={:<4} ignored={:<4}",
+                c.ok, c.changed, c.unreachable, c.failed, c.skipped, c.rescued, c.ignored
+            );
+        }
+        let say = || self.print_unless_results_only(&out);
+        match &self.events {
+            Some(events) => events.end(
+                all,
+                &Value::from(stats.get(&None).cloned().unwrap_or_default()).redacted().to_json(),
+                say,
+            ),
+            None => say(),
+        }
+    }
+
+    /// Prints the `CUSTOM STATS` section with the data of `set_stats`, if there is any.
+    pub fn statistics(&self, stats: &IndexMap<Option<String>, Map>) {
+        if stats.is_empty() {
+            return;
+        }
+        let mut out = format!("\n{}\n\n", banner("CUSTOM STATS:"));
+        for (host, data) in stats {
+            let name = line(host.as_deref().unwrap_or("RUN"));
+            let _ = writeln!(
+                out,
+                "\t{name}: {}",
+                legible::json(&details::narrow(&Value::from(data.clone()).redacted().to_json()))
+            );
+        }
+        self.print_unless_results_only(&out);
+    }
+
+    /// Prints the closing `DRY RUN` banner if check mode markers apply.
+    pub fn end(&self) {
+        self.dry_run();
+    }
+
+    /// Returns a banner for `text`, with `[CHECK MODE]` appended if `checks` is true and markers
+    /// are on.
+    fn mark(&self, text: &str, checks: bool) -> String {
+        let mark = if checks && self.style.markers { " [CHECK MODE]" } else { "" };
+        format!("\n{}", banner(&format!("{text}{mark}")))
+    }
+
+    /// Prints the `TASK` or `RUNNING HANDLER` banner of a task, unless it was the last one printed.
+    fn heading(&self, task: &TaskName) {
+        if lock(&self.state).heading == Some(task.id) {
+            return;
+        }
+        self.print_pending_includes();
+        lock(&self.state).heading = Some(task.id);
+        let kind = if task.handler { "RUNNING HANDLER" } else { "TASK" };
+        let arguments = if self.style.arguments { task.arguments() } else { String::new() };
+        let named = format!("{} {}", task.name, line(&arguments));
+        let say = || {
+            self.print_unless_results_only(
+                &self.mark(&format!("{kind} [{}]", named.trim_end()), task.checks),
+            )
+        };
+        match &self.events {
+            Some(events) => events.begin_task(task, say),
+            None => say(),
+        }
+        if self.style.verbosity > 1 {
+            self.print_unless_results_only(&path_line(task));
+        }
+    }
+
+    /// Returns true if headings are deferred until a result is shown.
+    fn defers_headings(&self) -> bool {
+        !self.style.ok || !self.style.skipped || lock(&self.state).free
+    }
+
+    fn print_pending_includes(&self) {
+        let files = lock(&self.state).included.take();
+        for (file, text) in files {
+            let say = || {
+                if self.style.included {
+                    self.print_unless_results_only(&self.paint.cyan(&text));
+                }
+            };
+            match &self.events {
+                Some(events) => events.include(&file, say),
+                None => say(),
+            }
+        }
+    }
+
+    fn print_task_result(&self, task: &TaskName, host: &str, result: &TaskResult) {
+        if includes(task, result) {
+            return self.heading(task);
+        }
+        if short_name(&task.module) == "meta" {
+            self.heading(task);
+            if let Some(reason) =
+                result.value.get("skip_reason").filter(|_| self.style.verbosity > 1)
+            {
+                self.console.say(&format!("META: {reason}"));
+            }
+        }
+        // A loop's items have already been printed. Only skipped loops and failed `debug` loops get
+        // a summary line.
+        let told = result.looped
+            && !(result.status == Status::Skipped
+                || result.status == Status::Failed && short_name(&task.module) == "debug");
+        if !told {
+            self.line(task, host, result);
+        }
+        if matches!(result.status, Status::Failed | Status::Unreachable) && result.ignored {
+            self.console.say(&self.paint.cyan("...ignoring"));
+        }
+    }
+
+    /// Returns true if a result should be shown.
+    fn should_show(&self, result: &TaskResult) -> bool {
+        match result.status {
+            Status::Skipped => self.style.skipped,
+            Status::Ok if result.changed == Changed::No => self.style.ok,
+            _ => true,
+        }
+    }
+
+    fn line(&self, task: &TaskName, host: &str, result: &TaskResult) {
+        if !self.should_show(result) {
+            return;
+        }
+        self.heading(task);
+        let p = self.paint;
+        let host = match &result.delegate {
+            Some(other) => format!("{host} -> {other}"),
+            None => host.to_string(),
+        };
+        if !result.hidden && result.changed != Changed::No {
+            diff::of_result(result, p, self.layout.diff_context)
+                .iter()
+                .for_each(|diff| self.console.say(diff));
+        }
+        for warning in &result.warnings {
+            let text = format!("[WARNING]: {}", lines(warning));
+            if lock(&self.state).told.insert(text.clone()) {
+                self.console.complain("WARNING", &p.yellow(&text));
+            }
+        }
+        let failed = matches!(result.status, Status::Failed | Status::Unreachable);
+        if result.status == Status::Failed && !result.looped {
+            self.error(task, result);
+        }
+        if failed && result.item.is_none() && self.style.paths && self.style.verbosity < 2 {
+            self.console.say(&path_line(task));
+        }
+        let details = details::details(&self.style, self.layout, task, result);
+        let label = |item: &str| {
+            format!(" => (item={})", if result.hidden { "(censored due to no_log)" } else { item })
+        };
+        let item = result.item.as_deref().map(label).unwrap_or_default();
+        let text = match result.status {
+            Status::Failed if result.item.is_some() => {
+                p.red(&format!("failed: [{host}]{}{details}", item.replacen(" => ", " ", 1)))
+            }
+            Status::Failed => p.red(&format!("fatal: [{host}]: FAILED!{details}")),
+            Status::Unreachable => p.red(&format!("fatal: [{host}]: UNREACHABLE!{details}")),
+            Status::Skipped if result.item.is_some() => {
+                p.cyan(&format!("skipping: [{host}]{item} {details}"))
+            }
+            Status::Skipped => p.cyan(&format!("skipping: [{host}]{details}")),
+            Status::Unknown => p.yellow(&format!("changed: [{host}]{item}{details}")),
+            Status::Ok if result.changed == Changed::No => {
+                p.green(&format!("ok: [{host}]{item}{details}"))
+            }
+            Status::Ok => p.yellow(&format!("changed: [{host}]{item}{details}")),
+        };
+        self.tell(failed, &text);
+    }
+
+    /// Prints `text` to stdout, or to stderr if it is a failure and `display_failed_stderr` is on.
+    fn tell(&self, failed: bool, text: &str) {
+        match failed && self.style.failures_apart {
+            true => self.console.complain("ERROR", text),
+            false => self.console.say(text),
+        }
+    }
+
+    /// Prints Ansible's `[ERROR]` block for a failed task, with cause and source excerpt. Identical
+    /// failures on several hosts are printed once.
+    fn error(&self, task: &TaskName, result: &TaskResult) {
+        if let Some(problem) =
+            result.problem.as_ref().filter(|_| result.value.get("reason").is_some())
+        {
+            return self.tell(
+                true,
+                &self.paint.red(&complaint(&Diagnostic {
+                    notes: Vec::new(),
+                    hints: Vec::new(),
+                    ..(**problem).clone()
+                })),
+            );
+        }
+        let is_verdict = |name: &&str| matches!(result.value.get(name), Some(Value::Str(_)));
+        let judged = ["changed_when_result", "failed_when_result", "break_when_result"]
+            .iter()
+            .any(is_verdict);
+        let said = match result.hidden {
+            false if matches!(result.value.get("failed_when_result"), Some(Value::Bool(true))) => {
+                FAILED_WHEN.to_owned()
+            }
+            // A condition could not be evaluated, so the module's own message is unrelated.
+            false if judged => result.message.clone().unwrap_or_default(),
+            true => "what it said is hidden, since `no_log` holds".to_owned(),
+            false => {
+                let message =
+                    result.value.get("msg").map(|message| lines(&message.to_string()).into_owned());
+                message.or_else(|| result.message.clone()).unwrap_or_default()
+            }
+        };
+        let broken = result.problem.is_some();
+        if said.is_empty() {
+            return;
+        }
+        // With `failed_when`, the module itself succeeded and only the condition failed the task.
+        let by_verdict =
+            said == FAILED_WHEN && result.value.get("failed_when_suppressed_exception").is_none();
+        let is_action = playbook::controller_actions::find(short_name(&task.module)).is_some();
+        let kind = if is_action || by_verdict { "Action" } else { "Module" };
+        let mut text = match broken || said.starts_with("Task failed") {
+            true => format!("[ERROR]: {said}\n"),
+            false => format!("[ERROR]: Task failed: {kind} failed: {said}\n"),
+        };
+        // The source line may contain the value that `no_log` hides.
+        text.extend(task.at.as_ref().map(|place| excerpt(place, !result.hidden)));
+        // The cause may be on a later line of the task, or in another file such as a template.
+        let is_elsewhere = |place: &&Place| {
+            task.at
+                .as_ref()
+                .is_some_and(|at| at.line != place.line || at.source.path() != place.source.path())
+        };
+        let cause = result.problem.as_ref().filter(|_| !result.hidden);
+        if let Some((problem, place)) =
+            cause.and_then(|problem| Some((problem, problem.place.as_ref().filter(is_elsewhere)?)))
+        {
+            let _ = write!(
+                text,
+                "\n<<< caused by >>>\n\n{}\n{}",
+                lines(problem.words()),
+                excerpt(place, true)
+            );
+        }
+        let new = lock(&self.state).told.insert(text.clone());
+        if new {
+            self.tell(true, &self.paint.red(&text));
+        }
+    }
+}
+
+/// Formats JSON as Ansible does: sorted keys, indented by four spaces.
+pub fn familiar_json(value: &serde_json::Value) -> String {
+    format!("{}\n", legible::json(&four_spaces(&details::sorted(value))))
+}
+
+/// Returns the output width in characters.
+pub fn columns() -> usize {
+    terminal::paint::columns().map_or(79, |columns| columns.saturating_sub(1))
+}
+
+/// Pads a heading with asterisks to the terminal width.
+fn banner(text: &str) -> String {
+    let columns = columns();
+    format!("{text} {}", "*".repeat(columns.saturating_sub(text.chars().count()).max(3)))
+}
+
+impl Observer for AnsibleOutput {
+    fn is_curious(&self) -> bool {
+        self.style.verbosity > 0 || self.events.is_some()
+    }
+
+    fn observe(&self, event: &Event) {
+        let event = &crate::escaped_events::escape_event(event);
+        match &self.events {
+            Some(events) => events.around(
+                event,
+                |task| self.heading_of(task, event),
+                || self.print_event(event),
+            ),
+            None => self.print_event(event),
+        }
+        // Job events report included files regardless of the output format.
+        if let Event::TaskDone { task, host, result } = event
+            && includes(task, result)
+        {
+            lock(&self.state).included.add(task, host, result);
+        }
+    }
+
+    fn notice(&self, notice: &Notice) {
+        // Ansible prints this once when it counts the failures and again when it ends the play.
+        let times = if matches!(notice, Notice::TooManyFailed) { 2 } else { 1 };
+        for _ in 0..times {
+            let say = || told(notice).iter().for_each(|text| self.console.say(text));
+            match &self.events {
+                Some(events) => events.notice(notice, say),
+                None => say(),
+            }
+        }
+    }
+}
+
+impl AnsibleOutput {
+    /// Prints the task's heading if this event calls for one: its result is shown, or headings are
+    /// not deferred.
+    fn heading_of(&self, task: &TaskName, event: &Event) {
+        let is_due = match event {
+            Event::ItemDone { result, .. } | Event::TaskDone { result, .. } => {
+                self.should_show(result)
+            }
+            _ => !self.defers_headings(),
+        };
+        if is_due {
+            self.heading(task);
+        }
+    }
+
+    fn print_event(&self, event: &Event) {
+        if let Some(results) = &self.alone {
+            match event {
+                Event::TaskDone { task, result, .. } if short_name(&task.module) != "meta" => {
+                    if result.status == Status::Failed && !result.looped {
+                        self.error(task, result);
+                    }
+                    return results.observe(event);
+                }
+                Event::Warning { .. } | Event::Message { .. } => {}
+                _ => return,
+            }
+        }
+        match event {
+            Event::PlayStarted { play, free, checks, .. } => {
+                self.print_pending_includes();
+                lock(&self.state).free = *free;
+                self.console.say(&self.mark(&format!("PLAY [{play}]"), *checks));
+            }
+            // Ansible has no pruning.
+            Event::PruneStarted { .. } => {}
+            Event::PlayEmpty { play, .. } => {
+                self.console.say(&format!(
+                    "\n{}\nskipping: no hosts matched",
+                    banner(&format!("PLAY [{play}]"))
+                ));
+            }
+            Event::TaskStarted { task, host } => {
+                if short_name(&task.module) != "meta" && !self.defers_headings() {
+                    self.heading(task);
+                }
+                if self.style.starts {
+                    self.console.say(&format!(" [started TASK: {} on {host}]", task.name));
+                }
+            }
+            Event::Meta { task, text, .. } => {
+                self.heading(task);
+                if self.style.verbosity > 1 {
+                    self.console.say(&format!("META: {text}"));
+                }
+            }
+            Event::ItemDone { task, host, result } => self.line(task, host, result),
+            Event::Retry { task, host, left } => {
+                let own = task.name.split_once(" : ").map_or(task.name.as_str(), |(_, own)| own);
+                // As in Ansible, the upcoming attempt is already counted.
+                let left = left - 1;
+                self.console.say(
+                    &self.paint.cyan(&format!(
+                        "FAILED - RETRYING: [{host}]: {own} ({left} retries left)."
+                    )),
+                );
+            }
+            Event::TaskDone { task, host, result } => self.print_task_result(task, host, result),
+            Event::Warning { text, problem } => {
+                let place = problem
+                    .as_ref()
+                    .and_then(|p| p.place.as_ref())
+                    .map_or_else(String::new, |place| {
+                        format!(".\nOrigin: {}\n", line(&place.to_string()))
+                    });
+                let text = problem
+                    .as_ref()
+                    .and_then(|p| p.said.as_ref())
+                    .map_or_else(|| text.clone(), |said| lines(said).into_owned());
+                let text = if place.is_empty() {
+                    text
+                } else {
+                    format!("{}{place}", text.trim_end_matches('.'))
+                };
+                if lock(&self.state).told.insert(text.clone()) {
+                    self.console
+                        .complain("WARNING", &self.paint.yellow(&format!("[WARNING]: {text}")));
+                }
+            }
+            Event::Message { text, .. } => self.console.say(text),
+        }
+    }
+}

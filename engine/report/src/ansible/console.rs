@@ -1,0 +1,83 @@
+//! Writes output to stdout or stderr, and to the log file set by `log_path`.
+
+use language::locks::lock;
+use std::fs::File;
+use std::io::Write;
+use std::path::Path;
+use std::sync::Mutex;
+use terminal::output::{print_painted, tell_painted};
+
+/// Prints lines and optionally logs them.
+#[derive(Debug, Default)]
+pub struct Console {
+    log: Option<Mutex<File>>,
+    user: String,
+}
+
+impl Console {
+    /// Creates a console that also appends its output to the log file at `path`.
+    ///
+    /// # Errors
+    /// The log cannot be opened for writing.
+    pub fn logging(path: &Path) -> std::io::Result<Console> {
+        let log = language::files::write::log(path)?;
+        let user = ["USER", "LOGNAME"]
+            .iter()
+            .find_map(|name| std::env::var(name).ok())
+            .unwrap_or_default();
+        Ok(Console { log: Some(Mutex::new(log)), user })
+    }
+
+    /// Prints a line to stdout and adds it to the log.
+    pub(super) fn say(&self, text: &str) {
+        print_painted(&format!("{text}\n"), true);
+        self.note("INFO", text);
+    }
+
+    /// Prints a line to stderr and adds it to the log at `level`.
+    pub(super) fn complain(&self, level: &str, text: &str) {
+        tell_painted(&format!("{text}\n"), true);
+        self.note(level, text);
+    }
+
+    /// Appends `text` to the log file, if there is one, in Ansible's log format and without
+    /// colours.
+    fn note(&self, level: &str, text: &str) {
+        let text = text.trim_matches('\n');
+        let Some(log) = self.log.as_ref().filter(|_| !text.is_empty()) else { return };
+        let now = language::template::local_time("%Y-%m-%d %H:%M:%S,%f");
+        let to_milliseconds = &now[..now.len().saturating_sub(3)];
+        // Keep printing even if the log cannot be written, as on a full disk.
+        let _ = writeln!(
+            lock(log),
+            "{to_milliseconds} p={} u={} n=ansible {level}| {}",
+            std::process::id(),
+            self.user,
+            strip_colours(text)
+        );
+    }
+}
+
+/// Removes ANSI colour codes.
+fn strip_colours(text: &str) -> String {
+    let mut parts = text.split("\x1b[");
+    let first = parts.next().unwrap_or_default().to_owned();
+    parts.fold(first, |out, part| out + part.split_once('m').map_or(part, |(_, rest)| rest))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_log_has_what_was_said() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        let console = Console { user: "me".into(), ..Console::logging(file.path()).unwrap() };
+        console.note("INFO", "\n\x1b[32mok: [h]\x1b[0m\n");
+        console.note("INFO", "");
+        let text = std::fs::read_to_string(file.path()).unwrap();
+        let (time, rest) = text.split_at(23);
+        assert_eq!((time.as_bytes()[10], time.as_bytes()[19]), (b' ', b','));
+        assert_eq!(rest, format!(" p={} u=me n=ansible INFO| ok: [h]\n", std::process::id()));
+    }
+}

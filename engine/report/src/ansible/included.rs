@@ -1,0 +1,49 @@
+//! Collects included files and roles, to print them once all hosts have finished the step.
+
+use indexmap::IndexMap;
+use plan::event::{Status, TaskName, TaskResult};
+use playbook::short_name;
+use protocol::value::Value;
+use terminal::legible::line;
+
+/// A step ID, the included file, and the loop item.
+type Inclusion = (u32, String, String);
+
+/// The hosts that included each file, held until the next event.
+#[derive(Default)]
+pub(super) struct IncludedFiles(IndexMap<Inclusion, Vec<String>>);
+
+impl IncludedFiles {
+    /// Records the files that a result included.
+    pub(super) fn add(&mut self, task: &TaskName, host: &str, result: &TaskResult) {
+        for file in result.value.get("include").and_then(Value::as_list).unwrap_or_default() {
+            let item = file
+                .get("item")
+                .filter(|i| !matches!(i, Value::Null))
+                .map(|i| format!(" => (item={})", line(&i.to_string())));
+            let name = file
+                .get("file")
+                .map(|file| line(&file.to_string()).into_owned())
+                .unwrap_or_default();
+            self.0
+                .entry((task.id, name, item.unwrap_or_default()))
+                .or_default()
+                .push(host.to_string());
+        }
+    }
+
+    /// Drains the collected includes, returning each file with its `included: … for <hosts>` line.
+    pub(super) fn take(&mut self) -> Vec<(String, String)> {
+        let said = |((_, file, item), hosts): (Inclusion, Vec<String>)| {
+            let text = format!("included: {file} for {}{item}", hosts.join(", "));
+            (file, text)
+        };
+        std::mem::take(&mut self.0).into_iter().map(said).collect()
+    }
+}
+
+/// Returns true if a result lists included files.
+pub(super) fn includes(task: &TaskName, result: &TaskResult) -> bool {
+    matches!(short_name(&task.module), "include_tasks" | "include_role" | "include")
+        && result.status == Status::Ok
+}

@@ -1,0 +1,119 @@
+//! Job events for ansible-runner, which AWX, Semaphore and `ansible-navigator` build on. It starts
+//! `ansible-playbook` with an event directory (`AWX_ISOLATED_DATA_DIR`) and its own callback
+//! plugin, `awx_display`. Each event is a file in that directory, and the event's output is
+//! enclosed in two markers that are invisible on a terminal.
+
+use super::job_events::{JobEvent, Listener, now};
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use serde_json::{Map, Value as Json, json};
+use std::fmt::Write;
+use std::path::PathBuf;
+use terminal::output::print_bytes;
+
+/// The number of marker characters printed before the cursor moves back over them.
+const MARKER_CHUNK_WIDTH: usize = 78;
+/// Results longer than this are omitted. `MAX_EVENT_RES` overrides the limit.
+const DEFAULT_MAX_RESULT_BYTES: usize = 700_000;
+
+/// Writes event files and the markers around their output.
+pub(super) struct JobFiles {
+    folder: PathBuf,
+}
+
+/// Returns an environment variable, or `None` if it is unset or empty.
+fn variable(name: &str) -> Option<String> {
+    std::env::var(name).ok().filter(|value| !value.is_empty())
+}
+
+impl JobFiles {
+    /// Creates ansible-runner's `job_events` directory and returns a writer for it. Returns `None`
+    /// if ansible-runner did not start this program, or the directory cannot be created.
+    pub(super) fn wanted() -> Option<JobFiles> {
+        let folder = PathBuf::from(variable("AWX_ISOLATED_DATA_DIR")?).join("job_events");
+        if variable("ANSIBLE_STDOUT_CALLBACK").as_deref() != Some("awx_display") {
+            return None;
+        }
+        std::fs::create_dir_all(&folder).ok()?;
+        Some(JobFiles { folder })
+    }
+
+    /// Writes an event to `<uuid>-partial.json` atomically, since ansible-runner looks for the file
+    /// as soon as it has read the marker. Ignores errors.
+    fn write(&self, uuid: &str, event: &Json) {
+        let path = self.folder.join(format!("{uuid}-partial.json"));
+        let staged = path.with_extension("json.tmp");
+        // On failure, the event is lost but the run continues.
+        let _ = language::files::write::private(&staged, event.to_string().as_bytes())
+            .and_then(|()| std::fs::rename(&staged, &path));
+    }
+}
+
+impl Listener for JobFiles {
+    fn hear(&self, event: &JobEvent, say: &mut dyn FnMut()) {
+        let mut data = event.data.clone();
+        let uuid = data.get("uuid").cloned().unwrap_or_default();
+        let parent = ["task_uuid", "play_uuid", "playbook_uuid"]
+            .iter()
+            .filter_map(|name| data.get(*name))
+            .find(|parent| **parent != uuid);
+        let mut all = Map::from_iter([
+            ("event".to_owned(), json!(event.name)),
+            ("uuid".into(), uuid.clone()),
+            ("created".into(), json!(now())),
+            ("pid".into(), json!(std::process::id())),
+        ]);
+        all.extend(parent.map(|parent| ("parent_uuid".to_owned(), parent.clone())));
+        for (name, variable_name) in
+            [("job_id", "JOB_ID"), ("project_update_id", "PROJECT_UPDATE_ID")]
+        {
+            all.extend(
+                variable(variable_name)
+                    .and_then(|id| id.parse::<i64>().ok())
+                    .map(|id| (name.to_owned(), json!(id))),
+            );
+        }
+        let is_on = |name| variable(name).is_some_and(|value| value.eq_ignore_ascii_case("true"));
+        let leaves_out = is_on("RUNNER_OMIT_EVENTS")
+            || is_on("RUNNER_ONLY_FAILED_EVENTS") && !event.name.ends_with("failed");
+        let largest = variable("MAX_EVENT_RES")
+            .and_then(|size| size.parse().ok())
+            .unwrap_or(DEFAULT_MAX_RESULT_BYTES);
+        if data.get("res").is_some_and(|result| result.to_string().len() > largest) {
+            data.insert("res".into(), json!({}));
+        }
+        all.insert("event_data".into(), if leaves_out { json!({}) } else { Json::Object(data) });
+        self.write(uuid.as_str().unwrap_or_default(), &Json::Object(all));
+        print_bytes(mark(&json!({"uuid": uuid})).as_bytes());
+        say();
+        print_bytes(mark(&json!({})).as_bytes());
+    }
+}
+
+/// Encodes `data` in base64 between ANSI codes that hide it on a terminal: ansible-runner's
+/// delimiter of an event's output.
+fn mark(data: &Json) -> String {
+    let coded = STANDARD.encode(data.to_string());
+    let mut out = String::from("\x1b[K");
+    for chunk in coded.as_bytes().chunks(MARKER_CHUNK_WIDTH) {
+        let _ = write!(out, "{}\x1b[{}D", String::from_utf8_lossy(chunk), chunk.len());
+    }
+    out + "\x1b[K"
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn marks_are_as_ansible_runner_reads_them() {
+        assert_eq!(mark(&json!({})), "\x1b[Ke30=\x1b[4D\x1b[K");
+        let long = mark(&json!({"uuid": "x".repeat(80)}));
+        assert!(
+            long.starts_with("\x1b[KeyJ1dWlkIjoi")
+                && long.contains("\x1b[78D")
+                && long.ends_with("D\x1b[K"),
+            "{long:?}"
+        );
+    }
+}

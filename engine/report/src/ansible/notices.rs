@@ -1,0 +1,27 @@
+//! Formats the notices that Ansible prints in addition to task results.
+
+use super::banner;
+use plan::event::{Notice, Status};
+use terminal::legible::line;
+
+/// Returns Ansible's output for a notice (`ASYNC …`, `NO MORE HOSTS LEFT`), or `None` if it prints
+/// nothing for it.
+pub(super) fn told(notice: &Notice) -> Option<String> {
+    match notice {
+        Notice::Background { host, job, status, .. } => {
+            let state = match status {
+                None => {
+                    return Some(format!(
+                        "ASYNC POLL on {}: jid={job} started=True finished=False",
+                        line(host)
+                    ));
+                }
+                Some(Status::Failed) => "FAILED",
+                Some(_) => "OK",
+            };
+            Some(format!("ASYNC {state} on {}: jid={job}", line(host)))
+        }
+        Notice::TooManyFailed => Some(format!("\n{}", banner("NO MORE HOSTS LEFT"))),
+        _ => None,
+    }
+}

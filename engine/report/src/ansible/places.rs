@@ -1,0 +1,53 @@
+//! Formats source locations and excerpts as Ansible does.
+
+use language::diagnostic::Diagnostic;
+use language::source::Place;
+use plan::event::TaskName;
+use std::fmt::Write;
+use terminal::legible::{line, lines};
+
+/// Returns Ansible's `task path: <file>:<line>` line for a task.
+pub(super) fn path_line(task: &TaskName) -> String {
+    match task
+        .at
+        .as_ref()
+        .and_then(|at| Some((std::path::absolute(at.source.path()).ok()?, at.line)))
+    {
+        Some((path, number)) => {
+            format!("task path: {}:{number}", line(&path.display().to_string()))
+        }
+        None => format!("task path: {}", task.place),
+    }
+}
+
+/// Formats an error as Ansible's `[ERROR]` block, with source excerpt, notes and hints.
+pub fn complaint(error: &Diagnostic) -> String {
+    let place = error.place.as_ref().map(|place| excerpt(place, true)).unwrap_or_default();
+    let more: String =
+        error.notes.iter().chain(&error.hints).map(|more| format!("{}\n", lines(more))).collect();
+    format!("[ERROR]: {}\n{place}{more}", lines(error.words()))
+}
+
+/// Formats `Origin: <file>:<line>:<column>`, followed by that source line and the two before it if
+/// `quotes` is true and the source is not secret.
+pub(super) fn excerpt(place: &Place, quotes: bool) -> String {
+    let path = std::path::absolute(place.source.path())
+        .unwrap_or_else(|_| place.source.path().to_path_buf());
+    let mut text = format!(
+        "Origin: {}:{}:{}\n\n",
+        line(&path.display().to_string()),
+        place.line,
+        place.column
+    );
+    if place.source.is_secret() || !quotes {
+        return text;
+    }
+    let width = place.line.to_string().len();
+    for number in place.line.saturating_sub(2).max(1)..=place.line {
+        let shown = line(place.source.line(number).unwrap_or_default());
+        let _ = writeln!(text, "{}", format!("{number:>width$} {shown}").trim_end());
+    }
+    let _ =
+        writeln!(text, "{}^ column {}", " ".repeat(width + place.column as usize), place.column);
+    text
+}

@@ -1,0 +1,95 @@
+//! Escapes the text in events for live reports.
+
+use plan::event::{Event, TaskName, TaskResult};
+use std::borrow::Cow;
+use std::sync::Arc;
+use terminal::legible::{line, lines};
+
+/// Returns a copy of the event with control characters escaped in its names and messages. Return
+/// values are unchanged, since each format escapes them itself. So are diagnostics, which are
+/// rendered with their source locations.
+pub(crate) fn escape_event(event: &Event) -> Event {
+    let mut event = event.clone();
+    match &mut event {
+        Event::PlayStarted { play, hosts, .. } => {
+            escape_in_place(play, line);
+            hosts.iter_mut().for_each(|host| escape_in_place(host, line));
+        }
+        Event::PruneStarted { hosts } => {
+            hosts.iter_mut().for_each(|host| escape_in_place(host, line))
+        }
+        Event::PlayEmpty { play, pattern } => {
+            [play, pattern].into_iter().for_each(|text| escape_in_place(text, line))
+        }
+        Event::TaskStarted { task, host } | Event::Retry { task, host, .. } => {
+            escape_task(task, host)
+        }
+        Event::Meta { task, host, text } => {
+            escape_task(task, host);
+            escape_in_place(text, lines);
+        }
+        Event::ItemDone { task, host, result } | Event::TaskDone { task, host, result } => {
+            escape_task(task, host);
+            if !needs_no_escaping(result) {
+                escape_result(Arc::make_mut(result));
+            }
+        }
+        Event::Warning { text, .. } => escape_in_place(text, lines),
+        Event::Message { host, text } => {
+            escape_in_place(host, line);
+            escape_in_place(text, lines);
+        }
+    }
+    event
+}
+
+/// Applies the escaping function `shown` to `text` in place.
+fn escape_in_place(text: &mut String, shown: fn(&str) -> Cow<'_, str>) {
+    let new = match shown(text) {
+        Cow::Owned(new) => new,
+        Cow::Borrowed(_) => return,
+    };
+    *text = new;
+}
+
+/// Escapes control characters in the host's name and in the task's name, module and location.
+fn escape_task(task: &mut Arc<TaskName>, host: &mut String) {
+    escape_in_place(host, line);
+    if [&task.name, &task.module, &task.place]
+        .into_iter()
+        .any(|text| matches!(line(text), Cow::Owned(_)))
+    {
+        let TaskName { name, module, place, .. } = Arc::make_mut(task);
+        [name, module, place].into_iter().for_each(|text| escape_in_place(text, line));
+    }
+}
+
+/// Returns true if none of a result's names or messages need escaping. This avoids a copy: most
+/// results need none, and some are large.
+fn needs_no_escaping(result: &TaskResult) -> bool {
+    let several = result.message.iter().chain(&result.hint).chain(&result.warnings);
+    let single = result
+        .delegate
+        .iter()
+        .chain(&result.item)
+        .chain(result.changes.iter().flat_map(|change| [&change.kind, &change.name]));
+    several.into_iter().all(|text| matches!(lines(text), Cow::Borrowed(_)))
+        && single.into_iter().all(|text| matches!(line(text), Cow::Borrowed(_)))
+}
+
+/// Escapes control characters in a result's messages, warnings, delegate, item label and names of
+/// changes.
+fn escape_result(result: &mut TaskResult) {
+    result
+        .message
+        .iter_mut()
+        .chain(&mut result.hint)
+        .chain(&mut result.warnings)
+        .for_each(|text| escape_in_place(text, lines));
+    result.delegate.iter_mut().chain(&mut result.item).for_each(|text| escape_in_place(text, line));
+    result
+        .changes
+        .iter_mut()
+        .flat_map(|change| [&mut change.kind, &mut change.name])
+        .for_each(|text| escape_in_place(text, line));
+}

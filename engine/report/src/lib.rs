@@ -1,0 +1,21 @@
+//! Renders plans and runs for people and for programs.
+//!
+//! This is an internal crate with no stable interface. Other programs should use `engine`.
+
+// All output must go through `terminal::output`, which escapes control characters.
+#![warn(clippy::print_stdout, clippy::print_stderr)]
+
+mod alike;
+pub mod ansible;
+mod compat;
+mod escaped_events;
+pub mod listeners;
+pub mod live;
+pub mod minimal;
+pub mod plan;
+pub mod profile;
+pub mod resume_hint;
+pub mod tree;
+
+#[doc(hidden)]
+pub use crate::compat::*;

@@ -1,0 +1,121 @@
+//! Ansible-compatible callbacks and end-of-run notifications.
+
+mod json;
+mod junit;
+mod log_plays;
+mod mail;
+mod notices;
+mod profile_tasks;
+mod python;
+mod slack;
+mod smtp;
+mod timer;
+
+pub use super::ansible::{JobEvent, Listener};
+pub use json::JsonOutput;
+pub use junit::Junit;
+pub use junit::JunitOptions;
+pub use log_plays::LogPlays;
+pub use mail::Letter;
+pub use mail::Mail;
+pub use mail::Way;
+pub use notices::Notices;
+pub use notices::When;
+pub use profile_tasks::ProfileTasks;
+pub use python::Callback;
+pub use python::PythonCallbacks;
+pub use slack::Slack;
+pub use smtp::Login;
+pub use timer::Timer;
+
+use host::clients::http::{self, Request};
+use plan::event::{Event, Notice, Observer};
+use serde_json::{Map, Value as Json};
+use std::collections::HashSet;
+use std::sync::Mutex;
+use std::time::Duration;
+use terminal::output::tell;
+
+/// The timeout for delivering a message, which blocks the run.
+const PATIENCE: Duration = Duration::from_secs(10);
+
+/// Returns the string field `name` of an event's data, or an empty string.
+fn text<'a>(data: &'a Map<String, Json>, name: &str) -> &'a str {
+    data.get(name).and_then(Json::as_str).unwrap_or_default()
+}
+
+/// Returns the name of an event's task, prefixed with its role.
+fn task(data: &Map<String, Json>) -> String {
+    match text(data, "role") {
+        "" => text(data, "task").to_owned(),
+        role => format!("{role} : {}", text(data, "task")),
+    }
+}
+
+/// Warns on stderr that a callback or notification failed. Such failures never fail the run.
+fn regret(what: &str, why: &str) {
+    tell(&format!("[WARNING]: {what}: {}\n", terminal::legible::line(why)));
+}
+
+/// Posts JSON to a URL, with `agent` as the user agent.
+///
+/// # Errors
+/// The request fails or its status is not 2xx. The message omits the URL, which may be a secret.
+fn post(url: &str, body: &Json, agent: &str, validate_certs: bool) -> Result<(), String> {
+    let request = Request {
+        method: "POST".into(),
+        headers: vec![("Content-Type".into(), "application/json".into())],
+        body: Some(body.to_string().into_bytes()),
+        timeout: PATIENCE,
+        validate_certs,
+        agent: agent.to_owned(),
+        limit: 1 << 20,
+        ..Request::get(url)
+    };
+    match http::ask(&request) {
+        Ok(answer) if answer.status.is_some_and(|status| (200..300).contains(&status)) => Ok(()),
+        Ok(answer) => Err(format!(
+            "the server answered {} {}",
+            answer.status.unwrap_or_default(),
+            answer.reason
+        )),
+        Err(trouble) => Err(trouble.to_string().replace(url, "the server")),
+    }
+}
+
+/// Emits job events for runs that do not use the Ansible-style output.
+pub struct Hearing {
+    events: super::ansible::JobEvents,
+    begun: Mutex<HashSet<u32>>,
+}
+
+impl Hearing {
+    /// Creates an observer that forwards the run's events to `events` without printing anything.
+    pub fn new(events: super::ansible::JobEvents) -> Hearing {
+        Hearing { events, begun: Mutex::default() }
+    }
+
+    /// Emits the final `playbook_on_stats` event with the counts per host.
+    pub fn end(&self, counts: &[(String, plan::event::Counts)]) {
+        self.events.end(counts, &Json::Object(Map::new()), || {});
+    }
+}
+
+impl Observer for Hearing {
+    fn observe(&self, event: &Event) {
+        let event = &crate::escaped_events::escape_event(event);
+        if matches!(event, Event::PlayStarted { .. }) {
+            language::locks::lock(&self.begun).clear();
+        }
+        let head = |task: &plan::event::TaskName| {
+            if language::locks::lock(&self.begun).insert(task.id) {
+                self.events.begin_task(task, || {});
+            }
+        };
+        self.events.around(event, head, || {});
+    }
+
+    fn notice(&self, notice: &Notice) {
+        self.events.notice(notice, || {});
+    }
+}

@@ -1,0 +1,135 @@
+//! The `json` output: the whole run as one machine-readable document.
+
+use super::{JobEvent, Listener, task, text};
+use crate::ansible::familiar_json;
+use language::locks::lock;
+use serde_json::{Map, Value as Json, json};
+use std::sync::Mutex;
+use terminal::output::print;
+
+/// Collects events and prints nothing until the run ends.
+#[derive(Default)]
+pub struct JsonOutput {
+    plays: Mutex<Vec<Json>>,
+}
+
+/// Returns the current UTC time with fractional seconds.
+fn now() -> String {
+    plan::saved::now()
+}
+
+/// Returns the JSON entry of a play or task that starts at this moment.
+fn started_entry(name: &str, id: &str, path: &str) -> Json {
+    json!({"name": name, "id": id, "path": path, "duration": {"start": now()}})
+}
+
+impl JsonOutput {
+    /// Records a host's result under its task in the current play, with each flag in `more` (such
+    /// as `failed`) set to true.
+    fn result(&self, data: &Map<String, Json>, more: &[&str]) {
+        let mut plays = lock(&self.plays);
+        let tasks = plays.last_mut().and_then(|play| play["tasks"].as_array_mut());
+        let uuid = text(data, "task_uuid");
+        let Some(task) =
+            tasks.and_then(|tasks| tasks.iter_mut().rev().find(|task| task["task"]["id"] == uuid))
+        else {
+            return;
+        };
+        let mut result = data.get("res").and_then(Json::as_object).cloned().unwrap_or_default();
+        more.iter().for_each(|name| _ = result.insert((*name).to_owned(), true.into()));
+        result.insert("action".into(), text(data, "task_action").into());
+        task["hosts"][text(data, "host")] = Json::Object(result);
+        task["task"]["duration"]["end"] = now().into();
+    }
+}
+
+/// Builds the final JSON document from the plays, the counts per host and the data of `set_stats`.
+fn summary(plays: Vec<Json>, data: &Map<String, Json>) -> Json {
+    let hosts =
+        data.get("processed").and_then(Json::as_object).into_iter().flatten().map(|(host, _)| host);
+    let count = |name: &str, host: &str| {
+        data.get(name).and_then(|of| of.get(host)).cloned().unwrap_or_else(|| json!(0))
+    };
+    let of_host = |host: &String| {
+        let words = ["ok", "changed", "failures", "skipped", "rescued", "ignored"];
+        let mut all: Map<String, Json> =
+            words.iter().map(|word| ((*word).to_owned(), count(word, host))).collect();
+        all.insert("unreachable".into(), count("dark", host));
+        (host.clone(), Json::Object(all))
+    };
+    let stats: Map<String, Json> = hosts.map(of_host).collect();
+    let custom = data.get("artifact_data").cloned().unwrap_or_else(|| json!({}));
+    json!({"plays": plays, "stats": stats, "custom_stats": {}, "global_custom_stats": custom})
+}
+
+impl Listener for JsonOutput {
+    fn hear(&self, event: &JobEvent, _: &mut dyn FnMut()) {
+        let data = &event.data;
+        match event.name.as_str() {
+            "playbook_on_play_start" => {
+                let play = started_entry(
+                    text(data, "name"),
+                    text(data, "play_uuid"),
+                    text(data, "playbook"),
+                );
+                lock(&self.plays).push(json!({"play": play, "tasks": []}));
+            }
+            "playbook_on_task_start" => {
+                let new = json!({"task": started_entry(&task(data), text(data, "task_uuid"), text(data, "task_path")), "hosts": {}});
+                if let Some(tasks) =
+                    lock(&self.plays).last_mut().and_then(|play| play["tasks"].as_array_mut())
+                    && !tasks.iter().any(|known| known["task"]["id"] == new["task"]["id"])
+                {
+                    tasks.push(new);
+                }
+            }
+            "runner_on_ok" => self.result(data, &[]),
+            "runner_on_failed" => self.result(data, &["failed"]),
+            "runner_on_skipped" => self.result(data, &["skipped"]),
+            "runner_on_unreachable" => self.result(data, &["unreachable"]),
+            "playbook_on_stats" => {
+                let plays = std::mem::take(&mut *lock(&self.plays));
+                print(&familiar_json(&summary(plays, data)));
+            }
+            _ => {}
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn results_stand_below_their_tasks() {
+        let output = JsonOutput::default();
+        let tell = |name: &str, data: Json| {
+            let Json::Object(data) = data else { return };
+            output.hear(&JobEvent { name: name.into(), data }, &mut || {
+                panic!("nothing else is printed")
+            });
+        };
+        tell("playbook_on_play_start", json!({"name": "p", "play_uuid": "1"}));
+        for id in ["2", "3", "3"] {
+            tell("playbook_on_task_start", json!({"task": "t", "task_uuid": id}));
+        }
+        tell(
+            "runner_on_failed",
+            json!({"task": "t", "task_uuid": "2", "task_action": "command", "host": "h", "res": {"rc": 1}}),
+        );
+        let plays = std::mem::take(&mut *lock(&output.plays));
+        let all = summary(
+            plays,
+            json!({"processed": {"h": 1}, "failures": {"h": 1}}).as_object().expect("a dictionary"),
+        );
+        assert_eq!(all["plays"][0]["tasks"].as_array().map(Vec::len), Some(2));
+        assert_eq!(
+            all["plays"][0]["tasks"][0]["hosts"]["h"],
+            json!({"rc": 1, "failed": true, "action": "command"})
+        );
+        assert_eq!(
+            (&all["stats"]["h"]["failures"], &all["stats"]["h"]["ok"]),
+            (&json!(1), &json!(0))
+        );
+    }
+}

@@ -1,0 +1,248 @@
+//! The `junit` callback: writes a run as JUnit XML, with one test case per task and host. Options
+//! and names follow Ansible's documentation for this callback.
+
+use super::{JobEvent, Listener, regret, task, text};
+use crate::ansible::familiar_json;
+use language::locks::lock;
+use serde_json::{Map, Value as Json};
+use std::fmt::Write;
+use std::path::{Component, Path, PathBuf};
+use std::sync::Mutex;
+use terminal::legible::xml;
+
+/// The callback's options, under their Ansible names.
+#[derive(Debug, Default)]
+pub struct JunitOptions {
+    pub output_dir: PathBuf,
+    /// If true, the class name is the task file rather than the file and line.
+    pub task_class: bool,
+    pub task_relative_path: Option<PathBuf>,
+    /// Replaces the directory of files outside `task_relative_path`.
+    pub replace_out_of_tree_path: Option<String>,
+    pub fail_on_change: bool,
+    pub fail_on_ignore: bool,
+    pub include_setup_tasks_in_report: bool,
+    pub hide_task_arguments: bool,
+    /// Only failed tasks and tasks whose names have this prefix become test cases.
+    pub test_case_prefix: String,
+}
+
+/// Writes a report file at the end of the run.
+pub struct Junit {
+    options: JunitOptions,
+    cases: Mutex<Vec<Case>>,
+}
+
+/// The outcome of a task on a host.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Verdict {
+    Passed,
+    Skipped,
+    /// The task made a change while `fail_on_change` is set.
+    Failure,
+    Error,
+}
+
+struct Case {
+    class: String,
+    name: String,
+    seconds: f64,
+    verdict: Verdict,
+    /// Why it failed or was skipped.
+    message: String,
+    output: String,
+}
+
+impl Junit {
+    pub fn new(options: JunitOptions) -> Junit {
+        Junit { options, cases: Mutex::default() }
+    }
+
+    /// Returns the JUnit `classname` for a task at `PATH:LINE`, as `task_class` and
+    /// `task_relative_path` shape it.
+    fn class(&self, place: &str) -> String {
+        let (path, number) = place.rsplit_once(':').unwrap_or((place, ""));
+        let path = match &self.options.task_relative_path {
+            Some(base) => self.relative(
+                Path::new(path),
+                &std::path::absolute(base).unwrap_or_else(|_| base.clone()),
+            ),
+            None => PathBuf::from(path),
+        };
+        match self.options.task_class {
+            true => path.with_extension("").display().to_string(),
+            false => format!("{}:{number}", path.display()),
+        }
+    }
+
+    /// Returns `path` relative to `base`. A file outside `base` goes under
+    /// `replace_out_of_tree_path`, if that is set.
+    fn relative(&self, path: &Path, base: &Path) -> PathBuf {
+        let shared = path
+            .components()
+            .zip(base.components())
+            .take_while(|(one, other)| one == other)
+            .count();
+        let up = base.components().count() - shared;
+        let rest: PathBuf = path.components().skip(shared).collect();
+        match &self.options.replace_out_of_tree_path {
+            Some(instead) if up > 0 => {
+                Path::new(instead).join(path.file_name().unwrap_or_default())
+            }
+            _ => std::iter::repeat_n(Component::ParentDir, up).collect::<PathBuf>().join(rest),
+        }
+    }
+
+    /// Records a task's result as a test case, unless the options exclude it (setup tasks,
+    /// `test_case_prefix`).
+    fn add_case(&self, data: &Map<String, Json>, verdict: Verdict) {
+        let options = &self.options;
+        let named = task(data);
+        let is_setup =
+            matches!(text(data, "task_action").rsplit('.').next(), Some("setup" | "gather_facts"));
+        let is_case = verdict == Verdict::Error || named.starts_with(&options.test_case_prefix);
+        if is_setup && !options.include_setup_tasks_in_report || !is_case {
+            return;
+        }
+        let mut result = data.get("res").cloned().unwrap_or_default();
+        if let Json::Object(result) = &mut result {
+            result.retain(|name, _| !matches!(name.as_str(), "failed" | "exception"));
+        }
+        let arguments = if options.hide_task_arguments { "" } else { text(data, "task_args") };
+        let name = format!("[{}] {}: {named} {arguments}", text(data, "host"), text(data, "play"));
+        let why = if verdict == Verdict::Skipped { "skip_reason" } else { "msg" };
+        lock(&self.cases).push(Case {
+            class: self.class(text(data, "task_path")),
+            name: name.trim_end().to_owned(),
+            seconds: data.get("duration").and_then(Json::as_f64).unwrap_or_default(),
+            verdict,
+            message: result[why].as_str().unwrap_or_default().to_owned(),
+            output: familiar_json(&result).trim_end().to_owned(),
+        });
+    }
+
+    /// Writes the report to `<output_dir>/<playbook>-<timestamp>.xml`, and only warns if that
+    /// fails.
+    fn write(&self, playbook: &str) {
+        let name =
+            Path::new(playbook).file_stem().unwrap_or_default().to_string_lossy().into_owned();
+        let folder = &self.options.output_dir;
+        let path = folder.join(format!("{name}-{}.xml", language::template::local_time("%s.%f")));
+        let written = std::fs::create_dir_all(folder);
+        if let Err(error) =
+            written.and_then(|()| std::fs::write(&path, render(&name, &lock(&self.cases))))
+        {
+            regret(&format!("`junit` cannot write {}", path.display()), &error.to_string());
+        }
+    }
+}
+
+fn render(name: &str, cases: &[Case]) -> String {
+    let count = |verdict: Verdict| cases.iter().filter(|case| case.verdict == verdict).count();
+    let (errors, failures, skipped) =
+        (count(Verdict::Error), count(Verdict::Failure), count(Verdict::Skipped));
+    let seconds: f64 = cases.iter().map(|case| case.seconds).sum();
+    let sums = format!("disabled=\"0\" errors=\"{errors}\" failures=\"{failures}\"");
+    let tests = format!("tests=\"{}\" time=\"{seconds:.6}\"", cases.len());
+    let mut out = format!("<?xml version=\"1.0\" ?>\n<testsuites {sums} {tests}>\n");
+    let _ =
+        writeln!(out, "\t<testsuite {sums} name=\"{}\" skipped=\"{skipped}\" {tests}>", xml(name));
+    for case in cases {
+        let _ = writeln!(
+            out,
+            "\t\t<testcase classname=\"{}\" name=\"{}\" time=\"{:.6}\">",
+            xml(&case.class),
+            xml(&case.name),
+            case.seconds
+        );
+        // Only attribute values need line breaks escaped.
+        let (message, output) = (xml(&case.message), xml(&case.output).replace("&#10;", "\n"));
+        let _ = match case.verdict {
+            Verdict::Passed => writeln!(out, "\t\t\t<system-out>{output}</system-out>"),
+            Verdict::Skipped => writeln!(out, "\t\t\t<skipped>{message}</skipped>"),
+            Verdict::Failure => writeln!(
+                out,
+                "\t\t\t<failure message=\"{message}\" type=\"failure\">{output}</failure>"
+            ),
+            Verdict::Error => {
+                writeln!(out, "\t\t\t<error message=\"{message}\" type=\"error\">{output}</error>")
+            }
+        };
+        out.push_str("\t\t</testcase>\n");
+    }
+    out + "\t</testsuite>\n</testsuites>\n"
+}
+
+impl Listener for Junit {
+    fn hear(&self, event: &JobEvent, say: &mut dyn FnMut()) {
+        say();
+        let data = &event.data;
+        let is = |name: &str| data.get(name).is_some_and(|value| *value == Json::Bool(true));
+        match event.name.as_str() {
+            "runner_on_ok"
+                if self.options.fail_on_change && data["res"]["changed"] == Json::Bool(true) =>
+            {
+                self.add_case(data, Verdict::Failure)
+            }
+            "runner_on_ok" => self.add_case(data, Verdict::Passed),
+            "runner_on_skipped" => self.add_case(data, Verdict::Skipped),
+            "runner_on_failed" if is("ignore_errors") && !self.options.fail_on_ignore => {
+                self.add_case(data, Verdict::Passed)
+            }
+            "runner_on_failed" | "runner_on_unreachable" => self.add_case(data, Verdict::Error),
+            "playbook_on_stats" => self.write(text(data, "playbook")),
+            _ => {}
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    fn report_with(options: JunitOptions) -> String {
+        let folder = tempfile::tempdir().expect("a folder");
+        let junit = Junit::new(JunitOptions { output_dir: folder.path().join("out"), ..options });
+        let tell = |name: &str, data: Json| {
+            let Json::Object(data) = data else { return };
+            junit.hear(&JobEvent { name: name.into(), data }, &mut || {});
+        };
+        let event = |task: &str, line: u8, res: Json| {
+            let (place, action) = (format!("/p/roles/r/main.yml:{line}"), "command");
+            json!({"task": task, "task_path": place, "task_action": action, "task_args": "a=1", "play": "P", "host": "h", "res": res})
+        };
+        tell("runner_on_ok", event("one", 1, json!({"changed": true, "msg": "done"})));
+        tell("runner_on_failed", event("two", 2, json!({"msg": "a<b"})));
+        tell("runner_on_skipped", event("three", 3, json!({"skip_reason": "no"})));
+        tell("playbook_on_stats", json!({"playbook": "/p/site.yml"}));
+        let file = std::fs::read_dir(folder.path().join("out"))
+            .expect("it was made")
+            .next()
+            .expect("a file")
+            .expect("it can be read");
+        assert!(file.file_name().to_string_lossy().starts_with("site-"));
+        std::fs::read_to_string(file.path()).expect("text")
+    }
+
+    #[test]
+    fn each_task_is_a_case() {
+        insta::assert_snapshot!(report_with(JunitOptions::default()));
+        let strict = JunitOptions {
+            task_class: true,
+            task_relative_path: Some("/p/roles/x".into()),
+            fail_on_change: true,
+            hide_task_arguments: true,
+            test_case_prefix: "one".into(),
+            ..JunitOptions::default()
+        };
+        let text = report_with(strict);
+        assert!(text.contains("<testcase classname=\"../r/main\" name=\"[h] P: one\""), "{text}");
+        assert!(
+            text.contains("<failure message=\"done\"")
+                && text.contains("P: two")
+                && !text.contains("P: three"),
+            "{text}"
+        );
+    }
+}

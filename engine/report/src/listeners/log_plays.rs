@@ -1,0 +1,100 @@
+//! The `log_plays` callback: logs all results to one file per host.
+
+use super::{JobEvent, Listener, regret, text};
+use crate::ansible::one_line;
+use serde_json::Value as Json;
+use std::fs::OpenOptions;
+use std::io::Write;
+use std::os::unix::fs::OpenOptionsExt;
+use std::path::PathBuf;
+
+/// Appends to the log files in a directory.
+pub struct LogPlays {
+    folder: PathBuf,
+}
+
+impl LogPlays {
+    /// Creates the callback and, if necessary, its directory. Warns and returns `None` if the
+    /// directory cannot be created.
+    pub fn new(folder: PathBuf) -> Option<LogPlays> {
+        match std::fs::create_dir_all(&folder) {
+            Ok(()) => Some(LogPlays { folder }),
+            Err(error) => {
+                regret(
+                    &format!("`log_plays` cannot write to {}", folder.display()),
+                    &error.to_string(),
+                );
+                None
+            }
+        }
+    }
+}
+
+/// Formats a result as a timestamped log line.
+fn entry(event: &JobEvent, category: &str) -> String {
+    let now = language::template::local_time("%b %d %Y %H:%M:%S");
+    let playbook = text(&event.data, "playbook");
+    let playbook = playbook.rsplit('/').next().unwrap_or(playbook);
+    let result = event.data.get("res").cloned().unwrap_or(Json::Null);
+    let words = [
+        &now,
+        playbook,
+        text(&event.data, "task"),
+        text(&event.data, "task_action"),
+        category,
+        &one_line(&result),
+    ]
+    .join(" - ");
+    format!("{}\n\n", terminal::legible::line(&words))
+}
+
+impl Listener for LogPlays {
+    fn hear(&self, event: &JobEvent, say: &mut dyn FnMut()) {
+        say();
+        let category = match event.name.as_str() {
+            "runner_on_ok" => "OK",
+            "runner_on_failed" => "FAILED",
+            "runner_on_skipped" => "SKIPPED",
+            "runner_on_unreachable" => "UNREACHABLE",
+            _ => return,
+        };
+        let host = text(&event.data, "host");
+        // Reject host names that could escape the directory.
+        if host.is_empty() || host.contains('/') || host.starts_with('.') {
+            return;
+        }
+        let path = self.folder.join(host);
+        // Results may contain sensitive data.
+        let written = OpenOptions::new().create(true).append(true).mode(0o600).open(&path);
+        if let Err(error) =
+            written.and_then(|mut file| file.write_all(entry(event, category).as_bytes()))
+        {
+            regret(&format!("`log_plays` cannot write {}", path.display()), &error.to_string());
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    #[test]
+    fn each_host_has_a_log_of_its_own() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let log = LogPlays::new(folder.path().join("log")).expect("it can be written");
+        for host in ["a", "../b"] {
+            let Json::Object(data) = json!({"host": host, "playbook": "/x/p.yml", "task": "Say", "task_action": "command", "res": {"rc": 0, "changed": true}})
+            else {
+                return;
+            };
+            log.hear(&JobEvent { name: "runner_on_ok".into(), data }, &mut || {});
+        }
+        let text = std::fs::read_to_string(folder.path().join("log/a")).expect("it is there");
+        assert_eq!(
+            text.split_once(" - ").expect("a date").1,
+            "p.yml - Say - command - OK - {\"changed\": true, \"rc\": 0}\n\n"
+        );
+        assert!(!folder.path().join("b").exists());
+    }
+}

@@ -1,0 +1,234 @@
+//! Sends email: one per failed task for the `mail` callback, and one per run for notifications.
+
+use super::smtp::{self, Login};
+use super::{JobEvent, Listener, regret, task, text};
+use crate::ansible::four_spaces;
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use serde_json::Value as Json;
+use std::io::Write;
+use std::process::{Command, Stdio};
+
+/// How email is delivered.
+#[derive(Debug, Clone)]
+pub enum Way {
+    /// Through an SMTP server: its host name, port and optional login.
+    Server(String, u16, Option<Login>),
+    /// Through the local `sendmail` program.
+    Sendmail,
+}
+
+/// An email's sender, recipients and delivery method.
+#[derive(Debug, Clone)]
+pub struct Letter {
+    pub way: Way,
+    pub from: String,
+    pub to: Vec<String>,
+    pub cc: Vec<String>,
+    pub bcc: Vec<String>,
+}
+
+/// Extracts the address from `Name <address>`.
+pub(super) fn address(written: &str) -> &str {
+    written
+        .rsplit_once('<')
+        .map_or(written, |(_, rest)| rest.trim_end().trim_end_matches('>'))
+        .trim()
+}
+
+/// Returns true if an address is empty or could inject an SMTP command or a `sendmail` option.
+fn is_unsafe_address(address: &str) -> bool {
+    address.is_empty()
+        || address.starts_with('-')
+        || address
+            .contains(|letter: char| letter.is_whitespace() || letter.is_control() || letter == '>')
+}
+
+/// Formats a header value without control characters, encoding non-ASCII text (RFC 2047).
+fn header(text: &str) -> String {
+    let line: String =
+        text.chars().map(|letter| if letter.is_control() { ' ' } else { letter }).collect();
+    if line.is_ascii() {
+        return line;
+    }
+    // An encoded word is at most 75 characters, which holds 45 bytes of text, and must not split a
+    // character.
+    let mut words = vec![String::new()];
+    for letter in line.chars() {
+        if words.last().is_some_and(|word| word.len() + letter.len_utf8() > 45) {
+            words.push(String::new());
+        }
+        if let Some(word) = words.last_mut() {
+            word.push(letter);
+        }
+    }
+    words
+        .iter()
+        .map(|word| format!("=?UTF-8?B?{}?=", STANDARD.encode(word)))
+        .collect::<Vec<_>>()
+        .join("\r\n ")
+}
+
+/// Converts a UTC timestamp (`2026-12-22T13:41:57Z`) to the format of an email's `Date` header.
+fn date(time: &str) -> String {
+    let months =
+        ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];
+    let part = |from: usize, to: usize| time.get(from..to).unwrap_or_default();
+    let month = part(5, 7)
+        .parse::<usize>()
+        .ok()
+        .and_then(|number| months.get(number.checked_sub(1)?))
+        .unwrap_or(&"Jan");
+    format!("{} {month} {} {} +0000", part(8, 10), part(0, 4), part(11, 19))
+}
+
+/// Formats addresses for a `From`, `To` or `Cc` header, encoding display names (RFC 2047) apart
+/// from the addresses.
+fn addresses(all: &[String]) -> String {
+    let one = |written: &String| match written.rsplit_once('<') {
+        Some((name, _)) => format!("{} <{}>", header(name.trim()), header(address(written))),
+        None => header(written.trim()),
+    };
+    all.iter().map(one).collect::<Vec<_>>().join(", ")
+}
+
+impl Letter {
+    /// Builds the whole message (RFC 5322). The body is base64-encoded, so that no line of it has a
+    /// special meaning.
+    fn text(&self, subject: &str, body: &str) -> String {
+        let mut head = format!(
+            "From: {}\r\nTo: {}\r\n",
+            addresses(std::slice::from_ref(&self.from)),
+            addresses(&self.to)
+        );
+        if !self.cc.is_empty() {
+            head.push_str(&format!("Cc: {}\r\n", addresses(&self.cc)));
+        }
+        let date = date(&plan::saved::now());
+        let coded = STANDARD.encode(body);
+        let lines: Vec<&str> = coded
+            .as_bytes()
+            .chunks(76)
+            .map(|line| std::str::from_utf8(line).unwrap_or_default())
+            .collect();
+        format!(
+            "{head}Subject: {}\r\nDate: {date}\r\nAuto-Submitted: auto-generated\r\nMIME-Version: 1.0\r\n\
+             Content-Type: text/plain; charset=utf-8\r\nContent-Transfer-Encoding: base64\r\n\r\n{}\r\n",
+            header(subject),
+            lines.join("\r\n")
+        )
+    }
+
+    /// Sends the mail to all recipients, by SMTP or `sendmail`.
+    ///
+    /// # Errors
+    /// An address is invalid, or delivery fails; the message is the server's or that of `sendmail`.
+    pub(super) fn send(&self, subject: &str, body: &str) -> Result<(), String> {
+        let all: Vec<&str> =
+            self.to.iter().chain(&self.cc).chain(&self.bcc).map(|one| address(one)).collect();
+        if let Some(wrong) =
+            all.iter().copied().chain([address(&self.from)]).find(|one| is_unsafe_address(one))
+        {
+            return Err(format!("{wrong:?} is no address"));
+        }
+        let text = self.text(subject, body);
+        match &self.way {
+            Way::Server(server, port, login) => {
+                smtp::send(server, *port, login.as_ref(), address(&self.from), &all, &text)
+            }
+            Way::Sendmail => sendmail(address(&self.from), &all, &text),
+        }
+    }
+}
+
+/// Passes an email to the system's `sendmail`, which every mail server provides.
+fn sendmail(from: &str, to: &[&str], text: &str) -> Result<(), String> {
+    let usual = ["/usr/sbin/sendmail", "/usr/lib/sendmail"];
+    let program = usual
+        .iter()
+        .find(|path| std::path::Path::new(path).exists())
+        .ok_or("there is no program `sendmail`: name a server")?;
+    let mut command = Command::new(program);
+    command
+        .args(["-i", "-f", from, "--"])
+        .args(to)
+        .stdin(Stdio::piped())
+        .stdout(Stdio::null())
+        .stderr(Stdio::piped());
+    let mut process = command.spawn().map_err(|error| error.to_string())?;
+    if let Some(mut input) = process.stdin.take() {
+        input
+            .write_all(text.replace("\r\n", "\n").as_bytes())
+            .map_err(|error| error.to_string())?;
+    }
+    let output = process.wait_with_output().map_err(|error| error.to_string())?;
+    if output.status.success() {
+        Ok(())
+    } else {
+        Err(String::from_utf8_lossy(&output.stderr).trim().to_owned())
+    }
+}
+
+/// Sends an email for each failed task.
+pub struct Mail(pub Letter);
+
+impl Listener for Mail {
+    fn hear(&self, event: &JobEvent, say: &mut dyn FnMut()) {
+        say();
+        let word = match event.name.as_str() {
+            "runner_on_failed" if event.data.get("ignore_errors") != Some(&Json::Bool(true)) => {
+                "Failed"
+            }
+            "runner_on_unreachable" => "Unreachable",
+            _ => return,
+        };
+        let data = &event.data;
+        let result = data.get("res").cloned().unwrap_or_default();
+        let message = result["msg"].as_str().unwrap_or_default();
+        let subject = format!("{word}: {}", message.lines().next().unwrap_or_default());
+        let body = format!(
+            "Playbook: {}\nTask: {}\nModule: {}\nHost: {}\n\n{message}\n\n{word}: {}\n",
+            text(data, "playbook"),
+            task(data),
+            text(data, "task_action"),
+            text(data, "host"),
+            four_spaces(&result)
+        );
+        if let Err(why) = self.0.send(&subject, &body) {
+            regret("the mail on a failed task could not be sent", &why);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn text_stays_text() {
+        let letter = Letter {
+            way: Way::Sendmail,
+            from: "Jürgen <a@example.org>".into(),
+            to: vec!["b@example.org".into()],
+            cc: Vec::new(),
+            bcc: Vec::new(),
+        };
+        let text = letter.text("Failed: x\r\nBcc: c@example.org", ".\r\nQUIT\r\n");
+        assert!(
+            text.contains("\r\nSubject: Failed: x  Bcc: c@example.org\r\n")
+                && !text.contains("\r\nBcc:"),
+            "{text}"
+        );
+        assert!(
+            text.starts_with(
+                "From: =?UTF-8?B?SsO8cmdlbg==?= <a@example.org>\r\nTo: b@example.org\r\n"
+            ),
+            "{text}"
+        );
+        assert!(text.ends_with("\r\n\r\nLg0KUVVJVA0K\r\n"), "{text}");
+        let wrong = Letter { to: vec!["b@example.org\r\nRCPT TO: c".into()], ..letter };
+        assert!(wrong.send("s", "b").is_err_and(|why| why.contains("no address")));
+        assert_eq!(date("2026-12-22T13:41:57Z"), "22 Dec 2026 13:41:57 +0000");
+        assert!(header(&"ä".repeat(40)).lines().all(|line| line.trim().len() <= 75));
+    }
+}

@@ -1,0 +1,182 @@
+//! End-of-run notifications by webhook, Slack or email.
+
+use super::mail::Letter;
+use super::slack::{escaped, has_failed, table};
+use super::{JobEvent, Listener, post, regret, task, text};
+use language::locks::lock;
+use serde_json::{Map, Value as Json, json};
+use std::sync::Mutex;
+
+/// Failure messages are truncated to this many characters.
+const MAX_MESSAGE_CHARS: usize = 500;
+/// The maximum number of failures listed.
+const MAX_LISTED_FAILURES: usize = 20;
+
+/// Which runs trigger a notification.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum When {
+    Always,
+    /// Something changed or failed.
+    Change,
+    Failure,
+}
+
+/// Sends notifications when a run ends.
+pub struct Notices {
+    pub when: When,
+    pub webhook: Option<String>,
+    pub slack: Option<String>,
+    pub mail: Option<Letter>,
+    pub started: String,
+    pub failures: Mutex<Vec<Json>>,
+}
+
+/// Returns the run's status: `failed`, `changed` or `ok`.
+fn status(data: &Map<String, Json>) -> &'static str {
+    let changed =
+        data.get("changed").and_then(Json::as_object).is_some_and(|hosts| !hosts.is_empty());
+    match (has_failed(data), changed) {
+        (true, _) => "failed",
+        (false, true) => "changed",
+        _ => "ok",
+    }
+}
+
+impl Notices {
+    /// Builds the JSON summary of the run for the webhook: status, times, user, counts per host and
+    /// the first failures.
+    fn document(&self, data: &Map<String, Json>) -> Json {
+        let hosts = data.get("processed").and_then(Json::as_object).into_iter().flatten().map(|(host, _)| {
+            let count = |name: &str| data.get(name).and_then(|of| of.get(host)).cloned().unwrap_or_else(|| json!(0));
+            let counts = json!({
+                "ok": count("ok"), "changed": count("changed"), "unreachable": count("dark"), "failed": count("failures"),
+                "skipped": count("skipped"), "rescued": count("rescued"), "ignored": count("ignored"),
+            });
+            (host.clone(), counts)
+        });
+        let hosts: Map<String, Json> = hosts.collect();
+        // Omit failures that a `rescue` block handled.
+        let is_lost = |failure: &&Json| {
+            hosts
+                .get(failure["host"].as_str().unwrap_or_default())
+                .is_some_and(|counts| counts["failed"] != 0 || counts["unreachable"] != 0)
+        };
+        let failures: Vec<Json> = lock(&self.failures)
+            .iter()
+            .filter(is_lost)
+            .take(MAX_LISTED_FAILURES)
+            .cloned()
+            .collect();
+        json!({
+            "playbook": text(data, "playbook"), "status": status(data), "started": self.started, "ended": plan::saved::now(),
+            "user": remote::somebody(), "hosts": hosts, "failures": failures,
+        })
+    }
+
+    /// Sends the run's summary to each configured target (webhook, Slack, mail), and only warns if
+    /// one fails.
+    fn send(&self, data: &Map<String, Json>) {
+        let document = self.document(data);
+        let agent = concat!("engine/", env!("CARGO_PKG_VERSION"));
+        let title = format!(
+            "{} {}",
+            text(data, "playbook"),
+            if status(data) == "ok" { "changed nothing" } else { status(data) }
+        );
+        let failures = document["failures"].as_array().into_iter().flatten();
+        let failures: String = failures
+            .map(|failure| {
+                ["host", "task", "message"]
+                    .map(|name| failure[name].as_str().unwrap_or_default())
+                    .join(": ")
+                    + "\n"
+            })
+            .collect();
+        if let Some(Err(why)) = self.webhook.as_ref().map(|url| post(url, &document, agent, true)) {
+            regret("the webhook could not be told of the run", &why);
+        }
+        let message = || json!({"text": format!("*{}*\n```\n{}{}```", escaped(&title), escaped(&table(data)), escaped(&failures))});
+        if let Some(Err(why)) = self.slack.as_ref().map(|url| post(url, &message(), agent, true)) {
+            regret("the chat could not be told of the run", &why);
+        }
+        if let Some(Err(why)) = self
+            .mail
+            .as_ref()
+            .map(|letter| letter.send(&title, &format!("{}\n{failures}", table(data))))
+        {
+            regret("the mail on the run could not be sent", &why);
+        }
+    }
+}
+
+impl Listener for Notices {
+    fn hear(&self, event: &JobEvent, say: &mut dyn FnMut()) {
+        say();
+        let data = &event.data;
+        match event.name.as_str() {
+            "runner_on_failed" | "runner_on_unreachable"
+                if data.get("ignore_errors") != Some(&Json::Bool(true)) =>
+            {
+                let said = data.get("res").map(|result| &result["msg"]);
+                let message: String = said
+                    .and_then(Json::as_str)
+                    .unwrap_or_default()
+                    .chars()
+                    .take(MAX_MESSAGE_CHARS)
+                    .collect();
+                lock(&self.failures).push(
+                    json!({"host": text(data, "host"), "task": task(data), "message": message}),
+                );
+            }
+            "playbook_on_stats" => {
+                let is_due = match self.when {
+                    When::Always => true,
+                    When::Change => status(data) != "ok",
+                    When::Failure => status(data) == "failed",
+                };
+                if is_due {
+                    self.send(data);
+                }
+            }
+            _ => {}
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_what_stayed_broken_is_named() {
+        let notices = Notices {
+            when: When::Failure,
+            webhook: None,
+            slack: None,
+            mail: None,
+            started: String::new(),
+            failures: Mutex::default(),
+        };
+        for host in ["lost", "rescued"] {
+            let Json::Object(data) =
+                json!({"host": host, "task": "t", "role": "r", "res": {"msg": "no"}})
+            else {
+                return;
+            };
+            notices.hear(&JobEvent { name: "runner_on_failed".into(), data }, &mut || {});
+        }
+        let Json::Object(data) = json!({"playbook": "p", "processed": {"lost": 1, "rescued": 1}, "failures": {"lost": 1}, "rescued": {"rescued": 1}})
+        else {
+            return;
+        };
+        let document = notices.document(&data);
+        assert_eq!(
+            document["failures"],
+            json!([{"host": "lost", "task": "r : t", "message": "no"}])
+        );
+        assert_eq!(
+            (&document["status"], &document["hosts"]["lost"]["failed"]),
+            (&json!("failed"), &json!(1))
+        );
+    }
+}

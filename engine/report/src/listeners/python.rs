@@ -1,0 +1,78 @@
+//! Runs custom callback plugins written in Python.
+
+use super::{JobEvent, Listener, regret};
+use language::locks::lock;
+use language::plugins::callbacks::{Callbacks, Said};
+use serde_json::{Value as Json, json};
+use std::path::PathBuf;
+use std::sync::Mutex;
+use terminal::output::{print_painted, tell_painted};
+
+/// A plugin with its options.
+#[derive(Debug)]
+pub struct Callback {
+    /// The plugin's name in the configuration.
+    pub name: String,
+    pub path: PathBuf,
+    /// Each option's value and documented type, by name.
+    pub options: Json,
+}
+
+/// Forwards events to the plugins, one at a time.
+pub struct PythonCallbacks {
+    process: Mutex<Option<Callbacks>>,
+    /// Whether the first plugin is the stdout callback.
+    speaks: bool,
+}
+
+impl PythonCallbacks {
+    /// Starts the Python process for these callback plugins; `speaks` means that the first is the
+    /// stdout callback. Returns `None` if there are no plugins, or, with a warning, if they cannot
+    /// be started.
+    pub fn start(callbacks: &[Callback], speaks: bool, about: &Json) -> Option<PythonCallbacks> {
+        let near = &callbacks.first()?.path;
+        let all: Vec<Json> = callbacks
+            .iter()
+            .map(|one| json!({"name": one.name, "path": one.path, "options": one.options}))
+            .collect();
+        let mut given = about.clone();
+        given["plugins"] = all.into();
+        match Callbacks::start(near, &given, &mut said) {
+            Ok(process) => Some(PythonCallbacks { process: Mutex::new(Some(process)), speaks }),
+            Err(error) => {
+                regret(
+                    "callback plugins are left out",
+                    &[vec![error.summary.clone()], error.notes.clone()].concat().join(": "),
+                );
+                None
+            }
+        }
+    }
+}
+
+/// Prints a plugin's output to stdout or stderr.
+fn said(said: Said<'_>) {
+    match said {
+        Said::Text(text) => print_painted(text, true),
+        Said::Complaint(text) => tell_painted(text, true),
+        Said::Usual => {}
+    }
+}
+
+impl Listener for PythonCallbacks {
+    fn hear(&self, event: &JobEvent, say: &mut dyn FnMut()) {
+        if !self.speaks {
+            say();
+        }
+        let mut process = lock(&self.process);
+        let Some(callbacks) = process.as_mut() else { return };
+        let mut hear = |heard: Said<'_>| match heard {
+            Said::Usual if self.speaks => say(),
+            other => said(other),
+        };
+        if let Err(error) = callbacks.tell(&event.name, &event.data, &mut hear) {
+            regret("callback plugins hear no more", &error.notes.join(": "));
+            *process = None;
+        }
+    }
+}

@@ -1,0 +1,94 @@
+//! The `slack` callback: posts a message when the run starts, for each play, and when the run ends.
+
+use super::{JobEvent, Listener, post, regret, text};
+use serde_json::{Map, Value as Json, json};
+use std::fmt::Write;
+
+/// Posts messages to a Slack or Slack-compatible webhook.
+pub struct Slack {
+    pub url: String,
+    pub channel: String,
+    pub username: String,
+    pub agent: String,
+    pub validate_certs: bool,
+}
+
+/// Escapes `&`, `<` and `>` for a Slack message (Slack's documentation, "Escaping text").
+pub(super) fn escaped(text: &str) -> String {
+    text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;")
+}
+
+/// Formats the counts per host of a `playbook_on_stats` event as a plain-text table.
+pub(super) fn table(data: &Map<String, Json>) -> String {
+    let hosts: Vec<&String> = data
+        .get("processed")
+        .and_then(Json::as_object)
+        .into_iter()
+        .flatten()
+        .map(|(host, _)| host)
+        .collect();
+    let width = hosts.iter().map(|host| host.chars().count()).max().unwrap_or_default().max(4);
+    let mut out =
+        format!("{:width$}  ok  changed  unreachable  failed  rescued  ignored\n", "host");
+    for host in hosts {
+        let count = |name: &str| {
+            data.get(name).and_then(|of| of.get(host)).and_then(Json::as_u64).unwrap_or_default()
+        };
+        let [ok, changed, dark, failed, rescued, ignored] =
+            ["ok", "changed", "dark", "failures", "rescued", "ignored"].map(count);
+        let _ = writeln!(
+            out,
+            "{host:width$}  {ok:2}  {changed:7}  {dark:11}  {failed:6}  {rescued:7}  {ignored:7}"
+        );
+    }
+    out
+}
+
+/// Returns whether any host failed or was unreachable.
+pub(super) fn has_failed(data: &Map<String, Json>) -> bool {
+    ["failures", "dark"].iter().any(|name| {
+        data.get(*name).and_then(Json::as_object).is_some_and(|hosts| !hosts.is_empty())
+    })
+}
+
+impl Slack {
+    fn send(&self, message: &str, colour: &str) {
+        let message = json!({
+            "channel": self.channel, "username": self.username, "parse": "none",
+            "attachments": [{"fallback": message, "text": message, "color": colour, "mrkdwn_in": ["text", "fallback"]}],
+        });
+        if let Err(why) = post(&self.url, &message, &self.agent, self.validate_certs) {
+            regret("Could not submit message to Slack", &why);
+        }
+    }
+}
+
+impl Listener for Slack {
+    fn hear(&self, event: &JobEvent, say: &mut dyn FnMut()) {
+        say();
+        let name = |name: &str| escaped(text(&event.data, name));
+        match event.name.as_str() {
+            "playbook_on_start" => {
+                self.send(&format!("*Playbook initiated*\n\n*{}*", name("playbook")), "warning")
+            }
+            "playbook_on_play_start" => {
+                self.send(&format!("*Starting play*\n\n*{}*", name("name")), "warning")
+            }
+            "playbook_on_stats" => {
+                let (word, colour) = if has_failed(&event.data) {
+                    ("Failed!", "danger")
+                } else {
+                    ("Success!", "good")
+                };
+                self.send(
+                    &format!(
+                        "*Playbook Complete*\n\n*{word}*\n```\n{}```",
+                        escaped(&table(&event.data))
+                    ),
+                    colour,
+                );
+            }
+            _ => {}
+        }
+    }
+}

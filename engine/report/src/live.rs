@@ -1,0 +1,384 @@
+//! Live output of a run, task by task. Hosts with the same result share a line, and failures are
+//! repeated at the end.
+
+mod ending;
+mod progress;
+mod tally;
+
+use indicatif::MultiProgress;
+use language::locks::lock;
+use plan::event::{Changed, Counts, Event, Observer, Status, TaskName, TaskResult};
+use progress::Progress;
+use protocol::change::{Action, Change};
+use protocol::value::Value;
+use std::collections::HashSet;
+use std::fmt::Write;
+use std::io::IsTerminal;
+use std::sync::{Arc, Mutex};
+use std::time::{Duration, Instant};
+use tally::{Tally, Told};
+use terminal::legible::{self, json, lines};
+use terminal::output::tell;
+use terminal::paint::Paint;
+
+/// Shows a run on standard error.
+pub struct Live {
+    paint: Paint,
+    verbosity: u8,
+    quiet: bool,
+    started: Instant,
+    /// The progress bars, if stderr is a terminal.
+    bars: Option<MultiProgress>,
+    state: Arc<Mutex<State>>,
+}
+
+struct State {
+    progress: Progress,
+    tally: Tally,
+    failures: Vec<ending::Failure>,
+    warnings: Vec<String>,
+    /// True while undeclared resources are being pruned; each one is then listed.
+    prunes: bool,
+    /// Warnings already shown in this run's plan.
+    told_before: HashSet<String>,
+}
+
+impl Live {
+    /// Creates the output. `quiet` shows only progress and failures, for plans, whose changes are
+    /// printed together afterwards.
+    pub fn new(verbosity: u8, quiet: bool) -> Live {
+        let terminal = std::io::stderr().is_terminal();
+        let progress = Progress::new(terminal);
+        let bars = terminal.then(|| progress.bars());
+        let state = State {
+            progress,
+            tally: Tally::default(),
+            failures: Vec::new(),
+            warnings: Vec::new(),
+            prunes: false,
+            told_before: HashSet::new(),
+        };
+        let state = Arc::new(Mutex::new(state));
+        let paint = Paint::stderr();
+        if !terminal {
+            // CI systems kill jobs that are silent for too long.
+            let state = Arc::downgrade(&state);
+            std::thread::spawn(move || {
+                while let Some(state) = state.upgrade() {
+                    let waits = {
+                        let State { progress, tally, .. } = &mut *lock(&state);
+                        progress.waits(tally, paint)
+                    };
+                    drop(state);
+                    waits.into_iter().for_each(|line| tell(&format!("{line}\n")));
+                    std::thread::sleep(Duration::from_secs(1));
+                }
+            });
+        }
+        Live { paint, verbosity, quiet, started: Instant::now(), bars, state }
+    }
+
+    /// Prints a line to stderr, above the progress bars if there are any.
+    fn say(&self, text: &str) {
+        match &self.bars {
+            // Clear the bars, print the line, and redraw them below it.
+            Some(bars) => bars.suspend(|| tell(&format!("{text}\n"))),
+            None => {
+                lock(&self.state).progress.spoke();
+                tell(&format!("{text}\n"));
+            }
+        }
+    }
+
+    fn say_all(&self, lines: Vec<String>) {
+        lines.iter().for_each(|line| self.say(line));
+    }
+
+    /// Starts tracking a new play's hosts, and prints the lines still pending from the previous
+    /// play.
+    fn begin_play(&self, hosts: &[String]) {
+        let mut state = lock(&self.state);
+        let left = state.tally.begin(hosts);
+        state.progress.expect(hosts.len());
+        drop(state);
+        self.say_all(left);
+    }
+
+    /// Shows in the progress display that a host has started a task.
+    fn begin(&self, host: &str, task: &TaskName) {
+        let State { progress, tally, .. } = &mut *lock(&self.state);
+        progress.begin(host, &task.name, tally);
+    }
+
+    /// Records a task's result on a host, and prints its warnings and any result lines that are
+    /// complete.
+    fn done(&self, task: &Arc<TaskName>, host: &str, result: &Arc<TaskResult>) {
+        for warning in &result.warnings {
+            self.warn(&format!("{host}: {warning}"));
+        }
+        let told = self.told(task, result);
+        let mut state = lock(&self.state);
+        let State { progress, tally, failures, .. } = &mut *state;
+        if result.is_failure() {
+            failures.push((host.to_string(), task.clone(), result.clone()));
+        }
+        // Verbose output has a separate line for each host.
+        let (own, shared) = if self.verbosity > 0 { (told, None) } else { (None, told) };
+        let mut lines = tally.pass(host, task.id, &task.name, shared, result.is_failure());
+        lines.extend(own.map(|told| told.line(host)));
+        progress.end(host, tally);
+        drop(state);
+        self.say_all(lines);
+    }
+
+    /// Prints the line of one loop item, with `-v` or for `debug`. Skipped items are not printed.
+    fn item(&self, task: &TaskName, host: &str, result: &TaskResult) {
+        let speaks = is_debug(task, result) && !self.quiet;
+        if self.verbosity == 0 && !speaks || result.status == Status::Skipped {
+            return;
+        }
+        let mut line = format!(
+            "       item  {host}  {}  {}",
+            task.name,
+            result.item.as_deref().unwrap_or_default()
+        );
+        if speaks {
+            let _ = write!(line, "\n{}", debug_message(&result.value));
+        }
+        self.say(&line);
+    }
+
+    /// Builds the result line of a task on a host, or `None` if the verbosity or quiet mode hides
+    /// it.
+    fn told(&self, task: &TaskName, result: &TaskResult) -> Option<Told> {
+        let p = self.paint;
+        let failed = matches!(result.status, Status::Failed | Status::Unreachable);
+        // A loop's messages were already printed per item.
+        let debug = is_debug(task, result) && !result.looped;
+        if self.quiet && self.verbosity == 0 {
+            return None;
+        }
+        let (colour, mark, always): (fn(Paint, &str) -> String, _, _) = match result.status {
+            Status::Failed if result.ignored => (Paint::yellow, "ignored", true),
+            Status::Failed if result.rescued => (Paint::yellow, "rescued", true),
+            Status::Failed => (Paint::red, "failed", true),
+            Status::Unreachable => (Paint::red, "unreachable", true),
+            Status::Unknown => (Paint::cyan, "unknown", result.changed != Changed::No),
+            Status::Skipped => (Paint::dim, "skipped", false),
+            Status::Ok if result.changed != Changed::No => (Paint::yellow, "changed", true),
+            Status::Ok => (Paint::green, "ok", debug),
+        };
+        if !always && self.verbosity == 0 {
+            return None;
+        }
+        let delegate = result
+            .delegate
+            .as_ref()
+            .map(|delegate| format!(" (on {delegate})"))
+            .unwrap_or_default();
+        let mut line = String::new();
+        if debug {
+            let _ = write!(line, "\n{}", debug_message(&result.value));
+        }
+        if failed {
+            // Messages are already escaped, but diagnostics are not.
+            let whole = result.reason();
+            // A fatal failure is printed in full at the end of the run.
+            let reason = match whole.split_once('\n') {
+                Some((first, _)) if self.verbosity == 0 && result.is_failure() => {
+                    &format!("{first} …")
+                }
+                _ => whole,
+            };
+            let _ = write!(
+                line,
+                "\n{}",
+                indented(&if result.problem.is_some() { lines(reason) } else { reason.into() })
+            );
+        }
+        // A task that failed partway may have left changes behind.
+        let half = failed && result.changes.iter().any(Change::lasts);
+        if self.verbosity > 0 || self.quiet || half || lock(&self.state).prunes {
+            self.append_details(&mut line, result);
+        }
+        // Pad before colouring, since colour codes would count towards the width.
+        let mark = colour(p, &format!("{mark:>11}"));
+        Some(Told {
+            troubled: failed,
+            mark,
+            task: format!("{}{delegate}", task.name),
+            text: line,
+            elapsed: result.elapsed,
+        })
+    }
+
+    /// Appends the result's changes to `line`, and from `-vv` on its return value as JSON.
+    fn append_details(&self, line: &mut String, result: &TaskResult) {
+        for change in &result.changes {
+            let sign = match change.action {
+                Action::Create => "+",
+                Action::Update => "~",
+                Action::Delete => "-",
+                Action::Run => "!",
+            };
+            let _ = write!(line, "\n             {sign} {} {}", change.kind, change.name);
+        }
+        if self.verbosity > 1 {
+            let text = serde_json::to_string_pretty(&result.value.to_json()).unwrap_or_default();
+            let _ = write!(line, "\n{}", indented(&json(&text)));
+        }
+    }
+
+    fn warn(&self, text: &str) {
+        self.warn_once(format!("{}: {text}", self.paint.yellow("warning")));
+    }
+
+    fn warn_once(&self, text: String) {
+        let mut state = lock(&self.state);
+        if !state.warnings.contains(&text) {
+            state.warnings.push(text.clone());
+            drop(state);
+            self.say(&text);
+        }
+    }
+
+    /// Hides the progress bars while `ask` prompts the user. Unlike suspending them, this does not
+    /// block hosts that are still running.
+    pub fn without_progress<T>(&self, ask: impl FnOnce() -> T) -> T {
+        let Some(bars) = &self.bars else { return ask() };
+        // If clearing fails, the bars simply stay on the screen.
+        let _ = bars.clear();
+        bars.set_draw_target(progress::draw_target(false));
+        let answer = ask();
+        bars.set_draw_target(progress::draw_target(true));
+        answer
+    }
+
+    /// Suppresses warnings that were already shown.
+    pub fn skip_warnings(&self, told: &[String]) {
+        lock(&self.state).told_before.extend(told.iter().cloned());
+    }
+
+    /// Prints the result lines that still wait for other hosts, and clears the shared progress
+    /// line.
+    pub fn tell_rest(&self) {
+        let mut state = lock(&self.state);
+        let left = state.tally.end();
+        state.progress.finish();
+        drop(state);
+        self.say_all(left);
+    }
+
+    /// Prints pending result lines, then returns the report of all failures with their causes and
+    /// last output. Hosts that failed alike are grouped.
+    pub fn failures(&self) -> String {
+        self.tell_rest();
+        let failures = lock(&self.state).failures.clone();
+        ending::failures(failures, self.paint)
+    }
+
+    /// Returns the final report: the failures, then the totals.
+    pub fn finish(&self, counts: &[(String, Counts)]) -> String {
+        format!(
+            "{}\n{}\n",
+            self.failures(),
+            ending::totals(counts, self.started.elapsed(), self.paint)
+        )
+    }
+}
+
+/// Returns true if this is a successful result of the `debug` module.
+fn is_debug(task: &TaskName, result: &TaskResult) -> bool {
+    playbook::short_name(&task.module) == "debug" && result.status == Status::Ok
+}
+
+/// Returns the output of `debug`: its return values, without those that the engine adds.
+fn debug_message(value: &Value) -> String {
+    let map = value.as_map().cloned().unwrap_or_default();
+    let named = |key: &str| map.get(key).map(Value::to_string).unwrap_or_default();
+    let variables = [named("ansible_loop_var"), named("ansible_index_var")];
+    let mut skip = vec![
+        "changed",
+        "break_when_result",
+        "changed_when_result",
+        "failed",
+        "failed_when_result",
+        "item",
+        "attempts",
+    ];
+    skip.extend(["ansible_loop_var", "ansible_index_var", "ansible_loop"]);
+    skip.extend(variables.iter().map(String::as_str));
+    let shown: Vec<String> = map
+        .iter()
+        .filter(|(k, _)| !skip.contains(&k.as_str().unwrap_or_default()))
+        .map(|(k, v)| {
+            let text = match v {
+                Value::Str(s) => lines(s).into_owned(),
+                v => json(&serde_json::to_string_pretty(&v.to_json()).unwrap_or_default())
+                    .into_owned(),
+            };
+            if k.as_str() == Some("msg") {
+                text
+            } else {
+                format!("{}: {text}", legible::line(&k.to_string()))
+            }
+        })
+        .collect();
+    indented(&shown.join("\n"))
+}
+
+fn indented(text: &str) -> String {
+    text.split_terminator('\n').map(|l| format!("    {l}")).collect::<Vec<_>>().join("\n")
+}
+
+impl Observer for Live {
+    fn is_curious(&self) -> bool {
+        self.verbosity > 0
+    }
+
+    fn observe(&self, event: &Event) {
+        match &crate::escaped_events::escape_event(event) {
+            Event::PlayStarted { hosts, .. } if self.quiet => self.begin_play(hosts),
+            Event::PlayStarted { play, hosts, wave, .. } => {
+                self.begin_play(hosts);
+                lock(&self.state).prunes = false;
+                let hosts = if hosts.len() > 8 {
+                    format!("{} hosts", hosts.len())
+                } else {
+                    hosts.join(", ")
+                };
+                let wave = wave
+                    .as_ref()
+                    .map(|wave| format!(", wave {} of {}", wave.number, wave.of))
+                    .unwrap_or_default();
+                self.say(&format!(
+                    "{} {}",
+                    self.paint.bold(play),
+                    self.paint.dim(&format!("on {hosts}{wave}"))
+                ));
+            }
+            Event::PruneStarted { hosts } if !self.quiet => {
+                self.begin_play(hosts);
+                lock(&self.state).prunes = true;
+                self.say(&self.paint.bold("no longer declared"));
+            }
+            Event::TaskStarted { task, host } => self.begin(host, task),
+            Event::TaskDone { task, host, result } => self.done(task, host, result),
+            Event::ItemDone { task, host, result } => self.item(task, host, result),
+            Event::Retry { task, host, left } if !self.quiet => {
+                self.say(&format!(
+                    "      again  {host}  {}  {left} {} left",
+                    task.name,
+                    if *left == 1 { "try" } else { "tries" }
+                ));
+            }
+            Event::Warning { text, .. } if lock(&self.state).told_before.contains(text) => {}
+            Event::Warning { problem: Some(problem), .. } => {
+                self.warn_once(problem.render_warning(self.paint.colour).trim_end().to_string())
+            }
+            Event::Warning { text, .. } => self.warn(text),
+            Event::Message { host, text } => self.say(&format!("             {host}: {text}")),
+            _ => {}
+        }
+    }
+}

@@ -1,0 +1,220 @@
+//! The final report of a run: failures grouped by cause, and totals per host.
+
+use super::indented;
+use crate::alike::common;
+use crate::plan::text::names;
+use indexmap::{IndexMap, IndexSet};
+use language::printable::brief;
+use plan::event::{Counts, Status, TaskName, TaskResult};
+use protocol::value::Value;
+use std::fmt::Write;
+use std::sync::Arc;
+use std::time::Duration;
+use terminal::legible::{self, lines};
+use terminal::paint::Paint;
+
+/// A longer list of host names is replaced by a count.
+const MAX_HOST_LIST_WIDTH: usize = 50;
+/// The number of summary lines above which all hosts without failures share one line.
+const MAX_SUMMARY_LINES: usize = 10;
+
+/// The start of the hint to fetch a host's key.
+const KEYSCAN: &str = "ssh-keyscan ";
+
+/// A host, its failed task and the result.
+pub(super) type Failure = (String, Arc<TaskName>, Arc<TaskResult>);
+
+/// A host, its failure and the rendered text.
+type RenderedFailure<'a> = (&'a str, &'a Failure, String);
+
+/// Formats all failures with their causes and last output, in task order. Hosts with the same
+/// failure are grouped.
+pub(super) fn failures(mut failures: Vec<Failure>, p: Paint) -> String {
+    // Sort by task, since hosts finish in any order.
+    failures
+        .sort_by(|(a, one, _), (b, other, _)| (one.id, a.len(), a).cmp(&(other.id, b.len(), b)));
+    let mut alike: IndexMap<(u32, String), Vec<RenderedFailure<'_>>> = IndexMap::new();
+    for failure in &failures {
+        let (host, task, result) = failure;
+        let text = failure_text(task, result, p);
+        alike.entry((task.id, common(&text, host))).or_default().push((host, failure, text));
+    }
+    let mut out = String::new();
+    for all in alike.values() {
+        let hosts: Vec<&str> = all.iter().map(|(host, ..)| *host).collect();
+        let (first, (_, task, result), text) = &all[0];
+        let what = if result.status == Status::Unreachable { "unreachable" } else { "failed" };
+        let example = if all.iter().all(|(.., other)| other == text) {
+            String::new()
+        } else {
+            format!(", for example on {first}")
+        };
+        let hosts = legible::line(&names(&hosts)).into_owned();
+        let text = with_all_addresses(text, all.iter().map(|(.., text)| text.as_str()));
+        let _ = write!(out, "\n{}: {hosts}: {}{example}\n{text}", p.red(what), p.bold(&task.name));
+    }
+    out
+}
+
+/// Rewrites the `ssh-keyscan` hint in `text` to list the addresses from all the messages, so that
+/// one command fixes every host. Leaves `text` unchanged if a hint has a port option.
+fn with_all_addresses<'a>(text: &str, all: impl Iterator<Item = &'a str>) -> String {
+    let asked = |text: &'a str| Some(text.split_once(KEYSCAN)?.1.split_once(" >> ")?.0);
+    let addresses: IndexSet<&str> = all.filter_map(asked).collect();
+    // Non-default ports would each need their own option.
+    if addresses.len() < 2 || addresses.iter().any(|address| address.starts_with('-')) {
+        return text.to_owned();
+    }
+    let one = addresses[0];
+    let every = addresses.into_iter().collect::<Vec<_>>().join(" ");
+    text.replacen(&format!("{KEYSCAN}{one} "), &format!("{KEYSCAN}{every} "), 1)
+}
+
+fn failure_text(task: &TaskName, result: &TaskResult, p: Paint) -> String {
+    let mut out = String::new();
+    match &result.problem {
+        Some(problem) => {
+            if problem.place.is_none() {
+                let _ = writeln!(out, "  --> {}", task.place);
+            }
+            out.push_str(&problem.render(p.colour));
+            note_failed_items(&mut out, &result.value);
+        }
+        None => {
+            let _ = writeln!(out, "  --> {}", task.place);
+            let _ =
+                writeln!(out, "{}", indented(result.message.as_deref().unwrap_or("no message")));
+            append_last_output(&mut out, &result.value);
+            if let Some(hint) = &result.hint {
+                let _ = writeln!(out, "hint: {hint}");
+            }
+        }
+    }
+    out
+}
+
+/// Formats one line per group of hosts with the same counts, followed by the overall totals.
+/// Unchanged hosts are only counted.
+pub(super) fn totals(counts: &[(String, Counts)], elapsed: Duration, p: Paint) -> String {
+    let mut groups: IndexMap<String, Vec<(&str, &Counts)>> = IndexMap::new();
+    for (host, c) in counts.iter().filter(|(_, c)| c.changed + c.failed + c.unreachable > 0) {
+        groups.entry(done(c, p)).or_default().push((host, c));
+    }
+    let is_calm =
+        |hosts: &[(&str, &Counts)]| hosts.iter().all(|(_, c)| c.failed + c.unreachable == 0);
+    if groups.len() > MAX_SUMMARY_LINES {
+        let (calm, others): (Vec<_>, Vec<_>) =
+            groups.into_iter().partition(|(_, hosts)| is_calm(hosts));
+        let calm: Vec<_> = calm.into_iter().flat_map(|(_, hosts)| hosts).collect();
+        let changed = || calm.iter().map(|(_, c)| c.changed);
+        let range = changed()
+            .min()
+            .zip(changed().max())
+            .map(|(least, most)| format!("{least} to {most} changed"));
+        groups = range.map(|range| (range, calm)).into_iter().chain(others).collect();
+    }
+    let label = |hosts: &[(&str, &Counts)]| {
+        let names = names(&hosts.iter().map(|(host, _)| *host).collect::<Vec<_>>());
+        if names.chars().count() > MAX_HOST_LIST_WIDTH {
+            format!("{} hosts", hosts.len())
+        } else {
+            names
+        }
+    };
+    let each = |hosts: &[(&str, &Counts)]| if hosts.len() > 1 { " each" } else { "" };
+    let rows: Vec<(String, String)> = groups
+        .iter()
+        .map(|(done, hosts)| (label(hosts), format!("{done}{}", each(hosts))))
+        .collect();
+    let width = rows.iter().map(|(hosts, _)| hosts.chars().count()).max().unwrap_or(0);
+    let mut out = String::new();
+    for (hosts, done) in rows {
+        let _ = writeln!(out, "  {hosts:width$}  {done}");
+    }
+    let sum = |f: fn(&Counts) -> usize| counts.iter().map(|(_, c)| f(c)).sum::<usize>();
+    let (changed, lost) = (
+        sum(|c| c.changed),
+        [(sum(|c| c.failed), "failed"), (sum(|c| c.unreachable), "unreachable")],
+    );
+    let hosts = counts.len();
+    let lost: Vec<String> = lost
+        .iter()
+        .filter(|(n, _)| *n > 0)
+        .map(|(n, what)| p.red(&format!("{n} {what}")))
+        .collect();
+    let verdict = match (lost.is_empty(), changed) {
+        (true, 0) => p.green("no changes"),
+        (true, changed) => p.green(&format!("{changed} changed")),
+        (false, changed) => format!("{changed} changed, {}", lost.join(", ")),
+    };
+    let _ = write!(
+        out,
+        "{hosts} host{}, {verdict}, {:.1}s",
+        if hosts == 1 { "" } else { "s" },
+        elapsed.as_secs_f64()
+    );
+    out
+}
+
+/// Formats one host's counts, such as `5 ok (2 changed), 1 failed`, with failures in red.
+fn done(c: &Counts, p: Paint) -> String {
+    let numbers = [
+        (c.failed, "failed", true),
+        (c.unreachable, "unreachable", true),
+        (c.rescued, "rescued", false),
+        (c.ignored, "ignored", false),
+    ];
+    let told = numbers.iter().filter(|(n, ..)| *n > 0).map(|(n, what, wrong)| {
+        let text = format!("{n} {what}");
+        if *wrong { p.red(&text) } else { text }
+    });
+    let changed = if c.changed > 0 { format!(" ({} changed)", c.changed) } else { String::new() };
+    [format!("{} ok{changed}", c.ok)].into_iter().chain(told).collect::<Vec<_>>().join(", ")
+}
+
+/// Returns the failed items of a loop's result or, without a loop, the result itself if it failed.
+fn failed(value: &Value) -> Vec<Value> {
+    let results = value.get("results").and_then(Value::as_list).map(<[Value]>::to_vec);
+    let results = results.unwrap_or_else(|| vec![value.clone()]);
+    results.into_iter().filter(|v| v.get("failed").is_some_and(Value::truthy)).collect()
+}
+
+/// Appends a `note: failed for the item …` line for each failed loop item.
+fn note_failed_items(out: &mut String, value: &Value) {
+    for label in failed(value).iter().filter_map(|item| item.get("item")) {
+        let _ = writeln!(out, "note: failed for the item {}", brief(label, 60));
+    }
+}
+
+/// Appends, for each failed item or result, the last ten lines of stdout and of stderr that its
+/// message does not already hold.
+fn append_last_output(out: &mut String, value: &Value) {
+    for item in failed(value) {
+        if let Some(label) = item.get("item") {
+            let _ = writeln!(
+                out,
+                "    item {}: {}",
+                brief(label, 60),
+                item.get("msg").map(|m| brief(m, 200)).unwrap_or_default()
+            );
+        }
+        // Messages of programs are made of what they print.
+        let message =
+            lines(item.get("msg").and_then(Value::as_str).unwrap_or_default()).into_owned();
+        for stream in ["stdout", "stderr"] {
+            let Some(text) =
+                item.get(stream).and_then(Value::as_str).filter(|t| !t.trim().is_empty())
+            else {
+                continue;
+            };
+            let text = lines(text);
+            let last: Vec<&str> = text
+                .split_terminator('\n')
+                .filter(|line| line.trim().is_empty() || !message.contains(line))
+                .collect();
+            for line in &last[last.len().saturating_sub(10)..] {
+                let _ = writeln!(out, "    {stream} | {line}");
+            }
+        }
+    }
+}

@@ -1,0 +1,229 @@
+//! Shows progress. A terminal gets one line per active host, or one shared line if there are many
+//! hosts. Logs get a message if a task takes long.
+
+use super::tally::Tally;
+use indicatif::{MultiProgress, ProgressBar, ProgressDrawTarget, ProgressStyle};
+use std::collections::HashMap;
+use std::time::{Duration, Instant};
+use terminal::paint::Paint;
+use terminal::prompt::Screen;
+
+/// The maximum number of hosts that get their own progress lines.
+const MAX_HOST_SPINNERS: usize = 8;
+/// How often the shared progress line is redrawn.
+const REFRESH_INTERVAL: Duration = Duration::from_millis(60);
+/// How long a log stays silent before it reports which hosts the run is waiting for. The delay
+/// doubles after each report.
+const INITIAL_SILENCE_LIMIT: Duration = Duration::from_secs(30);
+
+/// Tracks the active hosts.
+pub(super) struct Progress {
+    bars: MultiProgress,
+    terminal: bool,
+    /// The number of hosts in the play.
+    hosts: usize,
+    active: HashMap<String, Active>,
+    /// The shared progress line, used if there are many hosts.
+    all: Option<ProgressBar>,
+    refreshed: Instant,
+    /// The time of the last output, and the delay before the next `running` line.
+    told: Instant,
+    patience: Duration,
+}
+
+struct Active {
+    task: String,
+    began: Instant,
+    bar: Option<ProgressBar>,
+}
+
+/// Returns where progress bars are drawn: on the terminal, or nowhere.
+pub(super) fn draw_target(visible: bool) -> ProgressDrawTarget {
+    if visible {
+        ProgressDrawTarget::term_like_with_hz(Box::new(Screen::default()), 20)
+    } else {
+        ProgressDrawTarget::hidden()
+    }
+}
+
+impl Progress {
+    pub(super) fn new(terminal: bool) -> Progress {
+        let now = Instant::now();
+        Progress {
+            bars: MultiProgress::with_draw_target(draw_target(terminal)),
+            terminal,
+            hosts: 0,
+            active: HashMap::new(),
+            all: None,
+            refreshed: now,
+            told: now,
+            patience: INITIAL_SILENCE_LIMIT,
+        }
+    }
+
+    /// Returns a handle to the progress bars, so that output can be printed above them.
+    pub(super) fn bars(&self) -> MultiProgress {
+        self.bars.clone()
+    }
+
+    /// Resets the silence timer after output, which postpones the next `running` line in logs.
+    pub(super) fn spoke(&mut self) {
+        (self.told, self.patience) = (Instant::now(), INITIAL_SILENCE_LIMIT);
+    }
+
+    /// Sets the number of hosts in the current play.
+    pub(super) fn expect(&mut self, hosts: usize) {
+        self.hosts = hosts;
+    }
+
+    /// Marks a host as running a task, and updates its spinner or the shared progress line.
+    pub(super) fn begin(&mut self, host: &str, task: &str, tally: &Tally) {
+        let many = self.hosts > MAX_HOST_SPINNERS;
+        let bars = &self.bars;
+        let own = self.terminal && !many;
+        let active = self.active.entry(host.to_owned()).or_insert_with(|| Active {
+            task: String::new(),
+            began: Instant::now(),
+            bar: own.then(|| {
+                let bar = spinner(bars);
+                bar.set_prefix(host.to_owned());
+                bar
+            }),
+        });
+        (active.task, active.began) = (task.to_owned(), Instant::now());
+        if let Some(bar) = &active.bar {
+            bar.reset_elapsed();
+            bar.set_message(task.to_owned());
+        }
+        if self.terminal && many {
+            self.refresh(tally);
+        }
+    }
+
+    /// Marks a host as idle, and removes its spinner or updates the shared progress line.
+    pub(super) fn end(&mut self, host: &str, tally: &Tally) {
+        if let Some(bar) = self.active.remove(host).and_then(|active| active.bar) {
+            bar.finish_and_clear();
+            self.bars.remove(&bar);
+        }
+        if self.all.is_some() {
+            self.refresh(tally);
+        }
+    }
+
+    /// Removes the shared progress line.
+    pub(super) fn finish(&mut self) {
+        if let Some(bar) = self.all.take() {
+            bar.finish_and_clear();
+            self.bars.remove(&bar);
+        }
+    }
+
+    /// Updates the shared progress line: how many hosts have finished the oldest open task, and
+    /// which have not.
+    fn refresh(&mut self, tally: &Tally) {
+        let Some((task, passed, hosts, behind)) =
+            tally.progress().or_else(|| self.initial_progress())
+        else {
+            return;
+        };
+        let left = hosts - passed;
+        // Never throttle the update that names the last remaining hosts.
+        if self.all.is_some() && left > behind.len() && self.refreshed.elapsed() < REFRESH_INTERVAL
+        {
+            return;
+        }
+        let more = if left > behind.len() { ", …" } else { "" };
+        let waiting = if behind.is_empty() {
+            String::new()
+        } else {
+            format!(", waiting for {}{more}", behind.join(", "))
+        };
+        let text = format!("{task}  {passed} of {hosts} hosts{waiting}");
+        let bar = self.all.get_or_insert_with(|| spinner(&self.bars));
+        bar.set_message(text);
+        self.refreshed = Instant::now();
+    }
+
+    /// Returns the progress before any host has finished a task, in the shape of `Tally::progress`.
+    /// Returns `None` if no host is active.
+    fn initial_progress(&self) -> Option<(&str, usize, usize, Vec<&str>)> {
+        let active = self.active.values().next()?;
+        Some((&active.task, 0, self.hosts, Vec::new()))
+    }
+
+    /// Returns a `running` line for logs that names the hosts and the task being waited for, after
+    /// a long silence, else `None`. Each such line doubles the silence needed for the next.
+    pub(super) fn waits(&mut self, tally: &Tally, p: Paint) -> Option<String> {
+        let silent = self.told.elapsed();
+        if silent < self.patience || self.active.is_empty() {
+            return None;
+        }
+        self.patience *= 2;
+        let text = match tally.progress() {
+            Some((task, passed, hosts, behind)) if passed > 0 => {
+                let left = hosts - passed;
+                let behind =
+                    if left > behind.len() { format!("{left} hosts") } else { behind.join(", ") };
+                format!("{behind}  {task}")
+            }
+            _ => {
+                let slowest = self.active.values().min_by_key(|active| active.began)?;
+                let at_it = self.active.iter().filter(|(_, active)| active.task == slowest.task);
+                let mut hosts: Vec<&str> = at_it.map(|(host, _)| host.as_str()).collect();
+                hosts.sort_unstable();
+                let hosts = if hosts.len() > 3 {
+                    format!("{} hosts", hosts.len())
+                } else {
+                    hosts.join(", ")
+                };
+                format!("{hosts}  {}", slowest.task)
+            }
+        };
+        Some(format!(
+            "{}  {text}  {}",
+            p.cyan(&format!("{:>11}", "running")),
+            p.dim(&format!("{}s so far", silent.as_secs()))
+        ))
+    }
+}
+
+fn spinner(bars: &MultiProgress) -> ProgressBar {
+    let style = ProgressStyle::with_template("{spinner} {prefix:.bold}  {wide_msg}  {elapsed}");
+    let bar = bars.add(
+        ProgressBar::new_spinner()
+            .with_style(style.unwrap_or_else(|_| ProgressStyle::default_spinner())),
+    );
+    bar.enable_steady_tick(Duration::from_millis(120));
+    bar
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn logs_tell_whom_a_run_waits_for() {
+        let (mut progress, mut tally) = (Progress::new(false), Tally::default());
+        progress.expect(2);
+        for (host, task) in [("a", "Install"), ("b", "Install"), ("c", "Copy")] {
+            progress.begin(host, task, &tally);
+        }
+        let p = Paint { colour: false };
+        assert_eq!(progress.waits(&tally, p), None);
+        progress.patience = Duration::ZERO;
+        progress.end("b", &tally);
+        assert_eq!(
+            progress.waits(&tally, p).as_deref(),
+            Some("    running  a  Install  0s so far")
+        );
+        tally.begin(&["a", "b", "c"].map(str::to_owned));
+        tally.pass("b", 1, "Install", None, false);
+        assert_eq!(
+            progress.waits(&tally, p).as_deref(),
+            Some("    running  a, c  Install  0s so far")
+        );
+        progress.spoke();
+        assert_eq!(progress.waits(&tally, p), None);
+    }
+}

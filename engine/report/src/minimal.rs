@@ -1,0 +1,194 @@
+//! Output in the style of ad hoc `ansible` commands: one line or one JSON result per host.
+
+use super::ansible::{diff, four_spaces};
+use plan::event::{Changed, Event, Observer, Status, TaskName, TaskResult};
+use playbook::short_name;
+use protocol::value::{Map, Value};
+use terminal::legible::{json, lines};
+use terminal::output::{print, tell};
+use terminal::paint::Paint;
+
+/// Modules whose output is printed verbatim.
+const COMMAND_MODULES: [&str; 4] = ["command", "shell", "raw", "script"];
+
+/// Writes to standard output.
+pub struct Minimal {
+    paint: Paint,
+    /// If true, each host's result is printed on one line.
+    one_line: bool,
+    diff: bool,
+    diff_context: usize,
+}
+
+impl Minimal {
+    /// Creates the output of ad hoc commands. `one_line` is `-o`, and `diff` is `--diff`.
+    pub fn new(one_line: bool, diff: bool) -> Minimal {
+        Minimal {
+            paint: Paint::stdout(),
+            one_line,
+            diff,
+            diff_context: plan::unified_diff::CONTEXT,
+        }
+    }
+
+    /// Sets the number of unchanged lines around each change in a diff.
+    pub fn with_diff_context(self, diff_context: usize) -> Minimal {
+        Minimal { diff_context, ..self }
+    }
+
+    /// Prints a host's result in the ad hoc format, after its diff if `--diff` is on.
+    fn print_result(&self, task: &TaskName, host: &str, result: &TaskResult) {
+        let p = self.paint;
+        if self.diff && !result.hidden {
+            diff::of_result(result, p, self.diff_context).iter().for_each(|d| say(d));
+        }
+        let mut map = result.value.as_map().cloned().unwrap_or_default();
+        if let Some(message) = result
+            .message
+            .as_ref()
+            .filter(|_| !map.contains_key("msg") && result.status != Status::Skipped)
+        {
+            map.insert("msg".into(), message.as_str().into());
+        }
+        let word = match result.status {
+            Status::Failed => "FAILED",
+            Status::Unreachable => "UNREACHABLE",
+            Status::Skipped => return say(&p.cyan(&format!("{host} | SKIPPED"))),
+            _ if matches!(map.get("rc"), Some(Value::Unknown(_))) => {
+                return say(&p.yellow(&format!(
+                    "{host} | would run, and what comes of it is not known before"
+                )));
+            }
+            Status::Ok if result.changed == Changed::No => "SUCCESS",
+            Status::Ok | Status::Unknown => "CHANGED",
+        };
+        // Included tasks print their own results.
+        map.shift_remove("include");
+        map.shift_remove("diff");
+        let is_command = COMMAND_MODULES.contains(&short_name(&task.module))
+            && !map.contains_key("ansible_job_id");
+        let text = match map.get("rc") {
+            Some(rc) if is_command => self.command(host, word, rc, &map),
+            None if is_command && map.contains_key("results") => {
+                self.command(host, word, &Value::Int(-1), &map)
+            }
+            _ => self.whole(host, word, short_name(&task.module), map),
+        };
+        say(&match word {
+            "FAILED" | "UNREACHABLE" => p.red(&text),
+            "CHANGED" => p.yellow(&text),
+            _ => p.green(&text),
+        });
+    }
+
+    /// Formats a command's result as `host | STATUS | rc=N` followed by its output.
+    fn command(&self, host: &str, word: &str, rc: &Value, map: &Map) -> String {
+        let text = |name: &str| {
+            map.get(name).map(|value| lines(&value.to_string()).into_owned()).unwrap_or_default()
+        };
+        if self.one_line {
+            let line = |name: &str| text(name).replace('\n', "\\n");
+            let errors = if text("stderr").is_empty() {
+                String::new()
+            } else {
+                format!(" (stderr) {}", line("stderr"))
+            };
+            return format!("{host} | {word} | rc={rc} | (stdout) {}{errors}", line("stdout"));
+        }
+        format!("{host} | {word} | rc={rc} >>\n{}{}{}", text("stdout"), text("stderr"), text("msg"))
+    }
+
+    /// Formats a result as `host | STATUS => ` followed by its return value as JSON.
+    fn whole(&self, host: &str, word: &str, module: &str, mut map: Map) -> String {
+        let debug: &[&str] = if module == "debug" { &["changed", "ansible_facts"] } else { &[] };
+        for name in ["failed", "exception", "skipped"].iter().chain(debug) {
+            map.shift_remove(*name);
+        }
+        let mut entries: Vec<(Value, Value)> = map.into_iter().collect();
+        entries.sort_by_key(|(name, _)| name.to_string());
+        let result = Value::from(entries.into_iter().collect::<Map>()).to_json();
+        let mark = if matches!(word, "FAILED" | "UNREACHABLE") { "!" } else { "" };
+        let text = match self.one_line {
+            true if mark.is_empty() => four_spaces(&result).replace('\n', ""),
+            true => oneline(&result),
+            false => four_spaces(&result),
+        };
+        format!("{host} | {word}{mark} => {}", json(&text))
+    }
+}
+
+/// Prints a line to stdout.
+fn say(text: &str) {
+    print(&format!("{text}\n"));
+}
+
+/// Formats JSON as the `oneline` callback does: on one line, with a space after colons only.
+fn oneline(json: &serde_json::Value) -> String {
+    use serde_json::Value as J;
+    match json {
+        J::Object(map) => {
+            let entries: Vec<String> = map
+                .iter()
+                .map(|(k, v)| format!("{}: {}", J::from(k.as_str()), oneline(v)))
+                .collect();
+            format!("{{{}}}", entries.join(","))
+        }
+        J::Array(items) => format!("[{}]", items.iter().map(oneline).collect::<Vec<_>>().join(",")),
+        other => other.to_string(),
+    }
+}
+
+impl Observer for Minimal {
+    fn observe(&self, event: &Event) {
+        match &crate::escaped_events::escape_event(event) {
+            Event::TaskDone { task, host, result } if short_name(&task.module) != "meta" => {
+                self.print_result(task, host, result)
+            }
+            Event::Warning { text, .. } => {
+                tell(&format!("{}\n", self.paint.yellow(&format!("[WARNING]: {text}"))))
+            }
+            Event::Message { text, .. } => say(text),
+            _ => {}
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn minimal(one_line: bool) -> Minimal {
+        Minimal { paint: Paint { colour: false }, one_line, diff: false, diff_context: 3 }
+    }
+
+    fn map(pairs: &[(&str, Value)]) -> Map {
+        pairs.iter().map(|(k, v)| (Value::str(k), v.clone())).collect()
+    }
+
+    #[test]
+    fn results_read_as_users_know_them() {
+        let ping =
+            || map(&[("ping", "pong".into()), ("changed", false.into()), ("failed", false.into())]);
+        assert_eq!(
+            minimal(false).whole("h", "SUCCESS", "ping", ping()),
+            "h | SUCCESS => {\n    \"changed\": false,\n    \"ping\": \"pong\"\n}"
+        );
+        assert_eq!(
+            minimal(true).whole("h", "FAILED", "ping", ping()),
+            r#"h | FAILED! => {"changed": false,"ping": "pong"}"#
+        );
+        let shell = map(&[
+            ("stdout", "a\nb".into()),
+            ("stderr", "c".into()),
+            ("msg", "non-zero return code".into()),
+        ]);
+        assert_eq!(
+            minimal(false).command("h", "FAILED", &3.into(), &shell),
+            "h | FAILED | rc=3 >>\na\nbcnon-zero return code"
+        );
+        assert_eq!(
+            minimal(true).command("h", "FAILED", &3.into(), &shell),
+            "h | FAILED | rc=3 | (stdout) a\\nb (stderr) c"
+        );
+    }
+}

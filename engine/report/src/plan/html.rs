@@ -1,0 +1,207 @@
+//! Renders a plan or an apply result as a self-contained HTML page that fetches nothing.
+//!
+//! Names and text from hosts are embedded as JSON in a data block, escaped so that they cannot
+//! close it, and the page's script inserts them only as text. As a second defence, the Content
+//! Security Policy allows only that script, by hash.
+
+mod data;
+mod timeline;
+
+use super::outline::Outline;
+use super::rolling_update;
+use super::rolling_update::Rollout;
+use super::text::summary;
+use base64::Engine;
+use minijinja::{Environment, context};
+use plan::Plan;
+use sha2::{Digest, Sha256};
+use terminal::legible::html;
+pub use timeline::{Timed, Timeline};
+
+const PAGE: &str = include_str!("html/page.html");
+const STYLE: &str = include_str!("html/page.css");
+const SCRIPT: &str = include_str!("html/page.js");
+
+/// The contents of a page.
+pub struct Page<'a> {
+    /// The planned or applied changes.
+    pub plan: &'a Plan,
+    /// A one-line description of the plan's origin.
+    pub about: String,
+    /// The graph as SVG, if it was compiled.
+    pub graph: Option<String>,
+    /// The task timings, after an apply.
+    pub timeline: Option<Timed>,
+}
+
+impl Page<'_> {
+    /// Renders the self-contained HTML page.
+    pub fn render(&self) -> String {
+        let summary = match self.timeline {
+            None => summary(self.plan),
+            Some(_) => done(&summary(self.plan)),
+        };
+        let outline = Outline::of(self.plan);
+        let certain = outline.certainty.told(|task| format!("{} ({})", task.name, task.place)).map(
+            |(certain, deciding)| {
+                let items: String =
+                    deciding.iter().map(|line| format!("<li>{}</li>", html(line))).collect();
+                format!(
+                    "<details id=\"certain\" open><summary>{}</summary><ul>{items}</ul></details>",
+                    html(&certain)
+                )
+            },
+        );
+        let mut environment = Environment::empty();
+        environment.set_auto_escape_callback(|_| minijinja::AutoEscape::None);
+        let graph =
+            self.graph.as_ref().map(|svg| format!("<template id=\"drawing\">{svg}</template>"));
+        let page = environment.render_str(
+            PAGE,
+            context! {
+                title => html(&summary),
+                summary => html(&summary),
+                about => html(&self.about),
+                certain => certain.unwrap_or_default(),
+                waves => rolling_update::of(self.plan).iter().map(rollout).collect::<String>(),
+                graph => graph.unwrap_or_default(),
+                data => data::block(self.plan, &outline, self.timeline.as_ref()),
+                style => STYLE,
+                script => SCRIPT,
+                style_digest => digest(STYLE),
+                script_digest => digest(SCRIPT),
+            },
+        );
+        // The template is built in and all its variables are set, so rendering should not fail.
+        page.unwrap_or_else(|e| e.to_string())
+    }
+}
+
+/// Renders the waves of a play's rolling update as an HTML `<details>` block.
+fn rollout(rollout: &Rollout) -> String {
+    let Rollout { waves, rule, .. } = rollout;
+    let hosts: String = waves.iter().map(|hosts| format!("<li>{}</li>", html(hosts))).collect();
+    let (title, rule) = (html(&rollout.title()), html(rule));
+    format!(
+        "<details class=\"waves\" open><summary>{title}</summary><ol>{hosts}</ol><p class=\"quiet\">{rule}</p></details>\n"
+    )
+}
+
+/// Rewrites a plan's summary for a finished apply: `Plan:` becomes `Applied:`, `to create` becomes
+/// `created`, and so on.
+fn done(summary: &str) -> String {
+    let words = [
+        ("Plan:", "Applied:"),
+        ("to create", "created"),
+        ("to change", "changed"),
+        ("to remove", "removed"),
+        ("to run", "run"),
+    ];
+    words.iter().fold(summary.to_string(), |text, (planned, done)| text.replace(planned, done))
+}
+
+/// Returns the SHA-256 of `text` in base64, for the page's Content Security Policy.
+fn digest(text: &str) -> String {
+    base64::engine::general_purpose::STANDARD.encode(Sha256::digest(text))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use plan::event::{Changed, Status};
+    use plan::{PlannedChange, PlannedField, PlannedPlay, PlannedTask, Row};
+    use protocol::change::Action;
+    use protocol::value::Value;
+
+    const HOSTILE: &str = "</script><script>alert(1)</script><!--\u{2028}&lt;\"'";
+
+    fn plan() -> Plan {
+        let field = |name: &str, diff| PlannedField {
+            name: name.into(),
+            before: HOSTILE.into(),
+            after: Value::Null,
+            diff: Some(diff).filter(|d: &String| !d.is_empty()),
+            partial: None,
+            seal: None,
+        };
+        let fields = vec![
+            field("content", format!("@@ -1 +1 @@\n-a\n+{HOSTILE}\n")),
+            field("mode", String::new()),
+        ];
+        let change = PlannedChange {
+            action: Action::Update,
+            kind: HOSTILE.into(),
+            name: HOSTILE.into(),
+            fields,
+            needed: false,
+            brought_by: None,
+        };
+        let row = Row {
+            status: Status::Ok,
+            changed: Changed::Yes,
+            failed: false,
+            reason: Some(HOSTILE.into()),
+            delegate: None,
+            changes: vec![change],
+        };
+        let task = PlannedTask {
+            name: HOSTILE.into(),
+            module: HOSTILE.into(),
+            place: "site.yaml:1".into(),
+            path: "1/site.yaml:1".into(),
+            handler: false,
+            register: None,
+            hosts: [(HOSTILE.to_string(), row)].into_iter().collect(),
+        };
+        let play = PlannedPlay {
+            name: HOSTILE.into(),
+            hosts: vec![HOSTILE.into(), "quiet".into()],
+            tasks: vec![task],
+            undeclared: false,
+            wave: None,
+        };
+        Plan { plays: vec![play], warnings: vec![HOSTILE.into()], ..Plan::default() }
+    }
+
+    #[test]
+    fn nothing_that_comes_from_hosts_can_run() {
+        let plan = plan();
+        let page =
+            Page { plan: &plan, about: HOSTILE.into(), graph: None, timeline: None }.render();
+        assert_eq!(page.matches("<script").count(), 2, "its data and its own");
+        assert_eq!(page.matches("</script").count(), 2);
+        let block = page
+            .split("id=\"data\">")
+            .nth(1)
+            .and_then(|rest| rest.split("</script>").next())
+            .unwrap();
+        assert!(!block.contains(['<', '>', '&', '\u{2028}']));
+        let data: serde_json::Value = serde_json::from_str(block).unwrap();
+        assert_eq!(
+            data["hosts"][0].as_str().map(terminal::legible::original).as_deref(),
+            Some(HOSTILE),
+            "and yet it is all there"
+        );
+        assert_eq!(data["unchanged"], "quiet");
+        assert!(page.contains(&format!("script-src 'sha256-{}'", digest(SCRIPT))));
+    }
+
+    #[test]
+    fn the_page_names_no_address() {
+        let own = format!("{PAGE}{STYLE}{}", SCRIPT.replace("http://www.w3.org/2000/svg", ""));
+        for word in [
+            "http:",
+            "https:",
+            "//cdn",
+            "@import",
+            "url(",
+            "fetch(",
+            "XMLHttpRequest",
+            "innerHTML",
+            "insertAdjacentHTML",
+            "eval(",
+        ] {
+            assert!(!own.contains(word), "{word}");
+        }
+    }
+}

@@ -1,0 +1,274 @@
+//! The JSON data for the page's script. Hosts with the same rows are grouped, and rows and diffs
+//! are deduplicated.
+
+use super::timeline::Timed;
+use crate::plan::markdown::ranges;
+use crate::plan::outline;
+use crate::plan::outline::{Outline, Section, Sections, Source};
+use indexmap::IndexSet;
+use plan::{Plan, PlannedChange, PlannedField, PlannedTask, Row};
+use protocol::change::Action;
+use protocol::value::Value;
+use serde::{Serialize, Serializer};
+use std::borrow::Cow;
+use std::collections::HashMap;
+use terminal::legible;
+
+#[derive(Serialize)]
+struct Data<'a> {
+    #[serde(serialize_with = "many")]
+    hosts: Vec<&'a str>,
+    plays: Vec<Play<'a>>,
+    tasks: Vec<Task<'a>>,
+    rows: Vec<serde_json::Value>,
+    /// Diffs.
+    #[serde(serialize_with = "many")]
+    texts: Vec<Cow<'a, str>>,
+    groups: Vec<Group>,
+    unchanged: Option<String>,
+    #[serde(serialize_with = "many")]
+    warnings: Vec<&'a str>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    timeline: Option<&'a Timed>,
+}
+
+#[derive(Serialize)]
+struct Play<'a> {
+    #[serde(serialize_with = "one")]
+    name: &'a str,
+    hosts: usize,
+    tasks: Vec<usize>,
+}
+
+/// A task: name, role, module and location.
+#[derive(Serialize)]
+struct Task<'a> {
+    #[serde(serialize_with = "one")]
+    n: &'a str,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    o: Option<Cow<'a, str>>,
+    #[serde(serialize_with = "one")]
+    m: &'a str,
+    #[serde(serialize_with = "one")]
+    p: &'a str,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    h: bool,
+    /// True if the task removes resources that are no longer declared.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    u: bool,
+}
+
+#[derive(Serialize)]
+struct Group {
+    title: String,
+    hosts: Vec<usize>,
+    rows: Vec<usize>,
+}
+
+/// A row: task, action, kind, name, reason, the task that makes it unknown, whether it is a
+/// dependency, delegate, and fields.
+#[derive(Serialize)]
+struct Line<'a> {
+    t: usize,
+    a: &'static str,
+    #[serde(serialize_with = "one")]
+    k: &'a str,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    n: Option<Cow<'a, str>>,
+    /// The script, if the command has several lines.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    s: Option<Cow<'a, str>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    r: Option<Cow<'a, str>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    b: Option<String>,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    x: bool,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    w: Option<Cow<'a, str>>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    f: Vec<Attribute<'a>>,
+}
+
+/// An attribute: its name, and either its old and new values or the index of its diff.
+#[derive(Serialize)]
+struct Attribute<'a> {
+    #[serde(serialize_with = "one")]
+    n: &'a str,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    b: Option<Cow<'a, str>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    a: Option<Cow<'a, str>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    d: Option<usize>,
+}
+
+/// Serialises a single-line string with control and invisible characters escaped, which the page
+/// does not do itself.
+fn one<S: Serializer>(text: &str, serializer: S) -> Result<S::Ok, S::Error> {
+    serializer.serialize_str(&legible::line(text))
+}
+
+/// Serialises a list of strings with control and invisible characters escaped, keeping line breaks.
+fn many<S: Serializer, T: AsRef<str>>(texts: &[T], serializer: S) -> Result<S::Ok, S::Error> {
+    serializer.collect_seq(texts.iter().map(|text| legible::lines(text.as_ref())))
+}
+
+/// Returns the data as JSON that is safe inside a `<script>` element: characters that could end the
+/// element or a JavaScript line are escaped.
+pub(crate) fn block(plan: &Plan, outline: &Outline<'_>, timeline: Option<&Timed>) -> String {
+    // Plain data with string keys always serialises.
+    let json = serde_json::to_string(&data(plan, outline, timeline)).unwrap_or_default();
+    let mut out = String::with_capacity(json.len() + json.len() / 16);
+    for c in json.chars() {
+        match c {
+            '<' | '>' | '&' | '\u{2028}' | '\u{2029}' => {
+                out.push_str(&format!("\\u{:04x}", u32::from(c)))
+            }
+            c => out.push(c),
+        }
+    }
+    out
+}
+
+/// Builds the data for the page's script, with equal rows and diffs stored once and hosts grouped
+/// by the rows that they share.
+fn data<'a>(plan: &'a Plan, outline: &Outline<'a>, timeline: Option<&'a Timed>) -> Data<'a> {
+    let hosts: IndexSet<&str> = plan.hosts().into_iter().collect();
+    let (mut plays, mut tasks) = (Vec::new(), Vec::new());
+    let (mut rows, mut texts) = (IndexSet::new(), IndexSet::new());
+    let mut of_host: HashMap<&str, Vec<usize>> = HashMap::new();
+    for play in &plan.plays {
+        let first = tasks.len();
+        for task in &play.tasks {
+            let number = tasks.len();
+            let Source { name, place } = outline.source(task);
+            let role = outline::role(task).0.map(legible::line);
+            tasks.push(Task {
+                n: name,
+                o: role,
+                m: &task.module,
+                p: place,
+                h: task.handler,
+                u: play.undeclared,
+            });
+            for (host, row) in &task.hosts {
+                for line in lines(number, task, row, outline, &mut texts) {
+                    let (at, _) =
+                        rows.insert_full(serde_json::to_string(&line).unwrap_or_default());
+                    of_host.entry(host).or_default().push(at);
+                }
+            }
+        }
+        plays.push(Play {
+            name: &play.name,
+            hosts: play.hosts.len(),
+            tasks: (first..tasks.len()).collect(),
+        });
+    }
+    let all =
+        Sections::of(hosts.iter().map(|host| (*host, of_host.remove(host).unwrap_or_default())));
+    let group = |section: &Section<'_>| Group {
+        title: legible::line(&ranges(&section.hosts)).into_owned(),
+        rows: all.told_in(section).into_iter().copied().collect(),
+        hosts: section.hosts.iter().filter_map(|host| hosts.get_index_of(host)).collect(),
+    };
+    Data {
+        groups: all.sections.iter().map(group).collect(),
+        hosts: hosts.iter().copied().collect(),
+        plays,
+        tasks,
+        rows: rows.iter().filter_map(|line| serde_json::from_str(line).ok()).collect(),
+        texts: texts.into_iter().collect(),
+        unchanged: Some(legible::line(&ranges(&all.silent)).into_owned())
+            .filter(|names| !names.is_empty()),
+        warnings: plan.warnings.iter().map(String::as_str).collect(),
+        timeline,
+    }
+}
+
+/// Converts the planned result of task `number` on one host into rows of the page: one per change,
+/// and one for a failure or for an unknown result without changes. Adds diffs to `texts`.
+fn lines<'a>(
+    number: usize,
+    task: &'a PlannedTask,
+    row: &'a Row,
+    outline: &Outline<'a>,
+    texts: &mut IndexSet<Cow<'a, str>>,
+) -> Vec<Line<'a>> {
+    let (about, why) = match &row.reason {
+        // Split off the general cause, which becomes a heading shared by many rows.
+        Some(reason) if row.is_unknown() => outline::split(reason),
+        reason => ("", reason.as_deref().unwrap_or_default()),
+    };
+    let about = || Some(legible::line(about)).filter(|about| !about.is_empty());
+    let reason = || Some(legible::lines(why)).filter(|why| !why.is_empty());
+    let by = || {
+        outline
+            .certainty
+            .decides(outline.source(task), row)
+            .map(|by| legible::line(&format!("{} ({})", by.name, by.place)).into_owned())
+    };
+    let delegate = || row.delegate.as_deref().map(legible::line);
+    let bare = |a| Line {
+        t: number,
+        a,
+        k: &task.module,
+        n: about(),
+        s: None,
+        r: reason(),
+        b: by(),
+        x: false,
+        w: delegate(),
+        f: Vec::new(),
+    };
+    if row.failed {
+        return vec![bare("failed")];
+    }
+    // Changes made before the failure are listed below it.
+    let forgiven = (row.is_forgiven() && row.reason.is_some()).then(|| bare("failed"));
+    if row.is_unknown() && row.changes.is_empty() {
+        return vec![bare("unknown")];
+    }
+    let mut of = |change: &'a PlannedChange| Line {
+        t: number,
+        a: if row.is_unknown() { "unknown" } else { word(change.action) },
+        k: &change.kind,
+        n: Some(legible::line(outline::script(change).map_or(&change.name, |_| "")))
+            .filter(|name| !name.is_empty())
+            .or_else(about),
+        s: outline::script(change).map(legible::lines),
+        r: reason()
+            .or_else(|| change.mark().map(|mark| Cow::Owned(legible::line(&mark).into_owned())))
+            .or_else(|| change.doubt().map(Cow::Borrowed)),
+        b: by(),
+        x: change.needed,
+        w: delegate(),
+        f: change.telling().map(|field| attribute(field, texts)).collect(),
+    };
+    forgiven.into_iter().chain(row.changes.iter().map(&mut of)).collect()
+}
+
+/// Converts a changed field for the page: its values before and after, or the index of its diff,
+/// which is added to `texts`.
+fn attribute<'a>(field: &'a PlannedField, texts: &mut IndexSet<Cow<'a, str>>) -> Attribute<'a> {
+    let value = |value: &'a Value| (!matches!(value, Value::Null)).then(|| legible::value(value));
+    match outline::diff(field) {
+        Some(diff) => {
+            Attribute { n: &field.name, b: None, a: None, d: Some(texts.insert_full(diff).0) }
+        }
+        None => {
+            let before = if outline::is_open(&field.before) { None } else { value(&field.before) };
+            Attribute { n: &field.name, b: before, a: value(&field.after), d: None }
+        }
+    }
+}
+
+fn word(action: Action) -> &'static str {
+    match action {
+        Action::Create => "create",
+        Action::Update => "update",
+        Action::Delete => "delete",
+        Action::Run => "run",
+    }
+}

@@ -1,0 +1,72 @@
+//! Records when each task ran on each host.
+
+use indexmap::IndexMap;
+use language::locks::lock;
+use plan::event::{Changed, Event, Observer};
+use serde::Serialize;
+use std::sync::Mutex;
+use std::time::Instant;
+use terminal::legible::line;
+
+/// An observer that records task timings.
+pub struct Timeline {
+    started: Instant,
+    lanes: Mutex<IndexMap<String, Vec<Span>>>,
+}
+
+/// A task's name, its start and duration in seconds, and its outcome: `yes` for changed, `bad` for
+/// failed, or empty.
+#[derive(Debug, Clone, Serialize)]
+struct Span(String, f64, f64, &'static str);
+
+/// Task timings by host.
+#[derive(Debug, Clone, Serialize)]
+pub struct Timed {
+    whole: f64,
+    lanes: Vec<Lane>,
+}
+
+#[derive(Debug, Clone, Serialize)]
+struct Lane {
+    host: String,
+    spans: Vec<Span>,
+}
+
+impl Timeline {
+    /// Creates a timeline that starts now.
+    pub fn starting() -> Timeline {
+        Timeline { started: Instant::now(), lanes: Mutex::default() }
+    }
+
+    /// Returns a snapshot of the task timings per host, with the total time so far.
+    pub fn timed(&self) -> Timed {
+        let lanes = lock(&self.lanes)
+            .iter()
+            .map(|(host, spans)| Lane { host: line(host).into_owned(), spans: spans.clone() })
+            .collect();
+        Timed { whole: self.started.elapsed().as_secs_f64(), lanes }
+    }
+}
+
+impl Observer for Timeline {
+    fn is_curious(&self) -> bool {
+        false
+    }
+
+    fn observe(&self, event: &Event) {
+        let Event::TaskDone { task, host, result } = event else { return };
+        let took = result.elapsed.as_secs_f64();
+        let began = (self.started.elapsed().as_secs_f64() - took).max(0.0);
+        let what = match (result.is_failure(), result.changed) {
+            (true, _) => "bad",
+            (false, Changed::Yes) => "yes",
+            _ => "",
+        };
+        lock(&self.lanes).entry(host.clone()).or_default().push(Span(
+            line(&task.name).into_owned(),
+            began,
+            took,
+            what,
+        ));
+    }
+}

@@ -1,0 +1,143 @@
+//! Renders a plan as JUnit XML for CI systems: one suite per play, and one test case per task and
+//! host.
+//!
+//! The format has no formal standard, so this uses only what Jenkins and GitLab read: `testsuites`,
+//! `testsuite`, and `testcase` with `failure`, `skipped` and `system-out`.
+
+use plan::event::Status;
+use plan::{Plan, PlannedChange, Row};
+use protocol::change::Action;
+use std::fmt::Write;
+use terminal::legible::xml;
+
+/// Renders the plan as XML.
+pub fn render(plan: &Plan) -> String {
+    let mut out = String::from(
+        "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuites name=\"engine plan\">\n",
+    );
+    for play in &plan.plays {
+        let rows = || play.tasks.iter().flat_map(|task| task.hosts.values());
+        let (tests, failures) = (rows().count(), rows().filter(|row| row.failed).count());
+        let skipped = rows().filter(|row| row.status == Status::Skipped).count();
+        let name = xml(&play.name);
+        let _ = writeln!(
+            out,
+            "  <testsuite name=\"{name}\" tests=\"{tests}\" failures=\"{failures}\" skipped=\"{skipped}\">"
+        );
+        for task in &play.tasks {
+            for (host, row) in &task.hosts {
+                let (name, host, place) = (xml(&task.name), xml(host), xml(&task.place));
+                let _ = write!(out, "    <testcase name=\"{name} ({place})\" classname=\"{host}\"");
+                let inside = inside(row);
+                let _ = if inside.is_empty() {
+                    writeln!(out, "/>")
+                } else {
+                    writeln!(out, ">{inside}</testcase>")
+                };
+            }
+        }
+        out.push_str("  </testsuite>\n");
+    }
+    out.push_str("</testsuites>\n");
+    out
+}
+
+/// Returns the XML inside a row's `<testcase>`: a failure, a skip, or its changes as
+/// `<system-out>`. Is empty if there is nothing to report.
+fn inside(row: &Row) -> String {
+    let reason = xml(row.reason.as_deref().unwrap_or_default());
+    if row.failed {
+        return format!("<failure message=\"{reason}\"/>");
+    }
+    if row.status == Status::Skipped {
+        return "<skipped/>".into();
+    }
+    let mut said: Vec<String> = row.changes.iter().map(told).collect();
+    if row.is_forgiven() {
+        said.insert(0, reason.clone());
+    }
+    if row.is_unknown() {
+        said.push(format!("known after apply: {reason}"));
+    }
+    if said.is_empty() {
+        String::new()
+    } else {
+        format!("<system-out>{}</system-out>", said.join("\n"))
+    }
+}
+
+/// Describes a change as XML-escaped text, such as `create file /etc/motd`.
+fn told(change: &PlannedChange) -> String {
+    let verb = match change.action {
+        Action::Create => "create",
+        Action::Update => "change",
+        Action::Delete => "remove",
+        Action::Run => "run",
+    };
+    xml(&format!("{verb} {} {}", change.kind, change.name))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use plan::event::Changed;
+    use plan::{PlannedPlay, PlannedTask};
+
+    #[test]
+    fn a_plan_for_a_ci_system() {
+        let row = |status, failed, reason: Option<&str>, changes| Row {
+            status,
+            changed: Changed::Yes,
+            failed,
+            reason: reason.map(String::from),
+            delegate: None,
+            changes,
+        };
+        let change = PlannedChange {
+            action: Action::Create,
+            kind: "file".into(),
+            name: "/a&b\u{1b}".into(),
+            fields: Vec::new(),
+            needed: false,
+            brought_by: None,
+        };
+        let hosts = [
+            ("a", row(Status::Ok, false, None, vec![change])),
+            ("b", row(Status::Failed, true, Some("no \"space\"\nleft"), Vec::new())),
+            ("c", row(Status::Skipped, false, None, Vec::new())),
+            ("d", row(Status::Unknown, false, Some("depends on r.rc"), Vec::new())),
+            ("e", row(Status::Ok, false, None, Vec::new())),
+        ];
+        let task = PlannedTask {
+            name: "<Write>".into(),
+            module: "copy".into(),
+            place: "site.yaml:3".into(),
+            path: "1/site.yaml:3".into(),
+            handler: false,
+            register: None,
+            hosts: hosts.into_iter().map(|(host, row)| (host.to_string(), row)).collect(),
+        };
+        let plan = Plan {
+            plays: vec![PlannedPlay {
+                name: "Web".into(),
+                hosts: Vec::new(),
+                tasks: vec![task],
+                undeclared: false,
+                wave: None,
+            }],
+            ..Plan::default()
+        };
+        insta::assert_snapshot!(render(&plan), @r#"
+        <?xml version="1.0" encoding="UTF-8"?>
+        <testsuites name="engine plan">
+          <testsuite name="Web" tests="5" failures="1" skipped="1">
+            <testcase name="&lt;Write&gt; (site.yaml:3)" classname="a"><system-out>create file /a&amp;b\u{1b}</system-out></testcase>
+            <testcase name="&lt;Write&gt; (site.yaml:3)" classname="b"><failure message="no &quot;space&quot;&#10;left"/></testcase>
+            <testcase name="&lt;Write&gt; (site.yaml:3)" classname="c"><skipped/></testcase>
+            <testcase name="&lt;Write&gt; (site.yaml:3)" classname="d"><system-out>known after apply: depends on r.rc</system-out></testcase>
+            <testcase name="&lt;Write&gt; (site.yaml:3)" classname="e"/>
+          </testsuite>
+        </testsuites>
+        "#);
+    }
+}

@@ -1,0 +1,482 @@
+//! The format-independent structure of a rendered plan. Hosts that share a change are grouped,
+//! changes are listed under their role and task, and results known only after apply are listed
+//! under their reason.
+
+use super::certainty::Certainty;
+use crate::alike::{common, without_name};
+use host::files::content::wanted::{AS_DECLARED, is_shown_digest};
+use indexmap::{IndexMap, IndexSet};
+use plan::unified_diff::unified;
+use plan::{Plan, PlannedChange, PlannedField, PlannedTask, Row};
+use protocol::change::{Action, Partial};
+use protocol::value::Value;
+use std::borrow::Cow;
+use std::collections::HashMap;
+use std::hash::Hash;
+
+/// If a task changes more resources than this on a host, as when unpacking an archive, its list of
+/// new resources is truncated.
+const MANY: usize = 200;
+/// The number of new resources shown in a truncated list.
+const FIRST: usize = 20;
+/// Longer values get their own line.
+pub(crate) const SHORT: usize = 60;
+/// The placeholder for a value that a plan cannot know.
+const KNOWN_AFTER_APPLY: &str = "(known after apply)";
+
+/// A task's rendered result on one host. Summaries are equal if they render the same.
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
+pub(crate) struct TaskSummary<'a> {
+    /// The heading it appears under.
+    pub(crate) group: Group<'a>,
+    /// The task.
+    pub(crate) task: Source<'a>,
+    /// True if the task failed on the host.
+    pub(crate) failed: bool,
+    /// The rendered changes.
+    pub(crate) said: String,
+}
+
+/// A task's name and location, for display.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub(crate) struct Source<'a> {
+    /// The task's name, without its role.
+    pub(crate) name: &'a str,
+    /// The shortened `file:line`.
+    pub(crate) place: &'a str,
+}
+
+impl<'a> Source<'a> {
+    /// Returns a task's name without its role, and its location with the prefix `folder` removed.
+    pub(crate) fn of(task: &'a PlannedTask, folder: &str) -> Source<'a> {
+        Source { name: role(task).1, place: task.place.strip_prefix(folder).unwrap_or(&task.place) }
+    }
+}
+
+/// The heading that tasks are grouped under.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub(crate) enum Group<'a> {
+    /// Tasks directly in the play.
+    Play,
+    /// Tasks of a role.
+    Role(&'a str),
+    /// Resources that the project no longer declares.
+    Undeclared,
+    /// Tasks that are known only after apply: the reason, and the task that causes it.
+    Open(&'a str, Option<Source<'a>>),
+}
+
+/// A set of hosts, and the indices of the entries that exactly these hosts share.
+pub(crate) struct Section<'a> {
+    pub(crate) hosts: Vec<&'a str>,
+    pub(crate) told: Vec<usize>,
+}
+
+/// The deduplicated entries of all hosts, grouped into sections.
+pub(crate) struct Sections<'a, T> {
+    pub(crate) told: IndexSet<T>,
+    pub(crate) sections: Vec<Section<'a>>,
+    /// Hosts with nothing to report.
+    pub(crate) silent: Vec<&'a str>,
+}
+
+impl<'a, T: Hash + Eq> Sections<'a, T> {
+    /// Groups the entries of hosts into sections, one for each set of hosts that shares entries.
+    /// Hosts without entries go to `silent`.
+    pub(crate) fn of(hosts: impl IntoIterator<Item = (&'a str, Vec<T>)>) -> Sections<'a, T> {
+        let (mut told, mut silent) = (IndexSet::new(), Vec::new());
+        let mut shared: IndexMap<(usize, usize), Vec<&str>> = IndexMap::new();
+        for (host, all) in hosts {
+            if all.is_empty() {
+                silent.push(host);
+            }
+            // An entry that occurs twice on a host is listed twice.
+            let mut times: HashMap<usize, usize> = HashMap::new();
+            for one in all {
+                let (number, _) = told.insert_full(one);
+                let time = times.entry(number).or_default();
+                shared.entry((number, *time)).or_default().push(host);
+                *time += 1;
+            }
+        }
+        let mut sections: IndexMap<Vec<&str>, Vec<usize>> = IndexMap::new();
+        shared
+            .into_iter()
+            .for_each(|((number, _), hosts)| sections.entry(hosts).or_default().push(number));
+        Sections {
+            told,
+            sections: sections.into_iter().map(|(hosts, told)| Section { hosts, told }).collect(),
+            silent,
+        }
+    }
+
+    /// Returns the entries of a section, in order.
+    pub(crate) fn told_in(&self, section: &Section<'_>) -> Vec<&T> {
+        section.told.iter().filter_map(|number| self.told.get_index(*number)).collect()
+    }
+}
+
+/// A plan, with the plan-wide data needed to render it.
+pub(crate) struct Outline<'a> {
+    plan: &'a Plan,
+    /// The prefix to strip from task locations.
+    folder: &'a str,
+    pub(crate) certainty: Certainty<'a>,
+    /// Things that may create a resource before its task does. Each is printed once, as a numbered
+    /// footnote.
+    bringing: IndexSet<&'a str>,
+}
+
+impl<'a> Outline<'a> {
+    /// Prepares a plan for rendering, with task locations relative to the project directory.
+    pub(crate) fn of(plan: &'a Plan) -> Outline<'a> {
+        Outline::from(plan, folder(plan))
+    }
+
+    /// Prepares a plan for rendering with task locations unshortened, since its entries may come
+    /// from several projects.
+    pub(crate) fn of_several(plan: &'a Plan) -> Outline<'a> {
+        Outline::from(plan, "")
+    }
+
+    fn from(plan: &'a Plan, folder: &'a str) -> Outline<'a> {
+        let rows =
+            plan.plays.iter().flat_map(|play| &play.tasks).flat_map(|task| task.hosts.values());
+        let bringing = rows
+            .flat_map(|row| &row.changes)
+            .filter_map(|change| change.brought_by.as_deref())
+            .collect();
+        Outline { plan, folder, certainty: Certainty::of(plan, folder), bringing }
+    }
+
+    /// Returns the footnote mark, such as `[1]`, of a change that something else may make before
+    /// its task does.
+    pub(crate) fn note(&self, change: &PlannedChange) -> Option<String> {
+        let number = self.bringing.get_index_of(change.brought_by.as_deref()?)?;
+        Some(format!("[{}]", number + 1))
+    }
+
+    /// Returns the footnotes that the marks of `note` refer to.
+    pub(crate) fn notes(&self) -> impl Iterator<Item = String> {
+        let note = |(number, by): (usize, &&str)| {
+            format!(
+                "[{}] {by} may do this already; apply then changes only what differs",
+                number + 1
+            )
+        };
+        self.bringing.iter().enumerate().map(note)
+    }
+
+    /// Returns a task's name and short `file:line`, for display.
+    pub(crate) fn source(&self, task: &'a PlannedTask) -> Source<'a> {
+        Source::of(task, self.folder)
+    }
+
+    /// Summarises each task that has something to report on each host, and groups the hosts that
+    /// share summaries. `say` renders the changes of one task on one host.
+    pub(crate) fn sections(
+        &self,
+        say: impl Fn(&TaskSummary<'a>, &'a PlannedTask, &'a Row) -> String,
+    ) -> Sections<'a, TaskSummary<'a>> {
+        let Outline { plan, folder, certainty, .. } = self;
+        let of_row = |undeclared: bool, task: &'a PlannedTask, row: &'a Row| {
+            let source = Source::of(task, folder);
+            let group = match (undeclared, role(task).0) {
+                _ if row.is_unknown() => Group::Open(
+                    split(row.reason.as_deref().unwrap_or_default()).1,
+                    certainty.decides(source, row),
+                ),
+                (true, _) => Group::Undeclared,
+                (false, Some(role)) => Group::Role(role),
+                (false, None) => Group::Play,
+            };
+            let mut told =
+                TaskSummary { group, task: source, failed: row.failed, said: String::new() };
+            told.said = say(&told, task, row);
+            told
+        };
+        let of_host = |host| {
+            let rows = plan.plays_of(host).flat_map(|(undeclared, rows)| {
+                rows.into_iter().map(move |(task, row)| (undeclared, task, row))
+            });
+            let rows = rows.filter(|(.., row)| {
+                row.says_anything() || row.is_forgiven() && row.reason.is_some()
+            });
+            (host, rows.map(|(undeclared, task, row)| of_row(undeclared, task, row)).collect())
+        };
+        Sections::of(share_names(plan.hosts().into_iter().map(of_host)))
+    }
+}
+
+/// The indices of a summary: unchanged, and with the host's name replaced if it occurs.
+type SummaryIndices = (usize, Option<usize>);
+
+/// Replaces each host's name with `{{ inventory_hostname }}` if that lets more hosts share a
+/// summary.
+fn share_names<'a>(
+    all: impl Iterator<Item = (&'a str, Vec<TaskSummary<'a>>)>,
+) -> impl Iterator<Item = (&'a str, Vec<TaskSummary<'a>>)> {
+    // Store each summary once with its host count, since there may be thousands of hosts.
+    let mut texts: IndexMap<TaskSummary<'a>, usize> = IndexMap::new();
+    let mut keep = |told: TaskSummary<'a>| {
+        let entry = texts.entry(told);
+        let number = entry.index();
+        *entry.or_default() += 1;
+        number
+    };
+    let mut number = |host: &str, told: TaskSummary<'a>| {
+        // In failures, such as for unreachable hosts, IP addresses are normalised too.
+        let said = if told.failed {
+            Some(common(&told.said, host))
+        } else {
+            without_name(&told.said, host)
+        };
+        let named = said.map(|said| keep(TaskSummary { said, ..told }));
+        (keep(told), named)
+    };
+    let hosts: Vec<(&str, Vec<SummaryIndices>)> = all
+        .map(|(host, tasks)| (host, tasks.into_iter().map(|told| number(host, told)).collect()))
+        .collect();
+    hosts.into_iter().map(move |(host, tasks)| {
+        let chosen = |(own, named): SummaryIndices| {
+            named.filter(|named| texts[*named] > texts[own]).unwrap_or(own)
+        };
+        (
+            host,
+            tasks
+                .into_iter()
+                .filter_map(|task| texts.get_index(chosen(task)).map(|(told, _)| told.clone()))
+                .collect(),
+        )
+    })
+}
+
+/// Groups task summaries under their headings: known ones in their order, then those known only
+/// after apply, by reason.
+pub(crate) fn grouped<'t, 'a>(
+    told: Vec<&'t TaskSummary<'a>>,
+) -> Vec<(Group<'a>, Vec<&'t TaskSummary<'a>>)> {
+    let (open, known): (Vec<_>, Vec<_>) =
+        told.into_iter().partition(|told| matches!(told.group, Group::Open(..)));
+    let mut groups: Vec<(Group<'a>, Vec<&TaskSummary<'a>>)> = Vec::new();
+    for one in known {
+        match groups.last_mut().filter(|(group, _)| *group == one.group) {
+            Some((_, all)) => all.push(one),
+            None => groups.push((one.group, vec![one])),
+        }
+    }
+    let mut reasons: IndexMap<Group<'a>, Vec<&TaskSummary<'a>>> = IndexMap::new();
+    open.into_iter().for_each(|one| reasons.entry(one.group).or_default().push(one));
+    groups.extend(reasons);
+    groups
+}
+
+/// Splits a task's name into role and name. A name can itself contain a colon, so the prefix is
+/// only a role if it appears in the task's path.
+pub(crate) fn role(task: &PlannedTask) -> (Option<&str>, &str) {
+    let named = task.name.split_once(" : ").filter(|(role, _)| {
+        let last = role.rsplit(['/', '.']).next().unwrap_or(role);
+        task.place.split('/').any(|part| part == last)
+    });
+    named.map_or((None, &task.name), |(role, name)| (Some(role), name))
+}
+
+/// Returns the directory common to all task locations, which is the project's, if they are
+/// absolute. Relative locations are already short.
+fn folder(plan: &Plan) -> &str {
+    let places = || plan.plays.iter().flat_map(|play| &play.tasks).map(|task| task.place.as_str());
+    if places().any(|place| !place.starts_with('/')) {
+        return "";
+    }
+    // For a role's file, use the directory above `roles`, even if the plan contains no other files.
+    let project = |place| -> &str {
+        let place: &str = place;
+        &place[..place.find("/roles/").or_else(|| place.rfind('/')).map_or(0, |at| at + 1)]
+    };
+    let common = places().map(project).reduce(|one, other| {
+        let same = one.bytes().zip(other.bytes()).take_while(|(a, b)| a == b).count();
+        &one[..one.as_bytes()[..same].iter().rposition(|byte| *byte == b'/').map_or(0, |at| at + 1)]
+    });
+    common.filter(|folder| folder.len() > 1).unwrap_or_default()
+}
+
+/// Splits the reason why a result is unknown into its subject (such as a path; possibly empty) and
+/// the general cause that other rows may share.
+pub(crate) fn split(reason: &str) -> (&str, &str) {
+    if let Some(at) = reason.find(" may be made by ") {
+        return (&reason[..at], &reason[at + 1..]);
+    }
+    let first = reason.strip_suffix(')').filter(|reason| reason.ends_with(" comes first"));
+    first.and_then(|reason| reason.rsplit_once(" (")).unwrap_or(("", reason))
+}
+
+/// One entry in the list of a task's changes on a host.
+pub(crate) enum Entry<'a> {
+    /// A resource.
+    Change(&'a PlannedChange),
+    /// Packages that are installed or change version together, and the number of additional
+    /// dependencies.
+    Packages(Action, Vec<&'a PlannedChange>, usize),
+    /// A count of the omitted resources by kind.
+    More(String),
+}
+
+/// Arranges a task's changes on a host for display, with packages merged into one entry per action.
+/// Unless `all` is set, dependencies and very long lists of new resources are only counted.
+pub(crate) fn entries(changes: &[PlannedChange], all: bool) -> Vec<Entry<'_>> {
+    let mut entries: Vec<Entry<'_>> = Vec::new();
+    // Always show removals, updates and text content. A digest does not count as text.
+    let is_digest = |field: &PlannedField| {
+        matches!(field.before, Value::Null) && field.after.as_str().is_some_and(is_shown_digest)
+    };
+    let is_text = |field: &PlannedField| text(field).is_some() && !is_digest(field);
+    let counts = |change: &PlannedChange| {
+        change.action == Action::Create && !change.fields.iter().any(is_text)
+    };
+    let (mut made, mut left) = (0, IndexMap::<&str, usize>::new());
+    for change in changes {
+        if is_package_version_change(change) {
+            let same = entries.iter().position(
+                |entry| matches!(entry, Entry::Packages(action, ..) if *action == change.action),
+            );
+            let at = same.unwrap_or(entries.len());
+            if same.is_none() {
+                entries.push(Entry::Packages(change.action, Vec::new(), 0));
+            }
+            match &mut entries[at] {
+                Entry::Packages(_, _, needed) if change.needed && !all => *needed += 1,
+                Entry::Packages(_, packages, _) => packages.push(change),
+                Entry::Change(_) | Entry::More(_) => {}
+            }
+        } else if !all && changes.len() > MANY && counts(change) && made >= FIRST {
+            *left.entry(&change.kind).or_default() += 1;
+        } else {
+            made += usize::from(counts(change));
+            entries.push(Entry::Change(change));
+        }
+    }
+    if !left.is_empty() {
+        let kinds: Vec<String> =
+            left.iter().map(|(kind, count)| format!("+{count} {kind}")).collect();
+        entries.push(Entry::More(format!(
+            "… and {} more: {}",
+            left.values().sum::<usize>(),
+            kinds.join(", ")
+        )));
+    }
+    entries
+}
+
+/// Returns true if the change only installs a package or changes its version. Removals get their
+/// own entries.
+fn is_package_version_change(change: &PlannedChange) -> bool {
+    let version = || matches!(change.fields.as_slice(), [field] if field.name == "version");
+    change.kind == "package"
+        && matches!(change.action, Action::Create | Action::Update)
+        && version()
+}
+
+/// Returns the script of a `Run` change if it has several lines. No other name is rendered on
+/// multiple lines.
+pub(crate) fn script(change: &PlannedChange) -> Option<&str> {
+    Some(change.name.as_str())
+        .filter(|name| change.action == Action::Run && name.trim_end().contains('\n'))
+}
+
+/// Formats a package with its version.
+pub(crate) fn package(change: &PlannedChange) -> String {
+    let Some(PlannedField { before, after, .. }) = change.fields.first() else {
+        return change.name.clone();
+    };
+    match change.action {
+        Action::Update => format!("{} {before} -> {after}", change.name),
+        _ => format!("{} {after}", change.name),
+    }
+}
+
+/// Returns `with N it needs` (or `they need`) for the dependencies of a package entry, or `None` if
+/// there are none.
+pub(crate) fn needed(packages: usize, needed: usize) -> Option<String> {
+    (needed > 0)
+        .then(|| format!("with {needed} {}", if packages > 1 { "they need" } else { "it needs" }))
+}
+
+/// Formats a field as (before, after). The first is `Some` only for an update with a known old
+/// value; for a deletion, the second is the old value.
+pub(crate) fn values(action: Action, field: &PlannedField) -> (Option<String>, String) {
+    let told = |value: &Value| match value {
+        Value::Null => "(none)".to_owned(),
+        value if value.as_str() == Some("") => "(empty)".to_owned(),
+        // Use playbook syntax rather than Python's.
+        Value::Bool(_) | Value::List(_) | Value::Map(_) => value.to_json().to_string(),
+        value => value.to_string(),
+    };
+    match action {
+        Action::Delete => (None, told(&field.before)),
+        Action::Update if !is_open(&field.before) => {
+            (Some(told(&field.before)), told(&field.after))
+        }
+        _ => (None, told(&field.after)),
+    }
+}
+
+/// Returns the unified diff of a multi-line string attribute, or of a long list or dictionary
+/// rendered as YAML under the attribute's name.
+pub(crate) fn diff(field: &PlannedField) -> Option<Cow<'_, str>> {
+    if let Some(diff) = &field.diff {
+        return Some(diff.into());
+    }
+    let is_structure = |value: &Value| matches!(value, Value::Map(_) | Value::List(_));
+    let is_long = |value: &Value| is_structure(value) && value.to_string().chars().count() > SHORT;
+    let yaml = |value: &Value| match value {
+        Value::Null => Some(String::new()),
+        value if is_structure(value) => {
+            serde_yaml::to_string(&serde_json::json!({&field.name: value.to_json()})).ok()
+        }
+        _ => None,
+    };
+    let before = if is_open(&field.before) { &Value::Null } else { &field.before };
+    if !is_long(before) && !is_long(&field.after) {
+        return None;
+    }
+    // If the rendered YAML is identical, fall back to showing the values.
+    Some(unified(&yaml(before)?, &yaml(&field.after)?))
+        .filter(|diff| !diff.is_empty())
+        .map(Cow::Owned)
+}
+
+/// Returns a field's diff, or a file's `content`, as `+` and `-` lines. Content that is added or
+/// removed entirely has no hunk header. Returns `None` if the field should be shown as plain
+/// values.
+pub(crate) fn text(field: &PlannedField) -> Option<String> {
+    if let Some(diff) = diff(field) {
+        let (head, lines) = diff.split_once('\n').unwrap_or(("", &diff));
+        let is_whole =
+            head.starts_with("@@ -0,0 ") || field.diff.is_none() && head.ends_with(" +0,0 @@");
+        return Some(if is_whole { lines } else { &*diff }.to_owned());
+    }
+    let line = |sign: char, value: &Value| match value {
+        Value::Str(text) if !text.is_empty() => Some(format!("{sign}{text}\n")),
+        Value::Null => Some(String::new()),
+        _ => None,
+    };
+    // Changes to lines of unknown content are described in words instead.
+    let is_told = field.partial == Some(Partial::Lines);
+    if field.name != "content"
+        || is_told
+        || is_open(&field.after)
+        || field.after.as_str() == Some(AS_DECLARED)
+    {
+        return None;
+    }
+    let before = if is_open(&field.before) { String::new() } else { line('-', &field.before)? };
+    Some(before + &line('+', &field.after)?).filter(|text| !text.is_empty())
+}
+
+/// Returns true if a value is unknown until apply.
+pub(crate) fn is_open(value: &Value) -> bool {
+    matches!(value, Value::Unknown(_)) || value.as_str() == Some(KNOWN_AFTER_APPLY)
+}
+
+#[cfg(test)]
+mod tests;

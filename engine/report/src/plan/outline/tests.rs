@@ -1,0 +1,192 @@
+//! Tests for `outline.rs`.
+
+use super::*;
+
+fn change(
+    action: Action,
+    kind: &str,
+    name: &str,
+    fields: &[(&str, Value, Value)],
+) -> PlannedChange {
+    let field = |(name, before, after): &(&str, Value, Value)| PlannedField {
+        name: (*name).to_owned(),
+        before: before.clone(),
+        after: after.clone(),
+        diff: None,
+        partial: None,
+        seal: None,
+    };
+    PlannedChange {
+        action,
+        kind: kind.into(),
+        name: name.into(),
+        fields: fields.iter().map(field).collect(),
+        needed: false,
+        brought_by: None,
+    }
+}
+
+fn told(entries: &[Entry<'_>]) -> Vec<String> {
+    let one = |entry: &Entry<'_>| match entry {
+        Entry::Change(change) => change.name.clone(),
+        Entry::Packages(_, packages, needed) => {
+            format!(
+                "{} and {needed}",
+                packages.iter().map(|p| package(p)).collect::<Vec<_>>().join(" ")
+            )
+        }
+        Entry::More(rest) => rest.clone(),
+    };
+    entries.iter().map(one).collect()
+}
+
+#[test]
+fn of_an_archive_only_new_files_without_text_are_counted() {
+    let mut changes: Vec<PlannedChange> =
+        (0..=MANY).map(|at| change(Action::Create, "file", &format!("/srv/{at}"), &[])).collect();
+    assert_eq!(told(&entries(&changes[..MANY], false)).len(), MANY);
+    changes.push(change(Action::Delete, "file", "/gone", &[]));
+    changes.push(change(Action::Create, "file", "/text", &[("content", Value::Null, "x".into())]));
+    let digest = host::files::content::wanted::told_by_digest(b"x", false);
+    changes.push(change(
+        Action::Create,
+        "file",
+        "/program",
+        &[("content", Value::Null, digest.clone())],
+    ));
+    changes.push(change(Action::Update, "file", "/other", &[("content", "y".into(), digest)]));
+    let told_of = told(&entries(&changes, false));
+    assert_eq!(told_of[FIRST..], ["/gone", "/text", "/other", "… and 182 more: +182 file"]);
+    assert_eq!(told(&entries(&changes, true)).len(), changes.len());
+}
+
+#[test]
+fn long_structures_are_told_as_yaml() {
+    let ports = |last: i64| {
+        Value::list(
+            (1..last).map(|port| Value::map([("port", Value::Int(port)), ("name", "a: b".into())])),
+        )
+    };
+    let told = |before: Value, after: Value| {
+        text(&change(Action::Update, "Service", "web", &[("spec.ports", before, after)]).fields[0])
+    };
+    for (sign, before, after) in [("+", Value::Null, ports(4)), ("-", ports(4), Value::Null)] {
+        let ports: String =
+            (1..4).map(|port| format!("{sign}- port: {port}\n{sign}  name: 'a: b'\n")).collect();
+        assert_eq!(told(before, after), Some(format!("{sign}spec.ports:\n{ports}")));
+    }
+    let more = "@@ -5,3 +5,5 @@\n   name: 'a: b'\n - port: 3\n   name: 'a: b'\n+- port: 4\n+  name: 'a: b'\n";
+    assert_eq!(told(ports(4), ports(5)).as_deref(), Some(more));
+    assert_eq!(told(ports(2), ports(1)), None, "what is short has no lines of its own");
+}
+
+#[test]
+fn packages_that_come_together_are_one_entry() {
+    let package = |action, name: &str, before: Value, after: &str| {
+        change(action, "package", name, &[("version", before, after.into())])
+    };
+    let mut changes = vec![
+        package(Action::Create, "libx", Value::Null, "1"),
+        package(Action::Update, "libc6", "2".into(), "3"),
+        package(Action::Delete, "old", "1".into(), ""),
+        package(Action::Create, "x", Value::Null, "4"),
+    ];
+    changes[0].needed = true;
+    assert_eq!(told(&entries(&changes, false)), ["x 4 and 1", "libc6 2 -> 3 and 0", "old"]);
+    assert_eq!(told(&entries(&changes, true)), ["libx 1 x 4 and 0", "libc6 2 -> 3 and 0", "old"]);
+}
+
+#[test]
+fn hosts_share_what_is_equal_and_keep_what_is_their_own() {
+    let all = Sections::of([
+        ("a", vec!["x", "own", "x", "y"]),
+        ("b", vec!["x", "x", "y"]),
+        ("c", vec![]),
+        ("d", vec!["x"]),
+    ]);
+    let told: Vec<String> = all
+        .sections
+        .iter()
+        .map(|s| {
+            format!(
+                "{}: {}",
+                s.hosts.concat(),
+                all.told_in(s).iter().map(|t| **t).collect::<Vec<_>>().join(" ")
+            )
+        })
+        .collect();
+    assert_eq!(told, ["abd: x", "a: own", "ab: x y"]);
+    assert_eq!(all.silent, ["c"]);
+}
+
+#[test]
+fn a_hosts_own_name_keeps_it_from_nobody() {
+    let source = Source { name: "Copy", place: "site.yaml:1" };
+    let said = |text: &str| TaskSummary {
+        group: Group::Play,
+        task: source,
+        failed: text.starts_with('x'),
+        said: text.into(),
+    };
+    let all = vec![
+        (
+            "db",
+            vec![
+                said("+ /var/db"),
+                said("+ /srv/db/x"),
+                said("+ /only/db"),
+                said("x db at 10.0.0.1"),
+            ],
+        ),
+        ("web", vec![said("+ /var/db"), said("+ /srv/web/x"), said("x web at 10.0.0.2")]),
+    ];
+    let told: Vec<Vec<String>> = share_names(all.into_iter())
+        .map(|(_, tasks)| tasks.into_iter().map(|told| told.said).collect())
+        .collect();
+    let (shared, failed) = ("+ /srv/{{ inventory_hostname }}/x", "x the host at (address)");
+    assert_eq!(
+        told,
+        [vec!["+ /var/db", shared, "+ /only/db", failed], vec!["+ /var/db", shared, failed]]
+    );
+}
+
+#[test]
+fn reasons_that_many_share_are_told_apart_from_what_they_are_about() {
+    for (reason, expected) in [
+        ("/etc/x may be made by the package x", ("/etc/x", "may be made by the package x")),
+        (
+            "the unit x.service (the package x comes first)",
+            ("the unit x.service", "the package x comes first"),
+        ),
+        ("depends on r.stdout", ("", "depends on r.stdout")),
+    ] {
+        assert_eq!(split(reason), expected);
+    }
+}
+
+#[test]
+fn absolute_places_are_told_from_the_project_on() {
+    let plan = |places: &[&str]| {
+        let task = |place: &&str| PlannedTask {
+            name: String::new(),
+            module: String::new(),
+            place: (*place).to_owned(),
+            path: Default::default(),
+            handler: false,
+            register: None,
+            hosts: IndexMap::new(),
+        };
+        let play =
+            plan::PlannedPlay { tasks: places.iter().map(task).collect(), ..Default::default() };
+        Plan { plays: vec![play], ..Plan::default() }
+    };
+    for (places, expected) in [
+        (&["/w/shop/site.yaml:3", "/w/shop/roles/web/tasks/main.yaml:1"][..], "/w/shop/"),
+        (&["/w/shop/roles/web/tasks/main.yaml:1"], "/w/shop/"),
+        (&["/w/shop/site.yaml:3", "/w/shops/x.yaml:1"], "/w/"),
+        (&["/w/site.yaml:3", "/v/site.yaml:1"], ""),
+        (&["site.yaml:3", "/v/roles/x/tasks/main.yaml:1"], ""),
+    ] {
+        assert_eq!(folder(&plan(places)), expected);
+    }
+}

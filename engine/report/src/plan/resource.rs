@@ -1,0 +1,230 @@
+//! Lays out a resource's line and details in a text plan. Adjacent changes share a line if they
+//! differ only in name or affect the same resource.
+
+use super::outline;
+use plan::{PlannedChange, PlannedField};
+use protocol::change::Action;
+use terminal::legible;
+
+/// A line of changes.
+pub(super) struct ResourceLine<'a> {
+    pub(super) action: Action,
+    pub(super) kind: &'a str,
+    pub(super) names: Vec<&'a str>,
+    /// A multi-line command, printed below the line.
+    pub(super) script: Option<&'a str>,
+    /// Remarks about the change itself, such as what else may make it.
+    pub(super) notes: Vec<String>,
+    pub(super) attributes: Attributes,
+}
+
+/// The changed attributes of a resource.
+#[derive(Default, PartialEq, Eq)]
+pub(super) struct Attributes {
+    /// Attributes that fit next to the name.
+    pub(super) short: Vec<String>,
+    /// Attributes that need their own lines.
+    pub(super) long: Vec<String>,
+    /// Added and removed lines.
+    pub(super) texts: String,
+}
+
+impl Attributes {
+    /// Formats a change's fields as short attributes, long attributes and diff lines. `all` keeps
+    /// the context lines of diffs.
+    fn of(change: &PlannedChange, all: bool) -> Attributes {
+        let mut attributes = Attributes::default();
+        for field in change.telling() {
+            let name = legible::line(&field.name);
+            if let Some(text) = outline::text(field) {
+                match if all { None } else { shorten_content_diff(field, change.action, &text) } {
+                    None => attributes.texts.push_str(&text),
+                    Some((place, lines)) => {
+                        attributes.short.extend(place);
+                        attributes.texts.push_str(&lines);
+                    }
+                }
+                continue;
+            }
+            let value = match outline::values(change.action, field) {
+                (Some(before), after) => {
+                    format!("{} -> {}", legible::line(&before), legible::line(&after))
+                }
+                (None, after) => legible::line(&after).into_owned(),
+            };
+            // Combine owner and group as `owner:group`, like `chown`.
+            let is_name = |text: &str| !text.contains([' ', ':']);
+            let owner = attributes
+                .short
+                .last_mut()
+                .filter(|last| last.strip_prefix("owner ").is_some_and(is_name));
+            if let Some(owner) = owner.filter(|_| name == "group" && is_name(&value)) {
+                owner.push_str(&format!(":{value}"));
+                continue;
+            }
+            let is_long = value.chars().count() > outline::SHORT;
+            if is_long { &mut attributes.long } else { &mut attributes.short }
+                .push(format!("{name} {value}"));
+        }
+        attributes
+    }
+
+    fn extend(&mut self, other: Attributes) {
+        self.short.extend(other.short);
+        self.long.extend(other.long);
+        self.texts.push_str(&other.texts);
+    }
+}
+
+/// Appends a change to `lines`. It is merged into the last line if it concerns the same resource,
+/// or differs from it only by name.
+pub(super) fn add<'a>(
+    lines: &mut Vec<ResourceLine<'a>>,
+    change: &'a PlannedChange,
+    notes: Vec<String>,
+    all: bool,
+) {
+    let attributes = Attributes::of(change, all);
+    let script = outline::script(change);
+    if let Some(last) = lines.last_mut()
+        && (last.action, last.kind, &last.notes) == (change.action, change.kind.as_str(), &notes)
+        && script.is_none()
+        && last.script.is_none()
+        && change.action != Action::Run
+    {
+        if last.names == [change.name.as_str()] {
+            return last.attributes.extend(attributes);
+        }
+        if last.attributes == attributes
+            && attributes.texts.is_empty()
+            && attributes.long.is_empty()
+        {
+            return last.names.push(&change.name);
+        }
+    }
+    let names = if script.is_some() { Vec::new() } else { vec![change.name.as_str()] };
+    lines.push(ResourceLine {
+        action: change.action,
+        kind: &change.kind,
+        names,
+        script,
+        notes,
+        attributes,
+    });
+}
+
+/// Shortens the diff of a file's `content` to a note for the resource's line (such as
+/// `adds line 3 "x"`) and the changed lines without context. Returns `None` for other fields.
+fn shorten_content_diff(
+    field: &PlannedField,
+    action: Action,
+    text: &str,
+) -> Option<(Option<String>, String)> {
+    if field.name != "content" {
+        return None;
+    }
+    let hunks = hunks(text);
+    let lines = || hunks.iter().flat_map(|(_, lines)| lines).copied();
+    if let [(number, own)] = hunks.as_slice() {
+        let place = number.map(|number| format!("line {number}"));
+        return Some(match own.as_slice() {
+            [line] if line.chars().count() <= outline::SHORT && !line[1..].trim().is_empty() => {
+                let (sign, words) = line.split_at(1);
+                let words = format!("\"{}\"", legible::line(words));
+                let verb = match (action, sign) {
+                    (Action::Update, "+") => "adds",
+                    (Action::Update, _) => "removes",
+                    _ => "content",
+                };
+                let place = place.map(|place| format!(" {place}")).unwrap_or_default();
+                (Some(format!("{verb}{place} {words}")), String::new())
+            }
+            _ => (place, lines().map(|line| format!("{line}\n")).collect()),
+        });
+    }
+    let one = |(number, lines): &(Option<usize>, Vec<&str>)| {
+        let place = number.map(|number| format!("@@ line {number}\n")).unwrap_or_default();
+        place + &lines.iter().map(|line| format!("{line}\n")).collect::<String>()
+    };
+    Some((None, hunks.iter().map(one).collect()))
+}
+
+/// Splits a unified diff into runs of changed lines, each with its first line number. Content that
+/// is added or removed entirely has no line numbers.
+fn hunks(text: &str) -> Vec<(Option<usize>, Vec<&str>)> {
+    let mut hunks: Vec<(Option<usize>, Vec<&str>)> = Vec::new();
+    let (mut number, mut is_within) = (None, false);
+    for line in text.split_terminator('\n') {
+        if let Some((old, new)) = line.strip_prefix("@@ -").and_then(|range| range.split_once(" +"))
+        {
+            let first = |range: &str| {
+                range.split([',', ' ']).next().and_then(|first| first.parse::<usize>().ok())
+            };
+            // If the content is removed entirely, there are no new line numbers, so use the old
+            // ones.
+            number = first(new).filter(|first| *first > 0).or_else(|| first(old));
+            is_within = false;
+        } else if line.starts_with(['+', '-']) {
+            match hunks.last_mut().filter(|_| is_within) {
+                Some((_, lines)) => lines.push(line),
+                None => hunks.push((number, vec![line])),
+            }
+            is_within = true;
+            number = number.map(|number| number + usize::from(line.starts_with('+')));
+        } else {
+            // `\ No newline at end of file` does not count as a line.
+            let is_line = !line.starts_with('\\');
+            is_within &= !is_line;
+            number = number.map(|number| number + usize::from(is_line));
+        }
+    }
+    hunks
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use protocol::value::Value;
+
+    fn told(action: Action, text: &str) -> Option<(Option<String>, String)> {
+        let field = PlannedField {
+            name: "content".into(),
+            before: Value::Null,
+            after: Value::Null,
+            diff: Some(text.into()),
+            partial: None,
+            seal: None,
+        };
+        shorten_content_diff(&field, action, text)
+    }
+
+    #[test]
+    fn lines_that_change_are_told_with_their_place() {
+        for (text, place, lines) in [
+            ("@@ -1,2 +1,3 @@\n a\n b\n+c\n", Some("adds line 3 \"c\""), ""),
+            ("@@ -4,3 +4,3 @@\n a\n-b\n+c\n d\n", Some("line 5"), "-b\n+c\n"),
+            (
+                "@@ -1,5 +1,5 @@\n-a\n+b\n c\n d\n-e\n+f\n",
+                None,
+                "@@ line 1\n-a\n+b\n@@ line 4\n-e\n+f\n",
+            ),
+            (
+                "@@ -9 +9,2 @@\n a\n\\ No newline at end of file\n+b\n",
+                Some("adds line 10 \"b\""),
+                "",
+            ),
+            ("+a\n+b\n", None, "+a\n+b\n"),
+            ("@@ -1 +0,0 @@\n-a\n", Some("removes line 1 \"a\""), ""),
+        ] {
+            assert_eq!(
+                told(Action::Update, text),
+                Some((place.map(str::to_owned), lines.to_owned())),
+                "{text}"
+            );
+        }
+        assert_eq!(
+            told(Action::Create, "+a\n"),
+            Some((Some("content \"a\"".into()), String::new()))
+        );
+    }
+}

@@ -1,0 +1,121 @@
+//! Describes rolling updates: the hosts in each wave, and the condition that stops the rollout.
+
+use super::markdown::ranges;
+use plan::{Plan, PlannedPlay};
+use playbook::short_name;
+
+/// A longer host list is abbreviated to its first and last host.
+const MAX_HOST_LIST_LEN: usize = 300;
+/// Modules whose tasks count as health checks for a wave.
+const HEALTH_CHECK_MODULES: [&str; 3] = ["wait_for", "wait_for_connection", "uri"];
+
+/// A play that runs in waves.
+#[derive(Debug, Clone, PartialEq)]
+pub(crate) struct Rollout {
+    /// The play's name.
+    pub(crate) play: String,
+    /// The hosts of each wave.
+    pub(crate) waves: Vec<String>,
+    /// A description of the stop condition and the health checks.
+    pub(crate) rule: String,
+}
+
+impl Rollout {
+    /// Returns the heading `<play> goes in N waves`.
+    pub(crate) fn title(&self) -> String {
+        let count = self.waves.len();
+        format!("{} goes in {count} wave{}", self.play, if count == 1 { "" } else { "s" })
+    }
+}
+
+/// Returns the plays of a plan that run in waves.
+pub(crate) fn of(plan: &Plan) -> Vec<Rollout> {
+    let mut found = Vec::new();
+    let mut rest = plan.plays.as_slice();
+    while let Some((first, more)) = rest.split_first() {
+        let Some(wave) = &first.wave else {
+            rest = more;
+            continue;
+        };
+        let count = wave.of.min(rest.len());
+        found.push(rollout(&rest[..count]));
+        rest = &rest[count..];
+    }
+    found
+}
+
+/// Describes the waves of one play, given one `PlannedPlay` per wave: their hosts, the canary, the
+/// stop rule and the health checks.
+fn rollout(plays: &[PlannedPlay]) -> Rollout {
+    let hosts = |play: &PlannedPlay| {
+        let names: Vec<&str> = play.hosts.iter().map(String::as_str).collect();
+        match (ranges(&names), names.as_slice()) {
+            (all, [first, .., last]) if all.len() > MAX_HOST_LIST_LEN => {
+                format!("{first} … {last} ({} hosts)", names.len())
+            }
+            (all, _) => all,
+        }
+    };
+    let mut waves: Vec<String> = plays.iter().map(hosts).collect();
+    // A first wave that is smaller than the second is a canary.
+    if plays.get(1).is_some_and(|next| next.hosts.len() > plays[0].hosts.len()) {
+        waves[0].push_str(" (canary)");
+    }
+    let mut checks: Vec<&str> = Vec::new();
+    for task in plays
+        .iter()
+        .flat_map(|play| &play.tasks)
+        .filter(|task| HEALTH_CHECK_MODULES.contains(&short_name(&task.module)))
+    {
+        if !checks.contains(&task.name.as_str()) {
+            checks.push(&task.name);
+        }
+    }
+    let most = plays[0].wave.as_ref().and_then(|wave| wave.most_failed);
+    let lost = match most {
+        Some(0.0) => "a host fails or cannot be reached".to_owned(),
+        Some(most) => format!("more than {most} % of the hosts fail or cannot be reached"),
+        None => "all hosts fail or cannot be reached".to_owned(),
+    };
+    let checks = if checks.is_empty() {
+        String::new()
+    } else {
+        format!(" Checked by: {}.", checks.join(", "))
+    };
+    let rule = format!("The run stops after a wave in which {lost}.{checks}");
+    Rollout { play: plays[0].name.clone(), waves, rule }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use plan::Wave;
+
+    #[test]
+    fn waves_with_their_rule() {
+        let play = |number, hosts: &[&str], most_failed| PlannedPlay {
+            name: "Deploy".into(),
+            hosts: hosts.iter().map(ToString::to_string).collect(),
+            wave: Some(Wave { number, of: 2, most_failed }),
+            ..PlannedPlay::default()
+        };
+        let plays = vec![
+            PlannedPlay::default(),
+            play(1, &["web1"], Some(20.0)),
+            play(2, &["web2", "web3", "web4"], Some(20.0)),
+            play(1, &["db"], None),
+            play(2, &["other"], None),
+        ];
+        let told: Vec<String> = of(&Plan { plays, ..Plan::default() })
+            .iter()
+            .map(|r| format!("{}: {} {}", r.play, r.waves.join("; "), r.rule))
+            .collect();
+        assert_eq!(
+            told,
+            [
+                "Deploy: web1 (canary); web[2:4] The run stops after a wave in which more than 20 % of the hosts fail or cannot be reached.",
+                "Deploy: db; other The run stops after a wave in which all hosts fail or cannot be reached.",
+            ]
+        );
+    }
+}

@@ -1,0 +1,74 @@
+//! Reports which planned tasks turned out to have nothing to do during the apply.
+
+use indexmap::IndexSet;
+use plan::event::Status;
+use plan::{Plan, PlannedTask, Row};
+use protocol::hash_map::HashMap;
+use terminal::legible;
+
+/// The maximum number of tasks listed.
+const MAX_LISTED_TASKS: usize = 5;
+
+/// Returns a line naming the tasks whose tentatively planned changes proved unnecessary in the
+/// apply, as when a package starts its own service. Returns `None` if there are none.
+pub fn told(planned: &Plan, done: &Plan) -> Option<String> {
+    fn tasks(plan: &Plan) -> impl Iterator<Item = &PlannedTask> {
+        plan.plays.iter().flat_map(|play| &play.tasks)
+    }
+    // By task path: whether every host was already in the declared state.
+    let mut so: HashMap<&str, bool> = HashMap::default();
+    for task in tasks(done) {
+        let is_so =
+            task.hosts.values().all(|row| row.status == Status::Ok && row.changes.is_empty());
+        *so.entry(&task.path).or_insert(true) &= is_so;
+    }
+    let is_marked = |row: &Row| {
+        row.changes.iter().any(|change| change.mark().is_some() || change.doubt().is_some())
+    };
+    let settled = tasks(planned)
+        .filter(|task| so.get(&*task.path) == Some(&true) && task.hosts.values().any(is_marked));
+    let names: IndexSet<String> =
+        settled.map(|task| legible::line(&task.name).to_string()).collect();
+    let more = names.len().saturating_sub(MAX_LISTED_TASKS);
+    let more = if more > 0 { format!(" and {more} more") } else { String::new() };
+    let named: Vec<&str> = names.iter().take(MAX_LISTED_TASKS).map(String::as_str).collect();
+    (!named.is_empty())
+        .then(|| format!("Already as declared when their turn came: {}{more}", named.join(", ")))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    /// Builds a one-host plan. Each task is a path and whether it has a change that a package may
+    /// already have made.
+    fn plan(tasks: &[(&str, bool)]) -> Plan {
+        let changes = |marked: bool| match marked {
+            true => {
+                json!([{"action": "update", "kind": "unit", "name": "nginx.service", "brought_by": "the package nginx"}])
+            }
+            false => json!([]),
+        };
+        let task = |(path, marked): &(&str, bool)| {
+            let row = json!({"status": "ok", "changed": if *marked { "yes" } else { "no" }, "changes": changes(*marked)});
+            json!({"name": format!("task {path}"), "module": "service", "place": "site.yaml:1", "path": path, "hosts": {"web": row}})
+        };
+        let tasks: Vec<_> = tasks.iter().map(task).collect();
+        serde_json::from_value(
+            json!({"plays": [{"name": "all", "hosts": ["web"], "tasks": tasks}]}),
+        )
+        .unwrap()
+    }
+
+    #[test]
+    fn only_what_was_marked_and_found_done_is_named() {
+        let planned = plan(&[("1", true), ("2", true), ("3", false)]);
+        let done = plan(&[("1", false), ("2", true), ("3", false)]);
+        assert_eq!(
+            told(&planned, &done).unwrap(),
+            "Already as declared when their turn came: task 1"
+        );
+        assert_eq!(told(&planned, &planned), None);
+    }
+}

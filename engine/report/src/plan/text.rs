@@ -1,0 +1,382 @@
+//! Renders a plan as text. Hosts with the same changes are grouped, and each change appears under
+//! its role, followed by its task.
+
+use super::outline::{Entry, Group, Outline, Source, TaskSummary};
+use super::resource::{self, ResourceLine};
+use super::rolling_update::Rollout;
+use super::wrapping::WrappedLine;
+use super::{outline, rolling_update};
+use crate::alike::OWN_NAME;
+use plan::{Plan, PlannedChange, PlannedTask, Row};
+use protocol::change::Action;
+use std::fmt::Write;
+use terminal::legible;
+use terminal::paint::{Paint, columns};
+
+/// Longer host lists are collapsed into ranges.
+const MAX_HOSTS_WITHOUT_RANGES: usize = 8;
+/// The line width if the output is not a terminal.
+const DEFAULT_WIDTH: usize = 120;
+/// The extra indentation of a change's details.
+const DETAIL_INDENT: usize = 4;
+
+/// Options for rendering a plan.
+#[derive(Debug, Clone, Copy)]
+pub struct Style {
+    /// The colours to use.
+    pub paint: Paint,
+    /// The width at which lines with several items wrap. Other lines are not wrapped.
+    pub width: usize,
+    /// If true, also shows diff context lines and package dependencies.
+    pub all: bool,
+}
+
+impl Style {
+    /// Returns the style for stdout.
+    pub fn stdout(all: bool) -> Style {
+        Style { all, ..Style::of(Paint::stdout()) }
+    }
+
+    fn of(paint: Paint) -> Style {
+        Style { paint, width: columns().unwrap_or(DEFAULT_WIDTH), all: false }
+    }
+}
+
+/// Renders a plan as text, ending with its summary.
+pub fn render(plan: &Plan, paint: Paint) -> String {
+    styled(plan, Style::of(paint))
+}
+
+/// Renders a plan as text in the given style: changes, waves, summary, leftovers and certainty.
+pub fn styled(plan: &Plan, style: Style) -> String {
+    let paint = style.paint;
+    let outline = Outline::of(plan);
+    let mut out = render_changes(&outline, style);
+    for rollout in rolling_update::of(plan) {
+        let _ = writeln!(out, "{}", paint.bold(&legible::line(&rollout.title())));
+        let Rollout { waves, rule, .. } = rollout;
+        for (number, hosts) in waves.iter().enumerate() {
+            let _ = writeln!(out, "  {}  {}", number + 1, legible::line(hosts));
+        }
+        let _ = writeln!(out, "  {}\n", paint.dim(&legible::line(&rule)));
+    }
+    let _ = writeln!(out, "{}", summary(plan));
+    if let Some(left) = super::leftovers::told(&plan.left) {
+        let _ = writeln!(out, "{}", legible::line(&left));
+    }
+    if let Some((certain, deciding)) =
+        outline.certainty.told(|task| format!("`{}` ({})", task.name, task.place))
+    {
+        let _ = writeln!(out, "{certain}");
+        for line in deciding {
+            let mut flow = WrappedLine::new(2, "", str::to_owned, 4, style.width);
+            flow.tell("", &legible::line(&line), str::to_owned);
+            out.push_str(&flow.end());
+        }
+    }
+    out
+}
+
+/// Renders the changes by host, without the summary.
+pub fn changes(plan: &Plan, paint: Paint) -> String {
+    render_changes(&Outline::of(plan), Style::of(paint))
+}
+
+/// Renders changes host by host like `changes`, but with unshortened task locations, since what
+/// hosts report may come from several projects.
+pub fn found(plan: &Plan, paint: Paint) -> String {
+    render_changes(&Outline::of_several(plan), Style::of(paint))
+}
+
+/// Renders the changes in sections of hosts that share them, followed by footnotes and the hosts
+/// without changes.
+fn render_changes(outline: &Outline<'_>, style: Style) -> String {
+    let all = outline.sections(|told, task, row| render_task(outline, told, task, row, style));
+    let mut out = String::new();
+    for section in &all.sections {
+        let _ = writeln!(out, "{}", style.paint.bold(&names(&section.hosts)));
+        for (at, (group, told)) in outline::grouped(all.told_in(section)).into_iter().enumerate() {
+            if at > 0 {
+                out.push('\n');
+            }
+            write_group(&mut out, group, &told, style);
+        }
+        out.push('\n');
+    }
+    let own_names =
+        out.contains(OWN_NAME).then(|| format!("{OWN_NAME} stands for the name of each host"));
+    for note in own_names.iter().cloned().chain(outline.notes()) {
+        let _ = writeln!(out, "{}", style.paint.dim(&legible::line(&note)));
+    }
+    if own_names.is_some() || outline.notes().next().is_some() {
+        out.push('\n');
+    }
+    if !all.silent.is_empty() {
+        let _ =
+            writeln!(out, "{}\n", style.paint.dim(&format!("no changes: {}", names(&all.silent))));
+    }
+    out
+}
+
+/// Appends a group of tasks (of a role, undeclared, or unknown for one reason) under its heading.
+fn write_group(out: &mut String, group: Group<'_>, told: &[&TaskSummary<'_>], style: Style) {
+    let paint = style.paint;
+    let heading = match group {
+        Group::Play => "",
+        Group::Role(role) => &format!("role {}", legible::line(role)),
+        Group::Undeclared => "no longer declared:",
+        Group::Open(..) => "known after apply",
+    };
+    let mut line =
+        WrappedLine::new(2, heading, |text| paint.bold(text), 2 + DETAIL_INDENT, style.width);
+    if let Group::Open(why, by) = group {
+        if !why.is_empty() {
+            line.tell(" ", &format!("({})", legible::line(why)), |text| paint.bold(text));
+        }
+        if let Some(task) = by {
+            line.tell("  ", &task_comment(task), |text| paint.dim(text));
+        }
+    }
+    if !heading.is_empty() {
+        out.push_str(&line.end());
+    }
+    for one in told {
+        out.push_str(&one.said);
+    }
+}
+
+/// Formats the trailing comment `# <task> (<file:line>)`.
+fn task_comment(task: Source<'_>) -> String {
+    format!("# {} ({})", legible::line(task.name), legible::line(task.place))
+}
+
+/// Returns the indentation of a group's changes, which is larger under a heading.
+fn margin(group: Group<'_>) -> usize {
+    if matches!(group, Group::Play) { 2 } else { 4 }
+}
+
+/// Formats host names for display: a short list in full, and a long one as inventory ranges.
+pub fn names(hosts: &[&str]) -> String {
+    let names = if hosts.len() > MAX_HOSTS_WITHOUT_RANGES {
+        super::markdown::ranges(hosts)
+    } else {
+        hosts.join(", ")
+    };
+    legible::line(&names).into_owned()
+}
+
+/// Returns a one-line summary of the plan.
+pub fn summary(plan: &Plan) -> String {
+    let totals = plan.totals();
+    // Package dependencies are counted separately, since they are not listed.
+    let changes = plan
+        .plays
+        .iter()
+        .flat_map(|play| &play.tasks)
+        .flat_map(|task| task.hosts.values())
+        .filter(|row| !row.is_unknown());
+    let needed = changes
+        .flat_map(|row| &row.changes)
+        .filter(|change| change.needed && change.action == Action::Create)
+        .count();
+    let hosts = plan.hosts().len();
+    let hosts = format!("{hosts} host{}", if hosts == 1 { "" } else { "s" });
+    let parts = [
+        (totals.create - needed, "to create"),
+        (
+            needed,
+            if needed == 1 { "package that others need" } else { "packages that others need" },
+        ),
+        (totals.update, "to change"),
+        (totals.delete, "to remove"),
+        (totals.run, "to run"),
+        (totals.unknown, "known after apply"),
+        (totals.failed, "failed"),
+        (totals.unreachable, "unreachable"),
+    ];
+    let parts: Vec<String> =
+        parts.iter().filter(|(n, _)| *n > 0).map(|(n, what)| format!("{n} {what}")).collect();
+    match parts.is_empty() {
+        true => format!("Plan: {hosts}, no changes."),
+        false => format!("Plan: {hosts}, {}.", parts.join(", ")),
+    }
+}
+
+/// Writes a task's changes on one host.
+struct Writer<'a> {
+    outline: &'a Outline<'a>,
+    out: String,
+    row: &'a Row,
+    margin: usize,
+    style: Style,
+    /// The task comment, until it has been appended to the first change.
+    from: Option<String>,
+}
+
+/// Renders a task's failure and changes on one host as indented lines.
+fn render_task<'a>(
+    outline: &'a Outline<'a>,
+    told: &TaskSummary<'_>,
+    task: &PlannedTask,
+    row: &'a Row,
+    style: Style,
+) -> String {
+    let from = Some(task_comment(told.task));
+    let mut writer =
+        Writer { outline, out: String::new(), row, margin: margin(told.group), style, from };
+    // For an ignored or rescued failure, the changes made before it follow below.
+    if row.failed || row.is_forgiven() && row.reason.is_some() {
+        writer.failure(&task.module);
+    }
+    if row.failed {
+        return writer.out;
+    }
+    if row.is_unknown() && row.changes.is_empty() {
+        let about = outline::split(row.reason.as_deref().unwrap_or_default()).0;
+        let line = writer.begin(Action::Run, &format!("{} {}", task.module, about));
+        writer.end(line);
+    }
+    let mut lines = Vec::new();
+    for entry in outline::entries(&row.changes, style.all) {
+        if let Entry::Change(change) = entry {
+            resource::add(&mut lines, change, writer.notes(change), style.all);
+            continue;
+        }
+        lines.drain(..).for_each(|line| writer.resource(line));
+        match entry {
+            Entry::Packages(action, packages, needed) => writer.packages(action, &packages, needed),
+            Entry::More(rest) => {
+                let margin = writer.margin + DETAIL_INDENT;
+                let _ = writeln!(
+                    writer.out,
+                    "{:margin$}{}",
+                    "",
+                    style.paint.dim(&legible::line(&rest))
+                );
+            }
+            Entry::Change(_) => {}
+        }
+    }
+    lines.into_iter().for_each(|line| writer.resource(line));
+    writer.out
+}
+
+impl Writer<'_> {
+    /// Writes the `x <module>` line and the failure's reason: red, or yellow if the playbook
+    /// continues.
+    fn failure(&mut self, module: &str) {
+        let (colour, paint) =
+            (if self.row.failed { Paint::red } else { Paint::yellow }, self.style.paint);
+        let mut line = WrappedLine::new(
+            self.margin,
+            "x",
+            |sign| colour(paint, sign),
+            self.margin + DETAIL_INDENT,
+            self.style.width,
+        );
+        line.add(" ", &legible::line(module));
+        self.end(line);
+        let below = self.margin + DETAIL_INDENT;
+        for text in legible::lines(self.row.reason.as_deref().unwrap_or_default()).lines() {
+            let _ = writeln!(self.out, "{:below$}{}", "", colour(paint, text));
+        }
+    }
+
+    /// Starts a line with the action's coloured sign (`+`, `~`, `-`, `!`, or `?` if unknown) and
+    /// `what`.
+    fn begin(&self, action: Action, what: &str) -> WrappedLine {
+        let paint = self.style.paint;
+        let (sign, colour): (_, fn(Paint, &str) -> String) = match action {
+            _ if self.row.is_unknown() => ("?", Paint::cyan),
+            Action::Create => ("+", Paint::green),
+            Action::Update => ("~", Paint::yellow),
+            Action::Delete => ("-", Paint::red),
+            Action::Run => ("!", Paint::cyan),
+        };
+        let mut line = WrappedLine::new(
+            self.margin,
+            sign,
+            |sign| colour(paint, sign),
+            self.margin + DETAIL_INDENT,
+            self.style.width,
+        );
+        line.add(" ", &legible::line(what.trim_end()));
+        line
+    }
+
+    /// Writes a finished line, with the task's comment appended if it is the task's first.
+    fn end(&mut self, mut line: WrappedLine) {
+        if let Some(from) = self.from.take() {
+            line.tell("  ", &from, |text| self.style.paint.dim(text));
+        }
+        self.out.push_str(&line.end());
+    }
+
+    /// Writes the packages that are installed or changed together.
+    fn packages(&mut self, action: Action, packages: &[&PlannedChange], needed: usize) {
+        let mut line = self.begin(action, "package");
+        for (at, package) in packages.iter().enumerate() {
+            line.add(if at == 0 { " " } else { ", " }, &legible::line(&outline::package(package)));
+        }
+        if let Some(needed) = outline::needed(packages.len(), needed) {
+            line.add(", ", &needed);
+        }
+        self.end(line);
+    }
+
+    /// Returns the remarks that follow a change's name: `(will run)`, a doubt, and a footnote mark.
+    fn notes(&self, change: &PlannedChange) -> Vec<String> {
+        let runs = change.action == Action::Run
+            && matches!(change.kind.as_str(), "command" | "module")
+            && !self.row.is_unknown();
+        let doubt = change.doubt().map(|doubt| format!("({doubt})"));
+        runs.then(|| "(will run)".to_owned())
+            .into_iter()
+            .chain(doubt)
+            .chain(self.outline.note(change))
+            .collect()
+    }
+
+    /// Writes a resource's line with names, notes and short attributes, and below it its script,
+    /// long attributes and diff.
+    fn resource(&mut self, told: ResourceLine<'_>) {
+        let (first, others) = told.names.split_first().unwrap_or((&"", &[]));
+        let mut line = self.begin(told.action, &format!("{} {first}", told.kind));
+        for name in others {
+            line.add(", ", &legible::line(name.trim_end()));
+        }
+        for note in &told.notes {
+            line.add(if note.starts_with('[') { " " } else { "  " }, note);
+        }
+        for (at, attribute) in told.attributes.short.iter().enumerate() {
+            line.add(if at == 0 { "  " } else { ", " }, attribute);
+        }
+        self.end(line);
+        let below = self.margin + DETAIL_INDENT;
+        for text in legible::lines(told.script.unwrap_or_default())
+            .split_terminator('\n')
+            .chain(told.attributes.long.iter().map(String::as_str))
+        {
+            let _ = writeln!(self.out, "{:below$}{text}", "");
+        }
+        self.out.push_str(&painted_diff(&told.attributes.texts, self.style.paint, below));
+    }
+}
+
+/// Escapes and colours the lines of a diff, and indents them by `margin`.
+fn painted_diff(text: &str, paint: Paint, margin: usize) -> String {
+    legible::lines(text)
+        .split_terminator('\n')
+        .map(|line| format!("{:margin$}{}\n", "", paint_line(line, paint)))
+        .collect()
+}
+
+/// Colours a diff line by its first character: `+` green, `-` red, `@` cyan.
+pub(crate) fn paint_line(line: &str, paint: Paint) -> String {
+    match line.chars().next() {
+        Some('+') => paint.green(line),
+        Some('-') => paint.red(line),
+        Some('@') => paint.cyan(line),
+        _ => line.to_string(),
+    }
+}

@@ -1,0 +1,68 @@
+//! Lists what a plan's tasks do without reporting a change.
+
+use super::text::names;
+use plan::unreported::Unreported;
+use std::fmt::Write;
+use terminal::legible;
+use terminal::legible::markdown::{code, words};
+use terminal::paint::Paint;
+
+const HEADING: &str = "Also runs, without reporting a change (`changed_when`)";
+
+/// Returns the sign, the action, and its task and hosts. The hosts are left out if they are all
+/// `host_count` hosts of the plan.
+fn parts(entry: &Unreported, host_count: usize) -> (&'static str, String, String) {
+    let action = &entry.action;
+    let hosts: Vec<&str> = entry.hosts.iter().map(String::as_str).collect();
+    let hosts =
+        if hosts.len() == host_count { String::new() } else { format!(" on {}", names(&hosts)) };
+    let sign = if action.unknown { "?" } else { "!" };
+    (
+        sign,
+        format!("{} {}", action.kind, action.name.trim()),
+        format!("{} ({}){hosts}", action.task, action.place),
+    )
+}
+
+/// Renders the list as text. It is empty if there is nothing to list.
+pub fn text(all: &[Unreported], host_count: usize, paint: Paint) -> String {
+    let mut out = if all.is_empty() {
+        String::new()
+    } else {
+        format!("\n{}\n", paint.bold(&format!("{HEADING}:")))
+    };
+    for entry in all {
+        let (sign, action, task) = parts(entry, host_count);
+        let action = legible::lines(action.trim_end());
+        let mut lines = action.lines();
+        let comment = paint.dim(&format!("# {}", legible::line(&task)));
+        let _ =
+            writeln!(out, "  {} {}  {comment}", paint.cyan(sign), lines.next().unwrap_or_default());
+        lines.for_each(|line| _ = writeln!(out, "      {line}"));
+    }
+    out
+}
+
+/// Renders the list as a folded Markdown section of about `max_bytes` at most. Entries that do not
+/// fit are counted.
+pub fn markdown(all: &[Unreported], host_count: usize, max_bytes: usize) -> String {
+    if all.is_empty() {
+        return String::new();
+    }
+    let mut list = String::new();
+    for (listed, entry) in all.iter().enumerate() {
+        let (sign, action, task) = parts(entry, host_count);
+        let line =
+            format!("- {}: {}\n", code(&format!("{sign} {}", action.trim_end())), words(&task));
+        if list.len() + line.len() > max_bytes {
+            let _ = writeln!(list, "- … and {} more", all.len() - listed);
+            break;
+        }
+        list.push_str(&line);
+    }
+    format!(
+        "\n<details><summary>{}: {}</summary>\n\n{list}\n</details>\n",
+        HEADING.replace('`', ""),
+        all.len()
+    )
+}

@@ -1,0 +1,429 @@
+//! Profiles a run by phase, host, task and critical path, and suggests playbook changes that would
+//! save time. Renders as text or as a trace file.
+
+mod advice;
+mod path;
+mod trace;
+
+use indexmap::IndexMap;
+use language::locks::lock;
+use plan::event::{Event, Observer, Status, TaskName, TaskResult};
+use remote::Timing;
+use std::collections::HashMap;
+use std::fmt::Write;
+use std::sync::{Arc, Mutex};
+use std::time::{Duration, Instant};
+use terminal::legible::line;
+use terminal::paint::Paint;
+
+/// The maximum number of hosts, tasks and critical path steps listed.
+const MOST: usize = 10;
+
+/// An observer that records task durations.
+pub struct Profiler {
+    started: Instant,
+    state: Mutex<State>,
+}
+
+#[derive(Default)]
+struct State {
+    /// When the first play started.
+    plays: Option<Instant>,
+    running: HashMap<(u32, String), Instant>,
+    /// The number of finished items of each running loop.
+    items: HashMap<(u32, String), usize>,
+    spans: Vec<Span>,
+}
+
+/// A timed activity on a host.
+#[derive(Debug, Clone)]
+struct Span {
+    host: String,
+    what: String,
+    /// The task's `file:line`; `None` for connections.
+    place: Option<String>,
+    /// The module name as written; empty for connections.
+    module: String,
+    /// The number of loop items that were not skipped.
+    items: usize,
+    is_skipped: bool,
+    began: Duration,
+    ended: Duration,
+}
+
+impl Span {
+    fn length(&self) -> Duration {
+        self.ended.saturating_sub(self.began)
+    }
+
+    /// Returns the module name without its collection.
+    fn module(&self) -> &str {
+        self.module.rsplit('.').next().unwrap_or_default()
+    }
+
+    /// Formats the span's name, followed by its dimmed `file:line` if it has one.
+    fn named(&self, paint: Paint) -> String {
+        match &self.place {
+            Some(place) => format!("{}  {}", line(&self.what), paint.dim(&line(place))),
+            None => line(&self.what).into_owned(),
+        }
+    }
+
+    fn overlap(&self, other: &Span) -> Duration {
+        self.ended.min(other.ended).saturating_sub(self.began.max(other.began))
+    }
+}
+
+/// A run's timings, relative to the start of the run.
+pub struct Profile {
+    whole: Duration,
+    reading: Duration,
+    tasks: Vec<Span>,
+    connections: Vec<Span>,
+}
+
+impl Profiler {
+    /// Creates a profiler that measures from `started`.
+    pub fn new(started: Instant) -> Profiler {
+        Profiler { started, state: Mutex::default() }
+    }
+
+    /// Builds the profile from the recorded tasks and the connection timings.
+    pub fn profile(&self, connections: &[Timing]) -> Profile {
+        let state = lock(&self.state);
+        let since = |at: Instant| at.saturating_duration_since(self.started);
+        let connection = |timing: &Timing| Span {
+            host: timing.host.clone(),
+            what: timing.step.word().to_owned(),
+            place: None,
+            module: String::new(),
+            items: 0,
+            is_skipped: false,
+            began: since(timing.began),
+            ended: since(timing.ended),
+        };
+        let whole = self.started.elapsed();
+        Profile {
+            whole,
+            reading: state.plays.map_or(whole, since),
+            tasks: state.spans.clone(),
+            connections: connections.iter().map(connection).collect(),
+        }
+    }
+
+    /// Records the time span of a task that has finished on a host.
+    fn done(&self, task: &Arc<TaskName>, host: &str, result: &TaskResult) {
+        let ended = self.started.elapsed();
+        let mut state = lock(&self.state);
+        let key = (task.id, host.to_owned());
+        let (began, items) =
+            (state.running.remove(&key), state.items.remove(&key).unwrap_or_default());
+        let began = began.map_or_else(
+            || ended.saturating_sub(result.elapsed),
+            |at| at.saturating_duration_since(self.started),
+        );
+        let (what, place, module) =
+            (task.name.clone(), Some(task.place.clone()), task.module.clone());
+        let span = Span {
+            host: host.to_owned(),
+            what,
+            place,
+            module,
+            items,
+            is_skipped: result.status == Status::Skipped,
+            began,
+            ended,
+        };
+        state.spans.push(span);
+    }
+}
+
+impl Observer for Profiler {
+    fn is_curious(&self) -> bool {
+        false
+    }
+
+    fn observe(&self, event: &Event) {
+        match event {
+            Event::PlayStarted { .. } => {
+                lock(&self.state).plays.get_or_insert_with(Instant::now);
+            }
+            Event::TaskStarted { task, host } => {
+                lock(&self.state).running.insert((task.id, host.clone()), Instant::now());
+            }
+            Event::ItemDone { task, host, result } if result.status != Status::Skipped => {
+                *lock(&self.state).items.entry((task.id, host.clone())).or_default() += 1
+            }
+            Event::TaskDone { task, host, result } => self.done(task, host, result),
+            _ => {}
+        }
+    }
+}
+
+/// A breakdown of a host's time.
+#[derive(Default, Clone, Copy, PartialEq, Debug)]
+struct TimeBreakdown {
+    connecting: Duration,
+    executing: Duration,
+    waiting: Duration,
+}
+
+impl Profile {
+    /// Returns, for each host, the time spent connecting, executing and waiting between tasks.
+    fn shares(&self) -> IndexMap<&str, TimeBreakdown> {
+        let mut all: IndexMap<&str, (TimeBreakdown, Duration, Duration)> = IndexMap::new();
+        let connections = by_host(&self.connections);
+        for task in &self.tasks {
+            let own = connections.get(&*task.host).into_iter().flatten();
+            let connecting: Duration = own.map(|connection| connection.overlap(task)).sum();
+            let (shares, first, last) =
+                all.entry(&task.host).or_insert((TimeBreakdown::default(), task.began, task.ended));
+            shares.connecting += connecting.min(task.length());
+            shares.executing += task.length().saturating_sub(connecting);
+            (*first, *last) = ((*first).min(task.began), (*last).max(task.ended));
+        }
+        for connection in self.ways() {
+            let entry = all.entry(&connection.host).or_insert((
+                TimeBreakdown::default(),
+                connection.began,
+                connection.ended,
+            ));
+            entry.0.connecting += connection.length();
+            (entry.1, entry.2) = (entry.1.min(connection.began), entry.2.max(connection.ended));
+        }
+        let whole = |(host, (shares, first, last)): (_, (TimeBreakdown, Duration, Duration))| {
+            let busy = shares.connecting + shares.executing;
+            (
+                host,
+                TimeBreakdown {
+                    waiting: last.saturating_sub(first).saturating_sub(busy),
+                    ..shares
+                },
+            )
+        };
+        all.into_iter().map(whole).collect()
+    }
+
+    /// Returns the connection spans that overlap no task of their host.
+    fn ways(&self) -> impl Iterator<Item = &Span> {
+        let tasks = by_host(&self.tasks);
+        let within = move |c: &Span| {
+            tasks.get(&*c.host).into_iter().flatten().any(|task| !task.overlap(c).is_zero())
+        };
+        self.connections.iter().filter(move |connection| !within(connection))
+    }
+
+    /// Returns for each task its longest span, the total time of its spans and their number, sorted
+    /// by the longest span, descending.
+    fn slowest(&self) -> Vec<(&Span, Duration, usize)> {
+        let mut all: IndexMap<(&str, Option<&str>), (&Span, Duration, usize)> = IndexMap::new();
+        for span in &self.tasks {
+            let entry =
+                all.entry((&span.what, span.place.as_deref())).or_insert((span, Duration::ZERO, 0));
+            if span.length() > entry.0.length() {
+                entry.0 = span;
+            }
+            (entry.1, entry.2) = (entry.1 + span.length(), entry.2 + 1);
+        }
+        let mut all: Vec<_> = all.into_values().collect();
+        all.sort_by_key(|(span, ..)| std::cmp::Reverse(span.length()));
+        all
+    }
+
+    /// Renders the profile as text: times by host and task, the critical path, and advice.
+    pub fn text(&self, paint: Paint) -> String {
+        let mut out = format!(
+            "\n{} {} in all, {} until the first play\n",
+            paint.bold("profile:"),
+            seconds(self.whole),
+            seconds(self.reading)
+        );
+        self.write_hosts(&mut out, paint);
+        self.write_tasks(&mut out, paint);
+        self.write_critical_path(&mut out, paint);
+        self.advice_text(&mut out, paint);
+        out
+    }
+
+    fn write_hosts(&self, out: &mut String, paint: Paint) {
+        let mut shares: Vec<_> = self.shares().into_iter().collect();
+        shares.sort_by_key(|(_, s)| std::cmp::Reverse(s.connecting + s.executing));
+        let width = shares.iter().take(MOST).map(|(host, _)| host.len()).max().unwrap_or(0).max(16);
+        let heading = format!(
+            "  {:width$}  connecting  executing  waiting",
+            list_heading("hosts", shares.len())
+        );
+        let _ = writeln!(out, "{}", paint.dim(&heading));
+        for (host, s) in shares.iter().take(MOST) {
+            let _ = writeln!(
+                out,
+                "  {:width$}  {:>10}  {:>9}  {:>7}",
+                line(host),
+                seconds(s.connecting),
+                seconds(s.executing),
+                seconds(s.waiting)
+            );
+        }
+    }
+
+    fn write_tasks(&self, out: &mut String, paint: Paint) {
+        let slowest = self.slowest();
+        let _ = writeln!(
+            out,
+            "{}",
+            paint.dim(&format!("  longest     mean  {}", list_heading("tasks", slowest.len())))
+        );
+        for (span, sum, count) in slowest.iter().take(MOST) {
+            let mean = *sum / u32::try_from(*count).unwrap_or(u32::MAX).max(1);
+            let _ = writeln!(
+                out,
+                "  {:>7}  {:>7}  {}",
+                seconds(span.length()),
+                seconds(mean),
+                span.named(paint)
+            );
+        }
+    }
+
+    fn write_critical_path(&self, out: &mut String, paint: Paint) {
+        let path = self.critical_path();
+        let inside: Duration = path.iter().map(|step| step.length()).sum();
+        let heading = format!(
+            "  critical path: {} of {} in {} steps",
+            seconds(inside),
+            seconds(self.whole),
+            path.len()
+        );
+        let _ = writeln!(out, "{}", paint.dim(&heading));
+        let mut longest: Vec<usize> = (0..path.len()).collect();
+        longest.sort_by_key(|&i| std::cmp::Reverse(path[i].length()));
+        longest.truncate(MOST);
+        longest.sort_unstable();
+        for span in longest.iter().map(|&i| &path[i]) {
+            let _ = writeln!(
+                out,
+                "  {:>7}  {}  {}",
+                seconds(span.length()),
+                line(&span.host),
+                span.named(paint)
+            );
+        }
+    }
+}
+
+fn by_host(spans: &[Span]) -> HashMap<&str, Vec<&Span>> {
+    let mut all: HashMap<&str, Vec<&Span>> = HashMap::new();
+    spans.iter().for_each(|span| all.entry(&span.host).or_default().push(span));
+    all
+}
+
+/// Returns the heading `what`, with a remark if only the longest `MOST` of `count` rows are shown.
+fn list_heading(what: &str, count: usize) -> String {
+    if count > MOST { format!("{what} (the longest {MOST} of {count})") } else { what.to_owned() }
+}
+
+/// Formats a duration as `0.052s` if it is under a second, else as `1.39s`.
+fn seconds(time: Duration) -> String {
+    let s = time.as_secs_f64();
+    if s < 1.0 { format!("{s:.3}s") } else { format!("{s:.2}s") }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn span(host: &str, what: &str, began: u64, ended: u64) -> Span {
+        let at = Duration::from_millis;
+        let place = Some(format!("site.yaml:{}", what.len()));
+        Span {
+            host: host.into(),
+            what: what.into(),
+            place,
+            module: "copy".into(),
+            items: 0,
+            is_skipped: false,
+            began: at(began),
+            ended: at(ended),
+        }
+    }
+
+    /// `b` is slow to connect and slow in the first task. Both hosts start `second` together, and
+    /// `a` reconnects during the last task.
+    fn two_hosts() -> Profile {
+        Profile {
+            whole: Duration::from_millis(1000),
+            reading: Duration::from_millis(50),
+            tasks: vec![
+                span("a", "first", 112, 160),
+                span("b", "first", 362, 460),
+                span("a", "second", 462, 562),
+                span("b", "second", 462, 482),
+                span("a", "third", 563, 900),
+            ],
+            connections: [
+                span("a", "connect", 61, 111),
+                span("b", "connect", 61, 361),
+                span("a", "connect", 563, 600),
+            ]
+            .map(|span| Span { place: None, ..span })
+            .to_vec(),
+        }
+    }
+
+    #[test]
+    fn time_is_told_by_host_and_task() {
+        insta::assert_snapshot!(two_hosts().text(Paint { colour: false }), @r"
+
+        profile: 1.00s in all, 0.050s until the first play
+          hosts             connecting  executing  waiting
+          a                     0.087s     0.448s   0.304s
+          b                     0.300s     0.118s   0.003s
+          longest     mean  tasks
+           0.337s   0.337s  third  site.yaml:5
+           0.100s   0.060s  second  site.yaml:6
+           0.098s   0.073s  first  site.yaml:5
+          critical path: 0.835s of 1.00s in 5 steps
+           0.300s  b  connect
+           0.098s  b  first  site.yaml:5
+           0.100s  a  second  site.yaml:6
+           0.037s  a  connect
+           0.300s  a  third  site.yaml:5
+        ");
+    }
+
+    #[test]
+    fn the_path_follows_what_ended_last() {
+        let profile = two_hosts();
+        let path: Vec<_> = profile
+            .critical_path()
+            .iter()
+            .map(|step| format!("{} {}", step.host, step.what))
+            .collect();
+        assert_eq!(path, ["b connect", "b first", "a second", "a connect", "a third"]);
+    }
+
+    #[test]
+    fn a_trace_has_a_row_for_each_host() {
+        let trace: serde_json::Value = serde_json::from_str(&two_hosts().trace()).expect("JSON");
+        let events = trace["traceEvents"].as_array().expect("a list");
+        let names: Vec<_> = events
+            .iter()
+            .filter(|e| e["ph"] == "M")
+            .map(|e| e["args"]["name"].as_str().expect("a name"))
+            .collect();
+        assert_eq!(names, ["engine", "a", "b"]);
+        let third = events.iter().find(|e| e["name"] == "third").expect("the task");
+        assert_eq!(
+            (&third["ts"], &third["dur"], &third["tid"]),
+            (&563_000.into(), &337_000.into(), &1.into())
+        );
+        assert_eq!(third["args"]["place"], "site.yaml:5");
+    }
+
+    #[test]
+    fn nothing_heard_is_no_error() {
+        let profile = Profiler::new(Instant::now()).profile(&[]);
+        assert!(profile.critical_path().is_empty());
+        assert!(profile.text(Paint { colour: false }).contains("0 steps"));
+    }
+}

@@ -1,0 +1,203 @@
+//! Suggests playbook changes that would save time, such as passing a list to a module instead of
+//! calling it repeatedly.
+
+use super::{MOST, Profile, Span, by_host, seconds};
+use indexmap::IndexMap;
+use std::fmt::Write;
+use std::time::Duration;
+use terminal::legible::line;
+use terminal::paint::Paint;
+
+/// Smaller savings do not justify changing a playbook.
+const MIN_SAVING: Duration = Duration::from_millis(500);
+/// The number of repeated calls that triggers advice.
+const MIN_REPEATED_CALLS: usize = 5;
+
+/// Modules whose `name` accepts a list and handles it in one call.
+const LIST_MODULES: [&str; 3] = ["pip", "homebrew", "snap"];
+/// Package modules that also accept lists. Their loop items and adjacent tasks are already batched
+/// if that gives the same result.
+const BATCHED_MODULES: [&str; 8] =
+    ["apt", "package", "dnf", "dnf5", "yum", "zypper", "apk", "pacman"];
+/// Modules that start a process for each item.
+const COMMAND_MODULES: [&str; 4] = ["command", "shell", "raw", "script"];
+/// Modules that gather facts.
+const FACT_MODULES: [&str; 2] = ["setup", "gather_facts"];
+
+/// A way to save time.
+#[derive(Debug, PartialEq)]
+pub(super) struct Advice {
+    /// The maximum saving on any one host.
+    saves: Duration,
+    what: String,
+}
+
+impl Profile {
+    /// Returns the possible savings, largest first.
+    pub(super) fn advice(&self) -> Vec<Advice> {
+        let mut all: IndexMap<String, Advice> = IndexMap::new();
+        let mut add = |key: String, saves: Duration, what: String| {
+            let known = all.get(&key).map_or(Duration::ZERO, |advice| advice.saves);
+            if saves >= MIN_SAVING && saves > known {
+                all.insert(key, Advice { saves, what });
+            }
+        };
+        for spans in by_host(&self.tasks).values() {
+            let spans: Vec<&Span> = spans.iter().copied().filter(|span| !span.is_skipped).collect();
+            for module in LIST_MODULES.into_iter().chain(BATCHED_MODULES) {
+                let own: Vec<&Span> =
+                    spans.iter().copied().filter(|span| span.module() == module).collect();
+                let joins = BATCHED_MODULES.contains(&module);
+                let calls: usize =
+                    own.iter().map(|span| if joins { 1 } else { span.items.max(1) }).sum();
+                if calls >= MIN_REPEATED_CALLS {
+                    let place = own
+                        .iter()
+                        .max_by_key(|span| span.items)
+                        .and_then(|span| span.place.as_deref())
+                        .unwrap_or_default();
+                    let what = format!(
+                        "`{module}` runs {calls} times, as in {place}: its `name` takes a list, which is done at once"
+                    );
+                    let saves =
+                        if joins { all_but_longest(&own) } else { all_but_one(&own, calls) };
+                    add(module.to_owned(), saves, what);
+                }
+            }
+            let facts: Vec<&Span> = spans
+                .iter()
+                .copied()
+                .filter(|span| FACT_MODULES.contains(&span.module()))
+                .collect();
+            if let [_, again @ ..] = &facts[..] {
+                let what = format!(
+                    "facts are gathered {} times: `gathering = smart` gathers them once, `gather_facts: false` never",
+                    facts.len()
+                );
+                add("facts".to_owned(), again.iter().map(|span| span.length()).sum(), what);
+            }
+            for span in spans.iter().filter(|span| {
+                span.items >= MIN_REPEATED_CALLS && COMMAND_MODULES.contains(&span.module())
+            }) {
+                let (module, items, place) =
+                    (span.module(), span.items, span.place.as_deref().unwrap_or_default());
+                let what = format!(
+                    "{place} runs `{module}` for each of {items} items: a module that takes a list, or one script, does it at once"
+                );
+                add(place.to_owned(), all_but_one(&[span], items), what);
+            }
+        }
+        let mut all: Vec<Advice> = all.into_values().collect();
+        all.sort_by_key(|advice| std::cmp::Reverse(advice.saves));
+        all
+    }
+
+    pub(super) fn advice_text(&self, out: &mut String, paint: Paint) {
+        let all = self.advice();
+        if !all.is_empty() {
+            let _ = writeln!(out, "{}", paint.dim("  at most  could be saved by another playbook"));
+        }
+        for Advice { saves, what } in all.iter().take(MOST) {
+            let _ = writeln!(out, "  {:>7}  {}", seconds(*saves), line(what));
+        }
+    }
+}
+
+/// Returns the total time of the spans minus the longest, which may have done the others' work in
+/// one batch.
+fn all_but_longest(spans: &[&Span]) -> Duration {
+    let lengths = || spans.iter().map(|span| span.length());
+    lengths().sum::<Duration>().saturating_sub(lengths().max().unwrap_or_default())
+}
+
+/// Returns the total time of the spans minus one average call: the saving if `calls` calls became
+/// one.
+fn all_but_one(spans: &[&Span], calls: usize) -> Duration {
+    let whole: Duration = spans.iter().map(|span| span.length()).sum();
+    whole.mul_f64((calls.saturating_sub(1)) as f64 / calls.max(1) as f64)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn span(host: &str, module: &str, items: usize, from: u64, to: u64) -> Span {
+        let at = Duration::from_millis;
+        Span {
+            host: host.into(),
+            what: String::new(),
+            place: Some(format!("site.yaml:{from}")),
+            module: module.into(),
+            items,
+            is_skipped: false,
+            began: at(from),
+            ended: at(to),
+        }
+    }
+
+    fn advice_for(tasks: Vec<Span>) -> Vec<String> {
+        let profile = Profile {
+            whole: Duration::ZERO,
+            reading: Duration::ZERO,
+            tasks,
+            connections: Vec::new(),
+        };
+        profile
+            .advice()
+            .iter()
+            .map(|advice| format!("{} {}", seconds(advice.saves), advice.what))
+            .collect()
+    }
+
+    #[test]
+    fn what_is_done_one_by_one_is_told_where_it_takes_the_most() {
+        let slow = |host: &str, each: u64| {
+            (0..5)
+                .map(|at| span(host, "ansible.builtin.apt", 0, at * each, (at + 1) * each))
+                .collect::<Vec<_>>()
+        };
+        let mut tasks = [slow("a", 200), slow("b", 1000)].concat();
+        tasks.push(span("a", "shell", 10, 0, 1000));
+        tasks.extend([span("a", "gather_facts", 0, 0, 1000), span("a", "setup", 0, 1000, 2500)]);
+        let said = advice_for(tasks);
+        assert_eq!(said.len(), 3, "{said:#?}");
+        assert!(said[0].starts_with("4.00s `apt` runs 5 times"), "{}", said[0]);
+        assert!(said[1].starts_with("1.50s facts are gathered 2 times"), "{}", said[1]);
+        assert!(
+            said[2].starts_with("0.900s site.yaml:0 runs `shell` for each of 10 items"),
+            "{}",
+            said[2]
+        );
+    }
+
+    #[test]
+    fn nothing_is_said_of_little() {
+        let quick = (0..20).map(|at| span("a", "apt", 0, at * 10, at * 10 + 10));
+        assert!(
+            advice_for(
+                quick
+                    .chain([span("a", "apt", 1, 0, 900), span("a", "command", 0, 0, 9000)])
+                    .take(20)
+                    .collect()
+            )
+            .is_empty()
+        );
+        let together =
+            (0..20).map(|at| span("a", "apt", 0, at, if at == 0 { 9000 } else { at + 1 }));
+        assert!(advice_for(together.collect()).is_empty(), "the first brought what all want");
+        let mostly_skipped = (0..20).map(|at| Span {
+            is_skipped: at > 1,
+            ..span("a", "apt", 0, at * 1000, at * 1000 + 1000)
+        });
+        assert!(advice_for(mostly_skipped.collect()).is_empty());
+        assert!(advice_for(vec![span("a", "apt", 20, 0, 9000)]).is_empty());
+        assert!(
+            advice_for(vec![
+                span("a", "command", 0, 0, 9000),
+                span("a", "template", 40, 0, 9000),
+                span("a", "setup", 0, 0, 9000)
+            ])
+            .is_empty()
+        );
+    }
+}

@@ -1,0 +1,91 @@
+//! `ansible --tree` and the `tree` callback: write each host's result to a file named after the
+//! host.
+
+use super::ansible::{JobEvent, Listener, familiar_json};
+use language::diagnostic::{Diagnostic, Kind, Result};
+use plan::event::{Event, Observer};
+use playbook::short_name;
+use protocol::value::{Map, Value};
+use serde_json::Value as Json;
+use std::path::{Path, PathBuf};
+use terminal::output::tell;
+
+/// Writes results to a directory.
+#[derive(Debug)]
+pub struct Tree {
+    folder: PathBuf,
+}
+
+impl Tree {
+    /// Creates a writer for the directory `folder`, creating the directory if necessary.
+    ///
+    /// # Errors
+    /// The directory cannot be created.
+    pub fn of(folder: &Path) -> Result<Tree> {
+        let failed = |e: std::io::Error| {
+            let error = Diagnostic::new(
+                Kind::System,
+                format!("cannot make the folder `{}`", folder.display()),
+            );
+            Box::new(error.note(e.to_string()))
+        };
+        std::fs::create_dir_all(folder).map_err(failed)?;
+        Ok(Tree { folder: folder.to_owned() })
+    }
+
+    /// Writes a result as JSON to the file named after the host, and only warns if that fails.
+    /// Skips names that contain `/` or start with a dot.
+    fn write(&self, host: &str, result: &Json) {
+        // Reject host names that could escape the directory.
+        if host.contains('/') || host.starts_with('.') {
+            return;
+        }
+        let path = self.folder.join(host);
+        if let Err(error) = std::fs::write(&path, familiar_json(result).trim_end()) {
+            tell(&format!("[WARNING]: Unable to write to {}'s file: {error}\n", path.display()));
+        }
+    }
+}
+
+/// Returns a result without its `failed` and `exception` keys, as Ansible stores it.
+fn without_failure_keys(value: &Value) -> Value {
+    let entries = value
+        .as_map()
+        .into_iter()
+        .flatten()
+        .filter(|(name, _)| !matches!(name.as_str(), Some("failed" | "exception")));
+    Value::from(entries.map(|(name, value)| (name.clone(), value.clone())).collect::<Map>())
+}
+
+impl Observer for Tree {
+    fn is_curious(&self) -> bool {
+        true
+    }
+
+    fn observe(&self, event: &Event) {
+        let Event::TaskDone { task, host, result } = event else { return };
+        if short_name(&task.module) == "meta" {
+            return;
+        }
+        self.write(host, &without_failure_keys(&result.value).to_json());
+    }
+}
+
+/// The `tree` callback for playbook runs.
+impl Listener for Tree {
+    fn hear(&self, event: &JobEvent, say: &mut dyn FnMut()) {
+        say();
+        let host = event.data.get("host").and_then(Json::as_str).unwrap_or_default();
+        if matches!(
+            event.name.as_str(),
+            "runner_on_ok" | "runner_on_failed" | "runner_on_unreachable"
+        ) && !host.is_empty()
+        {
+            let mut result = event.data.get("res").cloned().unwrap_or_default();
+            if let Json::Object(result) = &mut result {
+                result.retain(|name, _| !matches!(name.as_str(), "failed" | "exception"));
+            }
+            self.write(host, &result);
+        }
+    }
+}

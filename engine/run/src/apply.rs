@@ -1,0 +1,216 @@
+//! Runs playbooks: plays run in order, each as a graph of steps, against live hosts or, when
+//! planning, against an overlay of them.
+//!
+//! The submodules are layered, and each imports only from those listed before it: `outcome`, `run`,
+//! `context`, `module`, `action`, `task`, `play`, `maintenance`.
+
+mod action;
+mod context;
+mod maintenance;
+mod module;
+mod outcome;
+mod play;
+mod run;
+mod task;
+
+use crate::graph::Context;
+use crate::vars::HostScope;
+use indexmap::IndexSet;
+use language::diagnostic::{Diagnostic, Result};
+use playbook::{Keywords, PlayItem, playbook_file};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+pub use maintenance::disturb::Disturbed;
+pub use maintenance::drift::DriftGaps;
+pub use maintenance::drift::PENDING_HANDLER;
+pub use maintenance::drift::Unchecked;
+pub use maintenance::drift::{UnknownDrift, UnknownDriftReason};
+pub use maintenance::ledgers::UserLedger;
+pub use plan::event::{Counts, UnfinishedHost};
+pub use run::batch::prompts::{Ask, Prompts};
+pub use run::confirmation::Confirmation;
+pub use run::progress::{HostExit, Progress};
+pub use run::selection::TargetFilter;
+pub use run::settings::{CommandLine, MoreSettings, Prune, ReviewedPlan, Settings};
+pub use run::{Listing, PlayUse, Run, Setup};
+
+#[doc(hidden)]
+pub use crate::compat::apply::*;
+
+impl Run {
+    /// Runs playbooks in order.
+    ///
+    /// # Errors
+    /// Returns errors in the input. The first play with an error does not start. Failures on hosts
+    /// are not errors: they are reported as events and counted by [`Progress`].
+    pub async fn playbooks(self: &Arc<Run>, paths: &[PathBuf]) -> Result<(), Vec<Diagnostic>> {
+        // Load everything before running anything, so that all errors are reported at once.
+        let read = self.graphs(paths);
+        self.warn_of_files();
+        read?;
+        // When invoked under an Ansible command name, keep the output the same as Ansible's.
+        if !self.settings.forgetful {
+            self.compiler.unknown_tags().into_iter().for_each(|warning| self.warn(warning));
+        }
+        if let Some(run) = &self.more.takes_over {
+            self.take_up(run, &self.hosts_of(paths)?).await?;
+        } else if self.settings.resumes {
+            self.resume(&self.hosts_of(paths)?).await?;
+        } else if let Some(plan) = self.more.plan.as_ref().filter(|_| self.live) {
+            self.use_up(plan, &self.hosts_of(paths)?).await?;
+        }
+        self.keep_on_bus(paths).await;
+        let mut number = 0;
+        for path in paths {
+            for used in self.flatten(path, &[], 0)? {
+                number += 1;
+                let used = PlayUse { number, ..used };
+                let dir = used.play.path.parent().map_or_else(PathBuf::new, Path::to_path_buf);
+                self.fleet.enter_playbook_dir(&dir, self.templates.vault())?;
+                play::run(self, &used, &dir).await?;
+                self.warn_of_files();
+                let errors = std::mem::take(&mut *language::locks::lock(&self.errors));
+                if !errors.is_empty() {
+                    return Err(errors);
+                }
+                if self.stopped() {
+                    return Ok(());
+                }
+            }
+        }
+        self.warn_of_unmatched_targets();
+        Ok(())
+    }
+
+    /// Returns an error if `--start-at-task` matched no task and the run was not stopped. Call it
+    /// after all plays.
+    pub fn unmatched_start(&self) -> Option<Diagnostic> {
+        let name = language::locks::lock(&self.start_at).clone().filter(|_| !self.stopped())?;
+        let error = Diagnostic::input(format!("no task is called `{name}`, so nothing was run"));
+        let error = error.hint("`--start-at-task` finds tasks by their `name`, also with `*`, but none of those that `include_…` brings");
+        let said = format!(
+            "No matching task \"{name}\" found. Note: --start-at-task can only follow static includes."
+        );
+        Some(error.said(said))
+    }
+
+    /// Returns the name and graph of each play, without running anything.
+    pub fn graphs(
+        self: &Arc<Run>,
+        paths: &[PathBuf],
+    ) -> Result<Vec<(String, crate::graph::dag::Dag)>, Vec<Diagnostic>> {
+        let (mut graphs, mut problems) = (Vec::new(), Vec::new());
+        for path in paths {
+            for used in self.flatten(path, &[], 0)? {
+                let dir = used.play.path.parent().map_or_else(PathBuf::new, Path::to_path_buf);
+                self.fleet.enter_playbook_dir(&dir, self.templates.vault())?;
+                match play::graph(self, &used, &dir) {
+                    Ok(graph) => graphs.push(graph),
+                    Err(more) => problems.extend(more),
+                }
+            }
+        }
+        if problems.is_empty() { Ok(graphs) } else { Err(problems) }
+    }
+
+    /// The hosts, tags and tasks of each play of a playbook, for `--list-tasks` and the like.
+    pub fn listings(self: &Arc<Run>, path: &Path) -> Result<Vec<Listing>, Vec<Diagnostic>> {
+        let mut listings = Vec::new();
+        for used in self.flatten(path, &[], 0)? {
+            let dir = used.play.path.parent().map_or_else(PathBuf::new, Path::to_path_buf);
+            self.fleet.enter_playbook_dir(&dir, self.templates.vault())?;
+            listings.push(play::listing(self, &used, &dir)?);
+        }
+        Ok(listings)
+    }
+
+    /// Returns the hosts matched by any play in these playbooks.
+    fn hosts_of(self: &Arc<Run>, paths: &[PathBuf]) -> Result<IndexSet<String>, Vec<Diagnostic>> {
+        let mut hosts = IndexSet::new();
+        for path in paths {
+            hosts.extend(self.listings(path)?.into_iter().flat_map(|play| play.hosts));
+        }
+        Ok(hosts)
+    }
+
+    /// Returns the plays of a playbook, with `import_playbook` expanded.
+    pub fn flatten(
+        &self,
+        path: &Path,
+        imports: &[Arc<Keywords>],
+        depth: usize,
+    ) -> Result<Vec<PlayUse>, Vec<Diagnostic>> {
+        if depth > 20 {
+            let summary = format!("`{}` imports itself: more than 20 levels deep", path.display());
+            return Err(vec![
+                Diagnostic::input(summary).hint("break the circle of `import_playbook`"),
+            ]);
+        }
+        let playbook = self.compiler.loader.playbook(path)?;
+        let mut plays = Vec::new();
+        for item in playbook.plays {
+            match item {
+                PlayItem::Play(play) => {
+                    plays.push(PlayUse { play, imports: imports.to_vec(), number: 0 })
+                }
+                PlayItem::Import(import) => {
+                    let vars = imports
+                        .iter()
+                        .chain([&import.keywords])
+                        .map(|around| Arc::new(around.vars.clone()))
+                        .collect();
+                    let scope = HostScope::of_run(&self.fleet)
+                        .in_context(Arc::new(Context { vars, ..Context::default() }));
+                    let name = self.templates.value(&import.file, &scope.shared())?.to_string();
+                    let file = normalize_path(&playbook_file(
+                        &name,
+                        path.parent().unwrap_or(Path::new("")),
+                    ));
+                    if !file.is_file() {
+                        let missing = Diagnostic::input(format!(
+                            "playbook `{name}` does not exist"
+                        ))
+                        .said(format!(
+                            "Could not find or access '{}' on the Ansible Controller.",
+                            file.display()
+                        ));
+                        return Err(vec![
+                            missing
+                                .at(import.file.place())
+                                .note(format!("looked for {}", file.display())),
+                        ]);
+                    }
+                    let mut around = imports.to_vec();
+                    around.push(import.keywords.clone());
+                    let place = import.file.place();
+                    let imported = self.flatten(&file, &around, depth + 1);
+                    plays.extend(imported.map_err(|errors| {
+                        errors.into_iter().map(|e| e.at(place)).collect::<Vec<_>>()
+                    })?);
+                }
+            }
+        }
+        Ok(plays)
+    }
+}
+
+/// Removes `.` and `x/..` from a path. Keeps `x/..` if `x` is a symlink, because `..` would then
+/// resolve relative to its target.
+fn normalize_path(path: &Path) -> PathBuf {
+    use std::path::Component;
+    let mut out = PathBuf::new();
+    for part in path.components() {
+        match part {
+            Component::CurDir => {}
+            Component::ParentDir
+                if matches!(out.components().next_back(), Some(Component::Normal(_)))
+                    && !out.is_symlink() =>
+            {
+                out.pop();
+            }
+            part => out.push(part),
+        }
+    }
+    out
+}

@@ -1,0 +1,139 @@
+//! Dispatches a task to a controller action or to a module on the host. Controller actions are
+//! registered in `playbook/task_action/controller_actions.rs`.
+
+pub(crate) mod argument_spec;
+pub(crate) mod assert;
+pub(crate) mod debug_and_fail;
+pub(crate) mod fetch;
+pub(crate) mod meta;
+pub(crate) mod pause;
+pub(crate) mod python;
+pub(crate) mod raw;
+pub(crate) mod reboot;
+pub(crate) mod synchronize;
+mod variables;
+
+pub(crate) use variables::{add_host, facts, include_vars, set_stats};
+
+use crate::apply::context::TaskContext;
+use crate::apply::module::arguments::{arguments, content, module_called};
+use crate::apply::module::request::throttle;
+use crate::apply::module::target::with_delegated_vars;
+use crate::apply::module::{background, depends_on_unknown, external, on_host, subject};
+use crate::apply::outcome::action_result::ActionResult;
+use crate::apply::outcome::output_limit::limit_output_lines;
+use crate::apply::run::redaction::{Redactor, with_secrets_marked};
+use crate::vars::HostScope;
+use language::diagnostic::{Kind, Result};
+use playbook::{library, short_name};
+use protocol::value::Map;
+use std::sync::Arc;
+
+/// Actions that do not support `async`, because part of their work runs on the controller.
+const ACTIONS_WITHOUT_ASYNC: [&str; 6] =
+    ["copy", "template", "unarchive", "script", "fetch", "raw"];
+
+/// Renders a task's arguments, runs its action once (for the task or for one loop item), and
+/// redacts secrets in the result.
+pub(crate) async fn perform(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<ActionResult> {
+    let called = module_called(ctx, scope)?;
+    let name = short_name(&called);
+    throttle(ctx, scope)?;
+    let scope = &with_delegated_vars(ctx, scope)?;
+    match name {
+        "assert" => return assert::assert(ctx, scope),
+        "meta" => return meta::meta(ctx, scope).await,
+        _ => {}
+    }
+    if ctx.task.action.stray {
+        return Err(Box::new(crate::graph::check::stray_text(ctx.task)));
+    }
+    let mut args = with_secrets_marked(name, arguments(ctx, scope)?, scope.hidden);
+    ctx.run.host_secrets.mark(ctx.host, &mut args);
+    if ctx.inherited.sections.iter().any(|section| section.rescues) {
+        *language::locks::lock(&ctx.rendered_arguments) = Some(args.clone());
+    }
+    if name == "fetch" {
+        ctx.run.host_secrets.share(ctx.host);
+    }
+    let covered = Arc::new(Redactor::of_task(&args, &[], ctx.run.templates.vault()));
+    let may_be_unknown = !ctx.run.live || !ctx.run.settings.aims.is_empty();
+    let subject_argument = may_be_unknown.then(|| subject::arguments(&args));
+    let mut done = if ctx.run.held_to.get().is_some() {
+        let subject = subject::of(ctx, scope, &args);
+        Box::pin(ctx.run_reviewed(scope, subject, covered.clone(), act(ctx, scope, &called, args)))
+            .await
+    } else {
+        act(ctx, scope, &called, args).await
+    };
+    if let Some(argument) = subject_argument {
+        done = done.map(|done| subject::name_if_unknown(ctx, scope, name, &argument, done));
+    }
+    // `async_status` forwards a module's result.
+    done.iter_mut().for_each(|done| external::register_secrets(ctx, done));
+    let is_read = ctx.task.register.is_some() || ctx.task.reads_own_results;
+    let done = covered.done(done.map(|done| limit_output_lines(done, is_read)));
+    match ctx.run.host_secrets.of(ctx.host) {
+        Some(earlier) => earlier.done(done),
+        None => done,
+    }
+}
+
+/// Dispatches rendered arguments to the controller action, action plugin or module named `called`,
+/// and returns its result.
+pub(crate) async fn act(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    called: &str,
+    args: Map,
+) -> Result<ActionResult> {
+    let name = short_name(called);
+    if ACTIONS_WITHOUT_ASYNC.contains(&name)
+        && ctx.number(ctx.task.background.as_ref(), "async", scope)?.is_some_and(|s| s > 0.0)
+    {
+        return Ok(ActionResult::failed(format!("This action ({name}) does not support async.")));
+    }
+    match name {
+        "debug" => debug_and_fail::debug(ctx, scope, &args),
+        "fail" => debug_and_fail::fail(&args),
+        "set_fact" => facts::set_fact(ctx, scope, args),
+        "include_vars" => include_vars::include_vars(ctx, scope, &args),
+        "validate_argument_spec" => argument_spec::validate(ctx, scope, &args),
+        "add_host" => add_host::add_host(ctx, args),
+        "group_by" => add_host::group_by(ctx, &args),
+        "set_stats" => set_stats::set_stats(ctx, &args),
+        "pause" => pause::pause(ctx, &args).await,
+        "raw" => Box::pin(raw::raw(ctx, scope, &args)).await,
+        "reboot" => Box::pin(reboot::reboot(ctx, scope, &args)).await,
+        "setup" | "gather_facts" => Box::pin(facts::gather(ctx, scope, args)).await,
+        "copy" | "template" | "unarchive" | "script" | "binary" | "assemble" | "uri" | "k8s"
+        | "kubernetes" => match content::prepare(ctx, scope, name, args.clone()) {
+            Ok(content::ModuleCall::Unknown(what)) => {
+                Ok(depends_on_unknown(ctx, scope, name, &args, &what).await)
+            }
+            Ok(content::ModuleCall::Ready { module, args }) => {
+                on_host(ctx, scope, &module, args).await
+            }
+            Ok(content::ModuleCall::MissingTemplate(error)) => {
+                Ok(ActionResult { broken: false, ..ActionResult::broken(&error) })
+            }
+            Err(error) if error.kind == Kind::Unknown => {
+                Ok(depends_on_unknown(ctx, scope, name, &args, &error.summary).await)
+            }
+            Err(error) => Err(error),
+        },
+        "async_status" => Box::pin(background::status(ctx, scope, args)).await,
+        "fetch" => Box::pin(fetch::fetch(ctx, scope, &args)).await,
+        "synchronize" => Box::pin(synchronize::synchronize(ctx, scope, args)).await,
+        "wait_for_connection" => Box::pin(raw::wait_for_connection(ctx, scope, &args)).await,
+        _ if modules::registry::find(name).is_some() => on_host(ctx, scope, name, args).await,
+        _ => match (
+            library::action_among(called, &ctx.inherited.collections()),
+            external::find(ctx, scope, called),
+        ) {
+            (Some(plugin), _) => Box::pin(python::run(ctx, scope, plugin, args)).await,
+            (None, Some(path)) => Box::pin(external::run(ctx, scope, name, &path, args)).await,
+            (None, None) => on_host(ctx, scope, name, args).await,
+        },
+    }
+}

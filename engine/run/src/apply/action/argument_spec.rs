@@ -1,0 +1,357 @@
+//! `validate_argument_spec`: checks variables against the `argument_specs` of a role.
+
+mod no_log;
+mod types;
+
+use crate::apply::context::TaskContext;
+use crate::apply::outcome::action_result::ActionResult;
+use crate::vars::HostScope;
+use language::diagnostic::{Diagnostic, Result};
+use language::template::{Binding, Scope};
+use protocol::arguments::FromValue;
+use protocol::value::{Map, Value};
+use std::collections::BTreeSet;
+
+/// Validates the arguments provided by the task, falling back to the variables named in the spec.
+pub(crate) fn validate(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    args: &Map,
+) -> Result<ActionResult> {
+    let place = &ctx.task.action.place;
+    let Some(spec) = args.get("argument_spec") else {
+        return Ok(ActionResult::failed(format!(
+            "\"argument_spec\" arg is required in args: {}",
+            Value::from(args.clone())
+        )));
+    };
+    let Some(options) = spec.as_map() else {
+        return Ok(ActionResult::failed(format!(
+            "Incorrect type for argument_spec, expected dict and got {}",
+            types::class_of(spec)
+        )));
+    };
+    no_log::mark_variables(scope, options);
+    let mut provided = variables(ctx, scope, options)?;
+    match args.get("provided_arguments") {
+        None | Some(Value::Null) => {}
+        Some(given) => match given.as_map() {
+            Some(given) => provided.extend(given.clone()),
+            None => {
+                return Err(Box::new(
+                    Diagnostic::input("`provided_arguments` must be a dictionary").at(place),
+                ));
+            }
+        },
+    }
+    let secrets = no_log::register_values(ctx, options, &provided);
+    if let Some(what) = provided.values().find_map(Value::first_unknown) {
+        return Ok(ActionResult::unknown(format!("checks arguments that depend on {what}")));
+    }
+    let mut errors = Vec::new();
+    Level { options, path: &[] }.check(&mut provided, &mut errors);
+    // Error messages quote values, including secrets too short to be redacted from other output.
+    let redact = |error: String| {
+        secrets
+            .texts()
+            .fold(error, |error, secret| error.replace(secret, language::vault::REDACTED))
+    };
+    let errors: Vec<String> = errors.into_iter().map(redact).collect();
+    let mut returns = Map::default();
+    returns.insert(
+        "validate_args_context".into(),
+        args.get("validate_args_context").cloned().unwrap_or_else(|| Map::default().into()),
+    );
+    if errors.is_empty() {
+        returns.insert("msg".into(), "The arg spec validation passed".into());
+        return Ok(ActionResult::ok(returns));
+    }
+    returns.insert("argument_spec_data".into(), spec.clone());
+    let message = format!("Validation of arguments failed:\n{}", errors.join("\n"));
+    returns.insert("argument_errors".into(), errors.into());
+    Ok(ActionResult { returns, ..ActionResult::failed(message) })
+}
+
+/// Returns the defined variables that match an option name or alias.
+fn variables(ctx: &TaskContext<'_>, scope: &HostScope, options: &Map) -> Result<Map> {
+    let mut found = Map::default();
+    for (name, option) in options {
+        let name = name.to_string();
+        for name in aliases(option).into_iter().chain([name]) {
+            match scope.lookup(&name) {
+                Some(Binding::Value(value)) => found.insert(Value::str(&name), value),
+                Some(Binding::Source(node)) => found
+                    .insert(Value::str(&name), ctx.run.templates.value(&node, &scope.shared())?),
+                _ => None,
+            };
+        }
+    }
+    Ok(found)
+}
+
+fn aliases(option: &Value) -> Vec<String> {
+    option
+        .get("aliases")
+        .and_then(Value::as_list)
+        .unwrap_or_default()
+        .iter()
+        .map(Value::to_string)
+        .collect()
+}
+
+/// Returns true if the option's spec sets the key `name`, such as `required`, to a true value.
+fn flag(option: &Value, name: &str) -> bool {
+    option.get(name).is_some_and(|v| bool::from_value(v).unwrap_or(false))
+}
+
+/// One nesting level of a spec: its top-level options, or the suboptions of one option.
+struct Level<'a> {
+    options: &'a Map,
+    /// The names of the parent options.
+    path: &'a [String],
+}
+
+impl Level<'_> {
+    /// Returns the suffix ` found in a -> b` that names the parent options in an error message;
+    /// empty at the top level.
+    fn found_in(&self) -> String {
+        if self.path.is_empty() {
+            String::new()
+        } else {
+            format!(" found in {}", self.path.join(" -> "))
+        }
+    }
+
+    /// Validates the given values and adds an error for each invalid one.
+    fn check(&self, given: &mut Map, errors: &mut Vec<String>) {
+        let mut unsupported = BTreeSet::new();
+        self.check_all(given, errors, &mut unsupported);
+        if !unsupported.is_empty() {
+            let mut supported: BTreeSet<String> = BTreeSet::new();
+            let mut others: BTreeSet<String> = BTreeSet::new();
+            let options = self.options_at_last_path(&unsupported);
+            for (name, option) in &options {
+                supported.insert(name.to_string());
+                others.extend(aliases(option));
+            }
+            let list = |names: BTreeSet<String>| names.into_iter().collect::<Vec<_>>().join(", ");
+            let mut message =
+                format!("{}. Supported parameters include: {}", list(unsupported), list(supported));
+            if !others.is_empty() {
+                message.push_str(&format!(" ({})", list(others)));
+            }
+            errors.push(format!("{message}."));
+        }
+    }
+
+    /// Returns the spec of the options at the nesting level of the last of these dotted paths, to
+    /// list what is supported there.
+    fn options_at_last_path(&self, paths: &BTreeSet<String>) -> Map {
+        let mut options = self.options.clone();
+        let path = paths.iter().next_back().cloned().unwrap_or_default();
+        let mut names: Vec<&str> = path.split('.').collect();
+        names.pop();
+        for name in names {
+            let Some(inner) =
+                options.get(name).and_then(|o| o.get("options")).and_then(Value::as_map).cloned()
+            else {
+                break;
+            };
+            options = inner;
+        }
+        options
+    }
+
+    /// Applies aliases and defaults to `given`, then checks required options, types, choices and
+    /// suboptions. Adds the dotted paths of unknown options to `unsupported`.
+    fn check_all(
+        &self,
+        given: &mut Map,
+        errors: &mut Vec<String>,
+        unsupported: &mut BTreeSet<String>,
+    ) {
+        self.rename_aliases(given);
+        for name in given.keys().map(Value::to_string) {
+            let known = self
+                .options
+                .iter()
+                .any(|(n, o)| n.as_str() == Some(name.as_str()) || aliases(o).contains(&name));
+            if !known {
+                unsupported
+                    .insert(self.path.iter().chain([&name]).cloned().collect::<Vec<_>>().join("."));
+            }
+        }
+        self.fill_defaults(given);
+        let missing: Vec<String> = self
+            .options
+            .iter()
+            .filter(|(name, o)| flag(o, "required") && !given.contains_key(*name))
+            .map(|(name, _)| name.to_string())
+            .collect();
+        if !missing.is_empty() {
+            let mut missing = missing;
+            missing.sort();
+            errors.push(format!(
+                "missing required arguments: {}{}",
+                missing.join(", "),
+                self.found_in()
+            ));
+        }
+        self.check_types(given, errors);
+        self.check_choices(given, errors);
+        self.check_suboptions(given, errors, unsupported);
+    }
+
+    /// Copies each value given under an alias to the option's own name. The alias entry stays.
+    fn rename_aliases(&self, given: &mut Map) {
+        for (name, option) in self.options {
+            for alias in aliases(option) {
+                if let Some(value) = given.get(alias.as_str()).cloned() {
+                    given.insert(name.clone(), value);
+                }
+            }
+        }
+    }
+
+    fn fill_defaults(&self, given: &mut Map) {
+        for (name, option) in self.options {
+            if let Some(default) = option.get("default").filter(|_| !given.contains_key(name)) {
+                given.insert(name.clone(), default.clone());
+            }
+        }
+    }
+
+    /// Converts each given value to its option's type in place, and adds an error for each that
+    /// cannot be converted.
+    fn check_types(&self, given: &mut Map, errors: &mut Vec<String>) {
+        for (name, option) in self.options {
+            let Some(value) = given.get(name).cloned() else { continue };
+            if matches!(value, Value::Null) && !flag(option, "required") {
+                continue;
+            }
+            let wanted = option.get("type").map_or_else(|| "str".to_owned(), Value::to_string);
+            let value = match types::convert(&wanted, &value) {
+                Ok(value) => value,
+                Err(why) => {
+                    let inside = if self.path.is_empty() {
+                        String::new()
+                    } else {
+                        format!(" found in '{}'.", self.path.join(" -> "))
+                    };
+                    let is = value.reveal().python_type();
+                    errors.push(format!("argument '{name}' is of type {is}{inside} and we were unable to convert to {wanted}: {why}"));
+                    continue;
+                }
+            };
+            let elements =
+                option.get("elements").map(Value::to_string).filter(|_| wanted == "list");
+            let value = match (elements, value.as_list()) {
+                (Some(element), Some(items)) => self.check_elements(name, &element, items, errors),
+                _ => value,
+            };
+            given.insert(name.clone(), value);
+        }
+    }
+
+    /// Returns the list with its items converted to the type `wanted`. An item that cannot be
+    /// converted stays as it is and adds an error.
+    fn check_elements(
+        &self,
+        name: &Value,
+        wanted: &str,
+        items: &[Value],
+        errors: &mut Vec<String>,
+    ) -> Value {
+        let mut converted = Vec::new();
+        for item in items {
+            match types::convert(wanted, item) {
+                Ok(value) => converted.push(value),
+                Err(why) => {
+                    let is = item.reveal().python_type();
+                    let inside = if self.path.is_empty() {
+                        String::new()
+                    } else {
+                        format!(" found in '{}'.", self.path.join(" -> "))
+                    };
+                    errors.push(format!(
+                        "Elements value for option '{name}'{inside} is of type {is} and we were unable to convert to {wanted}: {why}"
+                    ));
+                    converted.push(item.clone());
+                }
+            }
+        }
+        Value::list(converted)
+    }
+
+    fn check_choices(&self, given: &Map, errors: &mut Vec<String>) {
+        for (name, option) in self.options {
+            let (Some(choices), Some(value)) =
+                (option.get("choices").and_then(Value::as_list), given.get(name))
+            else {
+                continue;
+            };
+            let shown = choices.iter().map(Value::to_string).collect::<Vec<_>>().join(", ");
+            match value {
+                Value::Null => {}
+                Value::List(items) => {
+                    let odd: Vec<String> = items
+                        .iter()
+                        .filter(|i| !choices.contains(i))
+                        .map(Value::to_string)
+                        .collect();
+                    if !odd.is_empty() {
+                        let odd = odd.join(", ");
+                        errors.push(format!("value of {name} must be one or more of: {shown}. Got no match for: {odd}{}", self.found_in()));
+                    }
+                }
+                value if !choices.contains(value) => {
+                    errors.push(format!(
+                        "value of {name} must be one of: {shown}, got: {value}{}",
+                        self.found_in()
+                    ));
+                }
+                _ => {}
+            }
+        }
+    }
+
+    /// Checks suboptions, in dictionaries and in lists of dictionaries.
+    fn check_suboptions(
+        &self,
+        given: &mut Map,
+        errors: &mut Vec<String>,
+        unsupported: &mut BTreeSet<String>,
+    ) {
+        for (name, option) in self.options {
+            let wanted = option.get("type").map(Value::to_string).unwrap_or_default();
+            let Some(inner) = option.get("options").and_then(Value::as_map) else { continue };
+            let mut path = self.path.to_vec();
+            path.push(name.to_string());
+            let level = Level { options: inner, path: &path };
+            let entries = match given.get(name) {
+                None | Some(Value::Null) => continue,
+                Some(Value::List(items)) => items.to_vec(),
+                Some(other) => vec![other.clone()],
+            };
+            if wanted != "dict"
+                && option.get("elements").map(Value::to_string).as_deref() != Some("dict")
+            {
+                continue;
+            }
+            for entry in entries {
+                match types::convert("dict", &entry) {
+                    Ok(Value::Map(entry)) => {
+                        level.check_all(&mut (*entry).clone(), errors, unsupported)
+                    }
+                    Err(why) if wanted == "dict" => {
+                        errors.push(format!(
+                            "value of '{name}' must be of type dict or list of dicts"
+                        ));
+                        errors.push(why);
+                    }
+                    _ => {}
+                }
+            }
+        }
+    }
+}

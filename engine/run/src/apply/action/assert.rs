@@ -1,0 +1,183 @@
+//! `assert`: fails unless all conditions are true.
+
+use crate::apply::context::TaskContext;
+use crate::apply::module::arguments::defaults::defaults;
+use crate::apply::module::arguments::not_a_dictionary;
+use crate::apply::outcome::QUIET;
+use crate::apply::outcome::action_result::ActionResult;
+use crate::vars::HostScope;
+use language::diagnostic::{Diagnostic, Kind, Result};
+use language::source::Place;
+use language::template::{Binding, Condition, Scope, lone};
+use language::yaml::{Data, Node};
+use playbook::Vars;
+use protocol::arguments::FromValue;
+use protocol::value::{Map, Value};
+
+const ARGUMENTS: [&str; 5] = ["that", "fail_msg", "msg", "success_msg", "quiet"];
+
+/// Evaluates the conditions in `that`, stopping at the first false one.
+pub(crate) fn assert(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<ActionResult> {
+    let given = defaults(ctx, scope, &ctx.task.action.module)?;
+    let mut args = arguments_as_nodes(scope, &given, &ctx.task.action.place)?;
+    for template in &ctx.task.action.templates {
+        args.extend(arguments_from_template(ctx, template, scope)?);
+    }
+    args.extend(ctx.task.action.args.iter().cloned());
+    let written = |name: &str| args.iter().rev().find(|(key, _)| key == name).map(|(_, node)| node);
+    if let Some((name, node)) = args.iter().find(|(name, _)| !ARGUMENTS.contains(&name.as_str())) {
+        let error =
+            Diagnostic::input(format!("`assert` has no argument `{name}`")).at(node.place());
+        return Err(Box::new(error.nearest(name, ["that", "fail_msg", "success_msg", "quiet"])));
+    }
+    let Some(that) = written("that") else {
+        return Ok(ActionResult::failed("missing required arguments: that"));
+    };
+    let shared = scope.shared();
+    let text = |names: &[&str]| -> Result<Option<String>> {
+        let node = names.iter().find_map(|name| written(name));
+        node.map(|n| ctx.run.templates.value(n, &shared).map(|v| v.redacted().to_string()))
+            .transpose()
+    };
+    let mut quiet = Map::default();
+    if let Some(node) = written("quiet") {
+        let value = ctx.run.templates.value(node, &shared)?;
+        if bool::from_value(&value).unwrap_or(false) {
+            quiet.insert(QUIET.into(), true.into());
+        }
+    }
+    let conditions = conditions(ctx, that, scope)?;
+    for condition in &conditions {
+        match ctx.run.templates.condition(condition, &shared)? {
+            Condition::True => {}
+            Condition::Unknown(what) => {
+                return Ok(ActionResult::unknown(format!("asserts what depends on {what}")));
+            }
+            Condition::False => {
+                let message =
+                    text(&["fail_msg", "msg"])?.unwrap_or_else(|| "Assertion failed".into());
+                let mut returns = quiet;
+                returns.insert("assertion".into(), condition.raw());
+                returns.insert("evaluated_to".into(), Value::Bool(false));
+                returns.insert("msg".into(), message.as_str().into());
+                let shown = format!("{message}: `{}` does not hold", condition.raw());
+                return Ok(ActionResult { returns, ..ActionResult::failed(shown) });
+            }
+        }
+    }
+    let mut returns = quiet;
+    let is_template = |node: &Node| node.as_str().is_some_and(|text| lone(text).is_some());
+    if conditions.iter().any(is_template) {
+        // Playbooks match on Ansible's exact wording.
+        let msg = "Conditionals should not be surrounded by templating delimiters such as {{ }} or {% %}.";
+        returns.insert(
+            "deprecations".into(),
+            Value::list([Value::map([("msg", Value::str(msg)), ("version", Value::Null)])]),
+        );
+    }
+    returns.insert(
+        "msg".into(),
+        text(&["success_msg"])?.unwrap_or_else(|| "All assertions passed".into()).into(),
+    );
+    Ok(ActionResult::ok(returns))
+}
+
+/// Returns the conditions in `that`, which may be a list, a list variable, or a template that
+/// yields a list. An empty item is an empty condition, which is false.
+fn conditions(ctx: &TaskContext<'_>, that: &Node, scope: &HostScope) -> Result<Vec<Node>> {
+    let said = |node: &Node| {
+        if node.is_null() {
+            Node::new(node.place().clone(), Data::Str("".into()))
+        } else {
+            node.clone()
+        }
+    };
+    if let Some(items) = that.as_list() {
+        return Ok(items.iter().map(said).collect());
+    }
+    let Some(name) = that.as_str().and_then(lone) else { return Ok(vec![said(that)]) };
+    if let Some(Binding::Source(node)) = scope.lookup(name) {
+        return Ok(node
+            .as_list()
+            .map_or_else(|| vec![that.clone()], |items| items.iter().map(said).collect()));
+    }
+    // Any error is reported later, when `that` is evaluated as a condition.
+    match ctx.run.templates.value(that, &scope.shared()) {
+        Ok(value) if value.as_list().is_some() => value
+            .as_list()
+            .unwrap_or_default()
+            .iter()
+            .map(|item| condition(scope, item, that.place()))
+            .collect(),
+        _ => Ok(vec![that.clone()]),
+    }
+}
+
+/// Returns the arguments that are given as a single template, e.g. `assert: "{{ checks }}"`.
+fn arguments_from_template(
+    ctx: &TaskContext<'_>,
+    template: &Node,
+    scope: &HostScope,
+) -> Result<Vars> {
+    let named = |node: &Node| -> Vars {
+        node.as_map()
+            .unwrap_or_default()
+            .iter()
+            .map(|(key, value)| (key.raw().to_string(), value.clone()))
+            .collect()
+    };
+    if let Some(Binding::Source(node)) =
+        template.as_str().and_then(lone).and_then(|name| scope.lookup(name))
+        && node.as_map().is_some()
+    {
+        return Ok(named(&node));
+    }
+    let value = ctx.run.templates.value(template, &scope.shared())?;
+    let Value::Map(pairs) = value.reveal() else {
+        return Err(not_a_dictionary(&value, template.place(), &ctx.task.action.module));
+    };
+    arguments_as_nodes(scope, pairs, template.place())
+}
+
+/// Converts already rendered arguments back to YAML nodes. Fails if `that` contains a string that
+/// the user did not write.
+fn arguments_as_nodes(scope: &HostScope, pairs: &Map, place: &Place) -> Result<Vars> {
+    let argument = |(name, value): (&Value, &Value)| match name.as_str() {
+        Some("that") => Ok((name.to_string(), condition(scope, value, place)?)),
+        _ => Ok((name.to_string(), data(value, place))),
+    };
+    pairs.iter().map(argument).collect()
+}
+
+/// Converts a computed value to a condition. A string is accepted only if the user wrote it, so
+/// that data is never evaluated as code.
+fn condition(scope: &HostScope, value: &Value, place: &Place) -> Result<Node> {
+    match value.reveal() {
+        Value::List(items) => {
+            let items =
+                items.iter().map(|item| condition(scope, item, place)).collect::<Result<_>>()?;
+            Ok(Node::new(place.clone(), Data::List(items)))
+        }
+        Value::Str(text) if !text.trim().is_empty() && !scope.is_written(text) => {
+            let error = Diagnostic::new(
+                Kind::Template,
+                "a text that was computed is not taken as a condition",
+            )
+            .at(place);
+            Err(Box::new(error.said("Encountered untrusted template or expression.")))
+        }
+        _ => Ok(data(value, place)),
+    }
+}
+
+/// Wraps a value in a scalar YAML node at `place`. Anything but null, a boolean or an integer
+/// becomes a string.
+fn data(value: &Value, place: &Place) -> Node {
+    let data = match value.reveal() {
+        Value::Null => Data::Null,
+        Value::Bool(flag) => Data::Bool(*flag),
+        Value::Int(number) => Data::Int(*number),
+        other => Data::Str(other.to_string().into()),
+    };
+    Node::new(place.clone(), data)
+}

@@ -1,0 +1,162 @@
+//! `fail` and `debug`.
+
+use crate::apply::context::TaskContext;
+use crate::apply::outcome::action_result::{ActionResult, FactOwner};
+use crate::vars::HostScope;
+use language::diagnostic::{Diagnostic, Kind, Result};
+use language::template::{Binding, OMIT, Scope, reads_variables};
+use language::yaml::{Data, Node};
+use playbook::Vars;
+use protocol::value::{Map, Value};
+
+/// Returns a task argument in its unrendered form.
+fn written<'a>(args: &'a Vars, name: &str) -> Option<&'a Node> {
+    args.iter().rev().find(|(k, _)| k == name).map(|(_, v)| v)
+}
+
+/// `fail`: fails with a message.
+pub(crate) fn fail(args: &Map) -> Result<ActionResult> {
+    let message =
+        args.get("msg").cloned().unwrap_or_else(|| "Failed as requested from task".into());
+    let shown = message.redacted().to_string();
+    Ok(ActionResult {
+        returns: Map::from_iter([("msg".into(), message)]),
+        ..ActionResult::failed(shown)
+    })
+}
+
+/// `debug`: prints a message or a variable.
+pub(crate) fn debug(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) -> Result<ActionResult> {
+    let verbosity = args.get("verbosity").and_then(Value::as_int).unwrap_or(0);
+    if verbosity > i64::from(ctx.run.fleet.options.verbosity) {
+        let mut returns = Map::default();
+        returns.insert("skipped_reason".into(), "Verbosity threshold not met.".into());
+        return Ok(ActionResult {
+            status: plan::event::Status::Skipped,
+            ..ActionResult::ok(returns)
+        });
+    }
+    if args.contains_key("var") && args.contains_key("msg") {
+        return Ok(ActionResult::failed("parameters are mutually exclusive: msg|var"));
+    }
+    let mut returns = Map::default();
+    match args.get("var") {
+        Some(var) => {
+            if matches!(var.reveal(), Value::Map(_) | Value::List(_)) {
+                let kind = var.reveal().python_type();
+                return Ok(ActionResult::failed(format!(
+                    "argument 'var' is of type {kind} and is not a string and conversion is not allowed"
+                )));
+            }
+            let name = var.reveal().to_string();
+            let node = written(&ctx.task.action.args, "var");
+            if let Some(why) = untrusted_reason(scope, node, &name) {
+                let error = Diagnostic::new(Kind::Template, why)
+                    .at(node.map_or(&ctx.task.action.place, Node::place));
+                let error = error
+                    .said("Encountered untrusted template or expression.")
+                    .said_while("Error while resolving `var` expression");
+                return Err(Box::new(error.hint("show a computed value by `msg`")));
+            }
+            let mut troubles = Vec::new();
+            let shown = variable(ctx, scope, &name, &mut troubles)?;
+            if shown.as_str() == Some(OMIT) {
+                returns.insert(Value::str(&name), "<<Omit>>".into());
+                let warning = format!("`{name}` is `omit`, which could not be omitted here");
+                returns.insert("warnings".into(), Value::list([Value::str(&warning)]));
+                return Ok(ActionResult { warnings: vec![warning], ..ActionResult::ok(returns) });
+            }
+            returns.insert(Value::str(&name), shown);
+            if !troubles.is_empty() {
+                let many = if troubles.len() == 1 { "" } else { "s" };
+                let warning = format!(
+                    "Encountered {} template error{many}.\n{}",
+                    troubles.len(),
+                    troubles.join("\n")
+                );
+                returns.insert("warnings".into(), Value::list([Value::str(&warning)]));
+                return Ok(ActionResult { warnings: vec![warning], ..ActionResult::ok(returns) });
+            }
+        }
+        None => {
+            let message = args.get("msg").cloned().unwrap_or_else(|| "Hello world!".into());
+            returns.insert("msg".into(), message);
+        }
+    }
+    // The printed variable may be named `ansible_facts`, which must not set facts.
+    Ok(ActionResult { learner: FactOwner::Nobody, ..ActionResult::ok(returns) })
+}
+
+/// Returns the reason why `var` must not be evaluated as an expression, or `None` if it is trusted.
+/// The string may come from a host, and data must never be evaluated as code. `written` is `None`
+/// if the string comes from `module_defaults` or from a dictionary.
+fn untrusted_reason(scope: &HostScope, written: Option<&Node>, text: &str) -> Option<&'static str> {
+    const COMPUTED: &str = "a text that was computed is not taken as an expression";
+    let Some(written) = written else {
+        return (!scope.is_written(text) && text != OMIT).then_some(COMPUTED);
+    };
+    match written.data() {
+        Data::Unsafe(_) => Some("what is marked `!unsafe` is not taken as an expression"),
+        Data::Str(template) if template.contains("{{") || template.contains("{%") => {
+            let is_named = reads_variables(template, written.place()) && scope.is_written(text);
+            (!is_named && text != OMIT).then_some(COMPUTED)
+        }
+        _ => None,
+    }
+}
+
+/// Evaluates the expression of `debug: var=…`. An undefined part is replaced by its error text,
+/// which is also added to `troubles`.
+fn variable(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    expression: &str,
+    troubles: &mut Vec<String>,
+) -> Result<Value> {
+    let node = match scope.lookup(expression) {
+        Some(Binding::Value(value)) => return Ok(value),
+        Some(Binding::Source(node)) => node,
+        _ => {
+            let place = written(&ctx.task.action.args, "var")
+                .map_or(&ctx.task.action.place, Node::place)
+                .clone();
+            Node::new(place, Data::Str(format!("{{{{ {expression} }}}}").into()))
+        }
+    };
+    render_leniently(ctx, &node, scope, troubles)
+        .map_err(|error| Box::new(error.said_while("Error while resolving `var` expression")))
+}
+
+/// Renders a value part by part, so that one undefined part does not hide the others: its error
+/// text replaces it and is added to `troubles`.
+fn render_leniently(
+    ctx: &TaskContext<'_>,
+    node: &Node,
+    scope: &HostScope,
+    troubles: &mut Vec<String>,
+) -> Result<Value> {
+    match node.data() {
+        Data::List(items) => {
+            let items = items.iter().map(|item| render_leniently(ctx, item, scope, troubles));
+            Ok(Value::list(items.collect::<Result<Vec<Value>>>()?))
+        }
+        Data::Map(pairs) => {
+            let pair = |(key, value): &(Node, Node)| {
+                Ok((
+                    render_leniently(ctx, key, scope, troubles)?,
+                    render_leniently(ctx, value, scope, troubles)?,
+                ))
+            };
+            Ok(pairs.iter().map(pair).collect::<Result<Map>>()?.into())
+        }
+        _ => match ctx.run.templates.value(node, &scope.shared()) {
+            Err(error) if error.kind == Kind::Undefined => {
+                let trouble = format!("error {} - {}", troubles.len() + 1, error.words());
+                let shown = Value::str(format!("<< {trouble} >>"));
+                troubles.push(trouble);
+                Ok(shown)
+            }
+            other => other,
+        },
+    }
+}

@@ -1,0 +1,293 @@
+//! `fetch`: copies a file from the host to a directory on the controller.
+
+use crate::apply::context::TaskContext;
+use crate::apply::module::arguments::content::flag;
+use crate::apply::module::check_mode::changes_host;
+use crate::apply::module::request::send_as;
+use crate::apply::module::target::target;
+use crate::apply::outcome::action_result::{ActionResult, performed};
+use crate::vars::HostScope;
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use flate2::read::ZlibDecoder;
+use host::formats::digest;
+use language::diagnostic::{Diagnostic, Kind, Result};
+use language::files::planned;
+use plan::event::{Changed, Status};
+use protocol::change::{Action, Change};
+use protocol::value::{Map, Value};
+use std::fs::File;
+use std::io;
+use std::io::{Read, Write};
+use std::os::unix::fs::PermissionsExt;
+use std::path::{Component, Path, PathBuf};
+use transport::ConnectionKind;
+
+/// The number of bytes to read per request.
+const CHUNK_BYTES: u64 = 8 << 20;
+
+/// Runs `fetch`: copies a file from the host to the controller in chunks, unless the local copy has
+/// the same checksum. A plan writes nothing.
+pub(crate) async fn fetch(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    args: &Map,
+) -> Result<ActionResult> {
+    let needed = |name: &str| {
+        let error = || {
+            Diagnostic::input(format!("`fetch` needs the argument `{name}`"))
+                .at(&ctx.task.action.place)
+        };
+        let missing = || Box::new(error().said("src and dest are required"));
+        args.get(name).filter(|v| !matches!(v, Value::Null)).ok_or_else(missing)
+    };
+    let (source, dest) = (needed("src")?, needed("dest")?);
+    if let Some(what) = source.first_unknown().or(dest.first_unknown()) {
+        return Ok(ActionResult::unknown(format!("fetches what depends on {what}")));
+    }
+    for (name, value) in [("source", source), ("dest", dest)] {
+        if matches!(value.reveal(), Value::List(_) | Value::Map(_)) {
+            return Ok(ActionResult::failed(format!(
+                "Invalid type supplied for {name} option, it must be a string"
+            )));
+        }
+    }
+    if ctx.run.live && !changes_host(ctx, scope)? {
+        let mut returns = Map::default();
+        returns.insert("msg".into(), "check mode not (yet) supported for this module".into());
+        return Ok(ActionResult { status: Status::Skipped, ..ActionResult::ok(returns) });
+    }
+    let (source, dest) = (source.reveal().to_string(), dest.reveal().to_string());
+    let target = target(ctx, scope)?;
+    let ask = async |from: u64, packs: bool| {
+        let part = [
+            ("_from", Value::Int(from as i64)),
+            ("_most", Value::Int(CHUNK_BYTES as i64)),
+            ("_packs", Value::Bool(packs)),
+        ];
+        let asked = [("src", Value::str(&source))].into_iter().chain(part);
+        let asked = asked.map(|(name, value)| (name.into(), value)).collect();
+        // Not journaled: a resumed run checks the file again.
+        let answer = send_as(ctx, scope, &target, "slurp", asked, None).await?;
+        Ok::<_, Box<Diagnostic>>(performed(answer, target.delegate.clone()))
+    };
+    let first = ask(0, !matches!(target.connection.kind, ConnectionKind::Local)).await?;
+    if first.status == Status::Failed {
+        return Ok(not_fetched(first, &source, flag(args, "fail_on_missing", true)));
+    }
+    let path = match destination(ctx, args, &source, &dest) {
+        Ok(path) => path,
+        Err(message) => return Ok(ActionResult::failed(message)),
+    };
+    let (Some(mut piece), Some(checksum)) =
+        (decoded_content(&first), first.returns.get("checksum").and_then(Value::as_str))
+    else {
+        if first.status == Status::Unknown {
+            planned::leave_open(&path, &format!("the task `{}`", ctx.name.name));
+        }
+        return Ok(first);
+    };
+    let size = first.returns.get("size").and_then(Value::as_int).unwrap_or(0).unsigned_abs();
+    let mut returns = Map::default();
+    returns.insert("dest".into(), path.display().to_string().into());
+    returns.insert("file".into(), source.clone().into());
+    returns.insert("checksum".into(), checksum.into());
+    let before = digests(&path).await;
+    if let Some((_, md5)) = before.as_ref().filter(|(sha1, _)| sha1 == checksum) {
+        returns.insert("md5sum".into(), md5.as_str().into());
+        return Ok(ActionResult::ok(returns));
+    }
+    returns.insert("remote_checksum".into(), checksum.into());
+    returns.insert("remote_md5sum".into(), Value::Null);
+    let action = if before.is_some() { Action::Update } else { Action::Create };
+    let change = Change::new(action, "fetched file", path.display().to_string());
+    if changes_host(ctx, scope)? {
+        if let Some(refused) = ctx.refusal(scope, &change).await {
+            return Ok(refused);
+        }
+        let refused = |e: io::Error| {
+            Box::new(
+                Diagnostic::new(Kind::System, format!("cannot write `{}`", path.display()))
+                    .note(e.to_string()),
+            )
+        };
+        // Keep a symlink and write to its target.
+        let place = path.canonicalize().unwrap_or_else(|_| path.clone());
+        let mut file = temp_file_beside(&place).map_err(refused)?;
+        // The remaining chunks probably compress as well as the first.
+        let (mut written, packs) = (0, is_compressed(&first));
+        loop {
+            file.write_all(&piece).map_err(refused)?;
+            written += piece.len() as u64;
+            if written >= size || piece.is_empty() {
+                break;
+            }
+            let next = ask(written, packs).await?;
+            let Some(more) = decoded_content(&next) else { return Ok(next) };
+            piece = more;
+        }
+        // The download must match the initial checksum, even if the remote file has changed since.
+        let arrived = digests(file.path()).await.filter(|(sha1, _)| sha1 == checksum);
+        let Some((_, md5)) = arrived else {
+            return Ok(ActionResult::failed(format!(
+                "{source} changed while it was fetched, or did not arrive whole"
+            )));
+        };
+        file.persist(&place).map_err(|e| refused(e.error))?;
+        returns.insert("md5sum".into(), md5.into());
+    } else if size <= CHUNK_BYTES {
+        returns.insert("md5sum".into(), digest::hex("md5", &piece).into());
+        planned::file(&path, piece, scope.hidden);
+    } else {
+        planned::leave_open(&path, &format!("the task `{}`", ctx.name.name));
+    }
+    Ok(ActionResult { changed: Changed::Yes, changes: vec![change], ..ActionResult::ok(returns) })
+}
+
+/// Returns true if the content in a response is compressed.
+fn is_compressed(answer: &ActionResult) -> bool {
+    answer.returns.get("packed").is_some_and(|packed| *packed == Value::Bool(true))
+}
+
+/// Returns the base64-decoded `content` of a `slurp` response. Compressed content is inflated, up
+/// to the size of one chunk.
+fn decoded_content(answer: &ActionResult) -> Option<Vec<u8>> {
+    let content = answer
+        .returns
+        .get("content")
+        .and_then(Value::as_str)
+        .and_then(|text| STANDARD.decode(text).ok())?;
+    if !is_compressed(answer) {
+        return Some(content);
+    }
+    let mut unpacked = Vec::new();
+    ZlibDecoder::new(&*content).take(CHUNK_BYTES).read_to_end(&mut unpacked).ok()?;
+    Some(unpacked)
+}
+
+/// Creates a temporary file in the directory of `path`, creating the directory if needed. The file
+/// gets the permissions of `path` if that exists, and default permissions otherwise.
+fn temp_file_beside(path: &Path) -> io::Result<tempfile::NamedTempFile> {
+    let folder = path.parent().unwrap_or(Path::new("."));
+    std::fs::create_dir_all(folder)?;
+    let usual = std::fs::Permissions::from_mode(0o666);
+    let file =
+        tempfile::Builder::new().prefix(".fetched-").permissions(usual).tempfile_in(folder)?;
+    if let Ok(before) = path.metadata() {
+        file.as_file().set_permissions(before.permissions())?;
+    }
+    Ok(file)
+}
+
+/// Returns the SHA-1 and MD5 of a file on the controller, or `None` if it cannot be read.
+async fn digests(path: &Path) -> Option<(String, String)> {
+    let path = path.to_owned();
+    let read = move || digest::side_by_side(File::open(path)?, &["sha1", "md5"]);
+    let found: [String; 2] = tokio::task::spawn_blocking(read).await.ok()?.ok()?.try_into().ok()?;
+    Some(found.into())
+}
+
+/// Returns the controller path for a fetched file. Fails if the path is a directory or is outside
+/// the per-host directory.
+fn destination(
+    ctx: &TaskContext<'_>,
+    args: &Map,
+    source: &str,
+    dest: &str,
+) -> std::result::Result<PathBuf, String> {
+    let base = ctx.batch.instance.dir.join(dest);
+    if !flag(args, "flat", false) {
+        let led_out = || {
+            format!(
+                "{source} would be written outside of {}: a host does not choose files of this machine",
+                base.display()
+            )
+        };
+        let own = join_within(&base, ctx.host).filter(|own| *own != base).ok_or_else(led_out)?;
+        return join_within(&own, source).filter(|path| stays(&own, path)).ok_or_else(led_out);
+    }
+    if !dest.ends_with('/') {
+        let why = "dest is an existing directory, use a trailing slash if you want to fetch src into that directory";
+        return if base.is_dir() { Err(why.into()) } else { Ok(base) };
+    }
+    let path = base.join(Path::new(source).file_name().unwrap_or_default());
+    if path.is_dir() {
+        let why = "is an existing directory, use another path that does not point to an existing directory";
+        return Err(format!("calculated dest '{}' {why}", path.display()));
+    }
+    Ok(path)
+}
+
+/// Joins `path` to `folder`. Returns `None` if `..` would escape `folder`.
+fn join_within(folder: &Path, path: &str) -> Option<PathBuf> {
+    let mut all = folder.to_path_buf();
+    for part in Path::new(path).components() {
+        match part {
+            Component::Normal(name) => all.push(name),
+            Component::ParentDir if all != folder => _ = all.pop(),
+            Component::ParentDir => return None,
+            _ => {}
+        }
+    }
+    Some(all)
+}
+
+/// Returns true if no symlink in `path` leads outside `folder`.
+fn stays(folder: &Path, path: &Path) -> bool {
+    let Ok(real) = folder.canonicalize() else { return true };
+    path.ancestors()
+        .find_map(|part| part.canonicalize().ok())
+        .is_none_or(|part| part.starts_with(real))
+}
+
+/// Adjusts the failed result of reading `source`. A missing file or a directory becomes a success
+/// unless `fails` (`fail_on_missing`) is set; other failures stay.
+fn not_fetched(mut done: ActionResult, source: &str, fails: bool) -> ActionResult {
+    let said = done.message.clone().unwrap_or_default();
+    let plain = if said.starts_with("File not found") {
+        "the remote file does not exist"
+    } else if said.starts_with("Source is a directory") {
+        "remote file is a directory, fetch cannot work on directories"
+    } else {
+        return done;
+    };
+    if fails {
+        done.returns.insert("msg".into(), plain.into());
+        return done;
+    }
+    let mut returns = Map::default();
+    returns.insert("file".into(), source.into());
+    returns.insert("msg".into(), format!("{plain}, not transferring, ignored").into());
+    ActionResult::ok(returns)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_host_does_not_choose_where_files_go() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let own = folder.path().join("got/web");
+        for (path, expected) in [
+            ("/var/log/../lib/x", Some("var/lib/x")),
+            ("/a//b/./c", Some("a/b/c")),
+            ("../x", None),
+            ("/a/../../x", None),
+            ("/a/../../web/x", None),
+        ] {
+            assert_eq!(join_within(&own, path), expected.map(|path| own.join(path)), "{path}");
+        }
+        std::fs::create_dir_all(own.join("etc")).expect("made");
+        std::os::unix::fs::symlink("/etc", own.join("out")).expect("made");
+        std::os::unix::fs::symlink("etc", own.join("in")).expect("made");
+        let stays = |path: &str| stays(&own, &own.join(path));
+        assert!(
+            stays("etc/a")
+                && stays("in/a/b")
+                && stays("new")
+                && !stays("out/passwd")
+                && !stays("out/none")
+        );
+    }
+}

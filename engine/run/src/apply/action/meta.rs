@@ -1,0 +1,113 @@
+//! `meta`: controls the run itself.
+
+use crate::apply::context::TaskContext;
+use crate::apply::module::target::target;
+use crate::apply::outcome::action_result::ActionResult;
+use crate::apply::run::progress::{HostExit, Progress};
+use crate::vars::HostScope;
+use language::diagnostic::{Diagnostic, Result};
+use playbook::controller_actions::META;
+use protocol::value::Map;
+
+/// Runs `meta` for one host.
+pub(crate) async fn meta(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<ActionResult> {
+    let node = ctx.task.action.free_form.as_ref();
+    let what = node
+        .map(|n| ctx.run.templates.value(n, &scope.shared()).map(|v| v.to_string()))
+        .transpose()?
+        .unwrap_or_default();
+    let progress: &Progress = &ctx.run.progress;
+    let said = match what.as_str() {
+        "noop" | "role_complete" => "noop".to_string(),
+        // Handlers run in a separate step, so this only builds the message.
+        "flush_handlers" => format!("triggered running handlers for {}", ctx.host),
+        "refresh_inventory" => {
+            ctx.run.refresh_inventory()?;
+            "inventory successfully refreshed".to_string()
+        }
+        "clear_facts" => {
+            ctx.batch.instance.batch.iter().for_each(|h| ctx.run.fleet.forget(h));
+            "facts cleared".to_string()
+        }
+        "clear_host_errors" => {
+            let hosts = ctx.batch.instance.batch.iter().chain(&ctx.batch.failed_earlier);
+            hosts.for_each(|host| progress.clear_errors_of(host));
+            "cleared host errors".to_string()
+        }
+        "end_role" => match &ctx.inherited.role {
+            Some(role) => {
+                progress.end_role(ctx.host, role);
+                format!("ending role {} for {}", role.name, ctx.host)
+            }
+            None => {
+                let error =
+                    Diagnostic::input("`meta: end_role` stands in no role").at(&ctx.task.place);
+                return Err(Box::new(error.hint("use `end_play` or `end_host` outside of roles")));
+            }
+        },
+        "end_host" => {
+            ctx.batch.leave(ctx.run, ctx.host, HostExit::Ended);
+            format!("ending play for {}", ctx.host)
+        }
+        "end_play" | "end_batch" => {
+            for host in &ctx.batch.instance.batch {
+                if progress.gone(host).is_none() {
+                    ctx.batch.leave(ctx.run, host, HostExit::Ended);
+                }
+            }
+            if what == "end_play" {
+                ctx.batch.end_play();
+            }
+            format!("ending {}", what.trim_start_matches("end_"))
+        }
+        "reset_connection" => {
+            let target = target(ctx, scope)?;
+            // A plan changes nothing that requires a new login, and its state is kept on the host.
+            if ctx.run.live {
+                ctx.run.remotes.reset(&target.connection).await;
+            }
+            "reset connection".to_string()
+        }
+        other => {
+            let place = node.map_or(&ctx.task.place, |n| n.place());
+            let error = Diagnostic::input(format!("`meta` knows no `{other}`"))
+                .at(place)
+                .nearest(other, META);
+            return Err(Box::new(error.hint(format!("it takes: {}", META.join(", ")))));
+        }
+    };
+    Ok(ActionResult { message: Some(said), ..ActionResult::ok(Map::default()) })
+}
+
+/// Returns the result of a `meta` task whose condition is false, or `None` if the action ignores
+/// conditions.
+pub(crate) fn skipped(ctx: &TaskContext<'_>) -> Option<Map> {
+    let what = ctx
+        .task
+        .action
+        .free_form
+        .as_ref()
+        .and_then(language::yaml::Node::as_str)
+        .unwrap_or_default();
+    let host = ctx.host;
+    let instead = match what {
+        "flush_handlers" => format!("not running handlers for {host}"),
+        "clear_facts" => format!("not clearing facts and fact cache for {host}"),
+        "clear_host_errors" => "not clearing host error state".to_string(),
+        "end_host" => format!("continuing execution for {host}"),
+        "end_play" => "continuing play".to_string(),
+        "end_batch" => "continuing current batch".to_string(),
+        "end_role" => format!(
+            "continuing role {} for {host}",
+            ctx.inherited.role.as_ref().map_or("", |role| &role.name)
+        ),
+        _ => return None,
+    };
+    let mut returns = Map::default();
+    returns.insert("msg".into(), what.into());
+    returns.insert(
+        "skip_reason".into(),
+        format!("{what} conditional evaluated to False, {instead}").into(),
+    );
+    Some(returns)
+}

@@ -1,0 +1,296 @@
+//! Python action plugins. They run on the controller, and the engine performs their operations on
+//! hosts.
+
+use super::act;
+use crate::apply::context::TaskContext;
+use crate::apply::module::check_mode::{NOT_IN_CHECK_MODE, changes_host, without_unknown};
+use crate::apply::module::target::target;
+use crate::apply::module::{external, on_host};
+use crate::apply::outcome::TaskOutcome;
+use crate::apply::outcome::action_result::ActionResult;
+use crate::apply::run::redaction::Redactor;
+use crate::vars::HostScope;
+use crate::vars::prediction::must_not_execute;
+use language::diagnostic::Result;
+use language::plugins::{Plugin, Question, Work};
+use plan::event::{Changed, Status};
+use playbook::{known_module, library, short_name, unknown_module};
+use protocol::arguments::FromValue;
+use protocol::change::{Action, Change};
+use protocol::value::{Map, Value};
+use std::sync::mpsc;
+use tokio::sync::mpsc::unbounded_channel;
+use transport::ConnectionKind;
+
+/// Modules whose `src` is a file on the host, whereas the action of the same name uploads it from
+/// the controller.
+const REMOTE_SRC_MODULES: [&str; 2] = ["copy", "unarchive"];
+
+/// State accumulated while an action plugin runs.
+#[derive(Default)]
+struct PluginState {
+    changes: Vec<Change>,
+    /// Secret values passed to the plugin.
+    secrets: Vec<Value>,
+    /// Why the result is unknown at plan time.
+    open: Option<String>,
+}
+
+/// Runs the plugin once a plugin process is available.
+pub(crate) async fn run(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    plugin: Plugin,
+    args: Map,
+) -> Result<ActionResult> {
+    let module = &ctx.task.action.module;
+    if args.contains_key("_raw_params")
+        && !known_module(module)
+        && !library::takes_free_text(module, &ctx.inherited.collections())
+    {
+        return Err(Box::new(crate::graph::check::stray_text(ctx.task)));
+    }
+    let _place = ctx.run.python_actions.acquire().await;
+    run_plugin(ctx, scope, plugin, args).await
+}
+
+/// Runs the plugin and handles its requests.
+async fn run_plugin(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    plugin: Plugin,
+    args: Map,
+) -> Result<ActionResult> {
+    let name = plugin.name.clone();
+    if let Some(what) = args.values().find_map(Value::first_unknown) {
+        let change = Change::new(Action::Run, "action", name);
+        return Ok(ActionResult {
+            changes: vec![change],
+            ..ActionResult::unknown(format!("depends on {what}"))
+        });
+    }
+    if must_not_execute() {
+        return Ok(ActionResult::unknown(NOT_IN_CHECK_MODE));
+    }
+    let told = told(ctx, scope, &name, args)?;
+    let (ask, mut asked) = unbounded_channel();
+    let talk = tokio::task::spawn_blocking(move || {
+        plugin.call(&[], &told, &mut |question| {
+            let (answer, answered) = mpsc::channel();
+            let over = || "the run is over".to_string();
+            ask.send((question, answer)).map_err(|_| over())?;
+            answered.recv().map_err(|_| over())?
+        })
+    });
+    let mut parts = PluginState::default();
+    while let Some((question, answer)) = asked.recv().await {
+        // If the plugin has exited in the meantime, its own result reports that.
+        let _ = answer.send(Box::pin(parts.answer(ctx, scope, question)).await);
+    }
+    let result = talk.await.unwrap_or_else(|e| {
+        Err(Box::new(language::diagnostic::Diagnostic::new(
+            language::diagnostic::Kind::System,
+            e.to_string(),
+        )))
+    });
+    let covered = Redactor::of(&parts.secrets, ctx.run.templates.vault());
+    covered.done(parts.end(ctx, scope, &name, result))
+}
+
+/// Builds the `task` and `play` dictionaries that give a Python action plugin its arguments,
+/// connection and `become` settings.
+fn told(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    name: &str,
+    args: Map,
+) -> Result<Vec<(String, Value)>> {
+    let (target, checks) = (target(ctx, scope)?, !changes_host(ctx, scope)?);
+    let background = ctx.number(ctx.task.background.as_ref(), "async", scope)?.unwrap_or(0.0);
+    let task = [
+        ("name", Value::str(&ctx.name.name)),
+        ("action", Value::str(library::plain_name(&ctx.task.action.module))),
+        ("args", args.into()),
+        ("check_mode", checks.into()),
+        ("diff", true.into()),
+        ("no_log", scope.hidden.into()),
+        ("async_val", Value::Int(background as i64)),
+        ("delegate_to", target.delegate.as_deref().map_or(Value::Null, Value::str)),
+    ];
+    let (way, address, port, login) = match &target.connection.kind {
+        ConnectionKind::Ssh(ssh) | ConnectionKind::SshClient(_, ssh) => {
+            ("ssh", ssh.address.as_str(), ssh.port, ssh.user.as_deref())
+        }
+        ConnectionKind::Inside(inside) => {
+            (inside.words[0].as_str(), ctx.host, None, inside.user.as_deref())
+        }
+        ConnectionKind::Socket(listening) => {
+            ("socket", ctx.host, None, Some(listening.user.as_str()))
+        }
+        ConnectionKind::Bus(outward) => ("bus", ctx.host, None, Some(outward.user.as_str())),
+        ConnectionKind::Local => ("local", "localhost", None, None),
+    };
+    let text = |text: Option<&str>| text.map_or(Value::Null, Value::str);
+    let play = [
+        ("name", Value::str(name)),
+        ("check_mode", checks.into()),
+        ("diff", true.into()),
+        ("no_log", scope.hidden.into()),
+        ("connection", way.into()),
+        ("remote_addr", address.into()),
+        ("port", port.map_or(Value::Null, |port| Value::Int(port.into()))),
+        ("remote_user", text(login)),
+        ("become", target.user.is_some().into()),
+        ("become_user", text(target.user.as_ref().map(|user| user.user.as_str()))),
+        ("become_method", text(target.user.as_ref().map(|user| user.method.as_str()))),
+    ];
+    Ok(vec![("task".into(), Value::map(task)), ("play".into(), Value::map(play))])
+}
+
+impl PluginState {
+    /// Answers a request of the plugin: a query to the templating engine, or an action, module or
+    /// command to run, whose changes it records. Fails if the answer is known only after apply.
+    async fn answer(
+        &mut self,
+        ctx: &TaskContext<'_>,
+        scope: &HostScope,
+        question: Question,
+    ) -> Result<Option<Value>, String> {
+        let Question::Work(work, args) = question else {
+            let answer = ctx
+                .run
+                .templates
+                .answer(question, &scope.shared())
+                .map_err(|error| error.words().to_owned())?;
+            return self.require_known(answer);
+        };
+        let done = self
+            .work(ctx, scope, work, args)
+            .await
+            .unwrap_or_else(|error| ActionResult::broken(&error));
+        if done.status == Status::Unknown {
+            self.open.get_or_insert_with(|| done.message.clone().unwrap_or_default());
+            self.changes.extend(done.changes);
+            return Err("known only after apply".into());
+        }
+        let outcome = TaskOutcome::of(done, "result");
+        // Omit values that are unknown at plan time. The plugin continues without them.
+        let entries = outcome
+            .value
+            .as_map()
+            .into_iter()
+            .flatten()
+            .filter(|(_, value)| value.first_unknown().is_none());
+        let value = Value::from(
+            entries.map(|(name, value)| (name.clone(), value.clone())).collect::<Map>(),
+        );
+        self.changes.extend(outcome.changes);
+        self.require_known(Some(value))
+    }
+
+    /// Returns the value for the plugin and remembers it for redaction if it holds secrets. If it
+    /// is known only after apply, marks the task's result as unknown and fails.
+    fn require_known(&mut self, value: Option<Value>) -> Result<Option<Value>, String> {
+        let Some(value) = value else { return Ok(None) };
+        if let Some(what) = value.first_unknown() {
+            self.open.get_or_insert_with(|| format!("depends on {what}"));
+            return Err("known only after apply".into());
+        }
+        self.secrets.extend(Some(value.clone()).filter(Value::has_secret));
+        Ok(Some(value))
+    }
+
+    /// Runs the action, module or shell command that the plugin asks for.
+    async fn work(
+        &mut self,
+        ctx: &TaskContext<'_>,
+        scope: &HostScope,
+        work: Work,
+        mut args: Map,
+    ) -> Result<ActionResult> {
+        match work {
+            Work::Action(name) => match library::action_among(&name, &ctx.inherited.collections())
+                .filter(|_| !known_module(&name))
+            {
+                Some(plugin) => Box::pin(run_plugin(ctx, scope, plugin, args)).await,
+                None => act(ctx, scope, &name, args).await,
+            },
+            Work::Module(name) => {
+                if !known_module(&name) {
+                    let unknown = || Box::new(unknown_module(&name, &ctx.task.action.place));
+                    let path = external::find(ctx, scope, &name).ok_or_else(unknown)?;
+                    return external::run(ctx, scope, short_name(&name), &path, args).await;
+                }
+                if REMOTE_SRC_MODULES.contains(&short_name(&name)) && args.contains_key("src") {
+                    args.insert("remote_src".into(), true.into());
+                }
+                act(ctx, scope, &name, args).await
+            }
+            Work::Line if !changes_host(ctx, scope)? => {
+                Ok(ActionResult::unknown("asks the host by commands, which only apply runs"))
+            }
+            Work::Line => {
+                // The plugin decides whether this command counts as a change.
+                let done = on_host(ctx, scope, "shell", args).await?;
+                Ok(ActionResult { changed: Changed::No, changes: Vec::new(), ..done })
+            }
+        }
+    }
+
+    /// Builds the task's result from the plugin's return value and the changes recorded. It is
+    /// unknown if the plugin needed something known only after apply.
+    fn end(
+        self,
+        ctx: &TaskContext<'_>,
+        scope: &HostScope,
+        name: &str,
+        result: Result<Value>,
+    ) -> Result<ActionResult> {
+        let anything = || vec![Change::new(Action::Run, "action", name)];
+        if let Some(why) = self.open {
+            let changes = if self.changes.is_empty() { anything() } else { self.changes };
+            let done = ActionResult { changes, ..ActionResult::unknown(why) };
+            return Ok(if ctx.run.live && !changes_host(ctx, scope)? {
+                without_unknown(done)
+            } else {
+                done
+            });
+        }
+        let mut returns = result?.as_map().cloned().unwrap_or_default();
+        // As with modules, a non-zero exit code is a failure unless the plugin sets `failed`.
+        let fails = !returns.contains_key("failed")
+            && returns.get("rc").and_then(Value::as_int).is_some_and(|code| code != 0);
+        let mut says = |entry: &str| {
+            returns
+                .shift_remove(entry)
+                .is_some_and(|value| bool::from_value(&value).unwrap_or(false))
+        };
+        let (changed, failed, skipped, unreachable) =
+            (says("changed"), fails || says("failed"), says("skipped"), says("unreachable"));
+        let message = returns.get("msg").map(ToString::to_string);
+        let done = ActionResult {
+            message: message.filter(|_| failed || unreachable),
+            ..ActionResult::ok(returns)
+        };
+        let status = match () {
+            () if unreachable => Status::Unreachable,
+            () if failed => Status::Failed,
+            () if skipped => Status::Skipped,
+            () => Status::Ok,
+        };
+        let runs_in_background = ctx
+            .number(ctx.task.background.as_ref(), "async", scope)?
+            .is_some_and(|seconds| seconds > 0.0);
+        if runs_in_background
+            && status == Status::Ok
+            && !done.returns.contains_key("ansible_job_id")
+        {
+            return Ok(ActionResult::failed("No job id was returned by the async task"));
+        }
+        if !changed {
+            return Ok(ActionResult { status, ..done });
+        }
+        let changes = if self.changes.is_empty() { anything() } else { self.changes };
+        Ok(ActionResult { status, changed: Changed::Yes, changes, ..done })
+    }
+}

@@ -1,0 +1,144 @@
+//! `raw` and `wait_for_connection`, which work without an agent on the host.
+
+use crate::apply::context::TaskContext;
+use crate::apply::module::check_mode::{changes_host, checks};
+use crate::apply::module::request::folder;
+use crate::apply::module::target::target;
+use crate::apply::outcome::action_result::ActionResult;
+use crate::apply::run::redaction::Redactor;
+use crate::vars::HostScope;
+use language::diagnostic::{Diagnostic, Kind, Result};
+use plan::event::{Changed, Status};
+use protocol::arguments::FromValue;
+use protocol::change::{Action, Change};
+use protocol::value::{Map, Value};
+use std::time::{Duration, Instant};
+
+/// `raw`: passes a command line unchanged to the host's shell.
+pub(crate) async fn raw(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    args: &Map,
+) -> Result<ActionResult> {
+    let Some(line) = args.get("_raw_params") else {
+        return Err(Box::new(
+            Diagnostic::input("`raw` needs a command line").at(&ctx.task.action.place),
+        ));
+    };
+    if let Some(what) = line.first_unknown() {
+        return Ok(ActionResult::unknown(format!("runs a line that depends on {what}")));
+    }
+    let shown = line.redacted().to_string();
+    let covered = Redactor::of_task(args, &[], ctx.run.templates.vault());
+    let line = line.reveal().to_string();
+    let change = Change::new(Action::Run, "command", shown);
+    let mut returns = Map::default();
+    if checks(ctx, scope)? {
+        return Ok(ActionResult { status: Status::Skipped, ..ActionResult::ok(returns) });
+    }
+    if !changes_host(ctx, scope)? {
+        for name in ["rc", "stdout", "stderr"] {
+            returns.insert(Value::str(name), Value::unknown(name));
+        }
+        return Ok(ctx.without_unselected(ActionResult {
+            changed: Changed::Yes,
+            changes: vec![change],
+            ..ActionResult::ok(returns)
+        }));
+    }
+    if let Some(refused) = ctx.refusal(scope, &change).await {
+        return Ok(refused);
+    }
+    let target = target(ctx, scope)?;
+    let line =
+        match args.get("executable").map(|v| v.reveal().to_string()).filter(|e| !e.is_empty()) {
+            Some(shell) => format!("{shell} -c {}", shell_quote(&line)),
+            None => line,
+        };
+    let line = match folder(ctx, &target) {
+        Some(folder) => {
+            format!("cd {} 2>/dev/null; {line}", shell_quote(&folder.display().to_string()))
+        }
+        None => line,
+    };
+    let _slot = ctx.run.forks.acquire().await;
+    let done = ctx.run.remotes.raw(&target.connection, target.user.as_ref(), &line).await;
+    let output = done.inspect_err(|error| ctx.run.check_lost(&target.connection.host, error))?;
+    if ctx.access(scope, &target.connection)?.is_some() {
+        ctx.run.note_raw(&target.connection, target.user.as_ref(), &line);
+    }
+    returns.insert("rc".into(), output.code.into());
+    returns.insert("stdout".into(), protocol::byte_text::lossless(&output.stdout).into());
+    returns.insert("stderr".into(), output.errors().into());
+    covered.map(&mut returns);
+    let done = ActionResult {
+        changed: Changed::Yes,
+        changes: vec![change],
+        delegate: target.delegate,
+        ..ActionResult::ok(returns)
+    };
+    Ok(match output.success() {
+        true => done,
+        false => {
+            let mut done = done;
+            done.returns.insert("msg".into(), "non-zero return code".into());
+            ActionResult {
+                status: Status::Failed,
+                message: Some(format!("the command exited with code {}", output.code)),
+                ..done
+            }
+        }
+    })
+}
+
+/// Quotes a string as a single POSIX shell word.
+fn shell_quote(text: &str) -> String {
+    format!("'{}'", text.replace('\'', r"'\''"))
+}
+
+/// `wait_for_connection`: waits until the host is reachable.
+pub(crate) async fn wait_for_connection(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    args: &Map,
+) -> Result<ActionResult> {
+    const OPTIONS: [&str; 4] = ["timeout", "delay", "sleep", "connect_timeout"];
+    let strange: Vec<String> = args
+        .keys()
+        .map(ToString::to_string)
+        .filter(|name| !OPTIONS.contains(&name.as_str()))
+        .collect();
+    if !strange.is_empty() {
+        return Ok(ActionResult::failed(format!(
+            "Invalid options for wait_for_connection: {}",
+            strange.join(",")
+        )));
+    }
+    let number = |name: &str, default: f64| {
+        args.get(name).and_then(|v| f64::from_value(v).ok()).unwrap_or(default).max(0.0)
+    };
+    if !ctx.run.live {
+        return Ok(ActionResult::ok(Map::default()));
+    }
+    let (started, limit) = (Instant::now(), Duration::from_secs_f64(number("timeout", 600.0)));
+    tokio::time::sleep(Duration::from_secs_f64(number("delay", 0.0))).await;
+    let target = target(ctx, scope)?;
+    let mut way = target.connection.clone();
+    if let (Some(ssh), true) = (way.kind.ssh_mut(), args.contains_key("connect_timeout")) {
+        ssh.timeout = Duration::from_secs_f64(number("connect_timeout", 5.0).max(1.0));
+    }
+    loop {
+        ctx.run.remotes.reset(&target.connection).await;
+        match ctx.run.remotes.raw(&way, None, "true").await {
+            Ok(_) => {
+                let mut returns = Map::default();
+                returns.insert("elapsed".into(), Value::Int(started.elapsed().as_secs() as i64));
+                return Ok(ActionResult::ok(returns));
+            }
+            Err(error) if error.kind == Kind::Unreachable && started.elapsed() < limit => {
+                tokio::time::sleep(Duration::from_secs_f64(number("sleep", 1.0).max(0.1))).await;
+            }
+            Err(error) => return Err(error),
+        }
+    }
+}

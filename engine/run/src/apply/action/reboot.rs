@@ -1,0 +1,295 @@
+//! `reboot`: reboots the host and waits until it is back.
+
+use crate::apply::context::TaskContext;
+use crate::apply::module::check_mode::changes_host;
+use crate::apply::module::journal;
+use crate::apply::module::target::target;
+use crate::apply::outcome::action_result::ActionResult;
+use crate::apply::run::connection_options::Target;
+use crate::vars::HostScope;
+use language::diagnostic::Result;
+use plan::event::{Changed, Status};
+use protocol::arguments::FromValue;
+use protocol::change::{Action, Change};
+use protocol::value::{Map, Value};
+use std::time::{Duration, Instant};
+use transport::{Connection, ConnectionKind};
+
+const BOOT_ID_COMMAND: &str = "cat /proc/sys/kernel/random/boot_id";
+const DEFAULT_SEARCH_PATHS: [&str; 5] =
+    ["/sbin", "/bin", "/usr/sbin", "/usr/bin", "/usr/local/sbin"];
+/// The delay between connection attempts.
+const RETRY_INTERVAL: Duration = Duration::from_secs(1);
+
+/// The task's arguments.
+struct RebootArgs {
+    boot_id: String,
+    test: String,
+    command: Option<String>,
+    message: String,
+    search: Vec<String>,
+    before: u64,
+    after: u64,
+    /// The timeout for each connection attempt, if set.
+    connect: Option<Duration>,
+    limit: Duration,
+}
+
+impl RebootArgs {
+    /// Reads the arguments of `reboot`, with defaults for those that are missing.
+    fn of(args: &Map) -> RebootArgs {
+        let text = |name: &str| {
+            args.get(name).filter(|v| !matches!(v, Value::Null)).map(|v| v.reveal().to_string())
+        };
+        let seconds = |names: [&str; 2]| {
+            let given =
+                names.iter().find_map(|name| args.get(*name).and_then(|v| i64::from_value(v).ok()));
+            given.map(|n| n.max(0).unsigned_abs())
+        };
+        let search = args
+            .get("search_paths")
+            .and_then(|v| Vec::<String>::from_value(v).ok())
+            .filter(|paths| !paths.is_empty());
+        RebootArgs {
+            boot_id: text("boot_time_command").unwrap_or_else(|| BOOT_ID_COMMAND.to_string()),
+            test: text("test_command").unwrap_or_else(|| "whoami".to_string()),
+            command: text("reboot_command"),
+            message: text("msg").unwrap_or_else(|| "Reboot initiated by engine".to_string()),
+            search: search.unwrap_or_else(|| DEFAULT_SEARCH_PATHS.map(String::from).to_vec()),
+            before: seconds(["pre_reboot_delay", "pre_reboot_delay_sec"]).unwrap_or(0),
+            after: seconds(["post_reboot_delay", "post_reboot_delay_sec"]).unwrap_or(0),
+            connect: seconds(["connect_timeout", "connect_timeout_sec"]).map(Duration::from_secs),
+            limit: Duration::from_secs(
+                seconds(["reboot_timeout", "reboot_timeout_sec"]).unwrap_or(600),
+            ),
+        }
+    }
+
+    /// Returns the connection used to poll the rebooting host: `usual`, with the task's
+    /// `connect_timeout` as its SSH timeout.
+    fn way(&self, usual: &Connection) -> Connection {
+        let mut way = usual.clone();
+        if let (Some(time), Some(ssh)) = (self.connect, way.kind.ssh_mut()) {
+            ssh.timeout = time;
+        }
+        way
+    }
+
+    /// Returns the shell command that reboots the host. It prints nothing, and exits with 127 if
+    /// `shutdown` is not found.
+    fn line(&self) -> String {
+        let quoted = host::command::quoted;
+        if let Some(command) = &self.command {
+            return command.clone();
+        }
+        let folders: Vec<String> = self.search.iter().map(|p| quoted(p)).collect();
+        // The shutdown is slightly delayed, so the response to this command still arrives.
+        format!(
+            "for d in {}; do if [ -x \"$d/shutdown\" ]; then exec \"$d/shutdown\" -r +{} {}; fi; done; exit 127",
+            folders.join(" "),
+            self.before / 60,
+            quoted(&self.message)
+        )
+    }
+}
+
+/// Reboots the task's host.
+pub(crate) async fn reboot(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    args: &Map,
+) -> Result<ActionResult> {
+    let wanted = RebootArgs::of(args);
+    let change = Change::new(Action::Run, "host", "reboot");
+    let (target, step) = (target(ctx, scope)?, journal::step(ctx, scope, "reboot", args)?);
+    if let Some(response) = journal::resumed_result(ctx, &target, step.as_deref()).await {
+        let returns =
+            Map::from_iter([("rebooted".into(), true.into()), ("elapsed".into(), 0.into())]);
+        return Ok(ActionResult {
+            changed: Changed::Yes,
+            earlier: response.earlier,
+            delegate: target.delegate,
+            ..ActionResult::ok(returns)
+        });
+    }
+    if !changes_host(ctx, scope)? {
+        let mut returns = Map::default();
+        returns.insert("rebooted".into(), true.into());
+        returns.insert("elapsed".into(), 0.into());
+        return Ok(ctx.without_unselected(ActionResult {
+            changed: Changed::Yes,
+            changes: vec![change],
+            ..ActionResult::ok(returns)
+        }));
+    }
+    if matches!(target.connection.kind, ConnectionKind::Local) {
+        return Ok(failed(
+            "Running reboot with local connection would reboot the control node.",
+            None,
+        ));
+    }
+    if let Some(refused) = ctx.refusal(scope, &change).await {
+        return Ok(refused);
+    }
+    let started = Instant::now();
+    let slot = ctx.run.forks.acquire().await;
+    let first =
+        ctx.run.remotes.raw(&target.connection, target.user.as_ref(), &wanted.boot_id).await?;
+    if !first.success() {
+        let said = format!("{}{}", first.text(), first.errors());
+        return Ok(failed(
+            &format!(
+                "reboot: failed to get host boot time info, rc: {}, {}",
+                first.code,
+                said.trim()
+            ),
+            Some(started),
+        ));
+    }
+    // The connection may drop before the response arrives. The boot ID shows whether the host has
+    // rebooted.
+    if let Ok(output) =
+        ctx.run.remotes.raw(&target.connection, target.user.as_ref(), &wanted.line()).await
+    {
+        if output.code == 127 && wanted.command.is_none() {
+            let message =
+                format!("Unable to find command \"shutdown\" in search paths: {:?}", wanted.search);
+            return Ok(failed(&message, Some(started)));
+        }
+        if !output.success() && !output.errors().is_empty() && output.code != 255 {
+            let message = format!(
+                "Reboot command failed. Error was: '{}, {}'",
+                output.text().trim(),
+                output.errors().trim()
+            );
+            return Ok(failed(&message, Some(started)));
+        }
+    }
+    tokio::time::sleep(Duration::from_secs(wanted.after)).await;
+    ctx.run.remotes.reset(&target.connection).await;
+    let way = wanted.way(&target.connection);
+    let before = first.text().trim().to_string();
+    let anew = |said: &str| said.trim() != before;
+    if !poll_until_success(ctx, &target, &way, &wanted, &wanted.boot_id, anew).await {
+        let message = format!(
+            "Timed out waiting for last boot time check (timeout={})",
+            wanted.limit.as_secs()
+        );
+        return Ok(failed(&message, Some(started)));
+    }
+    if !poll_until_success(ctx, &target, &way, &wanted, &wanted.test, |_| true).await {
+        let message = format!(
+            "Timed out waiting for post-reboot test command (timeout={})",
+            wanted.limit.as_secs()
+        );
+        return Ok(failed(&message, Some(started)));
+    }
+    if way != target.connection {
+        ctx.run.remotes.reset(&way).await;
+    }
+    drop(slot);
+    journal::write_down(ctx, &target, step).await;
+    let mut returns = Map::default();
+    returns.insert("rebooted".into(), true.into());
+    returns.insert("elapsed".into(), Value::Int(started.elapsed().as_secs() as i64));
+    Ok(ActionResult {
+        changed: Changed::Yes,
+        changes: vec![change],
+        delegate: target.delegate,
+        ..ActionResult::ok(returns)
+    })
+}
+
+/// Reconnects and runs `line` until it succeeds with stdout that `good` accepts. Returns false once
+/// `reboot_timeout` has passed.
+async fn poll_until_success(
+    ctx: &TaskContext<'_>,
+    target: &Target,
+    way: &Connection,
+    wanted: &RebootArgs,
+    line: &str,
+    good: impl Fn(&str) -> bool,
+) -> bool {
+    let started = Instant::now();
+    while started.elapsed() < wanted.limit {
+        ctx.run.remotes.reset(way).await;
+        let answer = ctx.run.remotes.raw(way, target.user.as_ref(), line);
+        if let Ok(Ok(output)) =
+            tokio::time::timeout(wanted.limit.saturating_sub(started.elapsed()), answer).await
+            && output.success()
+            && good(&output.text())
+        {
+            return true;
+        }
+        tokio::time::sleep(RETRY_INTERVAL).await;
+    }
+    false
+}
+
+/// Returns a failed result with `rebooted: false`, and with `elapsed` if `started` is given.
+fn failed(message: &str, started: Option<Instant>) -> ActionResult {
+    let mut returns = Map::default();
+    returns.insert("rebooted".into(), false.into());
+    if let Some(started) = started {
+        returns.insert("elapsed".into(), Value::Int(started.elapsed().as_secs() as i64));
+    }
+    returns.insert("msg".into(), message.into());
+    ActionResult {
+        status: Status::Failed,
+        message: Some(message.to_string()),
+        ..ActionResult::ok(returns)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn wanted(json: serde_json::Value) -> RebootArgs {
+        RebootArgs::of(Value::from_json(&json).as_map().expect("a dictionary"))
+    }
+
+    #[test]
+    fn lines_that_reboot() {
+        let usual = wanted(
+            serde_json::json!({"msg": "it's time", "pre_reboot_delay": 150, "search_paths": ["/lib/molly-guard", "/sbin"]}),
+        );
+        assert_eq!(
+            usual.line(),
+            r#"for d in /lib/molly-guard /sbin; do if [ -x "$d/shutdown" ]; then exec "$d/shutdown" -r +2 'it'\''s time'; fi; done; exit 127"#
+        );
+        assert_eq!(
+            wanted(serde_json::json!({"reboot_command": "launchctl reboot userspace"})).line(),
+            "launchctl reboot userspace"
+        );
+    }
+
+    #[test]
+    fn defaults_are_as_documented() {
+        let usual = wanted(serde_json::json!({}));
+        assert_eq!(
+            (usual.limit, usual.test.as_str(), usual.boot_id.as_str()),
+            (Duration::from_secs(600), "whoami", BOOT_ID_COMMAND)
+        );
+    }
+
+    #[test]
+    fn each_try_to_connect_takes_as_long_as_the_task_allows() {
+        let ssh = transport::Ssh {
+            address: "web".into(),
+            port: None,
+            user: None,
+            key_file: None,
+            password: None,
+            args: Vec::new(),
+            host_key_checking: true,
+            timeout: Duration::from_secs(10),
+        };
+        let usual = Connection { host: "web".into(), kind: ConnectionKind::Ssh(ssh) };
+        assert_eq!(wanted(serde_json::json!({})).way(&usual), usual);
+        let way = wanted(serde_json::json!({"connect_timeout": 3})).way(&usual);
+        assert!(
+            matches!(way.kind, ConnectionKind::Ssh(ssh) if ssh.timeout == Duration::from_secs(3))
+        );
+    }
+}

@@ -1,0 +1,218 @@
+//! `synchronize`: runs rsync on the controller, or on the delegate, and connects it to the task's
+//! host.
+
+use crate::apply::context::TaskContext;
+use crate::apply::module::on_target;
+use crate::apply::module::target::{delegate, here, target};
+use crate::apply::outcome::action_result::ActionResult;
+use crate::apply::run::connection_options::{ConnectionOptions, Target};
+use crate::vars::HostScope;
+use language::diagnostic::Result;
+use language::template::Scope;
+use plan::event::Status;
+use protocol::arguments::FromValue;
+use protocol::change::{Action, Change};
+use protocol::value::{Map, Value};
+use std::path::Path;
+use transport::{Become, ConnectionKind, remote_shell};
+
+/// Adds the connection details of the task's host to the arguments, and runs the module on the
+/// controller or delegate.
+pub(crate) async fn synchronize(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    mut args: Map,
+) -> Result<ActionResult> {
+    args.retain(|name, _| !name.to_string().starts_with('_'));
+    let reach = ConnectionOptions::new(ctx.run, scope, scope, ctx.inherited);
+    let (far, user) = (reach.connection()?, reach.user()?);
+    let near = match delegate(ctx, scope)? {
+        Some(_) => target(ctx, scope)?,
+        None => here(),
+    };
+    let text = |args: &Map, name: &str| {
+        args.get(name).filter(|v| !matches!(v, Value::Null)).map(|v| v.reveal().to_string())
+    };
+    // Strip quotes around a path.
+    for name in ["src", "dest"] {
+        let bare = text(&args, name)
+            .and_then(|path| Some(path.strip_prefix('\'')?.strip_suffix('\'')?.to_string()));
+        bare.map(|path| args.insert(name.into(), Value::from(path)));
+    }
+    let here = matches!(near.connection.kind, ConnectionKind::Local);
+    if here {
+        let pull = text(&args, "mode").as_deref() == Some("pull");
+        let name = if pull { "dest" } else { "src" };
+        if let Some(path) = text(&args, name) {
+            args.insert(name.into(), Value::from(controller_path(scope, &path, pull)));
+        }
+    }
+    let mut near = near;
+    let is_push = text(&args, "mode").as_deref() != Some("pull");
+    let far_user = user.clone();
+    if let Some(ssh) = far.kind.ssh()
+        && far != near.connection
+    {
+        let mut ssh = ssh.clone();
+        if let Some(port) = args.get("dest_port").and_then(|v| u16::from_value(v).ok()) {
+            ssh.port = Some(port);
+        }
+        if let Some(key) = text(&args, "private_key") {
+            ssh.key_file = Some(key);
+        }
+        if args.get("set_remote_user").is_some_and(|v| bool::from_value(v).is_ok_and(|on| !on)) {
+            ssh.user = None;
+        }
+        if here {
+            // Open the run's SSH connection so that rsync can share it.
+            ctx.run.remotes.raw(&far, None, "true").await?;
+        }
+        let address = if ssh.address.contains(':') {
+            format!("[{}]", ssh.address)
+        } else {
+            ssh.address.clone()
+        };
+        near.user = None;
+        args.insert("_remote".into(), Value::from(address));
+        args.insert(
+            "_shell".into(),
+            Value::from(remote_shell(&far.host, &ssh, far.kind.ssh_program(), here)?),
+        );
+        if let Some(line) = user.as_ref().and_then(escalated) {
+            args.insert("_far".into(), Value::from(line));
+        }
+    } else {
+        near.user = user;
+    }
+    let dest = text(&args, "dest").filter(|dest| !dest.contains("://"));
+    let mut done = on_target(ctx, scope, &near, "synchronize", args).await?;
+    if let Some(dest) = dest.filter(|_| ctx.run.fleet.prediction.is_some()) {
+        let receiver =
+            if is_push { Target { connection: far, user: far_user, delegate: None } } else { near };
+        allow_for_planned_destination(ctx, scope, &receiver, &dest, &mut done).await?;
+        leave_destination_open(ctx, &receiver, &dest, &done).await?;
+    }
+    Ok(done)
+}
+
+/// rsync's dry run cannot see a destination directory that an earlier task of the plan creates. The
+/// apply only sets its attributes.
+async fn allow_for_planned_destination(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    receiver: &Target,
+    dest: &str,
+    done: &mut ActionResult,
+) -> Result<()> {
+    let creates_dest = |change: &&mut Change| {
+        change.action == Action::Create && change.kind == "directory" && change.name == dest
+    };
+    let Some(change) = done.changes.iter_mut().find(creates_dest) else { return Ok(()) };
+    let found = on_target(
+        ctx,
+        scope,
+        receiver,
+        "stat",
+        Map::from_iter([("path".into(), Value::str(dest))]),
+    )
+    .await?;
+    let exists =
+        found.returns.get("stat").and_then(Value::as_map).and_then(|stat| stat.get("exists"));
+    if exists != Some(&Value::Bool(false)) {
+        let update = Change::new(Action::Update, "directory", dest);
+        let add = |update: Change, name: &&str| {
+            update.field(name, Value::unknown("an earlier task"), "(as the source has it)")
+        };
+        *change = ["time", "mode", "owner", "group"].iter().fold(update, add);
+    }
+    Ok(())
+}
+
+/// Marks the paths that rsync writes as unknown in the receiving host's plan, because the module
+/// may have run on another host.
+async fn leave_destination_open(
+    ctx: &TaskContext<'_>,
+    receiver: &Target,
+    dest: &str,
+    done: &ActionResult,
+) -> Result<()> {
+    if done.changes.is_empty() && done.status != Status::Unknown {
+        return Ok(());
+    }
+    let why = format!("the task `{}`", ctx.name.name);
+    let existing_files = done
+        .changes
+        .iter()
+        .filter(|change| change.kind == "file" && change.action != Action::Create);
+    for path in existing_files
+        .map(|change| change.name.clone())
+        .chain([format!("{}/", dest.trim_end_matches('/'))])
+    {
+        ctx.run
+            .remotes
+            .leave_open(&receiver.connection, receiver.user.as_ref(), Some(path), why.clone())
+            .await?;
+    }
+    Ok(())
+}
+
+/// Returns the command that runs the remote rsync as the `become` user, or `None` for methods other
+/// than `sudo` and `doas`.
+fn escalated(user: &Become) -> Option<String> {
+    let exe = user.exe.clone().unwrap_or_else(|| user.method.clone());
+    match user.method.as_str() {
+        "sudo" => Some(format!("{exe} -n -u {} rsync", user.user)),
+        "doas" => Some(format!("{exe} -n -u {} rsync", user.user)),
+        _ => None,
+    }
+}
+
+/// Makes a controller path absolute. As with `copy`, the `files` directories of the role and
+/// playbook are searched first, unless the path is a destination (`written`).
+fn controller_path(scope: &HostScope, path: &str, written: bool) -> String {
+    let home = path
+        .strip_prefix("~/")
+        .and_then(|rest| Some(Path::new(&std::env::var_os("HOME")?).join(rest)));
+    if let Some(home) = home {
+        return keep_slash(path, &home);
+    }
+    if Path::new(path).is_absolute() || path.contains("::") {
+        return path.to_string();
+    }
+    let folders = scope.search_path("files");
+    let there =
+        folders.iter().map(|folder| folder.join(path)).find(|full| !written && full.exists());
+    let full = there.or_else(|| std::path::absolute(path).ok());
+    full.map_or_else(|| path.to_string(), |full| keep_slash(path, &full))
+}
+
+/// Returns `full` with a trailing slash if `written` has one. To rsync, a trailing slash means the
+/// directory's contents.
+fn keep_slash(written: &str, full: &Path) -> String {
+    let full = full.display().to_string();
+    if written.ends_with('/') && !full.ends_with('/') { full + "/" } else { full }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn slashes_stay() {
+        assert_eq!(keep_slash("a/", Path::new("/x/a")), "/x/a/");
+        assert_eq!(keep_slash("a", Path::new("/x/a")), "/x/a");
+    }
+
+    #[test]
+    fn other_users_on_the_other_side() {
+        let user = |method: &str| Become {
+            method: method.into(),
+            user: "www".into(),
+            exe: None,
+            flags: None,
+            password: None,
+        };
+        assert_eq!(escalated(&user("sudo")).as_deref(), Some("sudo -n -u www rsync"));
+        assert_eq!(escalated(&user("su")), None);
+    }
+}

@@ -1,0 +1,150 @@
+//! `set_fact` and `setup`.
+
+use crate::apply::context::TaskContext;
+use crate::apply::module::arguments::at_argument;
+use crate::apply::module::request::send;
+use crate::apply::module::target::{facts_owner, target};
+use crate::apply::outcome::action_result::{ActionResult, FactOwner, performed};
+use crate::apply::run::batch::instance::vars_files;
+use crate::vars::HostScope;
+use language::diagnostic::{Diagnostic, Result};
+use language::yaml::{Data, Node};
+use protocol::arguments::FromValue;
+use protocol::value::{Map, Value};
+
+/// `set_fact`: sets a host variable for every argument except `cacheable`.
+pub(crate) fn set_fact(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    mut args: Map,
+) -> Result<ActionResult> {
+    let cacheable =
+        args.shift_remove("cacheable").is_some_and(|v| bool::from_value(&v).unwrap_or(false));
+    let (owner, learner) = match facts_owner(ctx, scope)? {
+        Some(other) => (other.clone(), FactOwner::Delegate(other)),
+        None => (ctx.host.to_string(), FactOwner::Nobody),
+    };
+    if args.is_empty() {
+        return Ok(ActionResult::failed(
+            "No key/value pairs provided, at least one is required for this action to succeed",
+        ));
+    }
+    let args = match named(ctx, scope, args)? {
+        Ok(args) => args,
+        Err(failed) => return Ok(*failed),
+    };
+    let mut set = Vec::new();
+    for (name, value) in &args {
+        let name = name.to_string();
+        // Set immediately so that the next loop item can use it. Steps prepared with the old value
+        // are rolled back.
+        if ctx.task.looped.is_some() {
+            ctx.run.fleet.remember(&owner, &name, value.clone());
+        }
+        set.push((name, value.clone()));
+    }
+    if cacheable {
+        ctx.run.fleet.learn(&owner, &args);
+    }
+    let mut returns = Map::default();
+    returns.insert("ansible_facts".into(), args.into());
+    // The registered result lists these under `ansible_facts`, but they are host variables, not
+    // gathered facts.
+    let mut performed = ActionResult::ok(returns);
+    performed.set = set;
+    performed.learner = learner;
+    Ok(performed)
+}
+
+/// Renders the names of the variables, which may be templates. The inner `Err` is the task's failed
+/// result for an invalid name.
+fn named(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    args: Map,
+) -> Result<std::result::Result<Map, Box<ActionResult>>> {
+    let mut named = Map::default();
+    for (name, value) in args {
+        let written = name.to_string();
+        let given = ctx.task.action.args.iter().find(|(k, _)| *k == written);
+        let place = given.map_or(&ctx.task.action.place, |(_, n)| n.place());
+        let name = match written.contains("{{") {
+            true => ctx.run.templates.value(
+                &Node::new(place.clone(), Data::Str(written.as_str().into())),
+                &scope.shared(),
+            )?,
+            false => name,
+        };
+        let wrong = match name.reveal() {
+            Value::Str(text) if is_name(text) => None,
+            Value::Str(text) => Some(format!("Invalid variable name '{text}'.")),
+            other => {
+                Some(format!("Invalid variable name '{other}' of type '{}'.", other.python_type()))
+            }
+        };
+        if let Some(message) = wrong {
+            let error =
+                Diagnostic::input(format!("`{name}` cannot be the name of a variable")).at(place);
+            let error = error.hint(
+                "a name has letters, digits and underscores, and does not start with a digit",
+            );
+            let mut returns = Map::default();
+            returns.insert("msg".into(), message.into());
+            return Ok(Err(Box::new(ActionResult {
+                returns,
+                broken: false,
+                ..ActionResult::broken(&error)
+            })));
+        }
+        ctx.run.compiler.loader.warn_if_reserved(&name.to_string(), place);
+        if name.as_str().is_some_and(|name| name.starts_with("_ansible_")) {
+            let warning = format!(
+                "`{name}` begins with `_ansible_`, which is reserved for internal use only. Ansible refuses it"
+            );
+            ctx.run.compiler.loader.warn(Diagnostic::input(warning).at(place));
+        }
+        named.insert(name, value);
+    }
+    Ok(Ok(named))
+}
+
+/// Returns true if `text` is a valid variable name.
+pub(crate) fn is_name(text: &str) -> bool {
+    let mut letters = text.chars();
+    let starts = letters.next().is_some_and(|c| c.is_ascii_alphabetic() || c == '_');
+    let literal = matches!(text, "true" | "false" | "none" | "True" | "False" | "None");
+    starts && !literal && letters.all(|c| c.is_ascii_alphanumeric() || c == '_')
+}
+
+/// `setup`: gathers the host's facts, then loads the `vars_files` that depend on them.
+pub(crate) async fn gather(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    mut args: Map,
+) -> Result<ActionResult> {
+    if playbook::short_name(&ctx.task.action.module) == "gather_facts" {
+        // A single process gathers all facts, so order does not matter.
+        args.shift_remove("parallel");
+    }
+    let target = target(ctx, scope)?;
+    let module = modules::registry::find("setup")
+        .ok_or_else(|| Diagnostic::input("this build has no module `setup`"))?;
+    (module.check)(&args).map_err(|e| at_argument(ctx, e))?;
+    let response = send(ctx, scope, &target, "setup", args).await?;
+    let mut done = performed(response, target.delegate.clone());
+    if let Some(gathered) =
+        done.returns.get_mut("ansible_facts").filter(|_| ctx.run.fleet.prediction.is_some())
+        && let Some(mut facts) = gathered.as_map().cloned()
+    {
+        super::volatile_facts::mark_unknown(&mut facts);
+        *gathered = facts.into();
+    }
+    let other = facts_owner(ctx, scope)?;
+    if let Some(facts) = done.returns.get("ansible_facts").and_then(Value::as_map) {
+        // Store the facts now, because the `vars_files` paths below may depend on them.
+        ctx.run.fleet.hear(other.as_deref().unwrap_or(ctx.host), facts);
+    }
+    done.learner = other.map_or(FactOwner::Own, FactOwner::Delegate);
+    vars_files(ctx.run, &ctx.batch.instance, Some(ctx.host))?;
+    Ok(done)
+}

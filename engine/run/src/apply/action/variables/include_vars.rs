@@ -1,0 +1,325 @@
+//! `include_vars`: loads host variables from a file or directory. Values are not rendered until
+//! they are used.
+
+use crate::apply::context::TaskContext;
+use crate::apply::outcome::CENSORED;
+use crate::apply::outcome::action_result::{ActionResult, FactOwner};
+use crate::vars::{HostScope, UncertainNames};
+use host::formats::python_regex::{Flags, Pattern};
+use inventory::merge;
+use language::diagnostic::{Diagnostic, Kind, Result};
+use language::files::planned;
+use language::files::planned::Found;
+use language::template::{Binding, Scope};
+use language::yaml::{Data, Node};
+use playbook::Vars;
+use protocol::arguments::FromValue;
+use protocol::hash_map::IndexMap;
+use protocol::value::{Map, Value};
+use std::path::{Path, PathBuf};
+
+/// Arguments that are only valid with a file.
+const FILE_ARGUMENTS: [&str; 2] = ["file", "_raw_params"];
+/// Arguments that are only valid with a directory.
+const DIR_ARGUMENTS: [&str; 6] =
+    ["dir", "depth", "files_matching", "ignore_files", "extensions", "ignore_unknown_extensions"];
+/// Arguments that are valid with both.
+const COMMON_ARGUMENTS: [&str; 2] = ["name", "hash_behaviour"];
+/// The maximum directory depth to search, in case symlinks form a cycle.
+const DEPTH_LIMIT: i64 = 64;
+/// The end of Ansible's message for a file that does not exist.
+const NOT_FOUND_SUFFIX: &str = "on the Ansible Controller.\nIf you are using a module and expect the file to exist on the remote, see the remote_src option";
+
+/// Loads variables from the files specified by the arguments.
+pub(crate) fn include_vars(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    args: &Map,
+) -> Result<ActionResult> {
+    if let Some(what) = args.values().find_map(Value::first_unknown) {
+        ctx.run.fleet.add_uncertain(
+            ctx.host,
+            UncertainNames::Any,
+            format!("which may come of `include_vars` of {what}"),
+        );
+        return Ok(ActionResult::unknown(format!(
+            "reads variables from a file that depends on {what}"
+        )));
+    }
+    let (files, included) = match read(ctx, scope, args) {
+        Ok(Ok(read)) => read,
+        Ok(Err(failed)) => return Ok(*failed),
+        Err(error) if error.kind == Kind::Unknown => {
+            ctx.run.fleet.add_uncertain(
+                ctx.host,
+                UncertainNames::Any,
+                format!("which may come of {}", error.summary),
+            );
+            return Ok(ActionResult::unknown(format!("reads variables from {}", error.summary)));
+        }
+        Err(error) => return Err(error),
+    };
+    for (name, node) in &included {
+        ctx.run.compiler.loader.warn_if_reserved(name, node.place());
+    }
+    let text = |name: &str| args.get(name).map(|v| v.reveal().to_string());
+    let vars = named(ctx, text("name"), included);
+    let vars = if text("hash_behaviour").as_deref() == Some("merge") {
+        merged_with_existing(scope, vars)
+    } else {
+        vars
+    };
+    // One secret file hides the whole result, including variables from other files.
+    let hidden = vars.values().any(is_secret);
+    let shown = vars.iter().map(|(k, v)| (Value::str(k), v.raw())).collect::<Map>().into();
+    let shown = if hidden { Value::into_secret(shown) } else { shown };
+    ctx.run.fleet.include(ctx.host, vars);
+    let mut returns = Map::default();
+    returns.insert(
+        "ansible_included_var_files".into(),
+        Value::list(files.iter().map(|f| Value::str(f.display().to_string()))),
+    );
+    returns.insert("ansible_facts".into(), shown);
+    if hidden {
+        returns.insert("censored".into(), CENSORED.into());
+    }
+    Ok(ActionResult { learner: FactOwner::Nobody, ..ActionResult::ok(returns) })
+}
+
+/// Returns the names of the variables that the task would set, for use when it is unknown at plan
+/// time whether the task runs. Returns `Any` if the names are unknown too.
+pub(crate) fn names(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) -> Vec<UncertainNames> {
+    let known = args.values().all(|value| value.first_unknown().is_none());
+    match known.then(|| read(ctx, scope, args)) {
+        Some(Ok(Ok((_, included)))) => {
+            let name = args.get("name").map(|name| name.reveal().to_string());
+            named(ctx, name, included).into_keys().map(UncertainNames::Included).collect()
+        }
+        _ => vec![UncertainNames::Any],
+    }
+}
+
+/// The files and their variables, or the failed result if they cannot be read.
+type Read = std::result::Result<(Vec<PathBuf>, Vars), Box<ActionResult>>;
+
+/// Reads the files specified by the arguments, without setting any variables.
+fn read(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) -> Result<Read> {
+    if let Some(why) = argument_error(args) {
+        return Ok(Err(Box::new(ActionResult::failed(why))));
+    }
+    let text = |name: &str| args.get(name).map(|v| v.reveal().to_string());
+    let files = match (text("dir"), text("file").or_else(|| text("_raw_params"))) {
+        (Some(dir), _) => match files_in_dir(ctx, scope, &dir, args)? {
+            Ok(files) => files,
+            Err(failed) => return Ok(Err(failed)),
+        },
+        (None, file) => {
+            // A lookup that finds nothing returns an empty value.
+            let named = ["file", "_raw_params"]
+                .iter()
+                .find_map(|name| args.get(*name))
+                .is_some_and(Value::truthy);
+            let file = file.filter(|_| named).unwrap_or_default();
+            let file = file.trim();
+            match planned::first(scope.search_path("vars").iter().map(|dir| dir.join(file)), true) {
+                Found::There(path) => vec![path],
+                Found::Missing => return Ok(Err(Box::new(missing_file_result(ctx, scope, file)))),
+                Found::Open(why) => return Err(Box::new(Diagnostic::new(Kind::Unknown, why))),
+            }
+        }
+    };
+    let mut included = Vars::new();
+    let loader = &ctx.run.compiler.loader;
+    for file in &files {
+        match loader.variables(file) {
+            Ok(vars) => included.extend(vars),
+            Err(error) if matches!(loader.document(file), Ok(Some(document)) if document.as_map().is_none()) =>
+            {
+                return Ok(Err(Box::new(failed(
+                    &format!("{} must be stored as a dictionary/hash", file.display()),
+                    *error,
+                ))));
+            }
+            Err(error) => return Err(error),
+        }
+    }
+    Ok(Ok((files, included)))
+}
+
+/// Returns true if any part of the value comes from an encrypted file.
+fn is_secret(node: &Node) -> bool {
+    node.place().source.is_secret()
+        || match node.data() {
+            Data::List(items) => items.iter().any(is_secret),
+            Data::Map(pairs) => pairs.iter().any(|(_, value)| is_secret(value)),
+            _ => false,
+        }
+}
+
+/// Returns an error message if the arguments are invalid.
+fn argument_error(args: &Map) -> Option<String> {
+    let given = |names: &[&str]| args.keys().filter_map(Value::as_str).any(|k| names.contains(&k));
+    if given(&FILE_ARGUMENTS) && given(&DIR_ARGUMENTS) {
+        return Some(
+            "You are mixing file only and dir only arguments, these are incompatible".into(),
+        );
+    }
+    let known = |k: &&str| {
+        FILE_ARGUMENTS.contains(k) || DIR_ARGUMENTS.contains(k) || COMMON_ARGUMENTS.contains(k)
+    };
+    let wrong = args.keys().filter_map(Value::as_str).find(|k| !known(k))?;
+    Some(format!("{wrong} is not a valid option in include_vars"))
+}
+
+/// Returns the variables keyed by name, or nested in a single dictionary if the task sets `name`.
+fn named(ctx: &TaskContext<'_>, name: Option<String>, included: Vars) -> IndexMap<String, Node> {
+    let Some(name) = name else { return included.into_iter().collect() };
+    let all: IndexMap<String, Node> = included.into_iter().collect();
+    let pairs = all
+        .into_iter()
+        .map(|(k, v)| (Node::new(v.place().clone(), Data::Str(k.as_str().into())), v));
+    IndexMap::from_iter([(
+        name,
+        Node::new(ctx.task.action.place.clone(), Data::Map(pairs.collect())),
+    )])
+}
+
+/// Merges dictionaries into the host's existing variables of the same name
+/// (`hash_behaviour: merge`).
+fn merged_with_existing(scope: &HostScope, vars: IndexMap<String, Node>) -> IndexMap<String, Node> {
+    let merged = |(name, node): (String, Node)| {
+        let below = scope.lookup(&name);
+        match below.map(|below| merge::bindings(&below, Binding::Source(node.clone()))) {
+            Some(Binding::Source(merged)) => (name, merged),
+            _ => (name, node),
+        }
+    };
+    vars.into_iter().map(merged).collect()
+}
+
+/// Returns a failed result with the same keys as Ansible's.
+fn failed(message: &str, problem: Diagnostic) -> ActionResult {
+    let broken = ActionResult::broken(&problem);
+    let mut returns = Map::default();
+    returns.insert("ansible_facts".into(), Map::default().into());
+    returns.insert("ansible_included_var_files".into(), Value::list([]));
+    returns.insert("message".into(), message.into());
+    // `ignore_errors` and `rescue` apply to this failure.
+    ActionResult { returns, broken: false, ..broken }
+}
+
+/// Returns the failed result for a missing variables file, listing the directories that were
+/// searched.
+fn missing_file_result(ctx: &TaskContext<'_>, scope: &HostScope, file: &str) -> ActionResult {
+    let action = &ctx.task.action;
+    let named = action
+        .args
+        .iter()
+        .find(|(name, _)| name == "file")
+        .map(|(_, node)| node)
+        .or(action.free_form.as_ref());
+    let folders = scope.search_path("vars");
+    let error = Diagnostic::input(format!("variables file `{file}` does not exist"))
+        .at(named.map_or(&action.place, Node::place));
+    let error = error.note(format!("looked in {}", language::files::listed(&folders)));
+    let searched: String =
+        folders.iter().map(|dir| format!("\n\t{}", dir.join(file).display())).collect();
+    let message = match file {
+        "" => format!("Could not find file {NOT_FOUND_SUFFIX}"),
+        _ => {
+            format!("Could not find or access '{file}'\nSearched in:{searched} {NOT_FOUND_SUFFIX}")
+        }
+    };
+    failed(&message, error)
+}
+
+/// Returns the sorted files selected by `include_vars: dir=`, or a failed result.
+fn files_in_dir(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    dir: &str,
+    args: &Map,
+) -> Result<Result<Vec<PathBuf>, Box<ActionResult>>> {
+    let folders = scope.search_path("vars");
+    let Some(root) = folders.iter().map(|base| base.join(dir)).find(|p| p.is_dir()) else {
+        if let Some(file) = folders.iter().map(|base| base.join(dir)).find(|path| path.is_file()) {
+            let message = format!("{} is not a directory", file.display());
+            let error = Diagnostic::input(format!("`dir` names a file: {message}"))
+                .at(&ctx.task.action.place);
+            return Ok(Err(Box::new(failed(&message, error.hint("name single files in `file`")))));
+        }
+        let error = Diagnostic::input(format!("the folder of variables `{dir}` does not exist"))
+            .at(&ctx.task.action.place);
+        let path = folders.last().map_or_else(|| PathBuf::from(dir), |base| base.join(dir));
+        let error = error.note(format!("looked in {}", language::files::listed(&folders)));
+        return Ok(Err(Box::new(failed(
+            &format!("{} directory does not exist", path.display()),
+            error,
+        ))));
+    };
+    let is_list = |name: &str| {
+        args.get(name).is_none_or(|value| {
+            matches!(value.reveal(), Value::Null | Value::List(_) | Value::Str(_))
+        })
+    };
+    if let Some(name) = ["ignore_files", "extensions"].into_iter().find(|name| !is_list(name)) {
+        return Ok(Err(Box::new(ActionResult::failed(format!(
+            "The '{name}' option must be a list."
+        )))));
+    }
+    let texts = |name: &str| args.get(name).map(Vec::<String>::from_value).transpose();
+    let wrong = |why: String| {
+        Box::new(
+            Diagnostic::input(format!("an argument of `include_vars` {why}"))
+                .at(&ctx.task.action.place),
+        )
+    };
+    let endings = texts("extensions")
+        .map_err(wrong)?
+        .unwrap_or_else(|| ["yaml", "yml", "json"].map(String::from).to_vec());
+    let ignored = texts("ignore_files").map_err(wrong)?.unwrap_or_default();
+    let matching =
+        args.get("files_matching").map(|v| Pattern::new(&v.reveal().to_string(), Flags::default()));
+    let matching =
+        matching.transpose().map_err(|e| wrong(format!("is invalid: `files_matching` {e}")))?;
+    let depth = args.get("depth").and_then(|v| i64::from_value(v).ok()).unwrap_or(0);
+    let skips_unknown =
+        args.get("ignore_unknown_extensions").is_some_and(|v| bool::from_value(v).unwrap_or(false));
+    let mut files = Vec::new();
+    collect_files(&root, 1, depth, &mut files)?;
+    let name = |file: &PathBuf| file.file_name().unwrap_or_default().to_string_lossy().into_owned();
+    files.retain(|file| {
+        let matches = matching.as_ref().is_none_or(|m| m.found(&name(file)));
+        matches && !ignored.contains(&name(file))
+    });
+    let allowed = |file: &PathBuf| {
+        endings.iter().any(|e| **e == *file.extension().unwrap_or_default().to_string_lossy())
+    };
+    if let Some(odd) = files.iter().find(|f| !skips_unknown && !allowed(f)) {
+        let error =
+            Diagnostic::input(format!("`{}` does not have a valid extension", odd.display()))
+                .at(&ctx.task.action.place);
+        let message =
+            format!("{} does not have a valid extension: {}", odd.display(), endings.join(", "));
+        return Ok(Err(Box::new(failed(&message, error))));
+    }
+    files.retain(allowed);
+    Ok(Ok(files))
+}
+
+/// Appends the sorted files of `dir`, then those of its subdirectories, to `into`. `level` is the
+/// depth of `dir`, starting at 1. A `depth` of 0 means `DEPTH_LIMIT`.
+fn collect_files(dir: &Path, level: i64, depth: i64, into: &mut Vec<PathBuf>) -> Result<()> {
+    let entries = std::fs::read_dir(dir).map_err(|e| {
+        Diagnostic::input(format!("cannot read {}", dir.display())).note(e.to_string())
+    })?;
+    let mut paths: Vec<PathBuf> = entries.flatten().map(|e| e.path()).collect();
+    paths.sort();
+    into.extend(paths.iter().filter(|p| p.is_file()).cloned());
+    for sub in
+        paths.iter().filter(|p| p.is_dir() && level < DEPTH_LIMIT && (depth == 0 || level < depth))
+    {
+        collect_files(sub, level + 1, depth, into)?;
+    }
+    Ok(())
+}

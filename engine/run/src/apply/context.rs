@@ -1,0 +1,212 @@
+//! The execution context of one task on one host.
+
+pub(crate) mod handlers;
+pub(crate) mod keywords;
+mod ledger;
+pub(crate) mod name;
+pub(crate) mod pipelining;
+pub(crate) mod probes;
+pub(crate) mod results;
+pub(crate) mod review;
+pub(crate) mod selection;
+
+use crate::apply::run::Run;
+use crate::apply::run::batch::Batch;
+use crate::apply::run::host_queue::{QueueSlot, Snapshot};
+use crate::graph::{Context, Step};
+use crate::vars::HostScope;
+use name::task_name;
+use plan::event::{Event, TaskName};
+use playbook::{Task, short_name};
+use probes::Probes;
+use protocol::messages;
+use protocol::value::{Map, Value};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use tokio::sync::{Mutex, OnceCell};
+
+/// The execution context of one task on one host. All higher layers operate on it.
+pub(crate) struct TaskContext<'a> {
+    pub(crate) run: &'a Arc<Run>,
+    pub(crate) batch: &'a Arc<Batch>,
+    pub(crate) task: &'a Arc<Task>,
+    /// The task's keywords, including those inherited from its play, roles and blocks.
+    pub(crate) inherited: &'a Arc<Context>,
+    pub(crate) host: &'a str,
+    pub(crate) scope: HostScope,
+    pub(crate) name: Arc<TaskName>,
+    /// The index among the play's handlers, if the task is a handler.
+    pub(crate) handler: Option<usize>,
+    /// True if this is a handler and it is unknown at plan time whether it is notified.
+    pub(crate) may_not_be_notified: bool,
+    /// The enclosing included file or role, if it is unknown at plan time whether the include
+    /// happens.
+    pub(crate) uncertain_include: Option<Arc<UncertainInclude>>,
+    pub(crate) slot: &'a QueueSlot,
+    pub(crate) snapshot: &'a Snapshot,
+    /// True if the task may be prepared before the host's earlier steps have finished, and may let
+    /// later steps do the same.
+    pub(crate) may_speculate: bool,
+    /// Set once all earlier steps have finished: true if the task is still valid, false if it is
+    /// rolled back.
+    pub(crate) started: OnceCell<bool>,
+    /// The number of loop items not yet sent to the host.
+    pub(crate) items_to_send: AtomicUsize,
+    /// The results of finished items, if the task's expressions read them.
+    pub(crate) finished_items: Arc<std::sync::Mutex<Vec<Value>>>,
+    /// The scope of the last item, used to evaluate the `register` expressions when the task ends.
+    pub(crate) last_item: std::sync::Mutex<Option<HostScope>>,
+    /// The arguments of the last attempt, kept if a `rescue` may need them.
+    pub(crate) rendered_arguments: std::sync::Mutex<Option<Map>>,
+    /// Held while sending an item, so that the host receives items in order.
+    pub(crate) sending: Mutex<()>,
+    /// True once an item has needed the results of earlier items. The remaining items then run one
+    /// at a time.
+    pub(crate) items_run_singly: AtomicBool,
+    /// True if the host refused to start the task.
+    pub(crate) was_refused: AtomicBool,
+    /// The read-only requests that the task sent before its turn.
+    pub(crate) probes: Probes,
+}
+
+/// The step was prepared too early. Its result is discarded, and nothing happened on the host.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct RolledBack {
+    /// True if the step read state from other hosts that may not have reached this point in the
+    /// play.
+    pub(crate) depends_on_pending_hosts: bool,
+}
+
+/// A file or role whose inclusion is unknown at plan time.
+pub(crate) struct UncertainInclude {
+    /// The name used in messages.
+    pub(crate) name: String,
+    /// Uniquely identifies the file or role.
+    pub(crate) key: String,
+    /// The enclosing uncertain include.
+    pub(crate) parent: Option<Arc<UncertainInclude>>,
+}
+
+/// Returns the variable scope of a step on a host.
+pub(crate) fn scope_of(
+    run: &Run,
+    batch: &Batch,
+    step: &Step,
+    host: &str,
+    snapshot: &Snapshot,
+) -> HostScope {
+    let scope = HostScope::of_host(&run.fleet, host)
+        .in_play(batch.instance.clone())
+        .in_context(step.context.clone());
+    let scope = scope.for_module(step.module());
+    let failure = run.progress.failure(host);
+    let scope = if failure.is_empty() { scope } else { scope.with_locals(failure) };
+    scope.with_pending(snapshot.pending.clone())
+}
+
+impl<'a> TaskContext<'a> {
+    /// Creates the context for a step's task on a host, before the task has started.
+    pub(crate) fn new(
+        (run, batch): (&'a Arc<Run>, &'a Arc<Batch>),
+        (step, task): (&'a Step, &'a Arc<Task>),
+        host: &'a str,
+        scope: HostScope,
+        (slot, snapshot): (&'a QueueSlot, &'a Snapshot),
+    ) -> TaskContext<'a> {
+        TaskContext {
+            run,
+            batch,
+            task,
+            inherited: &step.context,
+            host,
+            name: task_name(run, step, task, &scope),
+            scope,
+            handler: None,
+            may_not_be_notified: false,
+            uncertain_include: None,
+            slot,
+            snapshot,
+            may_speculate: false,
+            started: OnceCell::new(),
+            items_to_send: AtomicUsize::new(1),
+            finished_items: Arc::default(),
+            last_item: std::sync::Mutex::default(),
+            rendered_arguments: std::sync::Mutex::default(),
+            sending: Mutex::default(),
+            items_run_singly: AtomicBool::new(false),
+            was_refused: AtomicBool::new(false),
+            probes: Probes::default(),
+        }
+    }
+}
+
+impl TaskContext<'_> {
+    /// Waits for all earlier steps to finish, then commits to the task and reports its start
+    /// exactly once. Returns false if the task was prepared speculatively on assumptions that did
+    /// not hold, and must be prepared again.
+    pub(crate) async fn start(&self) -> bool {
+        let start = async || {
+            self.slot.wait_for_earlier().await;
+            let is_valid = self.probes.all_passed().await && self.slot.is_valid(self.snapshot);
+            if !is_valid {
+                tracing::debug!(host = self.host, task = %self.task.place, "speculation failed; preparing the task again");
+            }
+            if !is_valid && (self.probes.any_sent() || self.slot.has_released_next()) {
+                self.slot.roll_back_later();
+            }
+            if is_valid {
+                self.snapshot.settle();
+                self.run.progress.begin(self.host, &self.name);
+                if short_name(&self.task.action.module) != "meta" {
+                    self.run.observer.observe(&Event::TaskStarted {
+                        task: self.name.clone(),
+                        host: self.host.to_string(),
+                    });
+                }
+            }
+            is_valid
+        };
+        *self.started.get_or_init(start).await
+    }
+
+    /// Returns true if the assumptions under which a request was speculatively rendered from this
+    /// scope still hold. If not, later items of the loop are held back too, and run one by one.
+    pub(crate) fn may_send(&self, scope: &HostScope) -> bool {
+        let is_final = scope.pending.as_ref().is_none_or(|pending| pending.is_valid());
+        let may_send =
+            is_final && (self.started.get() == Some(&true) || self.slot.is_valid(self.snapshot));
+        self.items_run_singly.fetch_or(!may_send, Ordering::Relaxed);
+        may_send
+    }
+
+    /// Returns true if the task was prepared speculatively on assumptions that did not hold, or the
+    /// host refused it: its result is discarded and it runs again.
+    pub(crate) fn is_void(&self, scope: &HostScope) -> bool {
+        let is_final = scope.pending.as_ref().is_none_or(|pending| pending.is_valid());
+        let may_count =
+            self.started.get().copied().unwrap_or_else(|| self.slot.is_valid(self.snapshot));
+        !is_final || !may_count || self.was_refused.load(Ordering::Relaxed)
+    }
+
+    /// Returns true if a request must not change anything yet. Loop items keep their order, so
+    /// after one probe, every request is a probe until the task has started.
+    pub(crate) fn may_only_probe(&self) -> bool {
+        self.started.get() != Some(&true) && (self.probes.any_sent() || self.slot.is_before_turn())
+    }
+
+    /// Returns the position of the task's requests in the host's queue. The agent uses it to refuse
+    /// requests sent before a failure.
+    pub(crate) fn queue_position(&self) -> messages::QueuePosition {
+        let is_speculative = !self.snapshot.is_next && self.started.get().is_none();
+        messages::QueuePosition {
+            number: self.slot.number(),
+            failures: self.snapshot.failures,
+            ahead: is_speculative,
+        }
+    }
+
+    /// Records that the host refused to start the task.
+    pub(crate) fn set_refused(&self) {
+        self.was_refused.store(true, Ordering::Relaxed);
+    }
+}

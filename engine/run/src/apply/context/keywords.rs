@@ -1,0 +1,181 @@
+//! Evaluates task keywords such as `when`, `no_log`, `timeout` and `ignore_errors`.
+
+use super::TaskContext;
+use crate::vars::HostScope;
+use language::diagnostic::{Diagnostic, Kind, Result};
+use language::template::Condition;
+use language::yaml::Node;
+use protocol::arguments::FromValue;
+use protocol::value::{Value, python_quoted};
+use std::time::Duration;
+
+impl TaskContext<'_> {
+    /// Returns the value of a boolean keyword, or false if it is unset.
+    pub(crate) fn flag(&self, keyword: &str) -> Result<bool> {
+        self.flag_or(keyword, false)
+    }
+
+    /// Returns the value of a boolean keyword in `scope`, such as a loop item's scope, or false if
+    /// it is unset.
+    pub(crate) fn flag_in(&self, scope: &HostScope, keyword: &str) -> Result<bool> {
+        self.flag_within(scope, keyword, false)
+    }
+
+    /// Returns the value of a boolean keyword, or `setting` if it is unset.
+    pub(crate) fn flag_or(&self, keyword: &str, setting: bool) -> Result<bool> {
+        self.flag_within(&self.scope, keyword, setting)
+    }
+
+    /// Evaluates a boolean keyword in `scope`, with `setting` as the default. `ignore_errors` and
+    /// `ignore_unreachable` count as true if they are known only after apply.
+    fn flag_within(&self, scope: &HostScope, keyword: &str, setting: bool) -> Result<bool> {
+        let given = match self.given(keyword, scope) {
+            // A value that is unknown at plan time must not cause a failure.
+            Err(error)
+                if error.kind == Kind::Unknown
+                    && matches!(keyword, "ignore_errors" | "ignore_unreachable") =>
+            {
+                return Ok(true);
+            }
+            given => given?,
+        };
+        let Some((value, node)) = given else { return Ok(setting) };
+        bool::from_value(&value)
+            .map_err(|why| Box::new(unconvertible(keyword, "bool", &value, &why).at(node.place())))
+    }
+
+    /// Evaluates `no_log` for one loop item. If it cannot be evaluated, the result is hidden.
+    pub(crate) fn hides(&self, scope: &HostScope) -> bool {
+        match self.given("no_log", scope) {
+            Ok(None) => self.run.settings.no_log,
+            Ok(Some((value, _))) => bool::from_value(&value).unwrap_or(true),
+            Err(error) => {
+                // Do not warn about a speculative evaluation, which will be repeated, or about a
+                // value known only after apply.
+                let is_wrong = error.kind != Kind::Unknown
+                    && scope.pending.as_ref().is_none_or(|pending| pending.is_valid());
+                if let Some(node) = self.inherited.nearest("no_log").filter(|_| is_wrong) {
+                    // Omit the error, because it may quote the data that should be hidden.
+                    let warning = Diagnostic::input(
+                        "`no_log` cannot be evaluated here, so all that comes of the task is hidden",
+                    );
+                    self.run.compiler.loader.warn(warning.at(node.place()));
+                }
+                true
+            }
+        }
+    }
+
+    /// Evaluates `no_log` for errors in the loop expression itself, before there is any item.
+    pub(crate) fn no_log_of_loop(&self) -> bool {
+        self.given("no_log", &self.scope).is_ok_and(|given| match given {
+            Some((value, _)) => bool::from_value(&value).unwrap_or(true),
+            None => self.run.settings.no_log,
+        })
+    }
+
+    /// Returns the rendered innermost value of a keyword with its node, or `None` if it is unset or
+    /// null. `omit` defers to the enclosing block.
+    pub(crate) fn given(&self, keyword: &str, scope: &HostScope) -> Result<Option<(Value, &Node)>> {
+        for node in self.inherited.others.get(keyword).into_iter().flatten().rev() {
+            let value = self.keyword(node, keyword, scope)?;
+            if value.as_str() != Some(language::template::OMIT) {
+                return Ok(Some((value, node)).filter(|(value, _)| !matches!(value, Value::Null)));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Renders a keyword. Returns an error of kind `Unknown` if the value is known only after
+    /// apply.
+    pub(crate) fn keyword(&self, node: &Node, name: &str, scope: &HostScope) -> Result<Value> {
+        let value = self.run.templates.value(node, &scope.shared())?;
+        match value.first_unknown() {
+            Some(what) => Err(Box::new(Diagnostic::unknown(name, what).at(node.place()))),
+            None => Ok(value),
+        }
+    }
+
+    /// The value of a numeric keyword.
+    pub(crate) fn number(
+        &self,
+        node: Option<&Node>,
+        name: &str,
+        scope: &HostScope,
+    ) -> Result<Option<f64>> {
+        let Some(node) = node else { return Ok(None) };
+        let value = self.keyword(node, name, scope)?;
+        f64::from_value(&value)
+            .map(Some)
+            .map_err(|why| Box::new(unconvertible(name, "float", &value, &why).at(node.place())))
+    }
+
+    /// Evaluates conditions that must all be true. Returns `False` with the source of the first
+    /// false one, otherwise `Unknown` with the source of the first unknown one, otherwise `True`.
+    pub(crate) fn holds(
+        &self,
+        conditions: &[Node],
+        scope: &HostScope,
+    ) -> Result<(Condition, Option<String>)> {
+        let shared = scope.shared();
+        let mut open = None;
+        for node in conditions {
+            match self.run.templates.condition(node, &shared) {
+                Ok(Condition::True) => {}
+                Ok(Condition::False) => return Ok((Condition::False, Some(written(node)))),
+                Ok(unknown) => _ = open.get_or_insert_with(|| (unknown, Some(written(node)))),
+                // The apply may never reach this condition.
+                Err(_) if open.is_some() => {}
+                Err(error) => return Err(error),
+            }
+        }
+        Ok(open.unwrap_or((Condition::True, None)))
+    }
+
+    /// The task's `timeout`.
+    pub(crate) fn time_limit(&self, scope: &HostScope) -> Result<Option<Duration>> {
+        let Some((value, node)) = self.given("timeout", scope)? else {
+            return Ok(self.run.more.task_timeout);
+        };
+        let seconds = i64::from_value(&value);
+        let seconds = seconds.map_err(|why| {
+            Box::new(Diagnostic::input(format!("`timeout` {why}")).at(node.place()))
+        })?;
+        if !(0..=100_000_000).contains(&seconds) {
+            let error = Diagnostic::input(format!(
+                "`timeout` must be between 0 and 100000000, not {seconds}"
+            ))
+            .at(node.place());
+            return Err(Box::new(error.said(format!(
+                "Timeout {seconds} is invalid, it must be between 0 and 100000000."
+            ))));
+        }
+        Ok(Some(Duration::from_secs(seconds.unsigned_abs())).filter(|limit| !limit.is_zero()))
+    }
+}
+
+/// Returns the conditions of a keyword that accepts a single condition or a list.
+pub(crate) fn conditions_of(node: &Node) -> Vec<Node> {
+    node.as_list().map_or_else(|| vec![node.clone()], <[Node]>::to_vec)
+}
+
+/// Builds the error for a keyword value of the wrong type. `kind` is the Python name of the
+/// expected type.
+pub(crate) fn unconvertible(
+    keyword: &str,
+    kind: &str,
+    value: &Value,
+    why: &impl std::fmt::Display,
+) -> Diagnostic {
+    let shown = match value {
+        Value::Str(text) => python_quoted(text),
+        other => other.to_string(),
+    };
+    let error = Diagnostic::input(format!("`{keyword}` {why}"));
+    error.said(format!("Error processing keyword '{keyword}': The value {shown} could not be converted to '{kind}'."))
+}
+
+/// Returns a condition's source text, for messages.
+pub(crate) fn written(node: &Node) -> String {
+    node.raw().to_string()
+}

@@ -1,0 +1,53 @@
+//! Information that a task provides to the ledger and the lockout guard in addition to its request.
+
+use super::TaskContext;
+use crate::apply::run::access::ALLOW_LOCKOUT;
+use crate::vars::HostScope;
+use language::diagnostic::{Diagnostic, Result};
+use language::template::{Binding, Scope};
+use protocol::arguments::FromValue;
+use protocol::value::Value;
+use transport::Connection;
+
+impl TaskContext<'_> {
+    /// Records that this run provides no information about the task's resources.
+    pub(crate) fn note_unevaluated(&self) {
+        if self.run.tracks_skipped_tasks() && !self.name.handler {
+            self.run.progress.pass(self.host, self.task, &self.name.name, &self.name.place);
+        }
+    }
+
+    /// Records a loop item that was skipped while other items ran.
+    pub(crate) fn note_skipped_item(&self, item: &Value) {
+        if self.run.tracks_skipped_tasks() && !self.name.handler {
+            self.run.progress.pass_item(
+                self.host,
+                self.task,
+                &self.name,
+                &item.redacted().to_string(),
+            );
+        }
+    }
+
+    /// Returns the ID under which the host stores the data needed to undo a lockout, or `None` if
+    /// the task is not guarded.
+    pub(crate) fn access(
+        &self,
+        scope: &HostScope,
+        connection: &Connection,
+    ) -> Result<Option<String>> {
+        let Some(id) = self.run.access(connection) else { return Ok(None) };
+        let value = match scope.lookup(ALLOW_LOCKOUT) {
+            Some(Binding::Value(value)) => value,
+            Some(Binding::Source(node)) => self.run.templates.value(&node, &scope.shared())?,
+            _ => return Ok(Some(id)),
+        };
+        if !bool::from_value(&value)
+            .map_err(|why| Box::new(Diagnostic::input(format!("`{ALLOW_LOCKOUT}` {why}"))))?
+        {
+            return Ok(Some(id));
+        }
+        self.run.access_changes.allow_lockout(&connection.host);
+        Ok(None)
+    }
+}

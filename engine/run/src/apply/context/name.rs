@@ -1,0 +1,91 @@
+//! Builds the task names used in events.
+
+use crate::apply::run::Run;
+use crate::graph::Step;
+use crate::vars::HostScope;
+use language::yaml::Node;
+use plan::event::TaskName;
+use playbook::Task;
+use protocol::value::Value;
+use std::sync::Arc;
+
+/// Returns the name of a step's task on a host. The name is cached if it is the same on all hosts.
+pub(crate) fn task_name(
+    run: &Run,
+    step: &Step,
+    task: &Arc<Task>,
+    scope: &HostScope,
+) -> Arc<TaskName> {
+    let is_plain =
+        |name: &Node| name.as_str().is_some_and(|text| !text.is_empty() && !text.contains('{'));
+    // The name, `check_mode` and the module may be templates, which can differ between hosts.
+    let is_same_for_all = task.name.as_ref().is_some_and(is_plain)
+        && step.context.nearest("check_mode").is_none()
+        && step.task().is_some_and(|own| Arc::ptr_eq(own, task));
+    match is_same_for_all {
+        true => step.name.of(|| build_task_name(run, step, task, scope)).clone(),
+        false => build_task_name(run, step, task, scope),
+    }
+}
+
+/// Builds the task description for events: the rendered name (or the module name if there is none)
+/// prefixed with the role name, the source location and the check mode.
+fn build_task_name(run: &Run, step: &Step, task: &Arc<Task>, scope: &HostScope) -> Arc<TaskName> {
+    let written = task.name.as_ref().map(|node| {
+        let rendered =
+            run.templates.value(node, &scope.shared()).ok().filter(|v| v.first_unknown().is_none());
+        let rendered = rendered
+            .map(|v| if v.as_str() == Some(language::template::OMIT) { Value::str("") } else { v });
+        rendered.map_or_else(
+            || node.as_str().unwrap_or_default().to_string(),
+            |v| v.redacted().to_string(),
+        )
+    });
+    let called = || match step.module() {
+        "include_role" => {
+            let role = task
+                .action
+                .args
+                .iter()
+                .find(|(k, _)| matches!(k.as_str(), "name" | "role"))
+                .map(|(_, node)| node);
+            let role = role
+                .and_then(|node| run.templates.value(node, &scope.shared()).ok())
+                .filter(|v| v.first_unknown().is_none());
+            role.map(|role| format!("{} : {}", task.action.module, role.redacted()))
+        }
+        _ => None,
+    };
+    let own = written.filter(|n| !n.is_empty());
+    let name = match (&step.context.role, own.is_none().then(called).flatten()) {
+        // This already includes the role name.
+        (_, Some(called)) => called,
+        (Some(role), None) => {
+            format!("{} : {}", role.name, own.as_ref().unwrap_or(&task.action.module))
+        }
+        (None, None) => own.unwrap_or_else(|| task.action.module.clone()),
+    };
+    Arc::new(TaskName {
+        id: step.id,
+        name,
+        module: task.action.module.clone(),
+        place: format!("{}:{}", task.place.source.path().display(), task.place.line),
+        path: step.path.clone(),
+        at: Some(task.place.clone()),
+        handler: step.context.handler,
+        checks: step
+            .context
+            .nearest("check_mode")
+            .map_or(!run.live, |node| run.says_yes(node, &scope.shared())),
+        register: task.register.clone(),
+        task: is_loggable(run, step).then(|| task.clone()),
+    })
+}
+
+/// Returns true if `no_log` is definitely off for a step.
+fn is_loggable(run: &Run, step: &Step) -> bool {
+    match step.context.nearest("no_log") {
+        Some(node) => matches!(node.data(), language::yaml::Data::Bool(false)),
+        None => !run.settings.no_log,
+    }
+}

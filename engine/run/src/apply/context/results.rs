@@ -1,0 +1,143 @@
+//! A task's registered variables, and the results visible to its own expressions.
+
+use super::TaskContext;
+use crate::apply::outcome::TaskOutcome;
+use crate::vars::{HostScope, TaskResults};
+use language::diagnostic::{Diagnostic, Kind};
+use language::locks::lock;
+use plan::event::Status;
+use protocol::value::{Map, Value};
+use std::sync::Arc;
+
+impl TaskContext<'_> {
+    /// Returns the value to register under `name`: secret if the result is hidden, and with its
+    /// unknown entries labelled by that name.
+    pub(crate) fn registered(&self, outcome: &TaskOutcome, name: &str) -> Value {
+        let known = self.run.live && self.run.settings.aims.is_empty();
+        let value = if known {
+            outcome.value.clone()
+        } else {
+            with_labelled_unknowns(&outcome.value, name)
+        };
+        if outcome.hidden { value.into_secret() } else { value }
+    }
+
+    /// Returns the `register` name, or the task name if there is none.
+    pub(crate) fn register_name(&self) -> &str {
+        self.task.register.as_deref().unwrap_or(&self.name.name)
+    }
+
+    /// Returns the scope for `until`, `changed_when` and `failed_when`, in which the result is
+    /// available as `_task.result` and under its registered name.
+    pub(crate) fn seeing(&self, scope: &HostScope, outcome: &TaskOutcome) -> HostScope {
+        let mut locals = Map::default();
+        if let Some(register) = &self.task.register {
+            locals.insert(Value::str(register), outcome.value.clone());
+        }
+        scope.with_locals(locals).with_results(self.own_results(Some(outcome.value.clone()), None))
+    }
+
+    /// Returns the scope for a loop item's condition, which includes the results of earlier items.
+    pub(crate) fn seeing_earlier_items(&self, scope: &HostScope) -> HostScope {
+        if self.task.looped.is_some() {
+            scope.with_results(self.own_results(None, None))
+        } else {
+            scope.clone()
+        }
+    }
+
+    /// Returns the task's results so far as `_task` exposes them, or `None` if none of its
+    /// expressions read them.
+    fn own_results(&self, latest: Option<Value>, whole: Option<Value>) -> Option<Arc<TaskResults>> {
+        let items = self.task.looped.as_ref().map(|_| self.finished_items.clone());
+        let results = || {
+            Arc::new(TaskResults {
+                latest,
+                items,
+                whole,
+                projections: self.task.projections.clone(),
+            })
+        };
+        self.task.reads_own_results.then(results)
+    }
+
+    /// Stores a finished item's result for the expressions that read it.
+    pub(crate) fn finish_item(&self, scope: &HostScope, outcome: &TaskOutcome) {
+        if self.task.reads_own_results {
+            lock(&self.finished_items).push(outcome.value.clone());
+            *lock(&self.last_item) = Some(scope.clone());
+        }
+    }
+
+    /// Returns the variables that the task registers. An expression that cannot be evaluated fails
+    /// the task and leaves its variable undefined.
+    pub(crate) fn registers(&self, outcome: &mut TaskOutcome) -> Vec<(String, Value)> {
+        let mut registered: Vec<_> = self
+            .task
+            .register
+            .iter()
+            .map(|name| (name.clone(), self.registered(outcome, name)))
+            .collect();
+        if self.task.projections.is_empty() {
+            return registered;
+        }
+        let value = self.registered(outcome, self.register_name());
+        let is_loop = self.task.looped.is_some();
+        let results = self.own_results((!is_loop).then(|| value.clone()), is_loop.then_some(value));
+        let scope = lock(&self.last_item)
+            .clone()
+            .unwrap_or_else(|| self.scope.clone())
+            .with_results(results)
+            .shared();
+        let mut wrong: Vec<(&str, Box<Diagnostic>)> = Vec::new();
+        for (name, expression) in self.task.projections.iter() {
+            match self.run.templates.value(expression, &scope) {
+                Ok(value) if matches!(value.reveal(), Value::Unknown(_)) => {
+                    registered.push((name.clone(), Value::unknown(name)))
+                }
+                Ok(value) => registered
+                    .push((name.clone(), if outcome.hidden { value.into_secret() } else { value })),
+                Err(error)
+                    if error.kind == Kind::Unknown
+                        || !self.run.live && outcome.status == Status::Unknown =>
+                {
+                    registered.push((name.clone(), Value::unknown(name)));
+                }
+                Err(error) => wrong.push((name, error)),
+            }
+        }
+        let count = wrong.len();
+        if let Some((name, error)) = wrong.into_iter().next() {
+            let all = self.task.projections.len();
+            let said =
+                format!("Task failed due to errors in {count} out of {all} register projections.");
+            outcome.fail_register(
+                &error.note(format!("`register` gives this to `{name}`")).said(said),
+            );
+        }
+        registered
+    }
+}
+
+/// Prefixes the labels of a result's unknown values with the registered name: `r.stdout` and not
+/// `stdout`.
+fn with_labelled_unknowns(value: &Value, register: &str) -> Value {
+    match value {
+        Value::Unknown(what)
+            if what.chars().all(|c| c.is_ascii_alphanumeric() || c == '_')
+                && **what != *register =>
+        {
+            Value::unknown(format!("{register}.{what}"))
+        }
+        Value::Map(map) => Value::from(
+            map.iter()
+                .map(|(k, v)| (k.clone(), with_labelled_unknowns(v, register)))
+                .collect::<Map>(),
+        ),
+        Value::List(list) => Value::list(list.iter().map(|v| with_labelled_unknowns(v, register))),
+        Value::Secret(_) if value.first_unknown().is_some() => {
+            with_labelled_unknowns(value.reveal(), register).into_secret()
+        }
+        other => other.clone(),
+    }
+}

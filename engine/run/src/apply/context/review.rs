@@ -1,0 +1,71 @@
+//! Enforces the reviewed plan on each attempt of a task.
+
+use super::TaskContext;
+use crate::apply::outcome::action_result::ActionResult;
+use crate::apply::run::redaction::Redactor;
+use crate::apply::run::review::{REFUSED, Reviewer};
+use crate::vars::HostScope;
+use playbook::short_name;
+use protocol::change::Change;
+use std::sync::Arc;
+
+/// State shared by every request that one attempt of a task sends, including requests from nested
+/// actions and plugins.
+#[derive(Clone)]
+pub(crate) struct Attempt {
+    /// What the attempt acts on: a path, a name or a command line.
+    pub(crate) subject: String,
+    /// True if the plan shows the task as known after apply for this subject, so its changes are
+    /// not restricted.
+    is_unrestricted: bool,
+    /// Redacts the secrets in the task's arguments.
+    redactor: Arc<Redactor>,
+}
+
+tokio::task_local! {
+    static ATTEMPT: Attempt;
+}
+
+impl Attempt {
+    /// Returns the attempt that the calling future belongs to, if the run enforces a plan.
+    pub(crate) fn current() -> Option<Attempt> {
+        ATTEMPT.try_with(Attempt::clone).ok()
+    }
+}
+
+impl TaskContext<'_> {
+    /// Runs one attempt of the task, which acts on `subject`, under the reviewed plan.
+    pub(crate) async fn run_reviewed<T>(
+        &self,
+        scope: &HostScope,
+        subject: String,
+        redactor: Arc<Redactor>,
+        attempt: impl Future<Output = T>,
+    ) -> T {
+        let is_unrestricted =
+            self.reviewer(scope).is_some_and(|reviewer| reviewer.review().allows_subject(&subject));
+        ATTEMPT.scope(Attempt { subject, is_unrestricted, redactor }, attempt).await
+    }
+
+    /// Returns the reviewer of the task's changes, or `None` if they need no approval.
+    pub(crate) fn reviewer(&self, scope: &HostScope) -> Option<Reviewer<'_>> {
+        let mut reviewer = self.run.reviewer(&self.name, self.host)?;
+        if let Some(attempt) = Attempt::current() {
+            if attempt.is_unrestricted {
+                return None;
+            }
+            reviewer.redactors.push(attempt.redactor);
+        }
+        reviewer.hidden = scope.hidden;
+        reviewer.may_not_report =
+            self.task.changed_when.is_some() || short_name(&self.task.action.module) == "tempfile";
+        Some(reviewer)
+    }
+
+    /// Checks a change that the controller is about to make itself. Returns the task's result if
+    /// the change is refused.
+    pub(crate) async fn refusal(&self, scope: &HostScope, change: &Change) -> Option<ActionResult> {
+        let is_approved = self.reviewer(scope)?.approve(vec![change.clone()]).await;
+        (!is_approved).then(|| ActionResult::failed(REFUSED))
+    }
+}

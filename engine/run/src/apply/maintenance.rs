@@ -1,0 +1,52 @@
+//! Operations on ledgers rather than playbooks: checking for drift, pruning, and disturbing hosts
+//! for `engine test`.
+
+pub(crate) mod disturb;
+pub(crate) mod drift;
+pub(crate) mod ledgers;
+pub(crate) mod prune;
+
+use crate::apply::run::Run;
+use plan::event::{Event, TaskName, TaskResult};
+use std::hash::{DefaultHasher, Hash, Hasher};
+use std::sync::Arc;
+
+/// Builds the event name for a task recorded in a ledger. The ID excludes the host, so that
+/// identical tasks are grouped in the output.
+fn recorded_task_name(
+    name: &str,
+    module: &str,
+    place: &str,
+    identity: &str,
+    only_checks: bool,
+) -> Arc<TaskName> {
+    let mut hasher = DefaultHasher::new();
+    (name, module, place, identity).hash(&mut hasher);
+    Arc::new(TaskName {
+        id: (hasher.finish() >> 32) as u32,
+        name: name.into(),
+        module: module.into(),
+        place: place.into(),
+        // Saved plans identify a removal by this path.
+        path: if only_checks {
+            Arc::default()
+        } else {
+            format!("undeclared/{module} {identity}").into()
+        },
+        at: None,
+        handler: false,
+        checks: only_checks,
+        register: None,
+        task: None,
+    })
+}
+
+/// Emits the `TaskStarted` and `TaskDone` events for a result.
+fn report_result(run: &Run, task: Arc<TaskName>, host: &str, result: TaskResult) {
+    run.observer.observe(&Event::TaskStarted { task: task.clone(), host: host.to_owned() });
+    run.observer.observe(&Event::TaskDone {
+        task,
+        host: host.to_owned(),
+        result: Arc::new(result),
+    });
+}

@@ -1,0 +1,81 @@
+//! Deliberately changes a project's managed resources, so that `engine test` can check that an
+//! apply repairs them.
+
+use super::ledgers::UserLedger;
+use crate::apply::outcome::action_result::performed;
+use crate::apply::run::Run;
+use plan::event::Status;
+use protocol::change::Change;
+use protocol::messages::{Request, Undo};
+use protocol::value::{Map, Value};
+
+/// The deliberate changes made to one host.
+#[derive(Debug, Clone)]
+pub struct Disturbed {
+    /// The host.
+    pub host: String,
+    /// The changes.
+    pub changes: Vec<Change>,
+    /// The resources that could not be changed, each with the reason.
+    pub troubles: Vec<String>,
+}
+
+impl Run {
+    /// Modifies, stops or removes a project's managed resources on hosts, limited to what its own
+    /// tasks can repair.
+    pub async fn disturb(&self, hosts: &[String]) -> Vec<Disturbed> {
+        let ledgers = self.read_ledgers(hosts).await;
+        let mut all = Vec::new();
+        for (host, kept) in ledgers {
+            let mut disturbed =
+                Disturbed { host: host.clone(), changes: Vec::new(), troubles: Vec::new() };
+            for UserLedger { content: kept, login: (connection, user), .. } in
+                kept.into_iter().flat_map(|ledgers| ledgers.users)
+            {
+                let is_own = |task: &&protocol::ledger::Task| {
+                    task.host == host
+                        && task.dropped.is_none()
+                        && self.settings.project.as_ref() == Some(&task.project)
+                };
+                // Process the newest task first, so that its dependencies still exist.
+                for task in kept.ledger.tasks.iter().filter(is_own).rev() {
+                    let args: Map = task
+                        .args
+                        .as_ref()
+                        .map(Value::from_json)
+                        .and_then(|args| args.as_map().cloned())
+                        .unwrap_or_default();
+                    let undo = Undo {
+                        task: task.clone(),
+                        files: Vec::new(),
+                        packages: false,
+                        others: Vec::new(),
+                        disturbs: true,
+                    };
+                    let request = Request {
+                        id: self.request_id(),
+                        module: task.module.clone(),
+                        args,
+                        live: true,
+                        environment: task.environment.clone(),
+                        undo: Some(Box::new(undo)),
+                        ..Request::default()
+                    };
+                    match self.remotes.run(&connection, user.as_ref(), request).await {
+                        Ok(response) => {
+                            let done = performed(response, None);
+                            disturbed.changes.extend(done.changes);
+                            let failed = done.message.filter(|_| done.status == Status::Failed);
+                            disturbed
+                                .troubles
+                                .extend(failed.map(|why| format!("{}: {why}", task.name)));
+                        }
+                        Err(error) => disturbed.troubles.push(error.summary.clone()),
+                    }
+                }
+            }
+            all.push(disturbed);
+        }
+        all
+    }
+}

@@ -1,0 +1,245 @@
+//! Drift detection: each host compares itself with the state recorded in its ledgers. This changes
+//! nothing and needs no playbook.
+
+use super::ledgers::HostLedgers;
+use super::{recorded_task_name, report_result};
+use crate::apply::run::Run;
+use crate::apply::run::grouped_warnings::GroupedWarnings;
+use crate::apply::run::progress::HostExit;
+use crate::apply::run::redaction::Redactor;
+use host::ledger::{DriftReport, Query, TaskDrift};
+use language::diagnostic::{Diagnostic, Kind, Result};
+use plan::event::{Changed, Event, Status, TaskResult};
+use protocol::change::{Action, Change, Named};
+use protocol::messages::PendingHandler;
+use serde::Serialize;
+use std::sync::Arc;
+
+/// The change kind that represents a pending handler.
+pub const PENDING_HANDLER: &str = "handler";
+
+/// A host whose drift status is unknown.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct UnknownDrift {
+    /// The host.
+    pub host: String,
+    /// The reason.
+    pub why: UnknownDriftReason,
+}
+
+/// Why a host's drift status is unknown.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum UnknownDriftReason {
+    /// No ledger mentions the host.
+    NothingApplied,
+    /// Root's ledger was not read.
+    Unread,
+    /// The host could not be queried, or its ledger is corrupt. This is also reported as a failure.
+    Failed,
+}
+
+/// Something on a host that `drift` could not compare.
+#[derive(Debug, Clone, Serialize)]
+pub struct Unchecked {
+    pub host: String,
+    /// The name of a task, or a description of several.
+    pub task: String,
+    pub reason: String,
+}
+
+/// The tasks and hosts that a drift check could not cover.
+#[derive(Default)]
+pub struct DriftGaps {
+    pub unchecked: Vec<Unchecked>,
+    pub unknown_hosts: Vec<UnknownDrift>,
+}
+
+/// The drift reports from one host's ledgers.
+#[derive(Default)]
+struct HostDrift {
+    reports: Vec<DriftReport>,
+    /// The `become` users of recorded tasks for whom no record was found.
+    unrecorded_users: Vec<String>,
+    lacks_root: bool,
+}
+
+impl Run {
+    /// Reports each host's drift as plan events, except for ignored resources. Returns the number
+    /// of tasks that could not be compared, and the hosts whose drift status is unknown.
+    pub async fn drift(
+        &self,
+        hosts: &[String],
+        project: Option<&str>,
+        ignored: &[Named],
+    ) -> (usize, Vec<UnknownDrift>) {
+        let gaps = self.check_drift(hosts, project, ignored).await;
+        (gaps.unchecked.len(), gaps.unknown_hosts)
+    }
+
+    /// Like `drift`, but lists the tasks that were not compared.
+    pub async fn check_drift(
+        &self,
+        hosts: &[String],
+        project: Option<&str>,
+        ignored: &[Named],
+    ) -> DriftGaps {
+        let ask = async |(host, ledgers): (String, Result<HostLedgers>)| match ledgers {
+            Ok(ledgers) => (host, self.drift_of(ledgers, project).await),
+            Err(error) => (host, Err(error)),
+        };
+        let mut answers =
+            futures::future::join_all(self.read_ledgers(hosts).await.into_iter().map(ask)).await;
+        let mut gaps = DriftGaps::default();
+        answers.retain(|(host, answer)| {
+            let is_known = answer
+                .as_ref()
+                .map_or(true, |drift| drift.reports.iter().any(|report| report.is_known));
+            let why = match answer {
+                Err(_) => Some(UnknownDriftReason::Failed),
+                Ok(drift) if drift.lacks_root => Some(UnknownDriftReason::Unread),
+                Ok(_) => (!is_known).then_some(UnknownDriftReason::NothingApplied),
+            };
+            gaps.unknown_hosts.extend(why.map(|why| UnknownDrift { host: host.clone(), why }));
+            is_known
+        });
+        let hosts = answers.iter().map(|(host, _)| host.clone()).collect();
+        self.observer.observe(&Event::PlayStarted {
+            play: "drift".into(),
+            hosts,
+            free: false,
+            checks: true,
+            wave: None,
+        });
+        let warnings = GroupedWarnings::default();
+        for (host, answer) in answers {
+            match answer {
+                Ok(drift) => {
+                    gaps.unchecked.extend(self.report_drift(&host, drift, ignored, &warnings))
+                }
+                Err(error) => self.report_unread_ledger(&host, &error),
+            }
+        }
+        warnings.tell(self);
+        gaps
+    }
+
+    async fn drift_of(&self, ledgers: HostLedgers, project: Option<&str>) -> Result<HostDrift> {
+        let query = Query::Drift(ledgers.recorded_name.clone(), project.map(str::to_owned));
+        let recorded = ledgers.users.iter().flat_map(|user| &user.summary.users);
+        let users: Vec<&String> = recorded
+            .filter(|(own, _)| project.is_none_or(|name| name == *own))
+            .flat_map(|(_, users)| users)
+            .collect();
+        let mut drift = HostDrift { lacks_root: ledgers.lacks_root(), ..HostDrift::default() };
+        drift
+            .unrecorded_users
+            .extend(ledgers.unread_users.iter().filter(|user| users.contains(user)).cloned());
+        for user in &ledgers.users {
+            let report: DriftReport = self.query(&user.login, &query).await?;
+            if !report.is_known && users.contains(&&user.content.user) {
+                drift.unrecorded_users.push(user.content.user.clone());
+            }
+            drift.reports.push(report);
+        }
+        Ok(drift)
+    }
+
+    /// Emits the events for one host and returns the tasks that were not checked.
+    fn report_drift(
+        &self,
+        host: &str,
+        drift: HostDrift,
+        ignored: &[Named],
+        warnings: &GroupedWarnings,
+    ) -> Vec<Unchecked> {
+        let is_reported =
+            |change: &Change| !ignored.iter().any(|rule| rule.covers(&change.kind, &change.name));
+        let unchecked =
+            |task: String, reason: String| Unchecked { host: host.to_owned(), task, reason };
+        let of_user = |user: &String| {
+            unchecked(
+                format!("the tasks that ran as {user}"),
+                "that user's ledger is missing or unreadable".into(),
+            )
+        };
+        let mut all: Vec<Unchecked> = drift.unrecorded_users.iter().map(of_user).collect();
+        for report in drift.reports {
+            let redactor = Redactor::of_names(&report.secrets);
+            for mut task in report.tasks {
+                task.changes.iter_mut().for_each(|change| redactor.change(change));
+                task.changes.retain(is_reported);
+                self.report_task_drift(host, task, &redactor);
+            }
+            for PendingHandler { handler, play, .. } in report.pending_handlers {
+                let change = Change::new(Action::Run, PENDING_HANDLER, &*handler);
+                if is_reported(&change) {
+                    let name = recorded_task_name(
+                        "notified by an apply that did not run it",
+                        PENDING_HANDLER,
+                        &play,
+                        &handler,
+                        true,
+                    );
+                    let result = TaskResult {
+                        changes: vec![change],
+                        changed: Changed::Yes,
+                        ..TaskResult::plain(Status::Ok, None)
+                    };
+                    report_result(self, name, host, result);
+                }
+            }
+            report
+                .conflicts
+                .iter()
+                .for_each(|conflict| warnings.add(host, redactor.text(conflict)));
+            all.extend(report.unchecked.into_iter().map(|task| unchecked(task.name, task.reason)));
+        }
+        all
+    }
+
+    fn report_task_drift(&self, host: &str, drift: TaskDrift, redactor: &Redactor) {
+        let TaskDrift { task, project, applied, changes, failure, .. } = drift;
+        let applied =
+            applied.map(|(when, by)| format!("applied {when} by {by}, ")).unwrap_or_default();
+        let name = recorded_task_name(
+            &format!("{}: {applied}{project}", task.name),
+            &task.module,
+            &task.place,
+            &task.identity,
+            true,
+        );
+        let changed = if changes.is_empty() { Changed::No } else { Changed::Yes };
+        let result = match failure {
+            Some(failure) => {
+                self.progress.leave(host, HostExit::Failed);
+                TaskResult {
+                    hint: failure.hint.map(Into::into),
+                    ..TaskResult::plain(Status::Failed, Some(redactor.text(&failure.message)))
+                }
+            }
+            None => TaskResult::plain(Status::Ok, None),
+        };
+        report_result(self, name, host, TaskResult { changes, changed, ..result });
+    }
+
+    /// Reports that a host's ledger could not be read, and marks the host as failed or unreachable.
+    fn report_unread_ledger(&self, host: &str, error: &Diagnostic) {
+        let (exit, status) = match error.kind {
+            Kind::Failed => (HostExit::Failed, Status::Failed),
+            _ => (HostExit::Unreachable, Status::Unreachable),
+        };
+        self.progress.leave(host, exit);
+        self.progress.count(host, |counts| {
+            if exit == HostExit::Failed { counts.failed += 1 } else { counts.unreachable += 1 }
+        });
+        let (problem, hint) = (Some(Arc::new(error.clone())), error.hints.first().cloned());
+        let result =
+            TaskResult { problem, hint, ..TaskResult::plain(status, Some(error.summary.clone())) };
+        report_result(
+            self,
+            recorded_task_name("read the ledger", "ledger", host, "", true),
+            host,
+            result,
+        );
+    }
+}

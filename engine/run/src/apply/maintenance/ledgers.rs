@@ -1,0 +1,123 @@
+//! Reads the ledgers on hosts, one per user.
+
+use crate::apply::run::Run;
+use crate::apply::run::records::former_names::recognised;
+use crate::apply::run::records::queries::Login;
+use host::ledger::{Query, Summary};
+use language::diagnostic::{Diagnostic, Kind, Result};
+use protocol::ledger::Ledger;
+use remote::HostLedger;
+use std::collections::BTreeSet;
+
+/// The ledger of one user.
+pub struct UserLedger {
+    pub content: HostLedger,
+    pub summary: Summary,
+    pub(super) login: Login,
+}
+
+/// The ledgers of one host.
+pub struct HostLedgers {
+    pub users: Vec<UserLedger>,
+    /// The host's name in the ledgers. The host may have been renamed in the inventory since.
+    pub(super) recorded_name: String,
+    /// The `become` users of recorded tasks whose ledgers could not be read.
+    pub(super) unread_users: Vec<String>,
+}
+
+impl HostLedgers {
+    pub(super) fn lacks_root(&self) -> bool {
+        self.users.iter().all(|user| user.content.roots)
+    }
+}
+
+impl Run {
+    /// Returns each host's ledgers, or the error that prevented reading them.
+    pub async fn ledgers(&self, hosts: &[String]) -> Vec<(String, Result<Vec<HostLedger>>)> {
+        let contents =
+            |ledgers: HostLedgers| ledgers.users.into_iter().map(|user| user.content).collect();
+        self.read_ledgers(hosts)
+            .await
+            .into_iter()
+            .map(|(host, ledgers)| (host, ledgers.map(contents)))
+            .collect()
+    }
+
+    /// Reads the ledgers of hosts concurrently. Entries under a host's former name are treated as
+    /// its own. Warns about such entries, and if root's ledger was not read.
+    pub async fn read_ledgers(&self, hosts: &[String]) -> Vec<(String, Result<HostLedgers>)> {
+        let mut all = futures::future::join_all(
+            hosts.iter().map(async |host| (host.clone(), self.ledgers_of(host).await)),
+        )
+        .await;
+        for (host, ledgers) in
+            all.iter_mut().filter_map(|(host, ledgers)| Some((host, ledgers.as_mut().ok()?)))
+        {
+            let mut contents: Vec<&mut Ledger> =
+                ledgers.users.iter_mut().map(|user| &mut user.content.ledger).collect();
+            let former =
+                recognised(&mut contents, host, &language::locks::read(&self.fleet.inventory));
+            if let Some((name, last)) = former {
+                let until = if last.is_empty() { last } else { format!(" until {last}") };
+                self.warn(Diagnostic::input(format!(
+                    "{host} was known as {name}{until}: what was applied under that name is its own"
+                )));
+                ledgers.recorded_name = name;
+            }
+        }
+        let unread =
+            all.iter().filter(|(_, ledgers)| ledgers.as_ref().is_ok_and(HostLedgers::lacks_root));
+        let unread: Vec<&str> = unread.map(|(host, _)| host.as_str()).collect();
+        if !unread.is_empty() {
+            let warning = Diagnostic::input(format!(
+                "what was applied as root was not read on {}",
+                unread.join(", ")
+            ));
+            self.warn(warning.hint("add `-K` if becoming root takes a password"));
+        }
+        all
+    }
+
+    /// Reads the ledgers of the login user, the `become` user and the `become` users of recorded
+    /// tasks. The login user's ledger is required, and so is the `become` user's if `become` was
+    /// requested.
+    async fn ledgers_of(&self, host: &str) -> Result<HostLedgers> {
+        let (connection, requested) = self.way(host)?;
+        let mut ledgers = HostLedgers {
+            users: Vec::new(),
+            recorded_name: host.to_owned(),
+            unread_users: Vec::new(),
+        };
+        self.add_ledger(&mut ledgers, (connection.clone(), None)).await?;
+        if requested.is_some() {
+            self.add_ledger(&mut ledgers, (connection.clone(), requested)).await?;
+        } else if let Some(user) = self.becoming(host).ok().filter(|_| ledgers.lacks_root()) {
+            // `read_ledgers` warns if this fails.
+            let _ = self.add_ledger(&mut ledgers, (connection.clone(), Some(user))).await;
+        }
+        let recorded = ledgers.users.iter().flat_map(|user| user.summary.users.values().flatten());
+        let mut users: BTreeSet<String> = recorded.cloned().collect();
+        users.retain(|name| {
+            ledgers.users.iter().all(|user| user.content.user != *name)
+                && !(name == "root" && ledgers.lacks_root())
+        });
+        for user in users {
+            match self.add_ledger(&mut ledgers, self.login_as(&connection, &user)?).await {
+                Err(error) if error.kind != Kind::NoUser => ledgers.unread_users.push(user),
+                _ => {}
+            }
+        }
+        Ok(ledgers)
+    }
+
+    async fn add_ledger(&self, ledgers: &mut HostLedgers, login: Login) -> Result<()> {
+        let slot = self.forks.acquire().await;
+        let content = self.remotes.ledger(&login.0, login.1.as_ref()).await?;
+        drop(slot);
+        if ledgers.users.iter().all(|known| known.content.user != content.user) {
+            let summary = self.query(&login, &Query::Summary(login.0.host.clone())).await?;
+            ledgers.users.push(UserLedger { content, summary, login });
+        }
+        Ok(())
+    }
+}

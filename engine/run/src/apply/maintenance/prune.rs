@@ -1,0 +1,351 @@
+//! `--prune`: removes the resources that a project created on a host and no longer declares, then
+//! runs the handlers that their tasks notified. The host's ledger decides what may be removed, and
+//! in which order.
+
+mod handlers;
+mod search;
+
+use super::recorded_task_name;
+use crate::apply::outcome::action_result::performed;
+use crate::apply::run::Run;
+use crate::apply::run::grouped_warnings::GroupedWarnings;
+use crate::apply::run::progress::HostExit;
+use crate::apply::run::redaction::Redactor;
+use crate::apply::run::settings::Prune;
+use crate::apply::task::statistics;
+use handlers::Notifications;
+use host::ledger::{KeptResource, Orphan, Query, TaskSummary};
+use indexmap::{IndexMap, IndexSet};
+use language::diagnostic::Result;
+use plan::event::{Changed, Event, Status, TaskName, TaskResult};
+use protocol::change::Change;
+use protocol::hash_map::HashMap;
+use protocol::ledger::Name;
+use protocol::messages::Response;
+use search::LedgerOrphans;
+use std::collections::HashSet;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+/// Without `--prune-max`, at most `MAX_REMOVALS` resources are removed from a host. Above
+/// `ALWAYS_ALLOWED`, the limit is also one third of its managed resources.
+const MAX_REMOVALS: usize = 10;
+const ALWAYS_ALLOWED: usize = 3;
+/// The number of resources that a warning lists, unless `-v` is given.
+const MAX_NAMED: usize = 10;
+
+/// The state of pruning one host.
+struct HostPrune<'a> {
+    run: &'a Run,
+    options: &'a Prune,
+    host: &'a str,
+    notifications: &'a Notifications,
+    warnings: &'a GroupedWarnings,
+    /// The resources that are kept, grouped by reason.
+    kept: IndexMap<String, Vec<String>>,
+}
+
+/// The removals of one task, which may take several requests and are reported together.
+struct TaskRemovals {
+    name: Arc<TaskName>,
+    requests_left: usize,
+    changes: Vec<Change>,
+    elapsed: Duration,
+}
+
+impl Run {
+    /// Removes, or plans to remove, what this project no longer declares on the hosts of the
+    /// inventory. Does nothing on a host where the run was incomplete.
+    pub async fn prune(&self) {
+        let Some(options) = &self.settings.prune else { return };
+        let warnings = GroupedWarnings::default();
+        let hosts: Vec<String> =
+            language::locks::read(&self.fleet.inventory).hosts.keys().cloned().collect();
+        let found =
+            futures::future::join_all(hosts.iter().map(|host| self.find_orphans(host, &warnings)))
+                .await;
+        let found = hosts
+            .iter()
+            .zip(found)
+            .filter(|(_, ledgers)| ledgers.iter().any(|ledger| !ledger.orphans.is_empty()));
+        let found: Vec<(&String, Vec<LedgerOrphans>)> = found.collect();
+        if !found.is_empty() {
+            self.observer.observe(&Event::PruneStarted {
+                hosts: found.iter().map(|(host, _)| (*host).clone()).collect(),
+            });
+        }
+        let notifications = Notifications::of(self);
+        let prune = async |(host, ledgers): &(&String, Vec<LedgerOrphans>)| {
+            let mut prune = HostPrune {
+                run: self,
+                options,
+                host,
+                notifications: &notifications,
+                warnings: &warnings,
+                kept: IndexMap::new(),
+            };
+            prune.remove_all(ledgers).await;
+            prune.warn_of_kept();
+        };
+        futures::future::join_all(found.iter().map(prune)).await;
+        warnings.tell(self);
+        notifications.run_handlers(self).await;
+    }
+}
+
+impl HostPrune<'_> {
+    async fn remove_all(&mut self, ledgers: &[LedgerOrphans]) {
+        if !self.is_within_limit(ledgers) {
+            return;
+        }
+        for ledger in ledgers {
+            if !self.remove_from(ledger).await {
+                return;
+            }
+        }
+    }
+
+    /// Fails the host if there are so many removals that the wrong inventory or playbook may be in
+    /// use.
+    fn is_within_limit(&self, ledgers: &[LedgerOrphans]) -> bool {
+        let counts = |orphan: &&Orphan| {
+            orphan.retention.is_none()
+                && !orphan.is_companion
+                && (self.options.packages || !orphan.is_package())
+        };
+        let removals: Vec<&str> = ledgers
+            .iter()
+            .flat_map(|ledger| &ledger.orphans)
+            .filter(counts)
+            .map(|orphan| &*orphan.label)
+            .collect();
+        let (count, managed) =
+            (removals.len(), ledgers.iter().map(|ledger| ledger.managed).sum::<usize>());
+        let is_small = count <= MAX_REMOVALS && (count <= ALWAYS_ALLOWED || count * 3 <= managed);
+        if self.options.reviewed.is_some()
+            || self.options.most.map_or(is_small, |most| count <= most)
+        {
+            return true;
+        }
+        let summary = format!(
+            "{count} of {managed} resources are no longer declared:\n{}",
+            removals.join("\n")
+        );
+        let hint = format!(
+            "check the inventory and the playbook; to remove them, add `--prune-max {count}`"
+        );
+        self.run.progress.leave(self.host, HostExit::Failed);
+        let name =
+            recorded_task_name("remove what is no longer declared", "prune", self.host, "", false);
+        self.report(
+            name,
+            TaskResult { hint: Some(hint), ..TaskResult::plain(Status::Failed, Some(summary)) },
+        );
+        false
+    }
+
+    /// Returns the orphans to send to the host. A saved plan removes only what it lists.
+    fn selected(&mut self, ledger: &LedgerOrphans) -> Vec<Orphan> {
+        let reviewed =
+            self.options.reviewed.as_ref().map(|all| {
+                all.iter().filter(|(host, ..)| host == self.host).map(|(.., name)| name)
+            });
+        let reviewed: Option<HashSet<&String>> = reviewed.map(Iterator::collect);
+        let mut selected = Vec::new();
+        for orphan in &ledger.orphans {
+            match &orphan.retention {
+                Some(retention) if !retention.is_final => {
+                    self.keep(&ledger.redactor, orphan, &retention.reason)
+                }
+                None if reviewed.as_ref().is_some_and(|names| {
+                    !names.contains(&ledger.redactor.text(&orphan.change_name))
+                }) => {}
+                _ => selected.push(orphan.clone()),
+            }
+        }
+        selected
+    }
+
+    /// Removes the orphans of one ledger. Returns false if the host cannot continue.
+    async fn remove_from(&mut self, ledger: &LedgerOrphans) -> bool {
+        let orphans = self.selected(ledger);
+        // A request that removes a user first stops that user's agents, so it cannot be batched.
+        let batches: Vec<&[Orphan]> = orphans
+            .chunk_by(|a, b| a.task == b.task && a.user().is_none() && b.user().is_none())
+            .collect();
+        let mut tasks: HashMap<&TaskSummary, TaskRemovals> = HashMap::default();
+        for task in batches.iter().map(|batch| &batch[0].task) {
+            let name =
+                || recorded_task_name(&task.name, &task.module, &task.place, &task.identity, false);
+            let new = || TaskRemovals {
+                name: name(),
+                requests_left: 0,
+                changes: Vec::new(),
+                elapsed: Duration::ZERO,
+            };
+            tasks.entry(task).or_insert_with(new).requests_left += 1;
+        }
+        let mut can_continue = true;
+        for batch in batches {
+            let Some(task) =
+                tasks.get_mut(&batch[0].task).filter(|_| can_continue && !self.run.stopped())
+            else {
+                break;
+            };
+            let began = Instant::now();
+            let mut result = match self.send(ledger, &task.name, batch).await {
+                Ok(response) => self.result_of(ledger, batch, response),
+                Err(error) => TaskResult::plain(Status::Unreachable, Some(error.summary.clone())),
+            };
+            task.changes.append(&mut result.changes);
+            (task.requests_left, task.elapsed) =
+                (task.requests_left - 1, task.elapsed + began.elapsed());
+            can_continue = !matches!(result.status, Status::Failed | Status::Unreachable);
+            if !can_continue && !self.run.has_deviated(self.host) {
+                self.run.progress.leave(
+                    self.host,
+                    if result.status == Status::Failed {
+                        HostExit::Failed
+                    } else {
+                        HostExit::Unreachable
+                    },
+                );
+            }
+            if task.requests_left == 0 || result.status != Status::Ok {
+                self.report_task(task, result);
+            }
+        }
+        for task in tasks.values_mut() {
+            self.report_task(task, TaskResult::plain(Status::Ok, None));
+        }
+        can_continue
+    }
+
+    async fn send(
+        &self,
+        ledger: &LedgerOrphans,
+        name: &TaskName,
+        orphans: &[Orphan],
+    ) -> Result<Response> {
+        let (run, (connection, user)) = (self.run, &ledger.login);
+        let owner = Name {
+            project: run.settings.project.clone().unwrap_or_default(),
+            host: self.host.to_owned(),
+        };
+        let query = Query::Remove {
+            owner,
+            orphans: orphans.to_vec(),
+            removes_packages: self.options.packages,
+        };
+        let mut request = query.request(run.request_id(), run.live);
+        request.module.clone_from(&name.module);
+        request.owes = self.notifications.pending(run, self.host, orphans);
+        request.access = run.access(connection);
+        if let Some(account) =
+            orphans.iter().find_map(|orphan| orphan.user().filter(|_| orphan.retention.is_none()))
+        {
+            // These arguments identify the agents that must be stopped first.
+            request.module = "user".into();
+            request
+                .args
+                .extend([("name".into(), account.into()), ("state".into(), "absent".into())]);
+        }
+        let _slot = run.forks.acquire().await;
+        let Some(mut reviewer) = run.reviewer(name, self.host) else {
+            return run.remotes.run(connection, user.as_ref(), request).await;
+        };
+        reviewer.redactors.push(ledger.redactor.clone());
+        reviewer.restrict(&mut request, None);
+        reviewer
+            .supervise(request.id, run.remotes.run(connection, user.as_ref(), request), || async {
+                true
+            })
+            .await
+    }
+
+    fn result_of(
+        &mut self,
+        ledger: &LedgerOrphans,
+        orphans: &[Orphan],
+        mut response: Response,
+    ) -> TaskResult {
+        // If the request failed, the response reports the failure instead.
+        let kept: Vec<KeptResource> = Query::answer(&response).unwrap_or_default();
+        kept.iter()
+            .for_each(|kept| self.keep(&ledger.redactor, &orphans[kept.index], &kept.reason));
+        if response.access {
+            self.run.access_changes.note(&ledger.login.0, ledger.login.1.as_ref());
+        }
+        if !response.changes.is_empty() {
+            let kept: HashSet<usize> = kept.iter().map(|kept| kept.index).collect();
+            let removed = orphans.iter().enumerate().filter(|(index, _)| !kept.contains(index));
+            removed.for_each(|(_, orphan)| {
+                self.notifications.notify(self.run, self.host, orphan, self.warnings)
+            });
+        }
+        response.returns.clear();
+        for redactor in [&ledger.redactor].into_iter().chain(&self.run.host_secrets.of(self.host)) {
+            redactor.cover(&mut response);
+        }
+        std::mem::take(&mut response.warnings)
+            .into_iter()
+            .for_each(|warning| self.warnings.add(self.host, warning));
+        let done = performed(response, None);
+        TaskResult {
+            changes: done.changes,
+            changed: done.changed,
+            hint: done.hint,
+            ..TaskResult::plain(done.status, done.message)
+        }
+    }
+
+    fn keep(&mut self, redactor: &Redactor, orphan: &Orphan, reason: &str) {
+        if !reason.is_empty() {
+            self.kept.entry(redactor.text(reason)).or_default().push(orphan.label.clone());
+        }
+    }
+
+    fn report_task(&self, task: &mut TaskRemovals, result: TaskResult) {
+        let changes = std::mem::take(&mut task.changes);
+        if !changes.is_empty() || result.status != Status::Ok {
+            let changed = if changes.is_empty() { result.changed } else { Changed::Yes };
+            self.report(
+                task.name.clone(),
+                TaskResult { changes, changed, elapsed: task.elapsed, ..result },
+            );
+        }
+    }
+
+    /// Counts a result and emits its events, including change fingerprints if the run computes
+    /// them.
+    fn report(&self, name: Arc<TaskName>, mut result: TaskResult) {
+        result.seals = self
+            .run
+            .settings
+            .sealer
+            .as_ref()
+            .map(|sealer| sealer.seals(&result.changes, false))
+            .unwrap_or_default();
+        statistics::count(self.run, self.host, &name.module, &result);
+        super::report_result(self.run, name, self.host, result);
+    }
+
+    fn warn_of_kept(&self) {
+        let limit = if self.run.fleet.options.verbosity > 0 { usize::MAX } else { MAX_NAMED };
+        for (reason, labels) in &self.kept {
+            let labels: IndexSet<&str> = labels.iter().map(String::as_str).collect();
+            let named = labels.iter().copied().take(limit).collect::<Vec<_>>().join(", ");
+            let warning = match labels.len() {
+                1 => format!("{named} is no longer declared and stays: {reason}"),
+                count if count <= limit => {
+                    format!("{named} are no longer declared and stay: {reason}")
+                }
+                count => format!(
+                    "{named} and {} more (listed with `-v`) are no longer declared and stay: {reason}",
+                    count - limit
+                ),
+            };
+            self.warnings.add(self.host, warning);
+        }
+    }
+}

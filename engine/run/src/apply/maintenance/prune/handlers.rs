@@ -1,0 +1,105 @@
+//! Runs the handlers that the tasks of pruned resources notified, so that a service stops using a
+//! removed file.
+
+use crate::apply::play;
+use crate::apply::run::Run;
+use crate::apply::run::batch::Batch;
+use crate::apply::run::grouped_warnings::GroupedWarnings;
+use crate::apply::run::progress::HostExit;
+use crate::graph::Step;
+use host::ledger::Orphan;
+use indexmap::{IndexMap, IndexSet};
+use language::locks::lock;
+use protocol::hash_map::HashMap;
+use protocol::messages::PendingHandler;
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex};
+
+/// The handlers that removals have notified.
+pub(super) struct Notifications {
+    /// The batches that have run, each with the step that flushes its handlers.
+    batches: Vec<(Arc<Batch>, Arc<Step>)>,
+    batches_by_host: HashMap<String, Vec<usize>>,
+    /// The notified names, by the index of the batch and then by host.
+    notified: Mutex<BTreeMap<usize, IndexMap<String, IndexSet<String>>>>,
+}
+
+impl Notifications {
+    pub(super) fn of(run: &Run) -> Notifications {
+        let batches = std::mem::take(&mut *lock(&run.finished_batches));
+        let mut batches_by_host: HashMap<String, Vec<usize>> = HashMap::default();
+        for (index, (batch, _)) in batches.iter().enumerate() {
+            batch
+                .instance
+                .batch
+                .iter()
+                .for_each(|host| batches_by_host.entry(host.clone()).or_default().push(index));
+        }
+        Notifications { batches, batches_by_host, notified: Mutex::default() }
+    }
+
+    /// Returns the host's batch that defines a handler. Prefers the play that notified it, but that
+    /// play may have been renamed since.
+    fn batch_of(&self, run: &Run, host: &str, (play, handler): &(String, String)) -> Option<usize> {
+        let own = self.batches_by_host.get(host)?.iter().copied();
+        let with_handler =
+            own.filter(|index| !self.batches[*index].0.handlers_called(run, handler).is_empty());
+        with_handler.max_by_key(|index| self.batches[*index].0.instance.name == *play)
+    }
+
+    /// Returns the handlers that the host must record before it removes these orphans, in case the
+    /// run is interrupted.
+    pub(super) fn pending(&self, run: &Run, host: &str, orphans: &[Orphan]) -> Vec<PendingHandler> {
+        let handlers: IndexSet<&(String, String)> =
+            orphans.iter().filter(|_| run.live).flat_map(|orphan| &orphan.handlers).collect();
+        let pending = |handler: &(String, String)| {
+            let play = self.batches[self.batch_of(run, host, handler)?].0.instance.name.clone();
+            Some(PendingHandler {
+                host: host.to_owned(),
+                play,
+                handler: handler.1.clone(),
+                run: run.written_run().to_owned(),
+            })
+        };
+        handlers.into_iter().filter_map(pending).collect()
+    }
+
+    /// Notifies the handlers of a removed orphan, and warns about those that no longer exist.
+    pub(super) fn notify(
+        &self,
+        run: &Run,
+        host: &str,
+        orphan: &Orphan,
+        warnings: &GroupedWarnings,
+    ) {
+        for handler in &orphan.handlers {
+            let (_, name) = handler;
+            match self.batch_of(run, host, handler) {
+                Some(index) => {
+                    lock(&self.notified).entry(index).or_default().entry(host.to_owned()).or_default().insert(name.clone());
+                }
+                None => warnings.add_with_hints(
+                    host,
+                    format!("the handler `{name}` does not run for the pruned resources that notified it, because it no longer exists"),
+                    vec!["restart or reload the affected service yourself".into()],
+                ),
+            }
+        }
+    }
+
+    /// Runs the notified handlers, batch by batch. On a failed host they stay pending.
+    pub(super) async fn run_handlers(self, run: &Run) {
+        let Some(run) = run.shared() else { return };
+        let notified = std::mem::take(&mut *lock(&self.notified));
+        for (index, mut hosts) in notified {
+            let (batch, flush) = &self.batches[index];
+            hosts.retain(|host, _| {
+                !run.stopped() && matches!(run.progress.gone(host), None | Some(HostExit::Ended))
+            });
+            hosts.sort_keys();
+            if !hosts.is_empty() {
+                play::run_handlers(&run, batch, flush, &hosts).await;
+            }
+        }
+    }
+}

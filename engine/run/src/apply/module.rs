@@ -1,0 +1,338 @@
+//! Runs modules on hosts: completes the arguments, sends the request, and converts the response to
+//! the task's result.
+
+pub(crate) mod arguments;
+pub(crate) mod background;
+pub(crate) mod check_mode;
+pub(crate) mod controller_files;
+pub(crate) mod environment;
+pub(crate) mod external;
+pub(crate) mod journal;
+pub(crate) mod request;
+pub(crate) mod revert_after;
+pub(crate) mod subject;
+pub(crate) mod target;
+
+use crate::apply::context::TaskContext;
+use crate::apply::outcome::action_result::{ActionResult, performed};
+use crate::apply::run::connection_options::Target;
+use crate::vars::HostScope;
+use crate::vars::prediction::{must_not_execute, without_executing};
+use arguments::{at_argument, invocation, packages};
+use check_mode::{NOT_IN_CHECK_MODE, changes_host, checks, without_output, without_unknown};
+use contract::module::Effects;
+use language::diagnostic::{Diagnostic, Kind, Result};
+use language::template::{Binding, Scope};
+use language::vault::REDACTED;
+use plan::event::Status;
+use playbook::short_name;
+use protocol::arguments::FromValue;
+use protocol::change::{Action as ChangeAction, Change};
+use protocol::messages::{Request, Status as WireStatus};
+use protocol::value::{GAP, Map, Value};
+use request::send;
+use target::{here, target};
+
+/// The internal argument that marks content as having placeholders for values unknown at plan time.
+/// Its value names what they depend on.
+pub(crate) const GAPS: &str = "_gaps";
+/// The internal argument that holds the redacted form of content with secrets.
+pub(crate) const COVERED: &str = "_covered";
+
+/// Arguments whose value is written to a file unchanged.
+const CONTENT_ARGUMENTS: [&str; 4] = ["content", "line", "block", "value"];
+
+/// Arguments that name accounts. A plan can show what a task creates without knowing its owner.
+const ACCOUNT_ARGUMENTS: [&str; 2] = ["owner", "group"];
+
+/// Password arguments of the modules that can plan a new account or database without them.
+const PASSWORDS: [&str; 2] = ["password", "login_password"];
+
+/// Returns true if a module can plan what it creates without knowing the password.
+fn plans_without_password(module: &str) -> bool {
+    ["mysql_", "postgresql_", "mongodb_user", "rabbitmq_user", "user"]
+        .iter()
+        .any(|name| module.starts_with(name))
+}
+
+/// Arguments with placeholders for unknown values.
+struct PartialArguments {
+    args: Map,
+    /// True if an argument with an unknown value also contains a secret.
+    secret: bool,
+}
+
+/// In a plan, substitutes placeholders for the unknown parts of content, owner and password
+/// arguments. Returns `None` if other arguments are also unknown, during apply, or under `no_log`.
+fn with_placeholders(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    args: &Map,
+) -> Option<PartialArguments> {
+    let passwords = if plans_without_password(short_name(&ctx.task.action.module)) {
+        &PASSWORDS[..]
+    } else {
+        &[]
+    };
+    let known = || {
+        with_placeholders_for(
+            ctx,
+            scope,
+            args,
+            &[&CONTENT_ARGUMENTS[..], &ACCOUNT_ARGUMENTS, passwords].concat(),
+        )
+    };
+    if ctx.run.live || scope.hidden { None } else { known() }
+}
+
+/// Substitutes placeholders for the unknown parts of the arguments in `names`. Returns `None` if
+/// another argument is unknown, or if one of them cannot be partially rendered.
+fn with_placeholders_for(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    args: &Map,
+    names: &[&str],
+) -> Option<PartialArguments> {
+    let (mut args, mut secret) = (args.clone(), false);
+    for (name, value) in args.iter_mut().filter(|(_, value)| value.first_unknown().is_some()) {
+        let name = name.as_str().filter(|name| names.contains(name))?;
+        if PASSWORDS.contains(&name) {
+            *value = GAP.into();
+            continue;
+        }
+        let text = ctx.run.templates.sketch(subject::written(ctx, name)?, &scope.shared())?;
+        secret |= value.has_secret() || text.contains(REDACTED);
+        *value = text.into();
+    }
+    Some(PartialArguments { args, secret })
+}
+
+/// Runs a module on the task's host with rendered arguments.
+pub(crate) async fn on_host(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    module: &str,
+    mut args: Map,
+) -> Result<ActionResult> {
+    let Some(known) = modules::registry::find(module) else {
+        return Err(Box::new(playbook::unknown_module(
+            &ctx.task.action.module,
+            &ctx.task.action.place,
+        )));
+    };
+    let mut gaps = args.shift_remove(GAPS);
+    let covered = args.shift_remove(COVERED);
+    let given = ACCOUNT_ARGUMENTS
+        .iter()
+        .any(|name| args.get(*name).is_some_and(|value| value.first_unknown().is_some()))
+        .then(|| args.clone());
+    if let Some(what) = args.values().find_map(Value::first_unknown) {
+        let Some(known) = with_placeholders(ctx, scope, &args) else {
+            return Ok(depends_on_unknown(ctx, scope, module, &args, what).await);
+        };
+        let what = Value::from(what);
+        gaps = Some(if known.secret { what.into_secret() } else { what });
+        args = known.args;
+    }
+    if let Err(error) = (known.check)(&args) {
+        let said = error.familiar.clone();
+        let mut done = ActionResult::broken(&at_argument(ctx, error));
+        if let Some(said) = said {
+            done.returns.insert("msg".into(), said.into());
+        }
+        return Ok(done);
+    }
+    let target = if known.effects == Effects::Controller { here() } else { target(ctx, scope)? };
+    // Even a GET request may have side effects.
+    if known.name == "uri" && must_not_execute() {
+        return Ok(ActionResult::unknown(NOT_IN_CHECK_MODE));
+    }
+    let job = background::wanted(ctx, scope)?;
+    if let Some(how) = job.filter(|_| ctx.run.live && ctx.only().is_none()) {
+        return Box::pin(background::run(ctx, scope, &target, known.name, args, how)).await;
+    }
+    // These depend only on files, so even a plan can determine whether the command would run.
+    let decided = matches!(known.name, "command" | "shell")
+        && ["creates", "removes"].iter().any(|name| args.contains_key(*name));
+    // External modules report their own secret arguments.
+    let invocation = (includes_invocation(ctx, scope) && known.name != "foreign")
+        .then(|| invocation::invocation(known, &args));
+    args.extend(gaps.map(|what| (GAPS.into(), what)));
+    args.extend(covered.map(|text| (COVERED.into(), text)));
+    let asked = packages::names(&args);
+    let mut response = send(ctx, scope, &target, known.name, args)
+        .await
+        .map_err(|error| not_in_inventory(ctx, &target, error))?;
+    packages::mark(&mut response.changes, &asked);
+    // If the owner is unknown, there is no way to tell whether an existing file has a different
+    // one.
+    let may_be_others = |change: &Change| {
+        change.action == ChangeAction::Update
+            && change.fields.iter().any(|field| ACCOUNT_ARGUMENTS.contains(&field.name.as_str()))
+    };
+    if let Some(args) = given.filter(|_| response.changes.iter().any(may_be_others))
+        && let Some(what) = args.values().find_map(Value::first_unknown)
+    {
+        return Ok(depends_on_unknown(ctx, scope, module, &args, what).await);
+    }
+    if ctx.only().is_some() {
+        return Ok(ctx.selected_result(response, &target));
+    }
+    let left_out = matches!(known.name, "script" | "unarchive" | "foreign")
+        && matches!(response.status, WireStatus::Skipped);
+    let mut done = performed(response, target.delegate);
+    done.returns.extend(invocation.map(|told| ("invocation".into(), told)));
+    if done.returns.contains_key("invocation") && !includes_invocation(ctx, scope) {
+        // Ansible's module library adds it.
+        done.returns.shift_remove("invocation");
+    }
+    if let Some((_, poll)) =
+        job.filter(|_| ctx.run.fleet.prediction.is_some() && done.status == Status::Ok)
+    {
+        background::predict_result(&mut done, poll);
+    }
+    if left_out {
+        done.status = Status::Skipped;
+    }
+    let runs = |change: &Change| change.action == ChangeAction::Run;
+    if checks(ctx, scope)? && !done.changes.is_empty() && done.changes.iter().all(runs) {
+        let is_command = matches!(known.name, "command" | "shell");
+        let mut returns = if is_command { without_output(done.returns) } else { Map::default() };
+        let msg = if is_command {
+            "Command would have run if not in check mode"
+        } else {
+            "Check mode is not supported for this task."
+        };
+        returns.insert("msg".into(), msg.into());
+        return Ok(match decided {
+            true => ActionResult { returns, ..done },
+            // Commands do not support check mode, so the task is skipped.
+            false => ActionResult { status: Status::Skipped, ..ActionResult::ok(returns) },
+        });
+    }
+    if ctx.run.live && !changes_host(ctx, scope)? {
+        return Ok(without_unknown(done));
+    }
+    Ok(done)
+}
+
+/// Runs a module on a host other than the task's own.
+pub(crate) async fn on_target(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    target: &Target,
+    module: &str,
+    args: Map,
+) -> Result<ActionResult> {
+    if let Some(what) = args.values().find_map(Value::first_unknown) {
+        return Ok(depends_on_unknown(ctx, scope, module, &args, what).await);
+    }
+    let known = modules::registry::find(module)
+        .ok_or_else(|| Diagnostic::input(format!("this build has no module `{module}`")))?;
+    if let Err(error) = (known.check)(&args) {
+        return Ok(ActionResult::broken(&at_argument(ctx, error)));
+    }
+    let response = send(ctx, scope, target, known.name, args).await?;
+    if ctx.only().is_some() {
+        return Ok(ctx.selected_result(response, target));
+    }
+    let done = performed(response, target.delegate.clone());
+    Ok(if ctx.run.live && !changes_host(ctx, scope)? { without_unknown(done) } else { done })
+}
+
+/// Adds a spelling suggestion to an unreachable error if the `delegate_to` host is not in the
+/// inventory. Other errors pass unchanged.
+fn not_in_inventory(
+    ctx: &TaskContext<'_>,
+    target: &Target,
+    error: Box<Diagnostic>,
+) -> Box<Diagnostic> {
+    let inventory = language::locks::read(&ctx.run.fleet.inventory);
+    match (&target.delegate, ctx.inherited.nearest("delegate_to")) {
+        (Some(name), Some(node))
+            if error.kind == Kind::Unreachable && !inventory.hosts.contains_key(name) =>
+        {
+            let error = error.at(node.place()).label(format!("the inventory has no host `{name}`"));
+            Box::new(error.nearest(name, inventory.hosts.keys().map(String::as_str)))
+        }
+        _ => error,
+    }
+}
+
+/// In a plan, marks what a task may change as unknown for later tasks: the path in its arguments,
+/// or otherwise whatever the host predicts for the module. With unknown arguments, that can be
+/// anything.
+pub(crate) async fn leave_open(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map, why: &str) {
+    if !ctx.start().await {
+        return;
+    }
+    let path = modules::registry::place_named(&ctx.task.action.module, args)
+        .or_else(|| known_directory(ctx, scope, args));
+    let removes_unknown_path = path.is_none()
+        && args.get("state").and_then(Value::as_str) == Some("absent")
+        && ["path", "dest"].iter().any(|name| args.contains_key(*name));
+    // Later tasks only need to know which files may appear, and a removal creates nothing.
+    if removes_unknown_path {
+        return;
+    }
+    if let Ok(target) = target(ctx, scope) {
+        controller_files::leave_open(&target, path.as_deref(), why);
+        let (connection, user, what) = (&target.connection, target.user.as_ref(), why.to_owned());
+        let known = modules::registry::find(&ctx.task.action.module).filter(|_| path.is_none());
+        // The known words of a command usually show what it writes, and the known part of a name
+        // shows which units may be stopped.
+        let stops_unit = known.is_some_and(|known| modules::registry::stops_unit(known.name, args));
+        let partly_known: &[&str] = if stops_unit { &["name"] } else { &["_raw_params", "cmd"] };
+        let args = without_executing(|| with_placeholders_for(ctx, scope, args, partly_known))
+            .map(|sketch| sketch.args);
+        let args = args.filter(|args| known.is_some_and(|known| (known.check)(args).is_ok()));
+        // If the host is unreachable, the task itself reports that.
+        let _ = match known.zip(args) {
+            Some((known, args)) => {
+                let args = args.into_iter().map(|(name, value)| (name, value.revealed())).collect();
+                let request = Request { module: known.name.to_owned(), args, ..Request::default() };
+                ctx.run.remotes.may_run(connection, user, Box::new(request), what).await
+            }
+            None => ctx.run.remotes.leave_open(connection, user, path, what).await,
+        };
+    }
+}
+
+/// Returns the directory, with a trailing slash, below which a task writes if only the beginning of
+/// its path is known.
+fn known_directory(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) -> Option<String> {
+    let path = ["path", "dest"]
+        .iter()
+        .any(|name| args.contains_key(*name))
+        .then(|| subject::of(ctx, scope, args))?;
+    let (directory, _) = path.split_once(GAP)?.0.rsplit_once('/')?;
+    directory.starts_with('/').then(|| format!("{directory}/"))
+}
+
+/// Returns the result of a task whose arguments are unknown at plan time, and marks what the task
+/// may change as unknown.
+pub(crate) async fn depends_on_unknown(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    module: &str,
+    args: &Map,
+    what: &str,
+) -> ActionResult {
+    if !ctx.run.live && !modules::registry::only_reads(module) {
+        leave_open(ctx, scope, args, &format!("the task `{}`", ctx.name.name)).await;
+    }
+    ActionResult::unknown(format!("depends on {what}"))
+}
+
+/// Returns true if results should include `invocation`, as enabled by `ansible_inject_invocation`,
+/// the setting, or `-vvv` and above.
+fn includes_invocation(ctx: &TaskContext<'_>, scope: &HostScope) -> bool {
+    let given = match scope.lookup("ansible_inject_invocation") {
+        Some(Binding::Value(value)) => Some(value),
+        Some(Binding::Source(node)) => ctx.run.templates.value(&node, &scope.shared()).ok(),
+        _ => None,
+    };
+    let asked =
+        given.and_then(|value| bool::from_value(&value).ok()).unwrap_or(ctx.run.more.invocation);
+    asked || ctx.run.fleet.options.verbosity > 2
+}

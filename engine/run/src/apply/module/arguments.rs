@@ -1,0 +1,132 @@
+//! Renders the arguments of a task: `module_defaults`, then `args`, then the task's own.
+
+pub(crate) mod before_2_19;
+pub(crate) mod content;
+pub(crate) mod defaults;
+mod folder;
+pub(crate) mod invocation;
+pub(crate) mod packages;
+
+use crate::apply::context::TaskContext;
+use crate::vars::HostScope;
+use defaults::defaults;
+use language::diagnostic::{Diagnostic, Result};
+use language::source::Place;
+use language::template::OMIT;
+use language::yaml::Node;
+use playbook::{library, short_name};
+use protocol::arguments::ArgumentError;
+use protocol::value::{Map, Value};
+
+/// Returns the module name, which may be a template: `action: "{{ … }}"`.
+pub(crate) fn module_called(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<String> {
+    let written = &ctx.task.action.module;
+    if !written.contains("{{") {
+        return Ok(written.clone());
+    }
+    let node = Node::new(
+        ctx.task.action.place.clone(),
+        language::yaml::Data::Str(written.as_str().into()),
+    );
+    let value = ctx.run.templates.value(&node, &scope.shared())?;
+    Ok(value.to_string())
+}
+
+/// The rendered arguments of the task.
+pub(crate) fn arguments(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<Map> {
+    let (run, action, shared) = (ctx.run, &ctx.task.action, scope.shared());
+    let called = module_called(ctx, scope)?;
+    let module = short_name(&called);
+    let mut args = defaults(ctx, scope, &called)?;
+    for template in &action.templates {
+        let value = run.templates.value(template, &shared)?;
+        match (value.as_map(), value.first_unknown()) {
+            (Some(map), _) => args.extend(map.clone()),
+            (None, Some(what)) => {
+                args.insert("_raw_params".into(), Value::unknown(what));
+            }
+            (None, None) if value.as_str() == Some(language::template::OMIT) => {}
+            (None, None) if library::takes_free_text(&called, &ctx.inherited.collections()) => {
+                args.insert("_raw_params".into(), value);
+            }
+            (None, None) => return Err(not_a_dictionary(&value, template.place(), &action.module)),
+        }
+    }
+    let render = |name: &str, node: &Node| {
+        let explained = |error| {
+            Box::new(argument_error(
+                before_2_19::explain(ctx, scope, node, error),
+                &action.module,
+                name,
+            ))
+        };
+        run.templates.value(node, &shared).map_err(|error| explained(*error))
+    };
+    for (name, node) in &action.args {
+        let value = render(name, node)?;
+        let name = match name.contains("{{") {
+            true => run.templates.value(
+                &Node::new(node.place().clone(), language::yaml::Data::Str(name.as_str().into())),
+                &shared,
+            )?,
+            false => Value::str(name),
+        };
+        args.insert(name, value);
+    }
+    if let Some(free_form) = &action.free_form {
+        args.insert("_raw_params".into(), render("_raw_params", free_form)?);
+    }
+    before_2_19::convert_arguments(ctx, scope, module, &mut args);
+    let mut args = defaults::complete(ctx, scope, module, without_omitted(args))?;
+    // In a plan, the validation program may not be installed yet. The content can be planned
+    // without it.
+    if !run.live && args.get("validate").is_some_and(|line| line.first_unknown().is_some()) {
+        args.shift_remove("validate");
+    }
+    Ok(args)
+}
+
+/// Builds the error for an arguments template that does not yield a dictionary.
+pub(crate) fn not_a_dictionary(value: &Value, place: &Place, module: &str) -> Box<Diagnostic> {
+    let summary = format!(
+        "the arguments must be a dictionary, not {}",
+        language::diagnostic::with_article(value.type_name())
+    );
+    let said = format!("Task args must resolve to a 'dict' not '{}'.", value.python_type());
+    Box::new(task_args_error(Diagnostic::input(summary).at(place).said(said), module))
+}
+
+/// Adds Ansible's wording to an error in a task's arguments.
+fn task_args_error(error: Diagnostic, module: &str) -> Diagnostic {
+    let module =
+        if module.contains('.') { module.to_owned() } else { format!("ansible.builtin.{module}") };
+    error.said_while(&format!("Finalization of task args for '{module}' failed"))
+}
+
+/// Adds Ansible's wording to an error in one argument.
+fn argument_error(error: Diagnostic, module: &str, argument: &str) -> Diagnostic {
+    task_args_error(
+        error.said_while(&format!("Error while resolving value for '{argument}'")),
+        module,
+    )
+}
+
+/// Converts an argument error to a diagnostic that points at that argument in the playbook, or else
+/// at the action.
+pub(crate) fn at_argument(ctx: &TaskContext<'_>, error: ArgumentError) -> Box<Diagnostic> {
+    let node = error
+        .argument
+        .as_ref()
+        .and_then(|name| ctx.task.action.args.iter().find(|(k, _)| k == name));
+    let place = node.map_or(&ctx.task.action.place, |(_, node)| node.place());
+    let mut diagnostic = Diagnostic::input(error.message).at(place);
+    diagnostic.hints.extend(error.hint);
+    diagnostic.said = error.familiar;
+    Box::new(diagnostic)
+}
+
+/// Removes arguments whose value is `omit`.
+pub(crate) fn without_omitted(mut map: Map) -> Map {
+    map.retain(|_, value| value.as_str() != Some(OMIT));
+    map
+}

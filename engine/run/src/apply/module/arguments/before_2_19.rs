@@ -1,0 +1,155 @@
+//! Compatibility with playbooks written for ansible-core 2.18 and earlier. If a value could only
+//! fail under the new semantics, the old semantics apply with a warning. Otherwise the error
+//! explains what changed.
+
+use crate::apply::context::TaskContext;
+use crate::vars::HostScope;
+use inventory::python_literal;
+use language::diagnostic::Diagnostic;
+use language::source::Place;
+use language::template::{Binding, Scope};
+use language::yaml::Node;
+use playbook::composed_templates::{
+    DIFF_ON_REQUEST, DIFF_ON_REQUEST_HINT, EMPTY_IS_NULL, EMPTY_IS_NULL_HINT, STRING_STAYS,
+    STRING_STAYS_HINT, diff_readers, is_composed, lone_variable,
+};
+use protocol::arguments::FromValue;
+use protocol::value::{Map, Value};
+
+/// Variables may refer to each other in a cycle.
+const MAX_INDIRECTIONS: usize = 16;
+
+/// Applies the old semantics to the rendered arguments of `module` if they are unusable under the
+/// new semantics.
+pub(super) fn convert_arguments(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    module: &str,
+    args: &mut Map,
+) {
+    for (name, node) in &ctx.task.action.args {
+        let converted = match args.get(name.as_str()) {
+            Some(value)
+                if matches!(value.reveal(), Value::Null)
+                    && needs_string(module, name, args)
+                    && comes_from_composed(node, scope) =>
+            {
+                let warning = Diagnostic::input(format!(
+                    "`{name}` is taken as an empty string: {EMPTY_IS_NULL}"
+                ));
+                ctx.run.compiler.loader.warn(warning.at(node.place()).hint(EMPTY_IS_NULL_HINT));
+                Some(Value::str(""))
+            }
+            // A module would split this at the commas, leaving brackets and quotes in the items.
+            Some(value)
+                if value.as_str().is_some_and(is_quoted_list)
+                    && takes_list(module, name)
+                    && comes_from_composed(node, scope) =>
+            {
+                convert_string(ctx, name, value, node.place())
+            }
+            _ => None,
+        };
+        args.extend(converted.map(|value| (Value::str(name), value)));
+    }
+}
+
+/// Converts a string containing a list or dictionary literal, with a warning. `what` names the
+/// keyword or argument, which does not accept a string.
+pub(crate) fn convert_string(
+    ctx: &TaskContext<'_>,
+    what: &str,
+    value: &Value,
+    place: &Place,
+) -> Option<Value> {
+    let converted = parse_collection_literal(value, place)?;
+    let warning = Diagnostic::input(format!(
+        "the string in `{what}` is taken as a {}: {STRING_STAYS}",
+        converted.reveal().type_name()
+    ));
+    ctx.run.compiler.loader.warn(warning.at(place).hint(STRING_STAYS_HINT));
+    Some(converted)
+}
+
+/// Annotates an error from rendering `node` with the 2.19 changes that affect its variables.
+pub(crate) fn explain(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    node: &Node,
+    mut error: Diagnostic,
+) -> Diagnostic {
+    let Some(text) = node.as_str() else { return error };
+    let lacks_diff = |name| matches!(scope.lookup(name), Some(Binding::Value(result)) if result.get("changed").is_some() && result.get("diff").is_none());
+    if diff_readers(text).any(lacks_diff) {
+        error = error.note(DIFF_ON_REQUEST).hint(DIFF_ON_REQUEST_HINT);
+    }
+    let Ok(names) = ctx.run.templates.names(text, node.place(), false) else { return error };
+    for name in
+        names.read.into_iter().map(|(name, ..)| name).collect::<std::collections::BTreeSet<_>>()
+    {
+        let value = match scope.lookup(&name) {
+            Some(Binding::Source(source)) if comes_from_composed(&source, scope) => {
+                ctx.run.templates.value(&source, &scope.shared())
+            }
+            // `set_fact` has rendered it already.
+            Some(Binding::Value(value)) if value.as_str().is_some_and(is_quoted_list) => Ok(value),
+            _ => continue,
+        };
+        error = match value {
+            Ok(Value::Null) => {
+                error.note(format!("`{name}` is null: {EMPTY_IS_NULL}")).hint(EMPTY_IS_NULL_HINT)
+            }
+            Ok(value) if parse_collection_literal(&value, node.place()).is_some() => {
+                error.note(format!("`{name}` is a string: {STRING_STAYS}")).hint(STRING_STAYS_HINT)
+            }
+            _ => error,
+        };
+    }
+    error
+}
+
+/// Parses a string as a Python list or dictionary literal. Templates in it are not evaluated, and a
+/// secret stays secret.
+fn parse_collection_literal(value: &Value, place: &Place) -> Option<Value> {
+    let text = value.as_str().filter(|text| text.starts_with(['[', '{']))?;
+    let parsed = python_literal::value(text.trim_end(), place).raw();
+    let is_collection = parsed.as_list().is_some() || parsed.as_map().is_some();
+    is_collection.then(|| if value.has_secret() { parsed.into_secret() } else { parsed })
+}
+
+/// Returns true if the task fails when this argument is null.
+fn needs_string(module: &str, argument: &str, args: &Map) -> bool {
+    match (module, argument) {
+        ("copy", "content") => !args.get("src").is_some_and(Value::truthy),
+        ("lineinfile", "line" | "value") => {
+            args.get("state").and_then(Value::as_str) != Some("absent")
+        }
+        _ => false,
+    }
+}
+
+fn takes_list(module: &str, name: &str) -> bool {
+    let declared =
+        modules::registry::find(module).map(|module| (module.arguments)()).unwrap_or_default();
+    declared.iter().any(|argument| {
+        (argument.name == name || argument.aliases.contains(&name))
+            && [Vec::<String>::KIND, Vec::<Value>::KIND].contains(&argument.kind)
+    })
+}
+
+/// Returns true for `[]` and `['a', …]`, but not for a pattern like `[0-9]`.
+fn is_quoted_list(text: &str) -> bool {
+    text.strip_prefix('[').is_some_and(|rest| rest.trim_start().starts_with(['\'', '"', ']']))
+}
+
+/// Returns true if the node is a composed template, or names a variable that is one. A variable
+/// that is simply null must not empty a file.
+fn comes_from_composed(node: &Node, scope: &HostScope) -> bool {
+    let definition = |node: &Node| match scope.lookup(lone_variable(node.as_str()?)?)? {
+        Binding::Source(node) => Some(node),
+        _ => None,
+    };
+    std::iter::successors(Some(node.clone()), definition)
+        .take(MAX_INDIRECTIONS)
+        .any(|node| node.as_str().is_some_and(is_composed))
+}

@@ -1,0 +1,579 @@
+//! Prepares modules that upload content from the controller: `copy`, `template`, `unarchive`,
+//! `script`, `binary`, `uri`.
+
+use super::{at_argument, folder};
+use crate::apply::context::TaskContext;
+use crate::apply::module::{COVERED, GAPS};
+use crate::apply::run::redaction::{Redactor, with_content_marked};
+use crate::vars::HostScope;
+use language::diagnostic::{Diagnostic, Kind, Result};
+use language::files::planned::Found;
+use language::files::{planned, unreadable};
+use language::template::Scope;
+use language::vault::REDACTED;
+use protocol::arguments::{ArgumentError, FromValue};
+use protocol::value::{Map, Value};
+use std::io::Read;
+use std::os::unix::fs::{MetadataExt, PermissionsExt};
+use std::path::{Path, PathBuf};
+
+/// The module to call and its arguments, or the reason why they are not available.
+pub(crate) enum ModuleCall {
+    /// The module and its arguments.
+    Ready {
+        /// The short name of the module.
+        module: String,
+        /// The arguments. Names that start with `_` are internal.
+        args: Map,
+    },
+    /// The call depends on this value, which is known only after apply.
+    Unknown(String),
+    /// The `src` of `template` does not exist. Unlike other errors in a task, `failed_when` may
+    /// override this one.
+    MissingTemplate(Box<Diagnostic>),
+}
+
+/// Replaces controller content with hashes. The host requests the content if it does not already
+/// have it.
+pub(crate) fn prepare(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    name: &str,
+    mut args: Map,
+) -> Result<ModuleCall> {
+    for (key, _) in &args {
+        let key = key.to_string();
+        if key.starts_with('_') && key != "_raw_params" {
+            let hint = Some("names that start with `_` are the program's own".to_string());
+            let message = format!("`{name}` has no argument `{key}`");
+            return Err(at_argument(
+                ctx,
+                ArgumentError { argument: Some(key), message, hint, familiar: None },
+            ));
+        }
+    }
+    if let Some((message, familiar)) = check_src_and_dest(name, &args) {
+        return Err(Box::new(Diagnostic::input(message).at(&ctx.task.action.place).said(familiar)));
+    }
+    match name {
+        "template" => return template(ctx, scope, args),
+        "script" => script(ctx, scope, &mut args)?,
+        "assemble" => return assemble(ctx, scope, args),
+        "uri" => attach_form_files(ctx, scope, &mut args)?,
+        "k8s" | "kubernetes" => {
+            render_k8s_templates(ctx, scope, &mut args)?;
+            load_k8s_definition(ctx, scope, &mut args)?;
+            args = with_content_marked(name, args);
+        }
+        _ => {}
+    }
+    let remote = ["remote_src", "copy"]
+        .iter()
+        .find_map(|n| args.get(*n).map(|v| (*n, bool::from_value(v).unwrap_or(false))));
+    let here = match remote {
+        Some(("copy", copied)) => copied,
+        Some((_, remote)) => !remote,
+        None => true,
+    };
+    let source = args.get("src").map(|v| v.reveal().to_string());
+    let carried = matches!(name, "copy" | "binary" | "uri")
+        || name == "unarchive" && !source.as_deref().unwrap_or_default().contains("://");
+    if let (Some(source), true, true) = (source, here, carried) {
+        if let Some(what) = args.get("src").and_then(Value::first_unknown) {
+            return Ok(ModuleCall::Unknown(what.to_string()));
+        }
+        let path = find(ctx, scope, "files", &source)?;
+        if attach(ctx, &mut args, &source, &path)? {
+            secret(name, &mut args);
+        }
+    }
+    if args.get("content").is_some_and(Value::has_secret) || scope.hidden {
+        secret(name, &mut args);
+        let node = ctx
+            .task
+            .action
+            .args
+            .iter()
+            .find(|(written, _)| written == "content")
+            .filter(|_| name == "copy" && !scope.hidden);
+        add_redacted_content(
+            &mut args,
+            node.and_then(|(_, node)| ctx.run.templates.sketch(node, &scope.shared())),
+        );
+    }
+    Ok(ModuleCall::Ready { module: name.to_string(), args })
+}
+
+/// Checks for missing or conflicting `src`, `dest` and `content`. Returns the error as both the
+/// engine's message and Ansible's.
+fn check_src_and_dest(name: &str, args: &Map) -> Option<(String, &'static str)> {
+    let given = |key: &str| {
+        args.get(key).is_some_and(|v| !matches!(v.reveal(), Value::Null) && v.as_str() != Some(""))
+    };
+    let content = args.get("content").is_some_and(|v| !matches!(v.reveal(), Value::Null));
+    match name {
+        "copy" if given("src") && content => Some((
+            "`copy` takes either `src` or `content`, not both".into(),
+            "src and content are mutually exclusive",
+        )),
+        "copy" if !given("dest") => {
+            Some(("`copy` needs the argument `dest`".into(), "dest is required"))
+        }
+        "copy" if !given("src") && !content => {
+            Some(("`copy` needs `src` or `content`".into(), "src (or content) is required"))
+        }
+        "template" if !given("src") || !given("dest") => {
+            let missing = if given("src") { "dest" } else { "src" };
+            Some((
+                format!("`template` needs the argument `{missing}`"),
+                "src and dest are required",
+            ))
+        }
+        "unarchive" if !given("src") || !given("dest") => {
+            let missing = if given("src") { "dest" } else { "src" };
+            Some((
+                format!("`unarchive` needs the argument `{missing}`"),
+                "src (or content) and dest are required",
+            ))
+        }
+        _ => None,
+    }
+}
+
+/// Adds the redacted rendering of content with secrets as the `_covered` argument, if anything in
+/// it is redacted.
+fn add_redacted_content(args: &mut Map, sketch: Option<String>) {
+    let covered = sketch.filter(|text| text.contains(REDACTED));
+    args.extend(covered.map(|text| (COVERED.into(), text.into())));
+}
+
+/// Sets `_secret` in the arguments if the module is `copy`, so that its content is not shown.
+fn secret(name: &str, args: &mut Map) {
+    if name == "copy" {
+        args.insert("_secret".into(), Value::Bool(true));
+    }
+}
+
+/// Finds a file on the controller. As in Ansible, the role, task file and playbook directories are
+/// searched.
+fn find(ctx: &TaskContext<'_>, scope: &HostScope, kind: &str, name: &str) -> Result<PathBuf> {
+    let home = name
+        .strip_prefix("~/")
+        .and_then(|rest| std::env::var_os("HOME").map(|home| Path::new(&home).join(rest)));
+    let wanted = home.unwrap_or_else(|| PathBuf::from(name));
+    let folders = scope.search_path(kind);
+    let found = match planned::first(
+        folders.iter().map(|dir| dir.join(&wanted)).chain([wanted.clone()]),
+        false,
+    ) {
+        Found::There(path)
+            if planned::content(&path).is_ok_and(|content| content.is_none())
+                && planned::is_changed_below(&path) =>
+        {
+            let why = format!("what is in {}, which tasks before it change", path.display());
+            return Err(Box::new(Diagnostic::new(Kind::Unknown, why)));
+        }
+        Found::There(path) => Some(path),
+        Found::Missing => None,
+        Found::Open(why) => return Err(Box::new(Diagnostic::new(Kind::Unknown, why))),
+    };
+    found.ok_or_else(|| {
+        let place = ctx.task.action.args.iter().find(|(k, _)| k == "src").map_or(&ctx.task.action.place, |(_, n)| n.place());
+        let what = if kind == "templates" { "template" } else { "file" };
+        let error = Diagnostic::input(format!("{what} `{name}` does not exist")).at(place);
+        let near = folders.iter().find_map(|dir| language::files::near(&dir.join(&wanted)));
+        let mut error = error.note(format!("looked in {}", language::files::listed(&folders)));
+        error.hints.extend(near.map(|near| format!("did you mean `{near}`?")));
+        let remote = "If you are using a module and expect the file to exist on the remote, see the remote_src option";
+        error.said = Some(format!("Could not find or access '{name}' on the Ansible Controller.\n{remote}"));
+        Box::new(error)
+    })
+}
+
+/// For a `form-multipart` body of `uri`, adds the content hash of each controller file that a part
+/// names by `filename`.
+fn attach_form_files(ctx: &TaskContext<'_>, scope: &HostScope, args: &mut Map) -> Result<()> {
+    if args.get("body_format").and_then(Value::as_str) != Some("form-multipart") {
+        return Ok(());
+    }
+    let Some(body) = args.get("body").and_then(Value::as_map) else { return Ok(()) };
+    let mut body = body.clone();
+    for part in body.values_mut() {
+        let Some(fields) = part.as_map().filter(|fields| !fields.contains_key("content")) else {
+            continue;
+        };
+        let Some(name) = fields.get("filename").filter(|name| name.first_unknown().is_none())
+        else {
+            continue;
+        };
+        let path = find(ctx, scope, "files", &name.reveal().to_string())?;
+        let mut fields = fields.clone();
+        fields.insert(
+            "_blob".into(),
+            Uploads { ctx, decrypt: true, encrypted: false }.file(&path)?.into(),
+        );
+        *part = fields.into();
+    }
+    args.insert("body".into(), body.into());
+    Ok(())
+}
+
+/// Replaces `src` with the content hash of a controller file, or with a directory listing. Returns
+/// true if any content was encrypted.
+fn attach(ctx: &TaskContext<'_>, args: &mut Map, written: &str, path: &Path) -> Result<bool> {
+    let decrypt = args.get("decrypt").is_none_or(|v| bool::from_value(v).unwrap_or(true));
+    let mut keep = Uploads { ctx, decrypt, encrypted: false };
+    let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
+    if path.is_dir() {
+        // As in rsync and Ansible, `dir` copies the directory itself and `dir/` copies its
+        // contents.
+        let prefix = if written.ends_with('/') { PathBuf::new() } else { PathBuf::from(&name) };
+        let follow = flag(args, "local_follow", true);
+        args.insert("_listing".into(), folder::listing(&mut keep, path, &prefix, follow)?.into());
+    } else {
+        args.insert("_blob".into(), keep.file(path)?.into());
+    }
+    args.insert("_source_name".into(), name.into());
+    if args.get("mode").and_then(Value::as_str) == Some("preserve") {
+        args.insert("_mode".into(), format!("{:04o}", FileMetadata::of(path)?.mode).into());
+    }
+    args.shift_remove("src");
+    Ok(keep.encrypted)
+}
+
+/// The mode, owner and modification time of a file on the controller.
+struct FileMetadata {
+    mode: u32,
+    uid: u32,
+    mtime: i64,
+}
+
+impl FileMetadata {
+    fn of(path: &Path) -> Result<FileMetadata> {
+        match std::fs::metadata(path) {
+            Ok(found) => Ok(FileMetadata {
+                mode: found.permissions().mode() & 0o7777,
+                uid: found.uid(),
+                mtime: found.mtime(),
+            }),
+            // The file exists only in the plan. It will be owned by the user who runs the plan.
+            Err(_) if matches!(planned::content(path), Ok(Some(_))) => {
+                let now = std::time::SystemTime::now()
+                    .duration_since(std::time::UNIX_EPOCH)
+                    .map_or(0, |d| d.as_secs());
+                Ok(FileMetadata {
+                    mode: 0o644,
+                    uid: rustix::process::geteuid().as_raw(),
+                    mtime: now.cast_signed(),
+                })
+            }
+            Err(error) => Err(unreadable(path, &error)),
+        }
+    }
+}
+
+/// Registers controller files for hosts to download, decrypting them if needed.
+pub(super) struct Uploads<'a> {
+    ctx: &'a TaskContext<'a>,
+    decrypt: bool,
+    encrypted: bool,
+}
+
+impl Uploads<'_> {
+    /// Makes a file available for hosts to download, decrypted if needed, and returns its content
+    /// hash.
+    fn file(&mut self, path: &Path) -> Result<String> {
+        self.sized(path, 0).map(|(hash, _)| hash)
+    }
+
+    /// Makes a file available for hosts to download, decrypted if needed. Returns its content hash
+    /// and length. `size` is the length on disk.
+    pub(super) fn sized(&mut self, path: &Path, size: u64) -> Result<(String, u64)> {
+        let contents = self.ctx.run.remotes.contents();
+        if let Ok(Some((content, secret))) = planned::content(path) {
+            self.encrypted |= secret;
+            let size = content.len() as u64;
+            return Ok((contents.keep(content), size));
+        }
+        if !self.decrypt || !starts_encrypted(path) {
+            return Ok((contents.keep_file(path)?, size));
+        }
+        let bytes = language::files::inputs::read(path).map_err(|e| unreadable(path, &e))?;
+        let plain = self.ctx.run.templates.vault().content(path, &bytes)?;
+        self.encrypted |= plain.is_some();
+        let content = plain.map_or(bytes, |plain| plain.to_vec());
+        let size = content.len() as u64;
+        Ok((contents.keep(content), size))
+    }
+}
+
+/// Returns true if a file starts with a vault header. Reads only the first few bytes.
+fn starts_encrypted(path: &Path) -> bool {
+    let mut start = Vec::new();
+    let read = std::fs::File::open(path).and_then(|file| file.take(32).read_to_end(&mut start));
+    read.is_ok() && language::vault::is_encrypted(&start)
+}
+
+/// Renders the `src` of `template` on the controller. Returns the `copy` call that uploads the
+/// result, or the unknown value that it depends on.
+fn template(ctx: &TaskContext<'_>, scope: &HostScope, mut args: Map) -> Result<ModuleCall> {
+    let Some(source) = args.shift_remove("src") else {
+        return Err(Box::new(
+            Diagnostic::input("`template` needs the argument `src`").at(&ctx.task.action.place),
+        ));
+    };
+    if let Some(what) = source.first_unknown() {
+        return Ok(ModuleCall::Unknown(what.to_string()));
+    }
+    let source = source.reveal().to_string();
+    let path = match find(ctx, scope, "templates", &source) {
+        Err(error) if error.kind == Kind::Input => return Ok(ModuleCall::MissingTemplate(error)),
+        found => found?,
+    };
+    let (mut rendered, sketch) = render(ctx, scope, &source, &path, &mut args)?;
+    if let Some(what) = rendered.first_unknown() {
+        let Some(text) = sketch else { return Ok(ModuleCall::Unknown(what.to_string())) };
+        if text.contains(REDACTED) {
+            secret("copy", &mut args);
+        }
+        args.insert(GAPS.into(), what.into());
+        rendered = text.into();
+    } else if rendered.has_secret() {
+        add_redacted_content(&mut args, sketch);
+    }
+    if rendered.has_secret() || scope.hidden {
+        secret("copy", &mut args);
+    }
+    let encoding =
+        args.shift_remove("output_encoding").map(|v| v.reveal().to_string()).unwrap_or_default();
+    let contents = ctx.run.remotes.contents();
+    let blob = match rendered.reveal() {
+        Value::Str(text) if encoding.is_empty() => contents.keep_text(text),
+        other => contents.keep(
+            language::template::encoded(&other.to_string(), &encoding)
+                .map_err(|e| e.at(&ctx.task.action.place))?,
+        ),
+    };
+    args.insert("_blob".into(), blob.into());
+    args.insert(
+        "_source_name".into(),
+        path.file_name().unwrap_or_default().to_string_lossy().into_owned().into(),
+    );
+    if args.get("mode").and_then(Value::as_str) == Some("preserve") {
+        args.insert("_mode".into(), format!("{:04o}", FileMetadata::of(&path)?.mode).into());
+    }
+    Ok(ModuleCall::Ready { module: "copy".into(), args })
+}
+
+/// Renders the template `source`, found at `path`, and removes the Jinja options from `args`.
+/// Returns the result and, if it is unknown or secret but may be shown in part, a version with
+/// placeholders and redactions.
+fn render(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    source: &str,
+    path: &Path,
+    args: &mut Map,
+) -> Result<(Value, Option<String>)> {
+    let text = ctx.run.templates.vault().source(path)?;
+    let mut locals = Map::default();
+    let shown = std::path::absolute(path).unwrap_or_else(|_| path.to_owned()).display().to_string();
+    for (name, value) in [
+        ("template_path", shown.clone()),
+        ("template_fullpath", shown),
+        ("template_destpath", text_of(args, "dest")),
+    ] {
+        locals.insert(name.into(), value.into());
+    }
+    if language::template::Scope::lookup(&**scope, "ansible_managed").is_none() {
+        locals.insert("ansible_managed".into(), language::template::managed(source, path).into());
+    }
+    let about = FileMetadata::of(path)?;
+    locals.insert("template_uid".into(), about.uid.into());
+    locals.insert("template_mtime".into(), about.mtime.into());
+    locals.insert(
+        "template_host".into(),
+        rustix::system::uname().nodename().to_string_lossy().into_owned().into(),
+    );
+    let now = std::time::SystemTime::now()
+        .duration_since(std::time::UNIX_EPOCH)
+        .map_or(0, |d| d.as_secs());
+    let now = if ctx.run.fleet.prediction.is_some() {
+        Value::unknown("the current time")
+    } else {
+        now.into()
+    };
+    locals.insert("template_run_date".into(), now);
+    let scope = scope.with_locals(locals);
+    let options = template_options(ctx, args)?;
+    let rendered = ctx.run.templates.file(&text, &options, &scope.shared())?;
+    if !scope.hidden {
+        ctx.run
+            .host_secrets
+            .keep_values(ctx.host, &Redactor::of_parts([&rendered], ctx.run.templates.vault()));
+    }
+    let is_unknown = rendered.first_unknown().is_some();
+    let may_sketch = (is_unknown && !ctx.run.live || rendered.has_secret())
+        && !scope.hidden
+        && !text.is_secret();
+    let sketch = if may_sketch {
+        ctx.run.templates.sketch_file(&text, &options, &scope.shared())
+    } else {
+        None
+    };
+    Ok((if text.is_secret() && !is_unknown { rendered.into_secret() } else { rendered }, sketch))
+}
+
+/// `k8s`: if `src` names a file in the role's or playbook's `files` directory, loads it as the
+/// definition. Any other `src` is a path on the host.
+fn load_k8s_definition(ctx: &TaskContext<'_>, scope: &HostScope, args: &mut Map) -> Result<()> {
+    let Some(name) = args
+        .get("src")
+        .filter(|name| name.first_unknown().is_none())
+        .and_then(|name| name.reveal().as_str())
+    else {
+        return Ok(());
+    };
+    let is_given =
+        ["resource_definition", "definition", "inline"].iter().any(|name| args.contains_key(*name));
+    if is_given || name.is_empty() || name.starts_with(['/', '~']) || name.contains("://") {
+        return Ok(());
+    }
+    let path = match planned::first(
+        scope.search_path("files").iter().map(|folder| folder.join(name)),
+        false,
+    ) {
+        Found::There(path) if path.is_file() => path,
+        Found::Open(why) => return Err(Box::new(Diagnostic::new(Kind::Unknown, why))),
+        _ => return Ok(()),
+    };
+    let text = ctx.run.templates.vault().source(&path)?;
+    let definition = Value::str(text.text());
+    args.shift_remove("src");
+    args.insert(
+        "definition".into(),
+        if text.is_secret() { definition.into_secret() } else { definition },
+    );
+    Ok(())
+}
+
+/// `k8s`: renders `template` into definitions.
+fn render_k8s_templates(ctx: &TaskContext<'_>, scope: &HostScope, args: &mut Map) -> Result<()> {
+    let Some(templates) =
+        args.shift_remove("template").filter(|given| !matches!(given.reveal(), Value::Null))
+    else {
+        return Ok(());
+    };
+    let wrong = |message: &str| Box::new(Diagnostic::input(message).at(&ctx.task.action.place));
+    if ["resource_definition", "definition", "inline", "src"]
+        .iter()
+        .any(|name| args.contains_key(*name))
+    {
+        return Err(wrong("`k8s` takes one of `template`, `definition` and `src`"));
+    }
+    if templates.first_unknown().is_some() {
+        // The task itself reports what it depends on.
+        args.insert("template".into(), templates);
+        return Ok(());
+    }
+    let templates = templates.reveal();
+    let mut all = Vec::new();
+    for template in templates.as_list().unwrap_or(std::slice::from_ref(templates)) {
+        let mut options = template.reveal().as_map().cloned().unwrap_or_default();
+        let source = if options.is_empty() {
+            template.reveal().to_string()
+        } else {
+            text_of(&options, "path")
+        };
+        if source.is_empty() {
+            return Err(wrong("`template` of `k8s` needs a `path`"));
+        }
+        all.push(
+            render(ctx, scope, &source, &find(ctx, scope, "templates", &source)?, &mut options)?.0,
+        );
+    }
+    args.insert("definition".into(), Value::list(all));
+    Ok(())
+}
+
+fn text_of(args: &Map, name: &str) -> String {
+    args.get(name).map(|v| v.reveal().to_string()).unwrap_or_default()
+}
+
+/// Removes the Jinja options from the arguments of `template` and returns them.
+fn template_options(ctx: &TaskContext<'_>, args: &mut Map) -> Result<Vec<(&'static str, String)>> {
+    let mut options = Vec::new();
+    for name in ["trim_blocks", "lstrip_blocks"] {
+        if let Some(value) = args.shift_remove(name) {
+            let flag = bool::from_value(&value).map_err(|why| {
+                Diagnostic::input(format!("`{name}` {why}")).at(&ctx.task.action.place)
+            })?;
+            options.push((name, flag.to_string()));
+        }
+    }
+    let strings = [
+        "block_start_string",
+        "block_end_string",
+        "variable_start_string",
+        "variable_end_string",
+        "comment_start_string",
+        "comment_end_string",
+        "newline_sequence",
+    ];
+    for name in strings {
+        if let Some(value) = args.shift_remove(name) {
+            options.push((name, value.reveal().to_string()));
+        }
+    }
+    Ok(options)
+}
+
+/// Prepares `script`: looks up the first word of its command line as a controller file, and adds
+/// that file's content hash to `args`.
+fn script(ctx: &TaskContext<'_>, scope: &HostScope, args: &mut Map) -> Result<()> {
+    let line = args
+        .shift_remove("_raw_params")
+        .or_else(|| args.shift_remove("cmd"))
+        .unwrap_or_else(|| Value::str(""));
+    let (hidden, line) = (line.has_secret(), line.reveal().to_string());
+    let words = transport::split_args(&line).map_err(|e| e.at(&ctx.task.action.place))?;
+    let Some(file) = words.first() else {
+        let error = Diagnostic::input("`script` needs a file").at(&ctx.task.action.place);
+        return Err(Box::new(error.said(modules::commands::script::NO_SCRIPT)));
+    };
+    let path = find(ctx, scope, "files", file)?;
+    let decrypt = args.get("decrypt").is_none_or(|v| bool::from_value(v).unwrap_or(true));
+    let blob = Uploads { ctx, decrypt, encrypted: false }.file(&path)?;
+    args.insert("_blob".into(), blob.into());
+    args.insert(
+        "_source_name".into(),
+        path.file_name().unwrap_or_default().to_string_lossy().into_owned().into(),
+    );
+    args.insert(
+        "_raw_params".into(),
+        if hidden { Value::from(line).into_secret() } else { line.into() },
+    );
+    Ok(())
+}
+
+/// Prepares `assemble`. With `remote_src: false` the fragments are controller files, and their
+/// content hashes are added to the arguments.
+fn assemble(ctx: &TaskContext<'_>, scope: &HostScope, mut args: Map) -> Result<ModuleCall> {
+    let remote = args.get("remote_src").is_none_or(|v| bool::from_value(v).unwrap_or(true));
+    let Some(source) = args.get("src").filter(|_| !remote) else {
+        return Ok(ModuleCall::Ready { module: "assemble".into(), args });
+    };
+    if let Some(what) = source.first_unknown() {
+        return Ok(ModuleCall::Unknown(what.to_string()));
+    }
+    let path = find(ctx, scope, "files", &source.reveal().to_string())?;
+    let decrypt = args.get("decrypt").is_none_or(|v| bool::from_value(v).unwrap_or(true));
+    let fragments = folder::fragments(&mut Uploads { ctx, decrypt, encrypted: false }, &path)?;
+    args.insert("_tree".into(), fragments);
+    Ok(ModuleCall::Ready { module: "assemble".into(), args })
+}
+
+/// Returns a boolean argument, or `default` if it is missing or not a boolean.
+pub(crate) fn flag(args: &Map, name: &str, default: bool) -> bool {
+    args.get(name).map_or(default, |v| bool::from_value(v).unwrap_or(default))
+}

@@ -1,0 +1,76 @@
+//! The `invocation` key that results have with `-vvv`. It lists the module's arguments.
+
+use crate::apply::run::redaction::PASSWORDS;
+use contract::module::Module;
+use protocol::value::{Map, Value};
+
+/// Arguments that hold the content of a whole file, which may be secret.
+const FILE_CONTENT_ARGUMENTS: [(&str, &str); 1] = [("copy", "content")];
+/// The placeholder for secret values in results.
+const NO_LOG_PLACEHOLDER: &str = "VALUE_SPECIFIED_IN_NO_LOG_PARAMETER";
+
+/// Returns `invocation` for a result: each argument of the module as given or by default, with
+/// passwords and file content redacted.
+pub(crate) fn invocation(module: &Module, args: &Map) -> Value {
+    // The command line is an unnamed argument.
+    let mut told: Map = args
+        .get_key_value("_raw_params")
+        .map(|(name, line)| (name.clone(), line.clone()))
+        .into_iter()
+        .collect();
+    for argument in (module.arguments)().iter().filter(|argument| !argument.name.starts_with('_')) {
+        let given = std::iter::once(&argument.name)
+            .chain(argument.aliases)
+            .find_map(|name| args.get(*name));
+        let value = match given {
+            Some(_) if PASSWORDS.iter().any(|part| argument.name.contains(part)) => {
+                NO_LOG_PLACEHOLDER.into()
+            }
+            Some(_) if FILE_CONTENT_ARGUMENTS.contains(&(module.name, argument.name)) => {
+                NO_LOG_PLACEHOLDER.into()
+            }
+            Some(value) => value.clone(),
+            None => argument.default.map_or(Value::Null, written),
+        };
+        told.insert(argument.name.into(), value);
+    }
+    Value::map([("module_args", Value::from(told))])
+}
+
+/// Parses the Rust source of a default in a module's declaration. Returns null unless it is a
+/// boolean, integer or string literal.
+fn written(default: &str) -> Value {
+    let text = default.strip_suffix(".to_string()").unwrap_or(default);
+    match (text, text.parse::<i64>()) {
+        ("true", _) => Value::Bool(true),
+        ("false", _) => Value::Bool(false),
+        (_, Ok(number)) => Value::Int(number),
+        (text, _) => {
+            text.strip_prefix('"').and_then(|t| t.strip_suffix('"')).map_or(Value::Null, Value::str)
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn tells_what_was_given_and_what_was_not() {
+        let told = |module: &str, args: &[(&str, &str)]| {
+            let args: Map = args.iter().map(|(k, v)| (Value::str(k), Value::str(v))).collect();
+            invocation(modules::registry::find(module).unwrap(), &args)
+                .get("module_args")
+                .cloned()
+                .unwrap()
+        };
+        assert_eq!(told("ping", &[]).to_string(), "{'data': 'pong'}");
+        assert_eq!(told("ping", &[("data", "reachable")]).to_string(), "{'data': 'reachable'}");
+        let user = told("user", &[("user", "joe"), ("password", "$6$x")]);
+        assert_eq!(user.get("name").unwrap().to_string(), "joe");
+        assert_eq!(user.get("password").unwrap().to_string(), NO_LOG_PLACEHOLDER);
+        let copy = told("copy", &[("dest", "/x"), ("_blob", "abc"), ("content", "x")]);
+        assert!(copy.get("_blob").is_none());
+        assert_eq!(copy.get("content").unwrap().to_string(), NO_LOG_PLACEHOLDER);
+    }
+}

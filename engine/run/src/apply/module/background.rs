@@ -1,0 +1,202 @@
+//! `async`: runs tasks in the background on the host. They are either polled until they finish or
+//! left for `async_status`.
+
+use super::arguments::at_argument;
+use super::environment::environment;
+use super::journal;
+use super::request::{send, send_as};
+use super::target::target;
+use crate::apply::context::TaskContext;
+use crate::apply::outcome::action_result::{ActionResult, performed};
+use crate::apply::run::connection_options::{Target, variable};
+use crate::apply::run::redaction::Redactor;
+use crate::vars::HostScope;
+use host::processes::background::{FOLDER, STARTER};
+use language::diagnostic::{Kind, Result};
+use plan::event::{Changed, Notice, Status};
+use protocol::change::{Action, Change};
+use protocol::messages::{Response, Step};
+use protocol::value::{Map, Value};
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+/// The polling interval in seconds if `poll` is not set.
+const DEFAULT_POLL_SECONDS: f64 = 15.0;
+
+/// Returns the task's `async` timeout and `poll` interval, both in seconds, or `None` if it does
+/// not run in the background.
+pub(crate) fn wanted(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<Option<(u64, f64)>> {
+    let seconds = ctx.number(ctx.task.background.as_ref(), "async", scope)?.unwrap_or(0.0);
+    if seconds <= 0.0 {
+        return Ok(None);
+    }
+    let poll = ctx
+        .number(ctx.task.poll.as_ref(), "poll", scope)?
+        .unwrap_or(ctx.run.settings.poll.unwrap_or(DEFAULT_POLL_SECONDS));
+    Ok(Some((seconds.ceil() as u64, poll.max(0.0))))
+}
+
+/// Starts a module in the background, and waits for it unless `poll` is 0.
+pub(crate) async fn run(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    target: &Target,
+    module: &str,
+    args: Map,
+    (seconds, poll): (u64, f64),
+) -> Result<ActionResult> {
+    let end = if poll > 0.0 { journal::step(ctx, scope, "async result", &args)? } else { None };
+    if let Some(response) =
+        journal::resumed_result(ctx, target, end.as_deref()).await.filter(is_finished)
+    {
+        return Ok(performed(response, target.delegate.clone()));
+    }
+    let covered =
+        Arc::new(Redactor::of_task(&args, &environment(ctx, scope)?.1, ctx.run.templates.vault()));
+    let id = ctx.run.job_name();
+    let mut order = Map::default();
+    order.insert("jid".into(), id.as_str().into());
+    order.insert("folder".into(), async_dir(ctx, scope)?.into());
+    order.insert("seconds".into(), Value::Int(seconds.cast_signed()));
+    order.insert("module".into(), module.into());
+    order.insert(
+        "args".into(),
+        args.into_iter().map(|(k, v)| (k, v.revealed())).collect::<Map>().into(),
+    );
+    let started =
+        performed(send(ctx, scope, target, STARTER, order).await?, target.delegate.clone());
+    // A resumed run continues with the job that the interrupted run started.
+    let id =
+        started.returns.get("ansible_job_id").and_then(Value::as_str).map_or(id, str::to_owned);
+    language::locks::lock(&ctx.run.background_secrets).insert(id.clone(), covered);
+    if poll == 0.0 || started.status != Status::Ok {
+        let change = Change::new(Action::Run, module, format!("in the background, as {id}"));
+        let changes = if started.earlier.is_none() { vec![change] } else { Vec::new() };
+        return Ok(ActionResult { changed: Changed::Yes, changes, ..started });
+    }
+    let mut done = wait(ctx, scope, target, (&id, end), (seconds, poll)).await?;
+    if done.returns.get("finished").is_some_and(Value::truthy) {
+        // A failed cleanup is harmless: it only leaves one file behind.
+        let _ = query_job(ctx, scope, target, (&id, None), "cleanup").await;
+    }
+    report_job(ctx, &id, Some(done.status));
+    done.delegate.clone_from(&target.delegate);
+    Ok(done)
+}
+
+/// Extends a module's planned result with the values that a background task returns during apply.
+pub(crate) fn predict_result(planned: &mut ActionResult, poll: f64) {
+    if poll == 0.0 {
+        planned.returns.clear();
+        planned.changed = Changed::Yes;
+    }
+    planned
+        .returns
+        .extend(["ansible_job_id", "results_file"].map(|name| (name.into(), Value::unknown(name))));
+    planned
+        .returns
+        .extend([("started".into(), true.into()), ("finished".into(), (poll > 0.0).into())]);
+}
+
+/// Polls a job until it finishes or times out, reconnecting if the connection drops.
+async fn wait(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    target: &Target,
+    (id, end): (&str, Option<Box<Step>>),
+    (seconds, poll): (u64, f64),
+) -> Result<ActionResult> {
+    let (began, limit) = (Instant::now(), Duration::from_secs(seconds));
+    loop {
+        tokio::time::sleep(Duration::from_secs_f64(poll).min(limit)).await;
+        match query_job(ctx, scope, target, (id, end.clone()), "status").await {
+            Ok(response) => {
+                let done = performed(response, target.delegate.clone());
+                if done.status != Status::Ok
+                    || done.returns.get("finished").is_some_and(Value::truthy)
+                {
+                    return Ok(done);
+                }
+                report_job(ctx, id, None);
+            }
+            Err(error) if error.kind == Kind::Unreachable && began.elapsed() < limit => {
+                ctx.run.remotes.reset(&target.connection).await;
+            }
+            Err(error) => return Err(error),
+        }
+        if began.elapsed() >= limit {
+            let said =
+                format!("async task did not complete within the requested time - {seconds}s");
+            let returns = Map::from_iter([
+                (Value::from("ansible_job_id"), Value::from(id)),
+                ("finished".into(), false.into()),
+            ]);
+            return Ok(ActionResult { returns, ..ActionResult::failed(said) });
+        }
+    }
+}
+
+fn is_finished(response: &Response) -> bool {
+    response.returns.get("finished").is_some_and(Value::truthy)
+}
+
+/// Calls `async_status` for a job in `mode` (`status` or `cleanup`), and redacts the job's secrets
+/// in the response. `end` is the journal entry for the job's result.
+async fn query_job(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    target: &Target,
+    (id, end): (&str, Option<Box<Step>>),
+    mode: &str,
+) -> Result<Response> {
+    let args = [
+        ("jid", id.to_string()),
+        ("mode", mode.to_string()),
+        ("_async_dir", async_dir(ctx, scope)?),
+    ];
+    let args =
+        args.into_iter().map(|(name, value)| (Value::from(name), Value::from(value))).collect();
+    let end = end.map(|step| Box::new(Step { resumes: false, ..*step }));
+    let mut response = send_as(ctx, scope, target, "async_status", args, end).await?;
+    let covered = language::locks::lock(&ctx.run.background_secrets).get(id).cloned();
+    covered.iter().for_each(|covered| covered.cover(&mut response));
+    Ok(response)
+}
+
+/// `async_status`: returns the state of a background job started by this or another run.
+pub(crate) async fn status(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    args: Map,
+) -> Result<ActionResult> {
+    if let Some(what) = args.values().find_map(Value::first_unknown) {
+        return Ok(ActionResult::unknown(format!(
+            "asks for a task in the background that depends on {what}"
+        )));
+    }
+    let known =
+        modules::registry::find("async_status").map(|module| (module.check)(&args)).transpose();
+    known.map_err(|e| at_argument(ctx, e))?;
+    let text = |name: &str| args.get(name).map(|v| v.reveal().to_string());
+    let (id, mode) =
+        (text("jid").unwrap_or_default(), text("mode").unwrap_or_else(|| "status".into()));
+    let target = target(ctx, scope)?;
+    Ok(performed(query_job(ctx, scope, &target, (&id, None), &mode).await?, target.delegate))
+}
+
+/// Returns the directory on the host that holds job results.
+fn async_dir(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<String> {
+    let named = variable(ctx.run, scope, "ansible_async_dir")?;
+    Ok(named.map_or_else(|| FOLDER.to_string(), |v| v.reveal().to_string()))
+}
+
+/// Notifies callbacks and the `ansible-playbook` output of a job's final `status`. `None` means
+/// that the job is still running.
+fn report_job(ctx: &TaskContext<'_>, job: &str, status: Option<Status>) {
+    ctx.run.observer.notice(&Notice::Background {
+        task: ctx.name.clone(),
+        host: ctx.host.to_string(),
+        job: job.to_owned(),
+        status,
+    });
+}

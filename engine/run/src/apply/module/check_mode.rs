@@ -1,0 +1,61 @@
+//! The results of tasks that run in check mode. Later tasks depend on these values.
+
+use crate::apply::context::TaskContext;
+use crate::apply::outcome::action_result::ActionResult;
+use crate::vars::HostScope;
+use crate::vars::prediction::must_not_execute;
+use language::diagnostic::{Diagnostic, Result};
+use plan::event::{Changed, Status};
+use protocol::arguments::FromValue;
+use protocol::value::{Map, Value};
+
+/// The reason shown when a plan does not execute a task, leaving its result unknown.
+pub(crate) const NOT_IN_CHECK_MODE: &str =
+    "not run in a plan, because it depends on ansible_check_mode";
+
+/// Returns true if the task runs in Ansible's check mode, where results must hold no unknown
+/// values: it does not change its host, and the run is an apply or a `forgetful` plan.
+pub(crate) fn checks(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<bool> {
+    Ok((ctx.run.live || ctx.run.settings.forgetful) && !changes_host(ctx, scope)?)
+}
+
+/// Fills the unknown return values of a command that was not run, as if it had exited with 0 and
+/// printed nothing.
+pub(crate) fn without_output(returns: Map) -> Map {
+    let silent = |name: &Value| match name.as_str().unwrap_or_default() {
+        "rc" => Value::Int(0),
+        "stdout" | "stderr" => Value::str(""),
+        "stdout_lines" | "stderr_lines" => Value::list([]),
+        _ => Value::Null,
+    };
+    let known = |(name, value): (Value, Value)| match value.first_unknown() {
+        Some(_) => (name.clone(), silent(&name)),
+        None => (name, value),
+    };
+    returns.into_iter().map(known).collect()
+}
+
+/// Adjusts the result of a `check_mode: true` task during apply. Removes unknown values, because
+/// they would prevent later tasks from running.
+pub(crate) fn without_unknown(mut done: ActionResult) -> ActionResult {
+    done.returns.retain(|_, value| value.first_unknown().is_none());
+    if done.changed == Changed::Unknown {
+        done.changed = Changed::Yes;
+    }
+    if done.status == Status::Unknown {
+        done.status = Status::Ok;
+    }
+    done
+}
+
+/// Returns true if this task changes its host and `--target` does not limit it.
+pub(crate) fn changes_host(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<bool> {
+    Ok(ctx.only().is_none() && may_change(ctx, scope)?)
+}
+
+/// Returns true if this task may change its host: `check_mode` overrides the mode of the run.
+pub(crate) fn may_change(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<bool> {
+    let Some((value, node)) = ctx.given("check_mode", scope)? else { return Ok(ctx.run.live) };
+    let wrong = |why| Box::new(Diagnostic::input(format!("`check_mode` {why}")).at(node.place()));
+    Ok(!bool::from_value(&value).map_err(wrong)? && !must_not_execute())
+}

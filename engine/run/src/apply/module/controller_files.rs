@@ -1,0 +1,138 @@
+//! In a plan, tracks the files that tasks would write on the controller, so that later lookups and
+//! templates see them.
+
+use crate::apply::context::TaskContext;
+use crate::apply::run::connection_options::Target;
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use host::files::content::wanted::parse_shown_digest;
+use language::files::planned;
+use protocol::change::{Action, Change};
+use protocol::messages::{Request, Response, Status};
+use protocol::value::{Map, Value};
+use std::io;
+use std::path::Path;
+use transport::ConnectionKind;
+
+/// The maximum number of files per task whose content is tracked. The content of any further files
+/// is unknown.
+const MAX_TRACKED_FILES: usize = 1000;
+
+/// The maximum size of a planned file whose content is tracked. Larger content is unknown.
+const MAX_CONTENT_BYTES: i64 = 8 << 20;
+
+fn is_controller(target: &Target) -> bool {
+    matches!(target.connection.kind, ConnectionKind::Local)
+}
+
+/// Marks the content of a controller path as unknown in the plan, or of any path if `path` is
+/// `None`. Does nothing unless `target` is the controller.
+pub(crate) fn leave_open(target: &Target, path: Option<&str>, what: &str) {
+    match path {
+        _ if !is_controller(target) => {}
+        Some(path) => planned::leave_open(Path::new(path), what),
+        None => planned::may_make(what, ""),
+    }
+}
+
+/// The arguments of a task that may write files. They often contain the names of those files.
+pub(crate) struct CommandWords(String);
+
+impl CommandWords {
+    /// Returns a module's arguments, or `None` if the task does not run on the controller or is a
+    /// command that writes no files.
+    pub(crate) fn of(target: &Target, module: &str, args: &Map) -> Option<CommandWords> {
+        if !is_controller(target) {
+            return None;
+        }
+        let is_command = matches!(module, "command" | "shell" | "raw");
+        let leaves =
+            !is_command || !host::processes::effects::left_by_task(module, args).is_nothing();
+        leaves.then(|| CommandWords(Value::from(args.clone()).to_json().to_string()))
+    }
+}
+
+/// Records in the plan's overlay which files a task would change on the controller, so that later
+/// lookups and templates see them. Does nothing for other targets.
+pub(crate) async fn heed(
+    ctx: &TaskContext<'_>,
+    target: &Target,
+    words: Option<CommandWords>,
+    secret: bool,
+    response: &Response,
+) {
+    if !is_controller(target) {
+        return;
+    }
+    let name = format!("the task `{}`", ctx.name.name);
+    let mut files = 0;
+    for change in &response.changes {
+        files += usize::from(change.kind == "file");
+        let path = Path::new(&change.name);
+        match (change.kind.as_str(), change.action) {
+            ("file" | "directory" | "link", Action::Delete) => planned::gone(path),
+            ("directory", _) => planned::folder(path),
+            // Only the file's attributes change.
+            ("file", Action::Update)
+                if !change.fields.iter().any(|field| field.name == "content") => {}
+            ("file" | "link", _) if files > MAX_TRACKED_FILES => planned::leave_open(path, &name),
+            ("file", _) if let Some(hash) = local_content_hash(ctx, change, words.as_ref()) => {
+                let contents = ctx.run.remotes.contents().clone();
+                planned::file_from(
+                    path,
+                    move || contents.bytes(&hash).map_err(|error| io::Error::other(error.summary)),
+                    secret,
+                );
+            }
+            ("file" | "link", _) => match content(ctx, target, path).await {
+                Some(content) => planned::file(path, content, secret),
+                None => planned::leave_open(path, &name),
+            },
+            _ if may_create_files(change) => {
+                words.iter().for_each(|words| planned::may_make(&name, &words.0))
+            }
+            _ => {}
+        }
+    }
+    if matches!(response.status, Status::Unknown(_)) {
+        words.iter().for_each(|words| planned::may_make(&name, &words.0));
+    }
+}
+
+/// Returns true if a change to some other kind of resource may also create files.
+fn may_create_files(change: &Change) -> bool {
+    change.action == Action::Run
+        || change.starts()
+        || matches!(change.kind.as_str(), "package" | "archive")
+}
+
+/// Returns the hash of a file's planned content if the controller already has that content, which
+/// avoids fetching it from each agent.
+fn local_content_hash(
+    ctx: &TaskContext<'_>,
+    change: &Change,
+    words: Option<&CommandWords>,
+) -> Option<String> {
+    let after = &change.fields.iter().find(|field| field.name == "content")?.after;
+    let (hash, size) = parse_shown_digest(after.as_str().filter(|_| !after.has_secret())?)?;
+    // For an existing file, a change may show only the part that differs.
+    let is_whole =
+        change.action == Action::Create || words.is_some_and(|words| words.0.contains(hash));
+    (is_whole && size <= MAX_CONTENT_BYTES.unsigned_abs() && ctx.run.remotes.contents().has(hash))
+        .then(|| hash.to_owned())
+}
+
+/// Reads a file's planned content from the agent's overlay. Returns `None` if it is unknown,
+/// unreadable or larger than `MAX_CONTENT_BYTES`.
+async fn content(ctx: &TaskContext<'_>, target: &Target, path: &Path) -> Option<Vec<u8>> {
+    let args = Map::from_iter([
+        ("src".into(), Value::str(path.to_str()?)),
+        ("_most".into(), Value::Int(MAX_CONTENT_BYTES + 1)),
+    ]);
+    let request =
+        Request { id: ctx.run.request_id(), module: "slurp".into(), args, ..Request::default() };
+    let response =
+        ctx.run.remotes.run(&target.connection, target.user.as_ref(), request).await.ok()?;
+    let content = STANDARD.decode(response.returns.get("content")?.as_str()?).ok()?;
+    (content.len() as i64 <= MAX_CONTENT_BYTES).then_some(content)
+}

@@ -1,0 +1,347 @@
+//! External modules, written in any language. They are read on the controller, sent to the host and
+//! run there.
+
+use super::check_mode::changes_host;
+use super::on_host;
+use crate::apply::context::TaskContext;
+use crate::apply::outcome::UNKNOWN_RESULT;
+use crate::apply::outcome::action_result::ActionResult;
+use crate::apply::run::redaction::Redactor;
+use crate::vars::HostScope;
+use crate::vars::prediction::{mark_dependent, must_not_execute};
+use language::diagnostic::{Diagnostic, Kind, Result};
+use language::files::unreadable;
+use language::plugins::stand_ins;
+use language::template::{Binding, Scope};
+use plan::compare::ARGUMENTS_FIELD;
+use plan::event::{Changed, Status};
+use playbook::library;
+use protocol::change::{Action, Change};
+use protocol::value::{Map, Value};
+use std::collections::BTreeMap;
+use std::io::{Cursor, Write};
+use std::path::{Path, PathBuf};
+
+/// Finds the source file of an external module.
+pub(crate) fn find(ctx: &TaskContext<'_>, scope: &HostScope, name: &str) -> Option<PathBuf> {
+    let folders: Vec<PathBuf> = scope
+        .search_path("library")
+        .into_iter()
+        .filter(|folder| folder.ends_with("library"))
+        .collect();
+    library::find_among(name, &folders, &ctx.task.path, &ctx.inherited.collections())
+}
+
+/// Detects from a module's source, as Ansible does, how it takes its arguments: `packed` (uses
+/// `module_utils`), `json` (binary or `WANT_JSON`), `inserted` (into its source) or `pairs`
+/// (`key=value`).
+fn kind(source: &[u8]) -> &'static str {
+    let holds = |text: &str| source.windows(text.len()).any(|window| window == text.as_bytes());
+    let imports = [
+        "from ansible.module_utils",
+        "import ansible.module_utils",
+        "from ansible_collections.",
+        "import ansible_collections.",
+    ];
+    if source.contains(&0) {
+        "json"
+    } else if imports.iter().any(|import| holds(import)) {
+        "packed"
+    } else if holds("<<INCLUDE_ANSIBLE_MODULE_JSON_ARGS>>") {
+        "inserted"
+    } else if holds("WANT_JSON") {
+        "json"
+    } else {
+        "pairs"
+    }
+}
+
+/// Runs the module at `path` on the task's host.
+pub(crate) async fn run(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    name: &str,
+    path: &Path,
+    args: Map,
+) -> Result<ActionResult> {
+    let source = language::files::inputs::read(path).map_err(|e| unreadable(path, &e))?;
+    let kind = kind(&source);
+    let name = library::plain_name(name);
+    let aware = (kind == "packed" || String::from_utf8_lossy(&source).contains("check_mode"))
+        && !must_not_execute();
+    let mut arguments = args;
+    if kind != "pairs" {
+        arguments.extend(internal_arguments(ctx, scope, name)?);
+    }
+    let contents = ctx.run.remotes.contents();
+    let mut call = Map::default();
+    call.insert("module".into(), name.into());
+    call.insert("arguments".into(), arguments.into());
+    call.insert("_kind".into(), kind.into());
+    call.insert("_aware".into(), Value::Bool(aware));
+    // With `ansible-playbook` options, a module without check mode support is reported as skipped.
+    call.insert("_plans".into(), Value::Bool(!ctx.run.live && !ctx.run.settings.lockstep));
+    if kind == "packed" {
+        let archive = pack(
+            library::installed().map(|ansible| ansible.package.as_path()),
+            path,
+            &String::from_utf8_lossy(&source),
+        )
+        .map_err(|e| {
+            Diagnostic::new(Kind::System, "cannot pack Ansible's Python library")
+                .note(e.to_string())
+        })?;
+        call.insert("_support".into(), contents.keep(archive).into());
+        if let Some(collection) = own_collection(path) {
+            let collection = collection.to_string_lossy().replace('/', ".");
+            call.insert(
+                "_package".into(),
+                format!("ansible_collections.{collection}.plugins.modules").into(),
+            );
+        }
+    }
+    call.insert("_blob".into(), contents.keep(source).into());
+    let python =
+        text(ctx, scope, "ansible_python_interpreter")?.or_else(|| ctx.run.more.python.clone());
+    if let Some(python) = python.filter(|python| !python.starts_with("auto")) {
+        call.insert("_interpreter".into(), python.into());
+    }
+    let planned_call = ctx.run.fleet.prediction.is_some().then(|| self::call(&call));
+    let mut done = on_host(ctx, scope, "foreign", call).await?;
+    register_secrets(ctx, &mut done);
+    if let Some(planned_call) = planned_call {
+        // The module did not run, so even the keys of its result are unknown.
+        if done.status == Status::Ok
+            && done.changes.iter().any(|change| change.action == Action::Run)
+        {
+            done.returns.clear();
+            done.returns.insert(UNKNOWN_RESULT.into(), Value::Bool(true));
+            done.changed = Changed::Unknown;
+        }
+        // Some collections detect check mode with a module instead of `ansible_check_mode`.
+        if let Some(check_mode @ Value::Bool(true)) = done
+            .returns
+            .get_mut("check_mode")
+            .filter(|_| ctx.inherited.nearest("check_mode").is_none())
+        {
+            *check_mode = Value::Bool(false);
+            mark_dependent();
+        }
+        done.changes
+            .iter_mut()
+            .for_each(|change| change.fields.extend(planned_call.fields.iter().cloned()));
+    }
+    if kind == "packed"
+        && library::installed().is_none()
+        && done.message.as_ref().is_some_and(|text| text.contains("'ansible"))
+    {
+        done.hint =
+            Some("install ansible-core on this machine: its whole library then goes along".into());
+    }
+    Ok(done)
+}
+
+/// Removes from a result the secrets that the module registered with `module_utils.secrets`, and
+/// registers them for redaction. Since ansible-core 2.22 they include the values of its `no_log`
+/// options, which the module no longer masks itself.
+pub(crate) fn register_secrets(ctx: &TaskContext<'_>, done: &mut ActionResult) {
+    if let Some(secrets) = done.returns.shift_remove("_ansible_new_secrets") {
+        ctx.run
+            .host_secrets
+            .register(ctx.host, &Redactor::of([&secrets.into_secret()], ctx.run.templates.vault()));
+    }
+}
+
+/// Returns the change that represents one call of an external module, given the arguments of the
+/// `foreign` module. Only the module can tell which of its arguments are secret, so a plan stores
+/// only their fingerprint.
+pub(crate) fn call(args: &Map) -> Change {
+    let module = args.get("module").map(ToString::to_string).unwrap_or_default();
+    let mut arguments = args.get("arguments").and_then(Value::as_map).cloned().unwrap_or_default();
+    arguments.retain(|name, _| !name.as_str().is_some_and(|name| name.starts_with("_ansible_")));
+    let text = Value::from(Value::from(arguments).revealed().to_json().to_string());
+    Change::new(Action::Run, "module", module).field(
+        ARGUMENTS_FIELD,
+        Value::Null,
+        text.into_secret(),
+    )
+}
+
+/// Returns a host variable as a string.
+fn text(ctx: &TaskContext<'_>, scope: &HostScope, name: &str) -> Result<Option<String>> {
+    Ok(match scope.lookup(name) {
+        Some(Binding::Value(value)) => Some(value),
+        Some(Binding::Source(node)) => Some(ctx.run.templates.value(&node, &scope.shared())?),
+        _ => None,
+    }
+    .filter(|value| value.first_unknown().is_none() && !matches!(value, Value::Null))
+    .map(|value| value.reveal().to_string()))
+}
+
+/// Returns the internal arguments that Ansible passes to every module.
+fn internal_arguments(ctx: &TaskContext<'_>, scope: &HostScope, name: &str) -> Result<Map> {
+    // Modules create files in this directory and then move them, so it must be on a disk filesystem
+    // that preserves file attributes.
+    let temporary = text(ctx, scope, "ansible_remote_tmp")?.unwrap_or_else(|| "/var/tmp".into());
+    let known: [(&str, Value); 10] = [
+        ("_ansible_remote_tmp", temporary.into()),
+        ("_ansible_check_mode", Value::Bool(!changes_host(ctx, scope)?)),
+        ("_ansible_no_log", Value::Bool(scope.hidden)),
+        ("_ansible_debug", Value::Bool(false)),
+        ("_ansible_diff", Value::Bool(true)),
+        ("_ansible_verbosity", Value::Int(0)),
+        ("_ansible_version", language::ANSIBLE_CORE_VERSION.into()),
+        ("_ansible_module_name", name.into()),
+        ("_ansible_syslog_facility", "LOG_USER".into()),
+        (
+            "_ansible_selinux_special_fs",
+            Value::list(["fuse", "nfs", "vboxsf", "ramfs", "9p", "vfat"].map(Value::str)),
+        ),
+    ];
+    Ok(known.into_iter().map(|(key, value)| (Value::str(key), value)).collect())
+}
+
+/// File contents, keyed by archive path.
+type Files = BTreeMap<PathBuf, Vec<u8>>;
+
+/// Builds a ZIP archive of Ansible's module library, the `module_utils` next to the module, and
+/// those of the collections that it imports. If Ansible is not installed, built-in replacements are
+/// used for the library.
+fn pack(package: Option<&Path>, module: &Path, source: &str) -> std::io::Result<Vec<u8>> {
+    let mut files = Files::new();
+    match package {
+        Some(package) => {
+            add_python_files(
+                &package.join("module_utils"),
+                Path::new("ansible/module_utils"),
+                &mut files,
+            )?;
+            files.insert("ansible/release.py".into(), std::fs::read(package.join("release.py"))?);
+        }
+        None => files.extend(stand_ins::all().filter(|(name, _)| name.starts_with("ansible")).map(
+            |(name, text)| {
+                let path = name.replace('.', "/");
+                let file = if stand_ins::is_package(name) {
+                    format!("{path}/__init__.py")
+                } else {
+                    format!("{path}.py")
+                };
+                (file.into(), text.as_bytes().to_vec())
+            },
+        )),
+    }
+    let beside = module.parent().and_then(Path::parent).map(|above| above.join("module_utils"));
+    if let Some(beside) = beside.filter(|folder| folder.is_dir()) {
+        add_python_files(&beside, Path::new("ansible/module_utils"), &mut files)?;
+    }
+    let roots = library::collections(module);
+    let mut pending = imported_collections(source);
+    pending.extend(own_collection(module));
+    let mut done: Vec<PathBuf> = Vec::new();
+    while let Some(collection) = pending.pop().filter(|_| done.len() < 20) {
+        if done.contains(&collection) {
+            continue;
+        }
+        let inner = Path::new("ansible_collections").join(&collection).join("plugins/module_utils");
+        if let Some(root) = roots.iter().find(|root| root.join(&inner).is_dir()) {
+            let before = files.len();
+            add_python_files(&root.join(&inner), &inner, &mut files)?;
+            if files.len() > before {
+                let texts = files
+                    .iter()
+                    .filter(|(name, _)| name.starts_with(&inner))
+                    .map(|(_, text)| String::from_utf8_lossy(text));
+                pending.extend(texts.flat_map(|text| imported_collections(&text)));
+            }
+        }
+        done.push(collection);
+    }
+    archive(&files)
+}
+
+/// Returns the `namespace/name` of each collection that the source imports.
+fn imported_collections(text: &str) -> Vec<PathBuf> {
+    let names = text.split("ansible_collections.").skip(1).filter_map(|rest| {
+        let mut parts = rest.split(|c: char| c != '_' && !c.is_ascii_alphanumeric());
+        Some(Path::new(parts.next()?).join(parts.next()?))
+    });
+    names.collect()
+}
+
+/// Returns the `namespace/name` of the collection that contains a module's file.
+fn own_collection(module: &Path) -> Option<PathBuf> {
+    playbook::library::collection_of(module)
+        .map(|(namespace, name)| Path::new(&namespace).join(name))
+}
+
+/// Reads all `.py` files under `folder` into `files`, under the archive path `inner`.
+fn add_python_files(folder: &Path, inner: &Path, files: &mut Files) -> std::io::Result<()> {
+    for entry in std::fs::read_dir(folder)? {
+        let path = entry?.path();
+        let name = inner.join(path.file_name().unwrap_or_default());
+        if path.is_dir() {
+            add_python_files(&path, &name, files)?;
+        } else if path.extension().is_some_and(|ending| ending == "py") {
+            files.insert(name, std::fs::read(path)?);
+        }
+    }
+    Ok(())
+}
+
+/// Returns a reproducible ZIP archive of the files, with an empty `__init__.py` in every directory
+/// that lacks one.
+fn archive(files: &Files) -> std::io::Result<Vec<u8>> {
+    // The same files must produce the same bytes, so that each host downloads the archive only
+    // once.
+    let options =
+        zip::write::SimpleFileOptions::default().last_modified_time(zip::DateTime::default());
+    let mut zip = zip::ZipWriter::new(Cursor::new(Vec::new()));
+    let mut folders: Vec<PathBuf> =
+        files.keys().flat_map(|name| name.ancestors().skip(1).map(Path::to_path_buf)).collect();
+    folders.sort();
+    folders.dedup();
+    let inits = folders
+        .iter()
+        .filter(|folder| !folder.as_os_str().is_empty())
+        .map(|folder| folder.join("__init__.py"));
+    for init in inits.filter(|init| !files.contains_key(init)) {
+        zip.start_file(init.to_string_lossy(), options)?;
+    }
+    for (name, text) in files {
+        zip.start_file(name.to_string_lossy(), options)?;
+        zip.write_all(text)?;
+    }
+    Ok(zip.finish()?.into_inner())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn tells_kinds_apart() {
+        for (source, expected) in [
+            (
+                &b"#!/usr/bin/python\nfrom ansible.module_utils.basic import AnsibleModule\n"[..],
+                "packed",
+            ),
+            (b"#!/usr/bin/perl\n# WANT_JSON\n", "json"),
+            (b"\x7fELF\0", "json"),
+            (b"#!/bin/sh\nx='<<INCLUDE_ANSIBLE_MODULE_JSON_ARGS>>'\n", "inserted"),
+            (b"#!/bin/sh\n. $1\n", "pairs"),
+        ] {
+            assert_eq!(kind(source), expected);
+        }
+    }
+
+    #[test]
+    fn names_collections() {
+        let text = "from ansible_collections.community.general.plugins.module_utils.x import y\nimport ansible_collections.a.b_c";
+        assert_eq!(
+            imported_collections(text),
+            [Path::new("community/general"), Path::new("a/b_c")]
+        );
+        let module = Path::new("/c/ansible_collections/ns/col/plugins/modules/m.py");
+        assert_eq!(own_collection(module), Some("ns/col".into()));
+    }
+}

@@ -1,0 +1,423 @@
+//! Builds a request to a host, sends it when allowed, and processes the response.
+
+use super::check_mode::may_change;
+use super::environment::environment;
+use super::{COVERED, GAPS, controller_files, external, journal, revert_after};
+use crate::apply::context::TaskContext;
+use crate::apply::context::probes::Probe;
+use crate::apply::context::review::Attempt;
+use crate::apply::run::connection_options::Target;
+use crate::apply::run::package_tasks::is_resolved_ahead;
+use crate::apply::run::records::ledger::declarer;
+use crate::apply::run::redaction::Redactor;
+use crate::apply::run::review::Reviewer;
+use crate::vars::HostScope;
+use crate::vars::prediction::mark_dependent;
+use contract::module::{Effects, Module};
+use host::ledger::{self, TaskSecrets};
+use host::processes::background::STARTER;
+use language::diagnostic::{Diagnostic, Kind, Result};
+use language::yaml::Data;
+use plan::event::Event;
+use protocol::arguments::FromValue;
+use protocol::change::{Action, Change};
+use protocol::messages::{Request, Response, Status, Step};
+use protocol::review::{OUTDATED_PROBES_ARGUMENT, Review};
+use protocol::value::{Map, Value};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use transport::ConnectionKind;
+
+/// Returns the playbook directory as the working directory if the task runs on the controller.
+/// Otherwise returns `None`, which means the login directory.
+pub(crate) fn folder(ctx: &TaskContext<'_>, target: &Target) -> Option<PathBuf> {
+    let is_local = matches!(target.connection.kind, ConnectionKind::Local);
+    // The directory is empty if the playbook was given as a bare file name.
+    is_local
+        .then(|| std::path::absolute(Path::new(".").join(&ctx.batch.instance.dir)).ok())
+        .flatten()
+}
+
+/// Sends a module call to the host and waits for the response.
+pub(crate) async fn send(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    target: &Target,
+    module: &str,
+    mut args: Map,
+) -> Result<Response> {
+    let covered = args.shift_remove(COVERED);
+    let step = journal::step(ctx, scope, module, &args)?;
+    args.extend(covered.map(|text| (COVERED.into(), text)));
+    let executes_in_plan =
+        ctx.run.fleet.prediction.is_some() && target.user.is_some() && may_change(ctx, scope)?;
+    let args_to_simulate = executes_in_plan.then(|| args.clone());
+    match (send_as(ctx, scope, target, module, args, step).await, args_to_simulate) {
+        // An earlier task may create the user. Check mode would fail here, so the task is only
+        // simulated.
+        (Err(error), Some(args)) if error.kind == Kind::NoUser => {
+            mark_dependent();
+            Box::pin(send_as(ctx, scope, target, module, args, None)).await
+        }
+        (response, _) => response,
+    }
+}
+
+/// In these modules' paths, `~` is the home directory of the user that the task runs as, regardless
+/// of its `environment`.
+const MODULES_IGNORING_HOME: [&str; 5] = ["assemble", "copy", "fetch", "template", "unarchive"];
+
+/// Sends a module call with the given journal entry (`None` for none), and returns the response
+/// with secrets redacted.
+pub(crate) async fn send_as(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    target: &Target,
+    module: &str,
+    mut args: Map,
+    step: Option<Box<Step>>,
+) -> Result<Response> {
+    let covered_text = args.shift_remove(COVERED).map(|text| text.to_string());
+    let gaps = args.shift_remove(GAPS);
+    let has_secret_gaps = gaps.as_ref().is_some_and(Value::has_secret);
+    let gaps = gaps.map(|what| what.reveal().to_string());
+    let mut step = ctx.run.journal.met(step);
+    report_escalation(ctx, target)?;
+    let timeout = ctx.time_limit(scope)?.map_or(0, |limit| limit.as_secs());
+    // An external module's arguments determine whether it may change anything.
+    let only =
+        ctx.selected_on(target).map(|only| if module == "foreign" { Vec::new() } else { only });
+    // Rendered first, because a plan does not execute a task whose environment depends on
+    // `ansible_check_mode`.
+    let (mut environment, hidden) = environment(ctx, scope)?;
+    // Even with `check_mode: false`, a plan gains nothing from running these for real, and they
+    // would miss the changes of earlier tasks.
+    let is_simulated =
+        ctx.run.fleet.prediction.is_some() && (module == "tempfile" || reads_own_host(module));
+    let live = may_change(ctx, scope)? && !(module == "foreign" && only.is_some()) && !is_simulated;
+    if MODULES_IGNORING_HOME.contains(&module) {
+        environment.retain(|(name, _)| name != "HOME");
+    }
+    // Even a plan must record declarations, in order to find orphans and conflicts with other
+    // projects.
+    let recorded = if ctx.run.live {
+        live
+    } else {
+        !ctx.run.settings.forgetful && ctx.flag("check_mode").is_ok_and(|checks| !checks)
+    };
+    let record = if recorded {
+        journal::record(ctx, module, &args, scope.hidden || !hidden.is_empty())
+    } else {
+        None
+    };
+    let covered = Arc::new(Redactor::of_task(&args, &hidden, ctx.run.templates.vault()));
+    if !scope.hidden {
+        ctx.run.host_secrets.keep_values(
+            ctx.host,
+            &Redactor::of_parts(args.values().chain(&hidden), ctx.run.templates.vault()),
+        );
+    }
+    let may_declare = !ctx.name.handler
+        && !modules::registry::only_reads(module)
+        && !ledger::declares_nothing(module);
+    let is_recorded = record.is_some() && module != STARTER;
+    if may_declare && is_recorded {
+        ctx.run.ledger_use.note_task(ctx.host, &ctx.name.name, target);
+    }
+    let secret = scope.hidden || has_secret_gaps || args.values().any(Value::has_secret);
+    let guard = revert_after::wanted(ctx, scope)?;
+    let looks = !live
+        && ctx
+            .task
+            .changed_when
+            .as_ref()
+            .is_some_and(|node| matches!(node.data(), Data::Bool(false)));
+    let words = if ctx.run.live || live || looks {
+        None
+    } else {
+        controller_files::CommandWords::of(target, module, &args)
+    };
+    let reviewer = if live { reviewer(ctx, scope, module, &args, &covered) } else { None };
+    let mut request = Box::new(Request {
+        id: ctx.run.request_id(),
+        module: module.to_string(),
+        args: args.into_iter().map(|(k, v)| (k, v.revealed())).collect(),
+        live,
+        fresh: !live && (ctx.run.live || ctx.run.settings.forgetful),
+        declarer: declarer(ctx.host, &ctx.name.name, module, &ctx.name.place),
+        first: !ctx.run.live && ctx.run.progress.is_at_start(),
+        aside: live && !ctx.run.live,
+        looks,
+        environment,
+        folder: folder(ctx, target),
+        timeout,
+        owes: if live { ctx.owed_handlers(scope, step.step().is_some()) } else { Vec::new() },
+        record,
+        secret,
+        unseen: ctx.task.register.is_none()
+            && !ctx.task.reads_own_results
+            && !ctx.run.observer.is_curious(),
+        only,
+        // A task with `revert_after` already has its own guard.
+        access: if (live || !ctx.run.live) && guard.is_none() {
+            ctx.access(scope, &target.connection)?
+        } else {
+            None
+        },
+        guard,
+        step: step.step(),
+        gaps,
+        covered: covered_text,
+        ..Request::default()
+    });
+    if request.record.as_ref().is_some_and(|record| record.secret) {
+        TaskSecrets::attach(&mut request, covered.texts(), scope.hidden);
+    }
+    let throttle = throttle(ctx, scope)?;
+    let _turn = match &throttle {
+        Some(semaphore) => semaphore.acquire().await.ok(),
+        None => None,
+    };
+    let _offered = (!ctx.run.live
+        && !live
+        && !ctx.run.more.lockstep
+        && is_resolved_ahead(module, ctx.inherited))
+    .then(|| {
+        let (run, host, module) = (ctx.run.clone(), ctx.host.to_owned(), module.to_owned());
+        ctx.run.remotes.later_packages().offer(request.id, move || {
+            run.package_tasks.guess(&run.fleet, &run.templates, &host, &module)
+        })
+    });
+    let sent = match reviewer {
+        Some(reviewer) => {
+            let subject = ctx
+                .task
+                .looped
+                .as_ref()
+                .and_then(|_| Attempt::current())
+                .map(|attempt| attempt.subject);
+            reviewer.restrict(&mut request, subject.as_deref());
+            Box::pin(
+                reviewer
+                    .supervise(request.id, exchange(ctx, scope, target, request), || ctx.start()),
+            )
+            .await
+        }
+        None => exchange(ctx, scope, target, request).await,
+    };
+    match &sent {
+        Ok(response) if !matches!(response.status, Status::Refused) => {
+            step.take()
+                .into_iter()
+                .for_each(|step| ctx.run.journal.heed(step, target, module, response));
+        }
+        Err(error) if error.kind != Kind::Unknown => {
+            drop(step.take());
+            ctx.run.check_lost(&target.connection.host, error);
+        }
+        // The request was sent too early and will be sent again.
+        _ => {}
+    }
+    // The host records nothing for a task that fails, runs in check mode or runs in the background,
+    // even if the run continues.
+    let has_failed = match &sent {
+        Ok(response) => matches!(response.status, Status::Failed(_) | Status::Unknown(_)),
+        Err(error) => error.kind != Kind::Unknown,
+    };
+    // The delegate may be the same machine. Its ledger then contains the task although the host's
+    // own agent did not run it.
+    if may_declare && (has_failed || !is_recorded || target.connection.host != ctx.host) {
+        ctx.note_unevaluated();
+    }
+    let mut response = sent?;
+    if !ctx.run.live && !live {
+        controller_files::heed(ctx, target, words, secret, &response).await;
+    }
+    if live && ctx.run.fleet.prediction.is_some() {
+        response
+            .changes
+            .iter_mut()
+            .filter(|change| change.action != Action::Run)
+            .for_each(mark_as_made_by_plan);
+    }
+    if response.access {
+        ctx.run.access_changes.note(&target.connection, target.user.as_ref());
+    }
+    covered.cover(&mut response);
+    // The values of a `no_log` task may legitimately appear elsewhere.
+    if !scope.hidden && !response.changes.is_empty() {
+        ctx.run.host_secrets.keep(ctx.host, &covered);
+    }
+    Ok(response)
+}
+
+/// Marks a change that a `check_mode: false` task actually made during the plan. The apply may find
+/// nothing left to do.
+fn mark_as_made_by_plan(change: &mut Change) {
+    const BY: &str = "the plan itself (`check_mode: false`)";
+    change.fields.iter_mut().for_each(|field| field.before = Value::unknown(BY));
+    change.brought_by = Some(BY.into());
+}
+
+/// Returns true if a module only reads the state of its host.
+fn reads_own_host(module: &str) -> bool {
+    let is_local = |module: &Module| module.effects == Effects::Local || module.tells_facts;
+    modules::registry::only_reads(module) && modules::registry::find(module).is_some_and(is_local)
+}
+
+/// Returns the reviewer that restricts a live request, or `None` if the request needs no approval.
+fn reviewer<'a>(
+    ctx: &'a TaskContext<'_>,
+    scope: &HostScope,
+    module: &str,
+    args: &Map,
+    redactor: &Arc<Redactor>,
+) -> Option<Reviewer<'a>> {
+    if modules::registry::only_reads(module) || module == "async_status" {
+        return None;
+    }
+    let mut reviewer = ctx.reviewer(scope)?;
+    reviewer.redactors.insert(0, redactor.clone());
+    let (module, args) = match args
+        .get("module")
+        .and_then(Value::as_str)
+        .zip(args.get("args").and_then(Value::as_map))
+    {
+        Some(job) if module == STARTER => job,
+        _ => (module, args),
+    };
+    // An external module is approved as a whole. If the plan does not list it, the agent first runs
+    // it in check mode.
+    let is_listed = |call| {
+        reviewer
+            .as_planned(vec![call])
+            .changes
+            .iter()
+            .any(|call| reviewer.review().lists_external_module(call))
+    };
+    if module == "foreign" && is_listed(external::call(args)) {
+        return None;
+    }
+    Some(reviewer)
+}
+
+/// Sends the request as soon as allowed, and accepts the response once all earlier steps have
+/// finished.
+async fn exchange(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    target: &Target,
+    mut request: Box<Request>,
+) -> Result<Response> {
+    let too_early = || Box::new(Diagnostic::new(Kind::Unknown, "what comes before is not over"));
+    if let Some(guard) = request.guard.clone().filter(|_| request.live) {
+        if !ctx.start().await {
+            return Err(too_early());
+        }
+        let _slot = ctx.slot.permit(&ctx.run.forks).await;
+        return Box::pin(revert_after::run(ctx, target, *request, &guard)).await;
+    }
+    let safe = ctx.may_release_next();
+    if !ctx.may_send(scope) {
+        return Err(too_early());
+    }
+    let asking = ctx.sending.lock().await;
+    ctx.slot.wait_for_route(&target.connection, target.user.as_ref(), &request).await;
+    let permit = ctx.slot.permit(&ctx.run.forks).await;
+    // Decide this before calling `may_send`, which accounts for every earlier change once the turn
+    // is open.
+    let is_probe = request.live && ctx.may_only_probe();
+    if !ctx.may_send(scope) {
+        return Err(too_early());
+    }
+    let probe = is_probe.then(|| ctx.probes.begin());
+    if is_probe {
+        Review::read_only().attach_to(&mut request);
+    }
+    let is_live = request.live;
+    if is_live
+        && request.step.as_ref().is_some_and(|step| step.resumes)
+        && ctx.slot.earlier_changes() > 0
+    {
+        request.args.insert(OUTDATED_PROBES_ARGUMENT.into(), Value::Bool(true));
+    }
+    // Without a queue position, the agent neither resolves packages ahead of time nor reuses cached
+    // query results.
+    request.turn =
+        (target.delegate.is_none() && !ctx.run.more.lockstep).then(|| ctx.queue_position());
+    tracing::debug!(host = ctx.host, task = %ctx.task.place, read_only_probe = is_probe, "releasing a task to its host");
+    let asked = ctx.run.remotes.ask(&target.connection, target.user.as_ref(), request).await;
+    if let Ok(asked) = &asked {
+        scope.pending.iter().for_each(|pending| pending.set_sent());
+        ctx.slot.set_remote(target.delegate.is_none() && !asked.here);
+        ctx.item_sent(safe);
+    }
+    drop(asking);
+    let answer = async {
+        let response = match asked {
+            Ok(asked) => asked.answer().await,
+            Err(error) => Err(error),
+        };
+        // Release the permit before the step commits. Otherwise hosts waiting for their turn would
+        // stop the others from reaching it.
+        drop(permit);
+        probe
+            .into_iter()
+            .filter(|_| !matches!(response, Ok(Response { status: Status::Refused, .. })))
+            .for_each(Probe::pass);
+        response
+    };
+    let (has_started, response) = futures::join!(ctx.start(), answer);
+    if !has_started {
+        return Err(too_early());
+    }
+    match &response {
+        Ok(Response { status: Status::Refused, .. }) => ctx.set_refused(),
+        Ok(Response { status: Status::Failed(_), .. }) | Err(_) => {
+            tracing::debug!(host = ctx.host, task = %ctx.task.place, "the request failed; rolling back later speculative tasks");
+            ctx.slot.roll_back_later();
+        }
+        Ok(_) => {}
+    }
+    let is_unchanged = matches!(&response, Ok(response) if response.changes.is_empty() && !matches!(response.status, Status::Failed(_)));
+    if ctx.run.live && is_live && !is_probe && !is_unchanged {
+        ctx.slot.note_change();
+    }
+    response
+}
+
+/// With `-vvv`, prints the privilege escalation command.
+fn report_escalation(ctx: &TaskContext<'_>, target: &Target) -> Result<()> {
+    if let Some(user) = target.user.as_ref().filter(|_| ctx.run.fleet.options.verbosity > 2) {
+        let line = remote::escalation::Escalation::new(ctx.host, user)?.line();
+        let text = format!("<{}> EXEC {line}", ctx.host);
+        ctx.run.observer.observe(&Event::Message { host: ctx.host.to_string(), text });
+    }
+    Ok(())
+}
+
+/// Returns the semaphore for `throttle`, which limits how many hosts run the task at once.
+pub(crate) fn throttle(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+) -> Result<Option<Arc<tokio::sync::Semaphore>>> {
+    let Some(node) = ctx.inherited.nearest("throttle") else { return Ok(None) };
+    let value = ctx.keyword(node, "throttle", scope).map_err(|e| {
+        let said = format!("Failed to convert the throttle value to an integer: {}", e.words());
+        Box::new(e.said(said))
+    })?;
+    let most = f64::from_value(&value).map_err(|why| {
+        let said = format!("Failed to convert the throttle value to an integer: invalid literal for int() with base 10: '{value}'");
+        Box::new(Diagnostic::input(format!("`throttle` {why}")).at(node.place()).said(said))
+    })? as usize;
+    if most == 0 {
+        return Ok(None);
+    }
+    let mut throttles = language::locks::lock(&ctx.run.throttles);
+    Ok(Some(
+        throttles
+            .entry(ctx.name.id)
+            .or_insert_with(|| Arc::new(tokio::sync::Semaphore::new(most)))
+            .clone(),
+    ))
+}

@@ -1,0 +1,182 @@
+//! `revert_after`: protects against changes that lock `engine` out. The host schedules a rollback
+//! of the change, which runs unless `engine` logs in over a new connection and cancels it.
+
+use crate::apply::context::TaskContext;
+use crate::apply::run::connection_options::Target;
+use crate::vars::HostScope;
+use host::RollbackState;
+use language::diagnostic::{Diagnostic, Kind, Result};
+use language::yaml::Data;
+use plan::event::Event;
+use protocol::messages::{Request, Response, RollbackTimer};
+use std::time::{Duration, Instant};
+
+/// The delay between connection attempts.
+const RETRY_INTERVAL: Duration = Duration::from_secs(1);
+/// The timeout for each attempt.
+const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(20);
+/// How long to wait for a host to become reachable after its rollback is due.
+const ROLLBACK_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// Returns a task's rollback timer, from its own `revert_after`, an enclosing block's, or for a
+/// handler the notifying task's. Returns `None` if it needs none.
+pub(crate) fn wanted(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<Option<RollbackTimer>> {
+    let Some((value, node)) = ctx.given("revert_after", scope)? else {
+        let guard = ctx.handler.and_then(|number| ctx.run.progress.guard_of(ctx.host, number));
+        return Ok(guard.map(|guard| RollbackTimer { again: true, ..guard }));
+    };
+    // A task that changes nothing needs no guard.
+    if ctx.task.changed_when.as_ref().is_some_and(|node| matches!(node.data(), Data::Bool(false))) {
+        return Ok(None);
+    }
+    let text = value.reveal().to_string();
+    let Some(seconds) = seconds(&text) else {
+        let error = Diagnostic::input(format!("`revert_after` must be a time, not `{text}`"))
+            .at(node.place());
+        return Err(Box::new(error.hint("write seconds or minutes: `60s`, `2m`")));
+    };
+    if let Some(background) = &ctx.task.background {
+        return Err(Box::new(
+            Diagnostic::input("`revert_after` cannot guard a task in the background")
+                .at(background.place()),
+        ));
+    }
+    let place = node.place();
+    let id = format!(
+        "{} {}:{}:{}",
+        ctx.run.started.id(),
+        place.source.path().display(),
+        place.line,
+        place.column
+    );
+    Ok(Some(RollbackTimer { id, seconds, again: ctx.name.handler }))
+}
+
+/// Parses a positive duration such as `60`, `60s`, `2m` or `2min` into seconds.
+fn seconds(text: &str) -> Option<u64> {
+    let text = text.trim();
+    let (number, unit) =
+        text.split_at(text.find(|c: char| !c.is_ascii_digit()).unwrap_or(text.len()));
+    let factor = match unit.trim() {
+        "" | "s" => 1,
+        "m" | "min" => 60,
+        _ => return None,
+    };
+    number.parse::<u64>().ok().filter(|n| *n > 0).and_then(|n| n.checked_mul(factor))
+}
+
+/// Sends a request under a rollback timer, and cancels the timer if a new connection to the host
+/// succeeds. Fails if the host has rolled the change back or stays unreachable.
+pub(crate) async fn run(
+    ctx: &TaskContext<'_>,
+    target: &Target,
+    request: Request,
+    guard: &RollbackTimer,
+) -> Result<Response> {
+    let (remotes, user) = (&ctx.run.remotes, target.user.as_ref());
+    let patience = Duration::from_secs(guard.seconds);
+    let anew = target.connection.anew();
+    let look = async |disarm: bool| {
+        let found = tokio::time::timeout(
+            ATTEMPT_TIMEOUT,
+            remotes.look_at_guard(&anew, user, &guard.id, disarm),
+        )
+        .await;
+        // Each check needs a new connection, unless the host is the controller.
+        if anew != target.connection {
+            remotes.reset(&anew).await;
+        }
+        found.ok().and_then(Result::ok)
+    };
+    let mut running = Box::pin(remotes.run(&target.connection, user, request));
+    let answer = loop {
+        // If the change has cut the connection, neither a response nor an error may ever arrive.
+        match tokio::time::timeout(patience, &mut running).await {
+            Ok(Ok(response)) if !response.guarded => return Ok(response),
+            Ok(Ok(response)) => break Some(response),
+            Ok(Err(error)) if error.kind != Kind::Unreachable => return Err(error),
+            Ok(Err(_)) => break None,
+            // If a new connection succeeds, the change is just slow, so keep waiting.
+            Err(_) => match look(false).await {
+                Some(RollbackState::PutBack(what)) => {
+                    return Err(rolled_back_error(ctx, guard, &what));
+                }
+                Some(_) => {}
+                None => break None,
+            },
+        }
+    };
+    drop(running);
+    let began = Instant::now();
+    if let Some(response) = answer {
+        while began.elapsed() < patience {
+            match look(true).await {
+                Some(RollbackState::PutBack(what)) => {
+                    return Err(rolled_back_error(ctx, guard, &what));
+                }
+                Some(_) => return Ok(response),
+                None => tokio::time::sleep(RETRY_INTERVAL).await,
+            }
+        }
+    }
+    let text = format!(
+        "does not answer since the change; it puts back what was there after {} s",
+        guard.seconds
+    );
+    ctx.run.observer.observe(&Event::Message { host: ctx.host.to_string(), text });
+    // The old connection may hang.
+    let _ = tokio::time::timeout(ATTEMPT_TIMEOUT, remotes.reset(&target.connection)).await;
+    while began.elapsed() < patience + ROLLBACK_TIMEOUT {
+        match look(false).await {
+            Some(RollbackState::PutBack(what)) => return Err(rolled_back_error(ctx, guard, &what)),
+            _ => tokio::time::sleep(RETRY_INTERVAL).await,
+        }
+    }
+    let error = Diagnostic::new(
+        Kind::Unreachable,
+        format!("{} cannot be reached since the change", ctx.host),
+    );
+    let error = error.note(format!("it was to put back what was there after {} s", guard.seconds));
+    Err(Box::new(error.hint(
+        "`guards` in /var/lib/engine on the host has what was kept, and the script `put-back`",
+    )))
+}
+
+/// Returns the error for a host that could not be reached in time and rolled back `what`.
+fn rolled_back_error(
+    ctx: &TaskContext<'_>,
+    guard: &RollbackTimer,
+    what: &[String],
+) -> Box<Diagnostic> {
+    let summary = format!(
+        "{} could not be reached anew within {} s of the change, and put back what was there",
+        ctx.host, guard.seconds
+    );
+    let error = what
+        .iter()
+        .fold(Diagnostic::new(Kind::Failed, summary).at(&ctx.task.place), |error, what| {
+            error.note(format!("as before: {what}"))
+        });
+    Box::new(error.hint("does the change let ssh in, from here?"))
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::apply::module::revert_after::seconds;
+
+    #[test]
+    fn times() {
+        for (text, expected) in [
+            ("60s", Some(60)),
+            ("45", Some(45)),
+            ("2m", Some(120)),
+            ("0", None),
+            ("1h", None),
+            ("s", None),
+            ("", None),
+        ] {
+            assert_eq!(seconds(text), expected, "{text}");
+        }
+        assert_eq!(seconds("999999999999999999m"), None);
+    }
+}

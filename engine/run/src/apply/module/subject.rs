@@ -1,0 +1,94 @@
+//! What a task acts on: a path, a name or a command line. A plan shows this for a task that is
+//! known only after apply, and the apply allows the task only for the same subject.
+
+use crate::apply::context::TaskContext;
+use crate::apply::outcome::action_result::ActionResult;
+use crate::vars::HostScope;
+use language::yaml::Node;
+use plan::event::Status;
+use playbook::controller_actions::{self, Trait};
+use protocol::change::{Action, Change};
+use protocol::value::{GAP, Map, Value};
+
+/// The arguments that may name the subject, in order of preference.
+const SUBJECT_ARGUMENTS: [&str; 9] =
+    ["path", "dest", "name", "pkg", "url", "src", "_raw_params", "cmd", "argv"];
+
+/// Returns only the argument that names the subject.
+pub(crate) fn arguments(args: &Map) -> Map {
+    SUBJECT_ARGUMENTS
+        .iter()
+        .find_map(|name| args.get_key_value(*name))
+        .map(|(name, value)| (name.clone(), value.clone()))
+        .into_iter()
+        .collect()
+}
+
+/// Returns the subject of a task with these arguments, with placeholders for its unknown and secret
+/// parts. It is empty if no argument names one.
+pub(crate) fn of(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) -> String {
+    let Some((name, value)) =
+        SUBJECT_ARGUMENTS.iter().find_map(|name| Some((*name, args.get(*name)?)))
+    else {
+        return String::new();
+    };
+    if value.first_unknown().is_none() {
+        return value.redacted().to_string();
+    }
+    let partly_known =
+        written(ctx, name).and_then(|node| ctx.run.templates.sketch(node, &scope.shared()));
+    partly_known.unwrap_or_else(|| GAP.to_owned())
+}
+
+/// Renders only the argument that names the subject, for a task whose other arguments cannot be
+/// rendered.
+pub(crate) fn render_arguments(ctx: &TaskContext<'_>, scope: &HostScope) -> Map {
+    let Some((name, node)) =
+        SUBJECT_ARGUMENTS.iter().find_map(|name| Some((*name, written(ctx, name)?)))
+    else {
+        return Map::default();
+    };
+    // Whatever is undefined now may be defined if the task runs.
+    let value =
+        ctx.run.templates.value(node, &scope.shared()).unwrap_or_else(|_| Value::unknown(name));
+    Map::from_iter([(name.into(), value)])
+}
+
+/// Returns an argument as it is written in the playbook.
+pub(super) fn written<'a>(ctx: &'a TaskContext<'_>, name: &str) -> Option<&'a Node> {
+    let action = &ctx.task.action;
+    let free_form = action.free_form.as_ref().filter(|_| name == "_raw_params");
+    free_form.or_else(|| action.args.iter().find(|(key, _)| key == name).map(|(_, node)| node))
+}
+
+/// Returns the change that a plan shows for a task that it cannot examine.
+pub(crate) fn change(ctx: &TaskContext<'_>, scope: &HostScope, module: &str, args: &Map) -> Change {
+    Change::new(Action::Run, module, of(ctx, scope, args))
+}
+
+/// Returns true if tasks that use this module may change a host.
+pub(crate) fn may_change_host(module: &str) -> bool {
+    !modules::registry::only_reads(module) && !controller_actions::has(module, Trait::ChangesNoHost)
+}
+
+/// Adds the subject to the changes of a result that is known only after apply.
+pub(crate) fn name_if_unknown(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    module: &str,
+    args: &Map,
+    mut done: ActionResult,
+) -> ActionResult {
+    if done.status == Status::Unknown && may_change_host(module) {
+        let subject = change(ctx, scope, module, args);
+        // The subject replaces an action plugin's name, and a command line that differs only in
+        // quoting.
+        done.changes.retain(|change| {
+            change.kind != "action" && (change.kind != "command" || subject.name.is_empty())
+        });
+        if !done.changes.iter().any(|change| change.name == subject.name) {
+            done.changes.push(subject);
+        }
+    }
+    done
+}

@@ -1,0 +1,95 @@
+//! Resolves the host and user that a task runs as. `delegate_to` selects another host.
+
+use crate::apply::context::TaskContext;
+use crate::apply::run::connection_options;
+use crate::apply::run::connection_options::{ConnectionOptions, Target};
+use crate::graph::check::has_template;
+use crate::vars::HostScope;
+use language::diagnostic::{Diagnostic, Result};
+use protocol::value::{Map, Value};
+use transport::{Connection, ConnectionKind};
+
+/// Resolves where a task runs: the connection to its host or its `delegate_to` host, and the
+/// `become` user.
+pub(crate) fn target(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<Target> {
+    let delegate = delegate(ctx, scope)?;
+    let elsewhere = delegate.as_ref().map(|name| scope.elsewhere(name));
+    let reach =
+        ConnectionOptions::new(ctx.run, scope, elsewhere.as_ref().unwrap_or(scope), ctx.inherited);
+    let connection =
+        reach.connection().map_err(|e| match ctx.inherited.nearest("delegate_to") {
+            Some(node) => Box::new(e.at(node.place())),
+            None => e,
+        })?;
+    let delegate = delegate.filter(|name| name != ctx.host);
+    Ok(Target { connection, user: reach.user()?, delegate })
+}
+
+/// The controller, as the user who runs `engine`.
+pub(crate) fn here() -> Target {
+    Target {
+        connection: Connection { host: "localhost".into(), kind: ConnectionKind::Local },
+        user: None,
+        delegate: None,
+    }
+}
+
+/// The variables that describe the connection to a delegate.
+const DELEGATE_VARIABLES: [&str; 7] = [
+    "inventory_hostname",
+    "ansible_host",
+    "ansible_user",
+    "ansible_port",
+    "ansible_connection",
+    "ansible_ssh_host",
+    "ansible_ssh_port",
+];
+
+/// Adds `ansible_delegated_vars`, which describes the connection to the delegate.
+pub(crate) fn with_delegated_vars(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<HostScope> {
+    let Some(name) = delegate(ctx, scope)? else { return Ok(scope.clone()) };
+    let other = scope.elsewhere(&name);
+    let mut vars = Map::default();
+    for variable in DELEGATE_VARIABLES {
+        // An error in one of these variables only matters if it is used.
+        if let Ok(Some(value)) = connection_options::variable(ctx.run, &other, variable) {
+            vars.insert(variable.into(), value);
+        }
+    }
+    vars.entry("ansible_host".into()).or_insert_with(|| Value::str(&name));
+    let locals = Map::from_iter([(
+        Value::from("ansible_delegated_vars"),
+        Value::map([(name, Value::from(vars))]),
+    )]);
+    Ok(scope.with_locals(locals))
+}
+
+/// Returns the host that the task is delegated to, if any.
+pub(crate) fn delegate(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<Option<String>> {
+    match ctx.inherited.nearest("delegate_to") {
+        _ if ctx.task.action.local => Ok(Some("localhost".to_string())),
+        Some(node) => {
+            let value = ctx.keyword(node, "delegate_to", &scope.as_told())?;
+            Ok(Some(value.reveal().to_string())
+                .filter(|v| v != language::template::OMIT && !v.is_empty()))
+        }
+        None => Ok(None),
+    }
+}
+
+/// Returns the delegate if `delegate_facts` assigns the task's facts to it.
+pub(crate) fn facts_owner(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<Option<String>> {
+    if ctx.flag("delegate_facts")? { delegate(ctx, scope) } else { Ok(None) }
+}
+
+/// Returns an error if the `delegate_to` template renders as empty. This is checked before the
+/// task's condition is evaluated.
+pub(crate) fn empty_delegate(ctx: &TaskContext<'_>, scope: &HostScope) -> Option<Diagnostic> {
+    let node = ctx.inherited.nearest("delegate_to").filter(|node| has_template(node))?;
+    let value = ctx.run.templates.value(node, &scope.shared()).ok()?;
+    let error =
+        || Diagnostic::input("`delegate_to` names no host: its template is empty").at(node.place());
+    let words = || format!("Empty hostname produced from delegate_to: \"{}\"", node.raw());
+    (value.as_str() == Some(""))
+        .then(|| error().said(words()).hint("use `default(omit)` to keep the task on its own host"))
+}

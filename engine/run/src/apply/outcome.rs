@@ -1,0 +1,525 @@
+//! The outcome of a task: the value that it registers, and the engine's metadata about it.
+
+pub(crate) mod action_result;
+pub(crate) mod diff;
+pub(crate) mod hidden_names;
+pub(crate) mod output_limit;
+
+use crate::vars::UncertainNames;
+use action_result::{ActionResult, FactOwner};
+use language::diagnostic::{Diagnostic, Kind};
+use language::vault::{REDACTED, Redaction};
+use language::yaml::Node;
+use plan::event::{Changed, FAILED_WHEN, Status, TaskResult};
+use protocol::change::{Action, Change};
+use protocol::value::{Map, Value, python_lines};
+use std::sync::Arc;
+use std::time::Duration;
+
+/// The placeholder for a hidden result. Playbooks and users rely on this exact text.
+pub(crate) const CENSORED: &str =
+    "the output has been hidden due to the fact that 'no_log: true' was specified for this result";
+
+/// The placeholder for a hidden message.
+const HIDDEN_MESSAGE: &str = "(hidden: `no_log: true`)";
+
+/// The result of a task or loop item, after `changed_when` and `failed_when` have been applied.
+#[derive(Debug, Clone)]
+pub(crate) struct TaskOutcome {
+    pub(crate) status: Status,
+    pub(crate) changed: Changed,
+    pub(crate) ignored: bool,
+    /// True if this combines the results of all items of a loop.
+    pub(crate) looped: bool,
+    /// True if the task itself has an error, such as a bad template or argument. `failed_when`
+    /// cannot override this.
+    pub(crate) broken: bool,
+    pub(crate) value: Value,
+    pub(crate) facts: Option<Map>,
+    pub(crate) learner: FactOwner,
+    pub(crate) set: Vec<(String, Value)>,
+    /// Variables that the task may have set, each with its origin as a clause: `which … may set`.
+    pub(crate) may_set: Vec<(UncertainNames, String)>,
+    pub(crate) changes: Vec<Change>,
+    /// Actions that the task performs without reporting a change.
+    pub(crate) unreported: Vec<Unreported>,
+    /// False if it is unknown at plan time whether the task runs.
+    pub(crate) runs: bool,
+    pub(crate) warnings: Vec<String>,
+    pub(crate) message: Option<String>,
+    pub(crate) hint: Option<String>,
+    pub(crate) delegate: Option<String>,
+    pub(crate) problem: Option<Arc<Diagnostic>>,
+    /// The handlers notified by the loop's items, with the source nodes of their names.
+    pub(crate) notifies: Option<Vec<(String, Node)>>,
+    /// True if the output should be brief.
+    pub(crate) quiet: bool,
+    /// True if the result is hidden, by `no_log` or by the action itself.
+    pub(crate) hidden: bool,
+    /// True if the task was not run again because the interrupted run had already completed it.
+    pub(crate) earlier: bool,
+}
+
+/// An action that a task does not report as a change.
+#[derive(Debug, Clone)]
+pub(crate) struct Unreported {
+    pub(crate) change: Change,
+    /// True if whether the task runs, or its arguments, are known only after apply.
+    pub(crate) unknown: bool,
+}
+
+/// The return key that an action sets if even the keys of its result are unknown at plan time.
+pub(crate) const UNKNOWN_RESULT: &str = "_unknown_result";
+
+/// The return key that an action sets to request brief output.
+pub(crate) const QUIET: &str = "_quiet";
+
+impl TaskOutcome {
+    /// Returns an outcome with this status and registered value, and no changes or messages.
+    fn plain(status: Status, value: Value) -> TaskOutcome {
+        TaskOutcome {
+            status,
+            changed: Changed::No,
+            ignored: false,
+            looped: false,
+            broken: false,
+            value,
+            facts: None,
+            learner: FactOwner::Own,
+            set: Vec::new(),
+            may_set: Vec::new(),
+            changes: Vec::new(),
+            unreported: Vec::new(),
+            runs: true,
+            warnings: Vec::new(),
+            message: None,
+            hint: None,
+            delegate: None,
+            problem: None,
+            notifies: None,
+            quiet: false,
+            hidden: false,
+            earlier: false,
+        }
+    }
+
+    /// Returns the outcome of a task whose condition is false.
+    pub(crate) fn skipped(condition: Option<String>) -> TaskOutcome {
+        let mut value = Map::default();
+        value.insert("changed".into(), Value::Bool(false));
+        value.insert("skipped".into(), Value::Bool(true));
+        value.insert("skip_reason".into(), "Conditional result was False".into());
+        if let Some(condition) = &condition {
+            // A literal `false` condition is shown as a boolean.
+            let shown =
+                if condition == "False" { Value::Bool(false) } else { condition.as_str().into() };
+            value.insert("false_condition".into(), shown);
+        }
+        value.insert("failed".into(), Value::Bool(false));
+        TaskOutcome { message: condition, ..TaskOutcome::plain(Status::Skipped, value.into()) }
+    }
+
+    /// Returns an outcome that is known only after apply.
+    pub(crate) fn unknown(register: &str, why: String) -> TaskOutcome {
+        TaskOutcome {
+            changed: Changed::Unknown,
+            message: Some(why),
+            ..TaskOutcome::plain(Status::Unknown, Value::unknown(register))
+        }
+    }
+
+    /// Returns the outcome for an error in the task itself, such as a bad template or argument: a
+    /// failure, or unknown if the error is of the kind `Unknown`.
+    pub(crate) fn broken(error: &Diagnostic) -> TaskOutcome {
+        TaskOutcome::of(ActionResult::broken(error), "")
+    }
+
+    /// Returns the outcome of an include whose file or role is missing or invalid. The error is
+    /// registered as `reason`.
+    pub(crate) fn include_failed(error: &Diagnostic) -> TaskOutcome {
+        let mut outcome = TaskOutcome::broken(error);
+        if outcome.status == Status::Failed {
+            outcome.set_value("reason", error.words().into());
+            // Only template errors are worded as a task failure.
+            if !matches!(error.kind, Kind::Undefined | Kind::Template) {
+                outcome.set_value("msg", error.words().into());
+            }
+        }
+        outcome
+    }
+
+    /// Fails the task because a condition on its result cannot be evaluated. The module's return
+    /// values and message are kept. As in Ansible, the error is registered as `changed_when_result`
+    /// or the equivalent for `keyword`.
+    pub(crate) fn fail_condition(&mut self, keyword: &str, error: &Diagnostic) {
+        let failed_before = self.status == Status::Failed;
+        let broken = ActionResult::broken(error);
+        (self.status, self.broken) = (Status::Failed, true);
+        if failed_before {
+            self.rename_entry("exception", &format!("{keyword}_suppressed_exception"));
+        }
+        let kind = if failed_before { "Module" } else { "Action" };
+        let message = format!(
+            "Task failed: {kind} failed: A '{keyword}' expression failed: {}",
+            error.words()
+        );
+        // `break_when` is evaluated after the item has finished.
+        if keyword != "break_when" {
+            self.set_default_message(&message);
+        }
+        self.set_value(&format!("{keyword}_result"), error.words().into());
+        self.set_value("failed", Value::Bool(true));
+        self.set_value("exception", "(traceback unavailable)".into());
+        (self.message, self.hint, self.problem) = (Some(message), broken.hint, broken.problem);
+    }
+
+    /// Sets `msg` in the registered result unless the module has set it.
+    fn set_default_message(&mut self, message: &str) {
+        // A message with this prefix was generated from an exception, not by the module.
+        let is_said = |said: &Value| {
+            said.truthy() && !said.as_str().is_some_and(|text| text.starts_with("Task failed: "))
+        };
+        if !self.value.get("msg").is_some_and(is_said) {
+            self.set_value("msg", message.into());
+        }
+    }
+
+    /// Fails the task because a value that belongs to its result cannot be evaluated. The module's
+    /// return values are kept.
+    pub(crate) fn fail_evaluation(&mut self, entry: &str, error: &Diagnostic) {
+        let broken = ActionResult::broken(error);
+        self.status = Status::Failed;
+        self.broken = true;
+        let message = broken.message.clone().unwrap_or_default();
+        for (name, value) in [
+            (entry, message.as_str().into()),
+            ("failed", Value::Bool(true)),
+            ("msg", message.as_str().into()),
+        ] {
+            self.set_value(name, value);
+        }
+        (self.message, self.hint, self.problem) = (broken.message, broken.hint, broken.problem);
+    }
+
+    /// Fails the task because an item's label cannot be rendered.
+    pub(crate) fn fail_label(&mut self, error: &Diagnostic) {
+        let broken = ActionResult::broken(error);
+        self.status = Status::Failed;
+        self.broken = true;
+        let said = error.words();
+        self.set_value("msg", format!("Failed to template loop_control.label: {said}").into());
+        self.set_value("failed", Value::Bool(true));
+        (self.message, self.hint, self.problem) = (broken.message, broken.hint, broken.problem);
+    }
+
+    /// Converts an action's result to a task's outcome, adding `changed`, `failed`, `stdout_lines`
+    /// and the like to the registered value. `register` labels that value if it is wholly unknown.
+    pub(crate) fn of(performed: ActionResult, register: &str) -> TaskOutcome {
+        let ActionResult {
+            status,
+            changed,
+            mut returns,
+            changes,
+            warnings,
+            message,
+            hint,
+            learner,
+            set,
+            delegate,
+            broken,
+            problem,
+            earlier,
+        } = performed;
+        if status == Status::Unknown && returns.is_empty() {
+            let mut outcome = TaskOutcome::unknown(register, message.unwrap_or_default());
+            outcome.changes = changes;
+            outcome.delegate = delegate;
+            return outcome;
+        }
+        if returns.contains_key(UNKNOWN_RESULT) {
+            return TaskOutcome {
+                changed,
+                changes,
+                warnings,
+                delegate,
+                ..TaskOutcome::plain(status, Value::unknown(register))
+            };
+        }
+        let quiet = returns.shift_remove(QUIET).is_some();
+        let hidden = returns.shift_remove("_ansible_no_log").is_some_and(|value| value.truthy());
+        let changes_nothing = changes.is_empty();
+        let facts = returns.get("ansible_facts").and_then(Value::as_map).cloned();
+        for (stream, lines) in [("stdout", "stdout_lines"), ("stderr", "stderr_lines")] {
+            match returns.get(stream) {
+                Some(Value::Str(text)) if !returns.contains_key(lines) => {
+                    let split = Value::list(python_lines(text).into_iter().map(Value::str));
+                    returns.insert(lines.into(), split);
+                }
+                Some(Value::Secret(text)) if !returns.contains_key(lines) => {
+                    let split =
+                        Value::list(python_lines(&text.to_string()).into_iter().map(Value::str))
+                            .into_secret();
+                    returns.insert(lines.into(), split);
+                }
+                Some(Value::Unknown(what)) => {
+                    let unknown = Value::Unknown(what.clone());
+                    returns.insert(lines.into(), unknown);
+                }
+                _ => {}
+            }
+        }
+        let changed_value = match changed {
+            Changed::Yes => Value::Bool(true),
+            Changed::No => Value::Bool(false),
+            Changed::Unknown => Value::unknown("changed"),
+        };
+        if !warnings.is_empty() && !returns.contains_key("warnings") {
+            returns.insert("warnings".into(), warnings.clone().into());
+        }
+        returns.insert("changed".into(), changed_value);
+        returns.insert("failed".into(), Value::Bool(matches!(status, Status::Failed)));
+        if status == Status::Skipped {
+            returns.insert("skipped".into(), Value::Bool(true));
+        }
+        if status == Status::Unreachable {
+            returns.insert("unreachable".into(), Value::Bool(true));
+        }
+        if status == Status::Failed && !returns.contains_key("exception") {
+            // Ansible puts a Python traceback here. The engine has none.
+            returns.insert("exception".into(), "(traceback unavailable)".into());
+        }
+        if let Some(message) = &message
+            && !returns.contains_key("msg")
+        {
+            returns.insert("msg".into(), message.as_str().into());
+        }
+        if !warnings.is_empty() {
+            returns.insert("warnings".into(), Value::list(warnings.iter().map(Value::str)));
+        }
+        TaskOutcome {
+            status,
+            changed,
+            broken,
+            value: returns.into(),
+            facts,
+            learner,
+            set,
+            may_set: Vec::new(),
+            changes,
+            unreported: Vec::new(),
+            runs: true,
+            warnings,
+            message,
+            hint,
+            delegate,
+            problem,
+            notifies: None,
+            quiet,
+            hidden,
+            earlier: earlier.is_some_and(|earlier| earlier.finished) && changes_nothing,
+            ignored: false,
+            looped: false,
+        }
+    }
+
+    /// Returns true if the result has no messages that could contain secrets.
+    pub(crate) fn says_nothing(&self) -> bool {
+        self.message.is_none()
+            && self.hint.is_none()
+            && self.problem.is_none()
+            && self.delegate.is_none()
+            && self.warnings.is_empty()
+    }
+
+    /// Redacts secrets in all messages.
+    pub(crate) fn covered(mut self, cover: &Redaction) -> TaskOutcome {
+        let text = |text: Option<String>| text.map(|text| cover.text(&text));
+        self.message = text(self.message);
+        self.hint = text(self.hint);
+        self.delegate = text(self.delegate);
+        self.problem =
+            self.problem.map(|problem| Arc::new(cover.diagnostic(problem.as_ref().clone())));
+        self.warnings.iter_mut().for_each(|warning| *warning = cover.text(warning));
+        for entry in ["msg", "exception"] {
+            if let Some(Value::Str(said)) = self.value.get(entry).cloned() {
+                self.set_value(entry, cover.text(&said).into());
+            }
+        }
+        self
+    }
+
+    /// Returns true for a failure that is not ignored.
+    pub(crate) fn is_failure(&self) -> bool {
+        matches!(self.status, Status::Failed | Status::Unreachable) && !self.ignored
+    }
+
+    /// Sets one entry of the registered result.
+    pub(crate) fn set_value(&mut self, name: &str, value: Value) {
+        if let Some(map) = self.value.as_map() {
+            let mut map = map.clone();
+            map.insert(Value::str(name), value);
+            self.value = map.into();
+        }
+    }
+
+    /// Adds a warning to both the outcome and the registered result.
+    pub(crate) fn warn(&mut self, warning: String) {
+        self.warnings.push(warning);
+        self.set_value("warnings", Value::list(self.warnings.iter().map(Value::str)));
+    }
+
+    /// Renames an entry of the registered result, if it exists.
+    fn rename_entry(&mut self, from: &str, to: &str) {
+        if let Some(map) = self.value.as_map() {
+            let mut map = map.clone();
+            if let Some(value) = map.shift_remove(from) {
+                map.insert(Value::str(to), value);
+            }
+            self.value = map.into();
+        }
+    }
+
+    /// Fails the task because a `register` expression cannot be evaluated. The module's return
+    /// values are kept.
+    pub(crate) fn fail_register(&mut self, error: &Diagnostic) {
+        // An earlier failure takes precedence.
+        if matches!(self.status, Status::Failed | Status::Unreachable) {
+            return;
+        }
+        let broken = ActionResult::broken(error);
+        (self.status, self.broken, self.looped) = (Status::Failed, true, false);
+        self.set_value("failed", Value::Bool(true));
+        (self.message, self.hint, self.problem) = (broken.message, broken.hint, broken.problem);
+    }
+
+    /// Applies the result of `changed_when`, and registers it as `changed_when_result`.
+    pub(crate) fn judge_changed(&mut self, changed: Changed) {
+        self.set_changed(changed);
+        if let Some(verdict) = self.value.get("changed").cloned() {
+            self.set_value("changed_when_result", verdict);
+        }
+    }
+
+    fn set_changed(&mut self, changed: Changed) {
+        self.changed = changed;
+        if changed == Changed::No && self.changes.iter().all(protocol::change::Change::may_be_none)
+        {
+            self.unreport_changes();
+        }
+        self.set_value(
+            "changed",
+            match changed {
+                Changed::Yes => Value::Bool(true),
+                Changed::No => Value::Bool(false),
+                Changed::Unknown => Value::unknown("changed"),
+            },
+        );
+    }
+
+    /// Stops reporting the task's changes, because the playbook declares that it changes nothing.
+    pub(crate) fn unreport_changes(&mut self) {
+        let unknown = self.status == Status::Unknown;
+        self.unreported.extend(self.changes.drain(..).map(|change| Unreported { change, unknown }));
+    }
+
+    /// Returns the unreported actions for observers, with secrets redacted.
+    pub(crate) fn redacted_unreported(&self) -> impl Iterator<Item = Unreported> {
+        self.unreported.iter().map(|Unreported { change, unknown }| {
+            let change = Change::new(change.action, &change.kind, &change.name);
+            Unreported {
+                change: if self.hidden { covered(&change, Value::into_secret) } else { change },
+                unknown: *unknown,
+            }
+        })
+    }
+
+    /// Applies the result of `failed_when`.
+    pub(crate) fn set_failed(&mut self, failed: bool, condition: &str) {
+        self.set_value("failed", Value::Bool(failed));
+        self.set_value("failed_when_result", Value::Bool(failed));
+        if failed && self.status != Status::Failed {
+            self.status = Status::Failed;
+            self.message.get_or_insert_with(|| format!("`failed_when` holds: {condition}"));
+            self.set_default_message(&format!("Task failed: Action failed: {FAILED_WHEN}"));
+        } else if !failed && self.status == Status::Failed {
+            self.status = Status::Ok;
+            self.message = None;
+            self.problem = None;
+            self.rename_entry("exception", "failed_when_suppressed_exception");
+        }
+        if failed {
+            self.rename_entry("exception", "failed_when_suppressed_exception");
+            self.set_value("exception", "(traceback unavailable)".into());
+        }
+    }
+
+    /// Hides the details of a `no_log` item, so that the loop's combined result does not reveal
+    /// them.
+    pub(crate) fn hide(&mut self) {
+        if !self.hidden {
+            return;
+        }
+        self.value = std::mem::take(&mut self.value).into_secret();
+        self.changes.iter_mut().for_each(|change| *change = covered(change, Value::into_secret));
+        self.unreported = self.redacted_unreported().collect();
+        self.message = self.message.take().map(|_| HIDDEN_MESSAGE.into());
+        (self.hint, self.problem) = (None, None);
+        self.warnings.clear();
+    }
+
+    /// Builds the result for observers, with secrets redacted.
+    pub(crate) fn report(&self, elapsed: Duration, item: Option<String>) -> TaskResult {
+        let hidden = self.hidden;
+        if hidden {
+            self.changes.iter().for_each(hidden_names::hide);
+        }
+        let seen = |change: &Change| Change {
+            brought_by: change.brought_by.as_deref().map(hidden_names::covered),
+            ..change.clone()
+        };
+        let changed = || self.value.get("changed").cloned().unwrap_or(Value::Bool(false));
+        let censored = || Value::map([("censored", Value::str(CENSORED)), ("changed", changed())]);
+        let changes = || {
+            self.changes.iter().map(|change| seen(&covered(change, |_| REDACTED.into()))).collect()
+        };
+        TaskResult {
+            status: self.status,
+            changed: if self.earlier { Changed::No } else { self.changed },
+            ignored: self.ignored,
+            rescued: false,
+            changes: if hidden { changes() } else { self.changes.iter().map(seen).collect() },
+            seals: Vec::new(),
+            value: if hidden { censored() } else { self.value.redacted() },
+            message: if hidden {
+                self.message.as_ref().map(|_| HIDDEN_MESSAGE.into())
+            } else {
+                self.message.as_deref().map(hidden_names::covered)
+            },
+            hint: if hidden { None } else { self.hint.clone() },
+            problem: if hidden { None } else { self.problem.clone() },
+            warnings: if hidden { Vec::new() } else { self.warnings.clone() },
+            delegate: self.delegate.clone(),
+            item: if hidden { item.map(|_| REDACTED.into()) } else { item },
+            elapsed,
+            hidden,
+            quiet: self.quiet,
+            looped: self.looped,
+            earlier: self.earlier,
+        }
+    }
+}
+
+/// Hides a change's values, and also its name if that is a command line.
+fn covered(change: &Change, hide: fn(Value) -> Value) -> Change {
+    let mut change = change.clone();
+    for field in &mut change.fields {
+        (field.before, field.after) =
+            (hide(std::mem::take(&mut field.before)), hide(std::mem::take(&mut field.after)));
+    }
+    // A command's name is its whole command line.
+    let is_path = change.name.starts_with('/') && !change.name.contains(char::is_whitespace);
+    if change.kind == "command" || change.action == Action::Run && !is_path {
+        change.name = REDACTED.into();
+    }
+    change
+}

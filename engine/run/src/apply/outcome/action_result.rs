@@ -1,0 +1,167 @@
+//! The result of an action or module, before `changed_when` and `failed_when` are applied.
+
+use language::diagnostic::{Diagnostic, Kind};
+use plan::event::{Changed, Status};
+use protocol::change::Change;
+use protocol::messages::{Earlier, Response, Status as WireStatus};
+use protocol::value::{Map, Value};
+use std::sync::Arc;
+
+/// The host that the facts in a result belong to.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum FactOwner {
+    /// The task's host.
+    Own,
+    /// The host that the task is delegated to (`delegate_facts`).
+    Delegate(String),
+    /// No host, because the values are already set as variables.
+    Nobody,
+}
+
+/// The result of an action or module, before `changed_when` and `failed_when`.
+#[derive(Debug, Clone)]
+pub(crate) struct ActionResult {
+    pub(crate) status: Status,
+    pub(crate) changed: Changed,
+    pub(crate) returns: Map,
+    pub(crate) changes: Vec<Change>,
+    pub(crate) warnings: Vec<String>,
+    pub(crate) message: Option<String>,
+    pub(crate) hint: Option<String>,
+    pub(crate) learner: FactOwner,
+    pub(crate) set: Vec<(String, Value)>,
+    pub(crate) delegate: Option<String>,
+    pub(crate) broken: bool,
+    /// The error that caused a failure, if it has more detail than the message.
+    pub(crate) problem: Option<Arc<Diagnostic>>,
+    /// Set if the interrupted run that is being resumed had already completed the step.
+    pub(crate) earlier: Option<Earlier>,
+}
+
+impl ActionResult {
+    /// Success without a change.
+    pub(crate) fn ok(returns: Map) -> ActionResult {
+        ActionResult {
+            status: Status::Ok,
+            changed: Changed::No,
+            returns,
+            changes: Vec::new(),
+            warnings: Vec::new(),
+            message: None,
+            hint: None,
+            learner: FactOwner::Own,
+            set: Vec::new(),
+            delegate: None,
+            broken: false,
+            problem: None,
+            earlier: None,
+        }
+    }
+
+    /// A failure with this message.
+    pub(crate) fn failed(message: impl Into<String>) -> ActionResult {
+        ActionResult {
+            status: Status::Failed,
+            message: Some(message.into()),
+            ..ActionResult::ok(Map::default())
+        }
+    }
+
+    /// Returns a result that is known only after apply, with the reason as its message.
+    pub(crate) fn unknown(why: impl Into<String>) -> ActionResult {
+        ActionResult {
+            status: Status::Unknown,
+            changed: Changed::Unknown,
+            message: Some(why.into()),
+            ..ActionResult::ok(Map::default())
+        }
+    }
+
+    /// Returns the result for an error in the task itself, which `failed_when` cannot override. An
+    /// error of the kind `Unknown` gives an unknown result.
+    pub(crate) fn broken(error: &Diagnostic) -> ActionResult {
+        if error.kind == Kind::Unknown {
+            return ActionResult::unknown(error.summary.clone());
+        }
+        let message = format!("Task failed: {}", error_message(error));
+        let (hint, problem) = (error.hints.first().cloned(), Some(Arc::new(error.clone())));
+        let returns = Map::from_iter([("exception".into(), error.render(false).into())]);
+        ActionResult { broken: true, hint, problem, returns, ..ActionResult::failed(message) }
+    }
+
+    /// Adds Ansible's `timedout` and `msg` return values to the result of a task that was stopped
+    /// by its `timeout`.
+    pub(crate) fn timed_out(mut self, limit: std::time::Duration) -> ActionResult {
+        let seconds = limit.as_secs();
+        let said = format!("Timed out after {seconds} second(s).");
+        let mut how = Map::default();
+        how.insert("period".into(), Value::Int(seconds.cast_signed()));
+        self.returns.insert("timedout".into(), how.into());
+        self.returns.insert("msg".into(), said.as_str().into());
+        let message = self.message.take().filter(|m| !m.is_empty()).unwrap_or(said);
+        ActionResult { message: Some(message), ..self }
+    }
+
+    /// Returns the result for an unreachable host.
+    pub(crate) fn unreachable(error: &Diagnostic) -> ActionResult {
+        ActionResult {
+            status: Status::Unreachable,
+            message: Some(error_message(error)),
+            ..ActionResult::broken(error)
+        }
+    }
+}
+
+/// Returns an error's message for results: Ansible's wording if it has one, or else its summary and
+/// notes.
+fn error_message(error: &Diagnostic) -> String {
+    match &error.said {
+        Some(words) => words.clone(),
+        None => {
+            error.notes.iter().fold(error.summary.clone(), |text, note| format!("{text}\n{note}"))
+        }
+    }
+}
+
+/// Converts an agent's response to an action result. `delegate` names the host that the task was
+/// delegated to.
+pub(crate) fn performed(response: Response, delegate: Option<String>) -> ActionResult {
+    let earlier = response.earlier;
+    let changed = match response.changes.as_slice() {
+        [] if !earlier.is_some_and(|earlier| earlier.changed) => Changed::No,
+        [_, ..] if !response.changes.iter().any(Change::is_sure) => Changed::Unknown,
+        _ => Changed::Yes,
+    };
+    let Response { changes, warnings, returns, .. } = response;
+    let done =
+        ActionResult { changed, changes, warnings, delegate, earlier, ..ActionResult::ok(returns) };
+    match response.status {
+        WireStatus::Done | WireStatus::Skipped => done,
+        WireStatus::Failed(failure) => {
+            let mut returns = done.returns;
+            returns.extend(failure.returns);
+            // Keep the module's own `msg`, which may use Ansible's wording because playbooks match
+            // on it.
+            returns.entry("msg".into()).or_insert_with(|| failure.message.as_str().into());
+            let message = match returns.get("rc").and_then(Value::as_int) {
+                Some(code) if failure.message.contains("non-zero return code") => {
+                    format!("the command exited with code {code}")
+                }
+                _ => failure.message,
+            };
+            ActionResult {
+                status: Status::Failed,
+                message: Some(message),
+                hint: failure.hint.map(Into::into),
+                returns,
+                ..done
+            }
+        }
+        WireStatus::Unknown(what) => ActionResult {
+            changes: done.changes,
+            delegate: done.delegate,
+            ..ActionResult::unknown(what)
+        },
+        WireStatus::Refused => ActionResult::unknown("the host was not to begin it any more"),
+    }
+}

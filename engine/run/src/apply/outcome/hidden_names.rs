@@ -1,0 +1,52 @@
+//! Commands and resources hidden by `no_log`. A host may mention them again when a later task in a
+//! plan depends on them.
+
+use language::locks::lock;
+use language::vault::REDACTED;
+use protocol::change::{Action, Change};
+use std::collections::BTreeSet;
+use std::sync::Mutex;
+
+/// Global to the process, so that a name stays hidden once it has been hidden.
+static HIDDEN_NAMES: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
+
+/// Registers a change's command line, or its resource as messages name it (`the package nginx`),
+/// for redaction in all later messages.
+pub(crate) fn hide(change: &Change) {
+    if !change.name.is_empty() && change.name != REDACTED {
+        let line = if change.action == Action::Run {
+            change.name.clone()
+        } else {
+            format!("the {} {}", change.kind, change.name)
+        };
+        lock(&HIDDEN_NAMES).insert(line);
+    }
+}
+
+/// Redacts all hidden names in a string.
+pub(crate) fn covered(text: &str) -> String {
+    lock(&HIDDEN_NAMES)
+        .iter()
+        .rev()
+        .fold(text.to_owned(), |text, line| text.replace(line.as_str(), REDACTED))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_hidden_line_is_told_nowhere() {
+        hide(&Change::new(Action::Run, "command", "/bin/sh -c 'echo unseen-word'"));
+        assert_eq!(
+            covered("may be made by `/bin/sh -c 'echo unseen-word'`"),
+            "may be made by `(sensitive)`"
+        );
+        assert_eq!(covered("/bin/sh"), "/bin/sh");
+        hide(&Change::new(Action::Create, "package", "unseen-package"));
+        assert_eq!(
+            covered("may come from the package unseen-package"),
+            "may come from (sensitive)"
+        );
+    }
+}

@@ -1,0 +1,373 @@
+//! Runs one play: selects its hosts, splits them into batches, and walks the graph of each batch.
+
+pub(crate) mod handlers;
+pub(crate) mod hosts;
+pub(crate) mod include;
+pub(crate) mod order;
+pub(crate) mod steps;
+
+use crate::apply::run::batch::Batch;
+use crate::apply::run::batch::forced_handlers::ForcedHandlers;
+use crate::apply::run::batch::handler_table::HandlerTable;
+use crate::apply::run::batch::instance::instance;
+use crate::apply::run::progress::HostExit;
+use crate::apply::run::{Listing, PlayUse, Run, variables_of};
+use crate::graph::dag::{Dag, Strategy};
+use crate::graph::dependencies::Dependencies;
+use crate::graph::scheduler::{walk, walk_in_chains};
+use crate::graph::{Context, Step, StepKind, dag};
+use crate::vars::{HostScope, PlayInstance};
+use futures::FutureExt;
+use hosts::{batches, empty, order, pattern_text, refuse_unmatched, select};
+use indexmap::{IndexMap, IndexSet};
+use language::diagnostic::{Diagnostic, Result};
+use language::locks::lock;
+use language::template::Scope;
+use language::yaml::Node;
+use order::{add_turns, is_here, waiting_rules};
+use plan::Wave;
+use plan::event::Event;
+use playbook::Vars;
+use protocol::arguments::FromValue;
+use protocol::value::Value;
+use std::path::Path;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex};
+use steps::visit;
+use tokio::task::JoinSet;
+
+/// A play with its hosts.
+struct SelectedPlay {
+    name: String,
+    pattern: String,
+    vars: Vars,
+    hosts: Vec<String>,
+    scope: Arc<dyn Scope>,
+}
+
+/// Renders a play's name and host pattern, and selects and orders its hosts.
+fn prepare(run: &Run, used: &PlayUse, dir: &Path) -> Result<SelectedPlay> {
+    let play = &used.play;
+    let bare = HostScope::of_run(&run.fleet);
+    let vars = variables_of(used);
+    let seed = instance(run, used, dir, String::new(), vars.clone(), Vec::new(), Vec::new())?;
+    let scope = bare.in_play(seed).shared();
+    let pattern = pattern_text(run, &play.hosts, &scope)?;
+    let name = match &play.name {
+        Some(node) => run.templates.value(node, &scope).map_or_else(
+            |_| node.as_str().unwrap_or_default().to_string(),
+            |v| v.redacted().to_string(),
+        ),
+        None => pattern.clone(),
+    };
+    let mut hosts = select(run, &pattern, &play.hosts)?;
+    order(&mut hosts, play.order.as_ref(), run, &scope)?;
+    Ok(SelectedPlay { name, pattern, vars, hosts, scope })
+}
+
+/// Builds a play's graph without running it. Includes and handlers are single nodes.
+pub(crate) fn graph(
+    run: &Arc<Run>,
+    used: &PlayUse,
+    dir: &Path,
+) -> Result<(String, Dag), Vec<Diagnostic>> {
+    let SelectedPlay { name, vars, hosts, scope, .. } = prepare(run, used, dir)?;
+    hosts.iter().try_for_each(|host| run.fleet.require_variables(host))?;
+    let instance = instance(run, used, dir, name.clone(), vars, hosts.clone(), hosts)?;
+    let (batch, steps) = compile(run, used, instance, Vec::new(), &scope)?;
+    if !run.live {
+        run.package_tasks.expect_play(&batch.instance, &steps);
+    }
+    let mut dag = Dag::new();
+    dag::append(&mut dag, &[(steps, batch.hosts())], None, &waiting_rules(run, &batch));
+    Ok((name, dag))
+}
+
+/// Lists a play's hosts, tags and tasks, as far as they are known before it runs.
+pub(crate) fn listing(
+    run: &Arc<Run>,
+    used: &PlayUse,
+    dir: &Path,
+) -> Result<Listing, Vec<Diagnostic>> {
+    let SelectedPlay { name, vars, hosts, scope, .. } = prepare(run, used, dir)?;
+    let instance = instance(run, used, dir, name.clone(), vars, hosts.clone(), hosts.clone())?;
+    let (_, steps) = compile(run, used, instance, Vec::new(), &scope)?;
+    let around =
+        used.imports.iter().chain([&used.play.keywords]).flat_map(|keywords| &keywords.tags);
+    let tags = around.filter_map(Node::as_str).flat_map(|t| t.split(','));
+    let tags = tags.map(|t| t.trim().to_string()).collect();
+    let tasks = steps.iter().filter_map(|step| {
+        let task = step.task().filter(|_| step.module() != "setup")?;
+        let own = task.name.as_ref().and_then(Node::as_str).unwrap_or(&task.action.module);
+        let name = step
+            .context
+            .role
+            .as_ref()
+            .map_or_else(|| own.to_string(), |role| format!("{} : {own}", role.name));
+        Some((name, step.context.tags.clone()))
+    });
+    Ok(Listing { name, hosts, tags, tasks: tasks.collect() })
+}
+
+/// Runs a play: selects hosts, splits them by `serial`, and walks the graph of each batch.
+pub(crate) async fn run(run: &Arc<Run>, used: &PlayUse, dir: &Path) -> Result<(), Vec<Diagnostic>> {
+    let SelectedPlay { name, pattern, vars, hosts, scope } = prepare(run, used, dir)?;
+    run.package_tasks.begin_play();
+    refuse_unmatched(run, &pattern, &used.play.hosts)?;
+    if hosts.is_empty() {
+        run.warn(empty(run, &name, &pattern, &used.play.hosts));
+        run.observer.observe(&Event::PlayEmpty { play: name, pattern });
+        return Ok(());
+    }
+    hosts.iter().for_each(|h| run.progress.enter_play(h));
+    hosts
+        .iter()
+        .filter(|_| run.settings.project.is_some())
+        .for_each(|host| run.ledger_use.note_play(host, &name));
+    let is_active = |host: &String| run.progress.gone(host).is_none();
+    hosts
+        .iter()
+        .filter(|host| is_active(host))
+        .try_for_each(|host| run.fleet.require_variables(host))?;
+    // As in Ansible, hosts that failed in an earlier play keep their places in the batches.
+    let batches = batches(run, used.play.serial.as_ref(), &hosts, &scope)?;
+    let (of, most_failed) = (batches.len(), most_failed(run, used, &scope)?);
+    let mut batches = batches.into_iter().enumerate();
+    while let Some((number, hosts_of_batch)) = batches.next() {
+        let size = hosts_of_batch.len();
+        let (hosts_of_batch, failed_earlier): (Vec<String>, Vec<String>) =
+            hosts_of_batch.into_iter().partition(is_active);
+        if run.stopped() {
+            hosts_of_batch.iter().for_each(|host| run.progress.leave_undone(host, || name.clone()));
+            continue;
+        }
+        let instance =
+            instance(run, used, dir, name.clone(), vars.clone(), hosts.clone(), hosts_of_batch)?;
+        let (batch, steps) = compile(run, used, instance, failed_earlier, &scope)?;
+        run.observer.observe(&Event::PlayStarted {
+            play: name.clone(),
+            hosts: batch.instance.batch.clone(),
+            free: batch.strategy == Strategy::Free,
+            checks: used
+                .play
+                .keywords
+                .other("check_mode")
+                .map_or(!run.live, |node| run.says_yes(node, &scope)),
+            wave: (of > 1).then_some(Wave { number: number + 1, of, most_failed }),
+        });
+        let (failed, ended) = walk_batch(run, batch, steps.clone()).await;
+        if failed == size || run.exceeded_max_failures.load(Ordering::Relaxed) {
+            // As in Ansible, the run ends when all hosts of a batch have failed in it.
+            run.stop();
+        }
+        if ended {
+            for host in batches.flat_map(|(_, hosts)| hosts) {
+                steps.iter().for_each(|step| run.note_unreached(&host, step));
+            }
+            break;
+        }
+    }
+    Ok(())
+}
+
+/// Renders a play keyword. Returns `None` if it is absent, null or `omit`.
+pub(crate) fn keyword(
+    run: &Run,
+    node: Option<&Node>,
+    scope: &Arc<dyn Scope>,
+) -> Result<Option<Value>> {
+    let value = node.map(|n| run.templates.value(n, scope)).transpose()?;
+    Ok(value.filter(|v| !matches!(v, Value::Null) && v.as_str() != Some(language::template::OMIT)))
+}
+
+/// Returns the play's `max_fail_percentage`, or `None` if it is unset or not a number.
+fn most_failed(run: &Run, used: &PlayUse, scope: &Arc<dyn Scope>) -> Result<Option<f64>> {
+    let value = keyword(run, used.play.max_fail_percentage.as_ref(), scope)?;
+    Ok(value.and_then(|value| f64::from_value(&value).ok()))
+}
+
+/// Walks the graph of one batch. Returns how many of its hosts failed, and whether the play has
+/// ended.
+async fn walk_batch(run: &Arc<Run>, batch: Arc<Batch>, steps: Vec<Arc<Step>>) -> (usize, bool) {
+    let steps = skip_to_start_task(run, steps);
+    if !run.live {
+        run.package_tasks.begin_batch(&batch.instance, &steps);
+    }
+    let flush = steps
+        .iter()
+        .rfind(|step| run.settings.prune.is_some() && matches!(step.kind, StepKind::Flush(None)))
+        .cloned();
+    walk_steps(run, &batch, steps, batch.hosts()).await;
+    batch.settle(run).await;
+    lock(&run.finished_batches).extend(flush.map(|flush| (batch.clone(), flush)));
+    let mut failed = count_failed(run, &batch.instance.batch);
+    if failed > 0 && batch.has_fatal_failure.load(Ordering::Relaxed) {
+        // A fatal failure also counts for hosts that have already left with `meta: end_host`.
+        failed = batch.instance.batch.len();
+    }
+    (failed, batch.play_ended.load(Ordering::Relaxed))
+}
+
+fn count_failed(run: &Run, hosts: &[String]) -> usize {
+    hosts
+        .iter()
+        .filter(|host| run.progress.gone(host).is_some_and(|exit| exit != HostExit::Ended))
+        .count()
+}
+
+async fn walk_steps(run: &Arc<Run>, batch: &Arc<Batch>, steps: Steps, hosts: dag::Hosts) {
+    let (shared, inside) = (run.clone(), batch.clone());
+    // Steps that act on the controller for several hosts run in host order as far as possible.
+    let spread = !is_here(run, batch);
+    // Run the walk itself on a worker thread, so that steps do not have to wake another thread.
+    let mut walking = JoinSet::new();
+    walking.spawn(async move {
+        let mut dag = Dag::new();
+        dag::append(&mut dag, &[(steps, hosts)], None, &waiting_rules(&shared, &inside));
+        add_turns(&shared, &inside, &dag, 0, None);
+        let visit = move |vertex, way| visit(shared.clone(), inside.clone(), vertex, way).boxed();
+        if spread { walk_in_chains(dag, visit).await } else { walk(&mut dag, false, visit).await }
+    });
+    if let Some(Err(broken)) = walking.join_next().await {
+        std::panic::resume_unwind(broken.into_panic());
+    }
+}
+
+/// Runs the handlers of a finished batch. `notified` holds the handler names for each host, and
+/// `flush` is the batch's last step.
+pub(crate) async fn run_handlers(
+    run: &Arc<Run>,
+    batch: &Arc<Batch>,
+    flush: &Arc<Step>,
+    notified: &IndexMap<String, IndexSet<String>>,
+) {
+    let hosts: Vec<String> = notified.keys().cloned().collect();
+    let (play, free) = (batch.instance.name.clone(), batch.strategy == Strategy::Free);
+    run.observer.observe(&Event::PlayStarted {
+        play,
+        hosts: hosts.clone(),
+        free,
+        checks: !run.live,
+        wave: None,
+    });
+    for (host, names) in notified {
+        run.progress.enter_play(host);
+        names.iter().for_each(|name| {
+            run.progress.notify(host, name, &batch.handlers_called(run, name), true)
+        });
+    }
+    // A handler may notify one that is defined before it.
+    walk_steps(
+        run,
+        batch,
+        vec![flush.clone(), flush.clone()],
+        hosts.iter().map(|host| Arc::from(host.as_str())).collect(),
+    )
+    .await;
+    for host in &hosts {
+        batch.settle_host(run, host, true).await;
+    }
+    if count_failed(run, &hosts) == batch.size() {
+        // As in a play, a rolling update ends when a whole batch has failed.
+        run.stop();
+    }
+}
+
+/// The steps of a batch, in order.
+type Steps = Vec<Arc<Step>>;
+
+/// Creates a play's batch and the steps that its hosts run.
+fn compile(
+    run: &Arc<Run>,
+    used: &PlayUse,
+    instance: Arc<PlayInstance>,
+    failed_earlier: Vec<String>,
+    scope: &Arc<dyn Scope>,
+) -> Result<(Arc<Batch>, Steps), Vec<Diagnostic>> {
+    let play = &used.play;
+    let mut base = Context {
+        dirs: vec![instance.dir.clone()],
+        trail: used.number.to_string().into(),
+        ..Context::default()
+    };
+    for around in &used.imports {
+        base.when.extend(around.when.iter().cloned());
+        for tag in around.tags.iter().filter_map(Node::as_str) {
+            base.tags.extend(tag.split(',').map(|t| t.trim().to_string()));
+        }
+    }
+    let unfolded = run.compiler.play(&run.fleet, &instance, &base)?;
+    if !unfolded.problems.is_empty() {
+        return Err(unfolded.problems);
+    }
+    let strategy = keyword(run, play.strategy.as_ref(), scope)?
+        .map(|v| v.to_string())
+        .or_else(|| run.settings.strategy.clone());
+    let strategy = match strategy.as_deref().map(|s| s.rsplit('.').next().unwrap_or(s)) {
+        None | Some("linear") => Strategy::Linear,
+        Some("free" | "host_pinned") => Strategy::Free,
+        Some(other) => {
+            let error = Diagnostic::input(format!("unknown strategy `{other}`"));
+            let error = play.strategy.iter().fold(error, |e, n| e.at(n.place()));
+            return Err(vec![error.nearest(other, ["linear", "free", "host_pinned"])]);
+        }
+    };
+    let mut outlook = Dependencies::over(run.dependencies(), &instance);
+    outlook.take_in(&unfolded.steps);
+    let flag = |value: Option<Value>| value.is_some_and(|v| bool::from_value(&v).unwrap_or(false));
+    let forces_handlers = match keyword(run, play.force_handlers.as_ref(), scope)? {
+        None => run.settings.force_handlers,
+        value => flag(value),
+    };
+    let batch = Arc::new(Batch {
+        handlers: Mutex::new(HandlerTable::new(run.compiler.handlers(
+            &run.fleet,
+            &instance,
+            &unfolded.handlers,
+            0,
+        )?)),
+        failed_earlier,
+        requests: Mutex::default(),
+        strategy,
+        turns: (strategy == Strategy::Linear && instance.batch.len() > 1).then(Arc::default),
+        forced_handlers: forces_handlers.then(ForcedHandlers::default),
+        outlook: Mutex::new(outlook),
+        fatal: Mutex::default(),
+        max_fail_percentage: most_failed(run, used, scope)?,
+        instance,
+        has_fatal_failure: AtomicBool::new(false),
+        play_ended: AtomicBool::new(false),
+    });
+    Ok((batch, unfolded.steps))
+}
+
+/// Drops the steps before the `--start-at-task` task, or all steps if that task is not in this
+/// play. In the play that contains it, the implicit first steps, which gather facts and validate
+/// variables, are kept.
+fn skip_to_start_task(run: &Run, steps: Vec<Arc<Step>>) -> Vec<Arc<Step>> {
+    let mut wanted = lock(&run.start_at);
+    let Some(name) = wanted.as_ref() else { return steps };
+    let is_named = |step: &Arc<Step>| {
+        let own = step
+            .task()
+            .and_then(|task| task.name.as_ref())
+            .and_then(Node::as_str)
+            .unwrap_or_default();
+        let full = step.context.role.as_ref().map(|role| format!("{} : {own}", role.name));
+        [Some(own.to_string()), full]
+            .into_iter()
+            .flatten()
+            .any(|text| text == *name || inventory::is_like(&text, name))
+    };
+    let Some(first) = steps.iter().position(is_named) else { return Vec::new() };
+    *wanted = None;
+    let is_of_play =
+        |step: &&Arc<Step>| step.context.role.is_none() && step.task().is_some_and(|task| task.own);
+    let before = steps.iter().take_while(is_of_play).count();
+    steps
+        .into_iter()
+        .enumerate()
+        .filter(|(number, _)| *number >= first || *number < before)
+        .map(|(_, step)| step)
+        .collect()
+}

@@ -1,0 +1,66 @@
+//! Flushes handlers by adding the notified ones to the graph.
+
+use super::order::grow;
+use super::steps::takes_part;
+use crate::apply::run::Run;
+use crate::apply::run::batch::Batch;
+use crate::apply::run::progress::HostExit;
+use crate::apply::task;
+use crate::graph::dag::{Edge, Hosts, Vertex};
+use crate::graph::scheduler::Growth;
+use crate::graph::{Context, Step, StepKind};
+use language::locks::lock;
+use std::sync::Arc;
+
+impl Batch {
+    /// Returns the extension of the graph that runs the handlers on the hosts with notifications,
+    /// or `None` if no host has any.
+    pub(crate) async fn flush(
+        self: &Arc<Batch>,
+        run: &Arc<Run>,
+        step: &Arc<Step>,
+        all: &Hosts,
+    ) -> Growth<Vertex, Edge> {
+        if let Some(forced) = &self.forced_handlers {
+            let is_implicit = matches!(step.kind, StepKind::Flush(None));
+            all.iter().for_each(|host| {
+                forced.begin_flush(
+                    host,
+                    is_implicit,
+                    run.progress.gone(host) == Some(HostExit::Failed),
+                )
+            });
+        }
+        let mut here = Vec::new();
+        for host in all.iter().filter(|h| self.is_forced(run, h) || takes_part(run, step, h)) {
+            if !matches!(step.kind, StepKind::Flush(Some(_)))
+                || task::flushes(run, self, step, host).await
+            {
+                here.push(host.clone());
+            }
+        }
+        here.iter().for_each(|host| self.notify_pending(run, host));
+        let hosts: Vec<Arc<str>> =
+            here.into_iter().filter(|h| run.progress.any_notified(h)).collect();
+        if hosts.is_empty() {
+            return None;
+        }
+        // A failing handler is rescued by the blocks around the flush, not by those around the
+        // handler's definition.
+        let here = |own: &Arc<Step>| match step.context.sections.is_empty() {
+            true => own.clone(),
+            false => {
+                let context = |own: &Context| {
+                    Arc::new(Context { sections: step.context.sections.clone(), ..own.clone() })
+                };
+                Arc::new(Step {
+                    context: context(&own.context),
+                    outer: context(&own.outer),
+                    ..(**own).clone()
+                })
+            }
+        };
+        let steps: Vec<Arc<Step>> = lock(&self.handlers).steps().map(here).collect();
+        grow(run, self, vec![(steps, hosts.into())], all.clone())
+    }
+}

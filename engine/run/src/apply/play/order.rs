@@ -1,0 +1,118 @@
+//! Extends a play's graph at runtime, and decides where its hosts wait for each other.
+
+use crate::apply::context::pipelining::turn_rule;
+use crate::apply::run::Run;
+use crate::apply::run::batch::Batch;
+use crate::apply::run::turns::Ticket;
+use crate::graph::dag::{Dag, Edge, Fragment, Hosts, Order, Strategy, Vertex};
+use crate::graph::dependencies::Needs;
+use crate::graph::scheduler::Growth;
+use crate::graph::{Step, StepKind, dag};
+use crate::vars::HostScope;
+use language::diagnostic::Diagnostic;
+use language::locks::lock;
+use std::sync::Arc;
+
+/// Returns the extension of the graph that inserts these steps after the current node, before the
+/// nodes that wait for it.
+pub(crate) fn grow(
+    run: &Arc<Run>,
+    batch: &Arc<Batch>,
+    fragments: Vec<Fragment>,
+    all: Hosts,
+) -> Growth<Vertex, Edge> {
+    fragments.iter().for_each(|(steps, _)| lock(&batch.outlook).take_in(steps));
+    let (run, batch) = (run.clone(), batch.clone());
+    Some(Box::new(move |dag, at| {
+        let order = waiting_rules(&run, &batch);
+        let after = dag::successors(dag, at);
+        // If only some hosts get new steps, the others wait for them, unless those steps affect no
+        // other host.
+        let meets = |step: &Arc<Step>| {
+            step.is_include()
+                || dag::observes(step, &order)
+                || (order.once)(step)
+                || (order.meets)(step)
+        };
+        let parted = |(_, hosts): &Fragment| hosts.len() < all.len();
+        let together = batch.strategy == Strategy::Linear
+            && fragments.iter().any(|f| parted(f) && f.0.iter().any(meets));
+        let entry = if together { dag::barrier(dag, at, &all) } else { at };
+        let tails = dag::append(dag, &fragments, Some(entry), &order);
+        dag::insert(dag, &after, tails, together);
+    }))
+}
+
+/// Wraps the graph extension of an include or flush so that the new steps get turns directly after
+/// `parent`.
+pub(crate) fn with_turns(
+    run: Arc<Run>,
+    batch: Arc<Batch>,
+    parent: Option<Ticket>,
+    growth: Growth<Vertex, Edge>,
+) -> Growth<Vertex, Edge> {
+    let grow = growth?;
+    Some(Box::new(move |dag, at| {
+        let first = dag.node_count();
+        grow(dag, at);
+        add_turns(&run, &batch, dag, first, parent.as_ref());
+    }))
+}
+
+/// Assigns turns to the nodes from index `first` onwards.
+pub(crate) fn add_turns(
+    run: &Run,
+    batch: &Batch,
+    dag: &Dag,
+    first: usize,
+    parent: Option<&Ticket>,
+) {
+    if let Some(turns) = &batch.turns {
+        turns.add(dag, first, parent, |step, previous| turn_rule(run, step, previous));
+    }
+}
+
+/// Returns true if steps of a batch may act on the controller.
+pub(crate) fn is_here(run: &Run, batch: &Batch) -> bool {
+    lock(&batch.outlook).here || run.settings.connection.as_deref() == Some("local")
+}
+
+/// Returns the rules that decide where the hosts of a batch wait for each other.
+pub(crate) fn waiting_rules<'a>(run: &'a Arc<Run>, batch: &'a Arc<Batch>) -> Order<'a> {
+    let once = |step: &Step| {
+        if step.is_for_all() {
+            return true;
+        }
+        let Some(node) = step.context.nearest("run_once") else { return false };
+        let scope = HostScope::of_run(&run.fleet)
+            .in_play(batch.instance.clone())
+            .in_context(step.context.clone());
+        let says_yes = run.says_yes(node, &scope.shared());
+        if says_yes && batch.strategy == Strategy::Free {
+            run.warn(
+                Diagnostic::input(
+                    "`run_once` has no effect where hosts go on their own: each runs this task",
+                )
+                .at(node.place()),
+            );
+            return false;
+        }
+        says_yes
+    };
+    let needs = |step: &Step| match run.settings.lockstep || run.more.lockstep {
+        true => Needs { others: !matches!(step.kind, StepKind::BlockEnd(_)), files: false },
+        false => lock(&batch.outlook).needs(step, &batch.instance),
+    };
+    let here = is_here(run, batch);
+    let fatal = |step: &Step| {
+        run.settings.any_errors_fatal || step.context.nearest("any_errors_fatal").is_some()
+    };
+    let meets = move |step: &Step| batch.max_fail_percentage.is_some() || fatal(step);
+    Order {
+        strategy: batch.strategy,
+        needs: Box::new(needs),
+        here,
+        once: Box::new(once),
+        meets: Box::new(meets),
+    }
+}

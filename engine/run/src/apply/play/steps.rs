@@ -1,0 +1,240 @@
+//! Visits the nodes of a play's graph: decides whether a host takes part in a step, and runs it.
+
+use super::include;
+use super::order::with_turns;
+use crate::apply::context::pipelining;
+use crate::apply::run::Run;
+use crate::apply::run::batch::Batch;
+use crate::apply::run::host_queue::{QueueSlot, Snapshot};
+use crate::apply::run::progress::HostExit;
+use crate::apply::task;
+use crate::apply::task::unknown;
+use crate::graph::dag::{Edge, Vertex};
+use crate::graph::scheduler::{Continuation, Growth};
+use crate::graph::{Part, Step, StepKind};
+use crate::vars::ExpectedEffects;
+use language::locks::read;
+use std::sync::Arc;
+
+/// Executes one node of a play's graph: a step, a barrier, an include or a handler flush. Returns
+/// the nodes to add to the graph, if any. `way` lets the host's next step start early.
+pub(crate) async fn visit(
+    run: Arc<Run>,
+    batch: Arc<Batch>,
+    vertex: Vertex,
+    way: Continuation,
+) -> Growth<Vertex, Edge> {
+    let is_barrier = matches!(vertex, Vertex::Gate | Vertex::Barrier { .. });
+    let ticket =
+        batch.turns.as_ref().filter(|_| !is_barrier).and_then(|turns| turns.ticket(way.node()));
+    if let Some(ticket) = ticket.as_ref().filter(|_| !matches!(vertex, Vertex::Run { .. })) {
+        ticket.wait_until_open().await;
+    }
+    if run.stopped() {
+        match &vertex {
+            Vertex::Run { step, host, .. } => leave_undone(&run, step, std::slice::from_ref(host)),
+            Vertex::Once { step, hosts } | Vertex::Unfold { step, hosts } => {
+                leave_undone(&run, step, hosts)
+            }
+            Vertex::Gate | Vertex::Barrier { .. } | Vertex::Meet { .. } => {}
+        }
+        return None;
+    }
+    match vertex {
+        Vertex::Gate => None,
+        Vertex::Barrier { hosts } => {
+            run.queues.drain(&hosts).await;
+            None
+        }
+        Vertex::Meet { step, hosts } => {
+            run.queues.drain(&hosts).await;
+            batch.check_failures(&run, &step);
+            None
+        }
+        Vertex::Run { step, host, .. } => {
+            let slot = run.queues.push(&host, Some(way), ticket, batch.instance.batch.len());
+            batch.step(&run, &step, &host, std::slice::from_ref(&host), &slot).await;
+            None
+        }
+        Vertex::Once { step, hosts } => {
+            run.queues.drain(&hosts).await;
+            let active: Vec<Arc<str>> = hosts
+                .iter()
+                .filter(|host| batch.may_run_once(&run, &step, host))
+                .cloned()
+                .collect();
+            hosts
+                .iter()
+                .filter(|host| active.first() != Some(host))
+                .for_each(|host| run.note_unreached(host, &step));
+            if let Some(first) = active.first().cloned() {
+                let slot = run.queues.push(&first, None, ticket, batch.instance.batch.len());
+                batch.step(&run, &step, &first, &active, &slot).await;
+            }
+            None
+        }
+        Vertex::Unfold { step, hosts } => {
+            let growth = if matches!(step.kind, StepKind::Flush(_)) {
+                run.queues.drain(&hosts).await;
+                batch.flush(&run, &step, &hosts).await
+            } else {
+                include::unfold(&run, &batch, &step, &hosts)
+            };
+            with_turns(run, batch, ticket, growth)
+        }
+    }
+}
+
+impl Batch {
+    /// Returns true if a `run_once` step applies to this host. For a handler, that means the host
+    /// notified it.
+    fn may_run_once(&self, run: &Run, step: &Step, host: &str) -> bool {
+        let is_notified = if let StepKind::Handler(_, number) = step.kind {
+            run.progress.is_notified(host, number)
+        } else {
+            true
+        };
+        is_notified
+            && (takes_part(run, step, host) || step.context.handler && self.is_forced(run, host))
+    }
+
+    /// Runs a step on a host. A handler with `run_once` runs for all of `for_hosts`.
+    async fn step(
+        self: &Arc<Batch>,
+        run: &Arc<Run>,
+        step: &Arc<Step>,
+        host: &Arc<str>,
+        for_hosts: &[Arc<str>],
+        slot: &QueueSlot,
+    ) {
+        match &step.kind {
+            StepKind::Flush(_) => {}
+            StepKind::BlockEnd(block) => {
+                // The next step must not start early. The block may propagate a failure here, and
+                // the agent would not refuse later requests, because it has either run `always`
+                // since that failure or never saw it (`assert`, `failed_when`).
+                slot.wait_for_earlier().await;
+                run.progress.end_block(host, block, &step.context.sections);
+                self.note_gone(run, host);
+            }
+            StepKind::Handler(_, number) => {
+                slot.wait_for_earlier().await;
+                let may =
+                    self.is_forced(run, host) || run.progress.active(host, &step.context.sections);
+                let notified = for_hosts
+                    .iter()
+                    .filter(|h| may && run.progress.take_notified(h, *number))
+                    .count();
+                if notified > 0 && self.is_wanted(run, step).await {
+                    slot.wait_for_turn().await;
+                    let snapshot = slot.snapshot(false, false).await;
+                    if task::perform(run, self, step, host, slot, &snapshot).await.is_err() {
+                        // The run was stopped before the handler began, so it remains pending.
+                        return;
+                    }
+                    let well = |host: &&Arc<str>| {
+                        run.progress.gone(host).is_none_or(|why| why == HostExit::Ended)
+                    };
+                    for host in for_hosts.iter().filter(well) {
+                        self.handled(run, host, *number).await;
+                    }
+                }
+            }
+            StepKind::Task(task) => {
+                let mut may_begin = pipelining::may_speculate(run, step);
+                loop {
+                    let snapshot = slot.snapshot(may_begin, step.is_include()).await;
+                    let runs = takes_part(run, step, host)
+                        || step.context.handler && self.is_forced(run, host);
+                    let runs = runs && self.is_wanted(run, step).await;
+                    if runs && !knows_facts(run, task, host) {
+                        match task::perform(run, self, step, host, slot, &snapshot).await {
+                            Ok(_) => return,
+                            Err(early) if early.depends_on_pending_hosts => {
+                                slot.wait_for_turn().await
+                            }
+                            Err(_) if snapshot.is_next || run.stopped() => {
+                                leave_undone(run, step, std::slice::from_ref(host));
+                                return;
+                            }
+                            Err(_) => {}
+                        }
+                    } else if snapshot.is_next {
+                        self.skip_step(run, step, host, slot, &snapshot, runs).await;
+                        return;
+                    } else if run.live || !unknown::rescues(step) {
+                        // The host may still reach this step if an earlier step fails.
+                        slot.release_next(ExpectedEffects::default());
+                    }
+                    may_begin = false;
+                }
+            }
+        }
+    }
+
+    /// Returns true unless the user was prompted for the step and declined it.
+    async fn is_wanted(self: &Arc<Batch>, run: &Run, step: &Arc<Step>) -> bool {
+        match &run.more.steps {
+            Some(steps) => steps.allows(self, step).await,
+            None => true,
+        }
+    }
+
+    /// Handles a step that the host does not run, once all earlier steps have finished.
+    async fn skip_step(
+        self: &Arc<Batch>,
+        run: &Arc<Run>,
+        step: &Arc<Step>,
+        host: &Arc<str>,
+        slot: &QueueSlot,
+        snapshot: &Snapshot,
+        runs: bool,
+    ) {
+        if matches!(
+            run.progress.gone(host),
+            Some(HostExit::Failed | HostExit::Unreachable | HostExit::Stale)
+        ) {
+            leave_undone(run, step, std::slice::from_ref(host));
+        } else if !runs && !run.progress.has_run(host, step.context.role.as_ref()) {
+            run.note_unreached(host, step);
+        }
+        if !run.live
+            && !runs
+            && unknown::rescues(step)
+            && run.progress.rescues_failed_change(host, &step.context.sections)
+        {
+            unknown::imagine(run, self, step, host, slot, snapshot).await;
+        }
+    }
+}
+
+/// Returns true if fact gathering can be skipped for this host, because `gathering` is `smart` and
+/// its facts are known.
+pub(crate) fn knows_facts(run: &Run, task: &playbook::Task, host: &str) -> bool {
+    let gathers = task.own && task.action.module == "ansible.builtin.setup";
+    let smart = run.fleet.options.gathering == crate::vars::Gathering::Smart;
+    gathers && smart && read(&run.fleet.memory(host).facts).contains_key("module_setup")
+}
+
+/// Returns true if a host should run a step now: it is still in the play, no enclosing block has
+/// failed, and the role has not ended.
+pub(crate) fn takes_part(run: &Run, step: &Step, host: &str) -> bool {
+    let role = step.context.role.as_ref();
+    let done = matches!(step.kind, StepKind::Task(_) | StepKind::Flush(Some(_)))
+        && (run.progress.has_ended(host, role) || run.progress.has_run(host, role));
+    !done && run.progress.active(host, &step.context.sections)
+}
+
+/// Records a task that hosts did not reach, so that the remaining work can be reported.
+fn leave_undone(run: &Run, step: &Step, hosts: &[Arc<str>]) {
+    let StepKind::Task(task) = &step.kind else { return };
+    if step.module() == "meta"
+        || step.context.sections.iter().any(|section| section.part == Part::Rescue)
+    {
+        return;
+    }
+    let name = || {
+        task.name.as_ref().map_or_else(|| task.action.module.clone(), |name| name.raw().to_string())
+    };
+    hosts.iter().for_each(|host| run.progress.leave_undone(host, name));
+}

@@ -1,0 +1,446 @@
+//! Checks that `engine` can still log in to hosts before the end of a run that may have changed
+//! firewalls, sshd, keys or accounts. The check uses a new connection, because an existing one
+//! survives such changes.
+
+mod other_accounts;
+
+use super::Run;
+use super::progress::HostExit;
+use super::records::queries::Login;
+use host::RollbackState;
+use language::diagnostic::{Diagnostic, Kind};
+use language::locks::lock;
+use std::collections::HashSet;
+use std::sync::{Arc, Mutex};
+use std::time::{Duration, Instant};
+use tokio::task::JoinHandle;
+use transport::{Become, Connection};
+
+/// How long to retry logging in before a host is considered locked out. Its sshd may just be
+/// restarting.
+const LOGIN_RETRY_TIMEOUT: Duration = Duration::from_secs(10);
+/// The timeout for each login attempt, and for each request over the existing connection.
+const TRY: Duration = Duration::from_secs(40);
+/// The delay between attempts.
+const RETRY_INTERVAL: Duration = Duration::from_secs(1);
+/// Prints the ports that sshd listens on.
+const LIST_SSH_PORTS: &str =
+    "PATH=$PATH:/usr/sbin:/sbin; sshd -T 2>/dev/null | sed -n 's/^port //p'";
+
+/// The variable that disables the lockout guard for a host.
+pub(crate) const ALLOW_LOCKOUT: &str = "engine_allow_lockout";
+
+/// A login check started while the run continues. Yields an error if the host has rolled back the
+/// run's changes.
+type EarlyCheck = JoinHandle<Option<Diagnostic>>;
+
+/// The logins used to make changes that may cause a lockout.
+#[derive(Default)]
+pub(crate) struct AccessChanges {
+    unchecked: Mutex<Vec<Login>>,
+    early: Mutex<Vec<EarlyCheck>>,
+    /// The hosts on which a task had `ALLOW_LOCKOUT` set.
+    allowed: Mutex<HashSet<String>>,
+    /// The lockouts found so far. Held locked during a check, because a signal can start a second
+    /// check.
+    lockouts: tokio::sync::Mutex<Vec<Diagnostic>>,
+}
+
+impl AccessChanges {
+    /// Records that a change which may lock out logins was made over this connection and `become`
+    /// user, to be checked later.
+    pub(crate) fn note(&self, connection: &Connection, user: Option<&Become>) {
+        let mut all = lock(&self.unchecked);
+        if !all.iter().any(|(known, by)| known == connection && by.as_ref() == user) {
+            all.push((connection.clone(), user.cloned()));
+        }
+    }
+
+    pub(crate) fn allow_lockout(&self, host: &str) {
+        lock(&self.allowed).insert(host.to_owned());
+    }
+
+    /// Removes and returns all unchecked logins, grouped by host.
+    fn take(&self) -> Vec<(String, Vec<Login>)> {
+        let mut hosts: Vec<(String, Vec<Login>)> = Vec::new();
+        for way in std::mem::take(&mut *lock(&self.unchecked)) {
+            match hosts.iter_mut().find(|(host, _)| *host == way.0.host) {
+                Some((_, ways)) => ways.push(way),
+                None => hosts.push((way.0.host.clone(), vec![way])),
+            }
+        }
+        hosts
+    }
+
+    /// Removes and returns the unchecked logins of one host.
+    fn take_of(&self, host: &str) -> Vec<Login> {
+        lock(&self.unchecked).extract_if(.., |(connection, _)| connection.host == host).collect()
+    }
+}
+
+impl Run {
+    /// Returns the ID under which a host keeps rollback data for changes that may lock out logins,
+    /// or `None` unless the connection is SSH.
+    pub(crate) fn access(&self, connection: &Connection) -> Option<String> {
+        connection.kind.ssh().map(|_| self.access_name())
+    }
+
+    /// Schedules a login check if a `raw` command, for which the host keeps no rollback data, may
+    /// affect SSH access. Devices without a shell, where no agent works, are not checked.
+    pub(in crate::apply) fn note_raw(
+        &self,
+        connection: &Connection,
+        user: Option<&Become>,
+        line: &str,
+    ) {
+        let has_shell = || {
+            user.is_some()
+                || self.remotes.ways(&connection.host).iter().any(|(known, _)| known == connection)
+        };
+        if self.access(connection).is_some() && host::may_decide_access(line) && has_shell() {
+            self.access_changes.note(connection, user);
+        }
+    }
+
+    /// Returns this run's ID for the rollback of changes that may lock out logins.
+    fn access_name(&self) -> String {
+        format!("{} access", self.started.id())
+    }
+
+    /// For each host whose login access the run may have changed, checks that it still accepts a
+    /// new connection. A host that does not rolls those changes back.
+    ///
+    /// # Errors
+    /// Returns an error for each host that the run has locked out, or would have locked out.
+    pub async fn see_to_access(&self) -> Result<(), Vec<Diagnostic>> {
+        self.check_access(true).await
+    }
+
+    /// Like `see_to_access`, for a run that is aborted. An agent may still be busy with a task, so
+    /// no firewall port is opened.
+    pub async fn check_access_before_abort(&self) -> Result<(), Vec<Diagnostic>> {
+        self.check_access(false).await
+    }
+
+    /// Returns true if the run has made changes that may lock out logins, and has not checked them
+    /// yet.
+    pub fn has_unchecked_access(&self) -> bool {
+        !lock(&self.access_changes.unchecked).is_empty()
+    }
+
+    async fn check_access(&self, may_open_port: bool) -> Result<(), Vec<Diagnostic>> {
+        let mut lockouts = self.access_changes.lockouts.lock().await;
+        let early = std::mem::take(&mut *lock(&self.access_changes.early));
+        let early = futures::future::join_all(early).await;
+        let hosts = self.access_changes.take();
+        let shut = futures::future::join_all(
+            hosts.iter().map(|(host, ways)| self.check_logins(host, ways, may_open_port)),
+        )
+        .await;
+        lockouts.extend(early.into_iter().filter_map(Result::ok).chain(shut).flatten());
+        if lockouts.is_empty() { Ok(()) } else { Err(lockouts.clone()) }
+    }
+
+    /// If the error means a lost connection during apply, starts a background login check for that
+    /// host. A new login cancels any rollback that the host has scheduled. The run may continue for
+    /// hours on other hosts, so the check cannot wait until the end.
+    pub(crate) fn check_lost(self: &Arc<Self>, host: &str, error: &Diagnostic) {
+        if !self.live || error.kind != Kind::Unreachable {
+            return;
+        }
+        let ways = self.access_changes.take_of(host);
+        if ways.is_empty() {
+            return;
+        }
+        let (run, host) = (self.clone(), host.to_string());
+        let check = async move {
+            match run.enter(&ways, None).await {
+                Ok(kept) if kept.is_empty() => None,
+                Ok(kept) => Some(run.shut(&host, &kept, None)),
+                Err(_) => {
+                    // The host may be rebooting. Check again at the end of the run.
+                    ways.iter().for_each(|(connection, user)| {
+                        run.access_changes.note(connection, user.as_ref())
+                    });
+                    None
+                }
+            }
+        };
+        lock(&self.access_changes.early).push(tokio::spawn(check));
+    }
+
+    /// At the end of a plan, warns about hosts whose firewall would refuse new logins.
+    pub async fn foresee_access(&self) {
+        let hosts = self.access_changes.take();
+        let ask = async |ways: &[Login]| {
+            // The agent that planned last has seen all planned changes.
+            let (connection, user) = ways.last()?;
+            tokio::time::timeout(TRY, self.remotes.would_shut(connection, user.as_ref()))
+                .await
+                .ok()?
+                .ok()?
+        };
+        let told = futures::future::join_all(hosts.iter().map(|(_, ways)| ask(ways))).await;
+        for ((host, _), what) in hosts.iter().zip(told) {
+            if let Some(what) = what {
+                let warning = Diagnostic::input(format!(
+                    "nobody could log in to {host} any more: {what}, as no rule lets it in"
+                ));
+                self.warn(warning.hint("add a task that opens the port of ssh; else an apply leaves it open, or puts back what was there"));
+            }
+        }
+    }
+
+    /// Checks that a host still accepts new logins. If not, tries opening its firewall for SSH,
+    /// then sshd's other ports, then rolls the changes back. Returns an error if the host was
+    /// locked out, and otherwise `None`, possibly after a warning.
+    async fn check_logins(
+        &self,
+        host: &str,
+        ways: &[Login],
+        may_open_port: bool,
+    ) -> Option<Diagnostic> {
+        if lock(&self.access_changes.allowed).contains(host) {
+            let restored = self.keep_changes(ways).await;
+            return (!restored.is_empty()).then(|| self.shut(host, &restored, None));
+        }
+        let why = match self.enter(ways, None).await {
+            Ok(kept) if kept.is_empty() => return None,
+            // The host detected that it was cut off and has already rolled back the changes.
+            Ok(kept) => return Some(self.shut(host, &kept, None)),
+            Err(why) => why,
+        };
+        // A host that does not respond at all is down or rebooting, which does not mean that the
+        // changes locked it out.
+        let standing = self.remotes.ways(host);
+        let ways: Vec<Login> = ways
+            .iter()
+            .filter(|way| standing.iter().any(|(connection, _)| *connection == way.0))
+            .cloned()
+            .collect();
+        if ways.is_empty() {
+            let warning = Diagnostic::input(format!(
+                "{host} does not answer any more: whether this run has shut it is not known"
+            ));
+            self.warn(warning.note(why.summary.clone()));
+            return None;
+        }
+        let ways = ways.as_slice();
+        if may_open_port
+            && let Some(open) = self.let_in(ways).await
+            && self.enter(ways, None).await.is_ok()
+        {
+            let warning = Diagnostic::input(format!(
+                "the firewall of {host} would have shut everybody out: {open} was left open for ssh"
+            ));
+            self.warn(warning.hint("add a task that opens it before the firewall is turned on"));
+            return None;
+        }
+        // sshd listens on these ports but rejects this user, or the user cannot become root.
+        let mut refusing_ports: Vec<Option<u16>> =
+            is_refusal(&why).then_some(None).into_iter().collect();
+        for port in self.other_ssh_ports(ways).await {
+            match self.enter(ways, Some(port)).await {
+                Ok(kept) if !kept.is_empty() => return Some(self.shut(host, &kept, None)),
+                Ok(_) => {
+                    let warning = Diagnostic::input(format!(
+                        "{host} lets nobody in where this run came in, but does at port {port}"
+                    ));
+                    self.warn(warning.hint(format!("set `ansible_port: {port}` for it")));
+                    return None;
+                }
+                Err(why) => refusing_ports.extend(is_refusal(&why).then_some(Some(port))),
+            }
+        }
+        if let Some((user, port)) = self.other_account(ways, &refusing_ports).await {
+            let restored = self.keep_changes(ways).await;
+            if !restored.is_empty() {
+                return Some(self.shut(host, &restored, None));
+            }
+            let warning = Diagnostic::input(format!(
+                "{host} no longer accepts the login that this run used, but `{user}` can log in"
+            ));
+            let port = port.map(|port| format!(" and `ansible_port: {port}`")).unwrap_or_default();
+            self.warn(warning.hint(format!("set `ansible_user: {user}`{port} for later runs")));
+            return None;
+        }
+        let name = self.access_name();
+        let mut kept = Vec::new();
+        for (connection, user) in ways {
+            if let Ok(Ok(RollbackState::PutBack(what))) =
+                tokio::time::timeout(TRY, self.remotes.put_back(connection, user.as_ref(), &name))
+                    .await
+            {
+                kept.extend(what);
+            }
+        }
+        Some(self.shut(
+            host,
+            &kept,
+            self.enter(ways, None).await.err().map(|_| why.summary.as_str()),
+        ))
+    }
+
+    /// Logs in over a new connection, on `port` if given, as every user who made a change, retrying
+    /// for up to `LOGIN_RETRY_TIMEOUT`. Returns what the host has rolled back in the meantime, or
+    /// the login error.
+    async fn enter(
+        &self,
+        ways: &[Login],
+        port: Option<u16>,
+    ) -> Result<Vec<String>, Box<Diagnostic>> {
+        let mut connections: Vec<Connection> = Vec::new();
+        // The run itself may have switched to another port or user.
+        let others = ways
+            .first()
+            .map(|(connection, _)| self.remotes.ways(&connection.host))
+            .unwrap_or_default();
+        for (connection, _) in ways.iter().chain(&others) {
+            let mut anew = connection.anew();
+            if let (Some(ssh), Some(_)) = (anew.kind.ssh_mut(), port) {
+                ssh.port = port;
+            }
+            if anew.kind.ssh().is_some() && !connections.contains(&anew) {
+                connections.push(anew);
+            }
+        }
+        let began = Instant::now();
+        loop {
+            let mut refused = None;
+            for connection in &connections {
+                let entered = self.log_in_over(connection, ways).await;
+                // Each attempt needs a new connection.
+                self.remotes.reset(connection).await;
+                match entered {
+                    Ok(kept) => return Ok(kept),
+                    Err(why) => refused = refused.or(Some(why)),
+                }
+            }
+            // A denied login will be denied again, and sshd blocks clients that retry too often.
+            let is_final = refused.as_ref().is_none_or(|why| is_denied(why));
+            if is_final || began.elapsed() >= LOGIN_RETRY_TIMEOUT {
+                return Err(refused.unwrap_or_else(|| {
+                    Box::new(Diagnostic::new(Kind::Unreachable, "no way is known"))
+                }));
+            }
+            tokio::time::sleep(RETRY_INTERVAL).await;
+        }
+    }
+
+    /// Logs in over this connection as each user of `ways` and cancels the pending rollback.
+    /// Returns what the host has rolled back already.
+    async fn log_in_over(
+        &self,
+        connection: &Connection,
+        ways: &[Login],
+    ) -> Result<Vec<String>, Box<Diagnostic>> {
+        let (name, mut kept) = (self.access_name(), Vec::new());
+        for (_, user) in ways {
+            let look = self.remotes.look_at_guard(connection, user.as_ref(), &name, true);
+            let silent = |_| {
+                Box::new(Diagnostic::new(
+                    Kind::Unreachable,
+                    format!("{} does not answer", connection.host),
+                ))
+            };
+            if let RollbackState::PutBack(what) =
+                tokio::time::timeout(TRY, look).await.map_err(silent)??
+            {
+                kept.extend(what);
+            }
+        }
+        Ok(kept)
+    }
+
+    /// Cancels the pending rollback over the existing connections. Returns what the host has rolled
+    /// back already.
+    async fn keep_changes(&self, ways: &[Login]) -> Vec<String> {
+        let mut restored = Vec::new();
+        for way in ways.iter().filter(|way| {
+            self.remotes.ways(&way.0.host).iter().any(|(connection, _)| *connection == way.0)
+        }) {
+            match self.log_in_over(&way.0, std::slice::from_ref(way)).await {
+                Ok(resources) => restored.extend(resources),
+                Err(error) => tracing::debug!(
+                    host = way.0.host,
+                    error = error.summary,
+                    "the rollback was not cancelled"
+                ),
+            }
+        }
+        restored
+    }
+
+    /// Opens the firewall for SSH. Returns a description of the port and firewall.
+    async fn let_in(&self, ways: &[Login]) -> Option<String> {
+        let name = self.access_name();
+        for (connection, user) in ways {
+            let asked = self.remotes.let_in(connection, user.as_ref(), &name);
+            if let Ok(Ok(Some(open))) = tokio::time::timeout(TRY, asked).await {
+                return Some(open);
+            }
+        }
+        None
+    }
+
+    /// Returns the ports that sshd now listens on, except the one already tried.
+    async fn other_ssh_ports(&self, ways: &[Login]) -> Vec<u16> {
+        let mut ports = Vec::new();
+        for (connection, user) in ways {
+            let Some(ssh) = connection.kind.ssh() else { continue };
+            let Ok(Ok(output)) = tokio::time::timeout(
+                TRY,
+                self.remotes.raw(connection, user.as_ref(), LIST_SSH_PORTS),
+            )
+            .await
+            else {
+                continue;
+            };
+            let text = output.text();
+            ports.extend(
+                text.lines()
+                    .filter_map(|line| line.trim().parse::<u16>().ok())
+                    .filter(|port| *port != ssh.port.unwrap_or(22)),
+            );
+        }
+        ports.sort_unstable();
+        ports.dedup();
+        ports
+    }
+
+    /// Marks a host that refused new logins as failed, and returns the error. `kept` lists what was
+    /// rolled back. `still` is the login error if logins fail even after the rollback.
+    fn shut(&self, host: &str, kept: &[String], still: Option<&str>) -> Diagnostic {
+        self.progress.count(host, |counts| counts.failed += 1);
+        self.progress.leave(host, HostExit::Failed);
+        let did = match (kept, still) {
+            ([], _) => "and what was there could not be put back",
+            (_, Some(_)) => "and does so though what was there was put back",
+            (_, None) => "and what was there was put back",
+        };
+        let error = Diagnostic::new(
+            Kind::Failed,
+            format!("{host} let nobody in any more after this run's changes, {did}"),
+        );
+        let error = kept.iter().fold(error, |error, what| error.note(format!("as before: {what}")));
+        let error =
+            still.iter().fold(error, |error, why| error.note(format!("a new connection: {why}")));
+        error.hint("do the changes let ssh in, from here, as the user who logs in?").hint(format!(
+            "if the lockout is intended, set `{ALLOW_LOCKOUT}: true` for the host or the play, or pass `-e {ALLOW_LOCKOUT}=true`"
+        ))
+    }
+}
+
+/// Returns true if ssh reported that the server denied the login.
+fn is_denied(error: &Diagnostic) -> bool {
+    error.notes.iter().any(|line| line.contains("Permission denied"))
+}
+
+/// Returns true if sshd responded, in which case another account may be able to log in. For an
+/// account that is expired or has no shell, sshd closes the session.
+fn is_refusal(error: &Diagnostic) -> bool {
+    let is_network_error = |line: &String| {
+        ["timed out", "Connection refused", "No route"].iter().any(|words| line.contains(words))
+    };
+    is_denied(error) || !error.notes.iter().any(is_network_error)
+}

@@ -1,0 +1,141 @@
+//! Looks for another account that this run's credentials can log in to, after the host has refused
+//! the original login.
+//!
+//! The account must be able to become root, or nobody could administer the host. It must also have
+//! been set up by a task: an account that came with the image, such as `ubuntu`, is no evidence
+//! that the lockout was intended.
+
+use super::TRY;
+use crate::apply::run::Run;
+use crate::apply::run::records::queries::Login;
+use host::ledger::{DeclaredAccounts, Query};
+use transport::{Become, Connection};
+
+/// Each refused attempt counts towards limits such as fail2ban's five.
+const MAX_ACCOUNTS: usize = 3;
+
+/// Prints the accounts that have a shell and either SSH keys or sudo rights, those with the newest
+/// keys first. Each line has the age of the keys in seconds, the name, and `password` if the
+/// account has one and may run any command with sudo.
+const LIST_ACCOUNTS: &str = r#"PATH=$PATH:/usr/sbin:/sbin; now=$(date +%s)
+while IFS=: read -r name _ _ _ _ home shell; do
+  case $shell in */nologin | */false | */sync) continue ;; esac
+  keys=$(stat -c %Y -- "$home/.ssh/authorized_keys" 2>/dev/null) || keys=0
+  sudo= ; LC_ALL=C sudo -n -l -U "$name" 2>/dev/null | grep -Eq '^ *\((ALL|root)[^)]*\).* ALL$' && sudo=1
+  [ "$keys$sudo" != 0 ] || continue
+  password= ; [ -n "$sudo" ] && grep -q "^$name:[^!*:]" /etc/shadow && password=password
+  echo "${sudo:-0} $((now - keys)) $name $password"
+done </etc/passwd | sort -k1,1nr -k2,2n | cut -d' ' -f2-"#;
+
+struct Account {
+    name: String,
+    /// True if it can become root with a password, which this run may not have.
+    has_sudo_password: bool,
+}
+
+impl Run {
+    /// Returns an administrator account that accepts a new login, and the first of `ports` on which
+    /// it does. `None` means the configured port.
+    pub(super) async fn other_account(
+        &self,
+        ways: &[Login],
+        ports: &[Option<u16>],
+    ) -> Option<(String, Option<u16>)> {
+        let (connection, _) = ways.first().filter(|_| !ports.is_empty())?;
+        for account in self.accounts(ways).await {
+            for port in ports {
+                let mut fresh = connection.anew();
+                let ssh = fresh.kind.ssh_mut()?;
+                (ssh.user, ssh.port) = (Some(account.name.clone()), port.or(ssh.port));
+                let is_usable = self.is_administrator(&fresh, &account, ways).await;
+                self.remotes.reset(&fresh).await;
+                tracing::debug!(
+                    host = connection.host,
+                    user = account.name,
+                    ?port,
+                    is_usable,
+                    "tried another login"
+                );
+                if is_usable {
+                    return Some((account.name, *port));
+                }
+            }
+        }
+        None
+    }
+
+    /// Lists candidate accounts over a connection that is still open.
+    async fn accounts(&self, ways: &[Login]) -> Vec<Account> {
+        for (connection, user) in ways {
+            let own = connection.kind.ssh().and_then(|ssh| ssh.user.as_deref());
+            let Ok(Ok(output)) =
+                tokio::time::timeout(TRY, self.list_accounts(connection, user.as_ref())).await
+            else {
+                continue;
+            };
+            let declared: DeclaredAccounts = self
+                .query(&(connection.clone(), user.clone()), &Query::Accounts)
+                .await
+                .unwrap_or_default();
+            let account = |line: &str| {
+                let mut words = line.split_whitespace();
+                let has_new_keys = words
+                    .next()?
+                    .parse::<u64>()
+                    .is_ok_and(|age| age <= self.started.elapsed().as_secs() + 1);
+                let name = words.next().filter(|name| {
+                    Some(*name) != own
+                        && !name.starts_with('-')
+                        && (has_new_keys || declared.contains(name))
+                })?;
+                Some(Account { name: name.to_owned(), has_sudo_password: words.next().is_some() })
+            };
+            let accounts: Vec<Account> =
+                output.lines().filter_map(account).take(MAX_ACCOUNTS).collect();
+            if !accounts.is_empty() {
+                return accounts;
+            }
+        }
+        Vec::new()
+    }
+
+    /// Uses the running agent, because the run may have taken away the sudo rights that a new
+    /// session would need.
+    async fn list_accounts(
+        &self,
+        connection: &Connection,
+        user: Option<&Become>,
+    ) -> language::diagnostic::Result<String> {
+        let args = [("_raw_params".into(), LIST_ACCOUNTS.into())].into_iter().collect();
+        let request = protocol::messages::Request {
+            id: self.request_id(),
+            module: "shell".into(),
+            args,
+            live: true,
+            ..Default::default()
+        };
+        let response = self.remotes.run(connection, user, request).await?;
+        Ok(response.returns.get("stdout").map(|text| text.reveal().to_string()).unwrap_or_default())
+    }
+
+    async fn is_administrator(
+        &self,
+        connection: &Connection,
+        account: &Account,
+        ways: &[Login],
+    ) -> bool {
+        let prints = async |user: Option<&Become>, line: &str, expected: &str| {
+            let output = tokio::time::timeout(TRY, self.remotes.raw(connection, user, line)).await;
+            matches!(output, Ok(Ok(output)) if output.text().lines().any(|line| line.trim() == expected))
+        };
+        if !prints(None, "id -un", &account.name).await {
+            return false;
+        }
+        let escalation = ways
+            .iter()
+            .find_map(|(_, user)| user.clone())
+            .or_else(|| self.becoming(&connection.host).ok());
+        let root = escalation.map(|escalation| Become { user: "root".into(), ..escalation });
+        account.has_sudo_password || prints(root.as_ref(), "id -u", "0").await
+    }
+}

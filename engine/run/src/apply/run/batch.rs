@@ -1,0 +1,170 @@
+//! The runtime state of a play's batch: its hosts, handlers and failure rules.
+
+pub(crate) mod forced_handlers;
+pub(crate) mod handler_table;
+pub(crate) mod handlers;
+pub(crate) mod includes;
+pub(crate) mod instance;
+pub(crate) mod prompts;
+
+use super::Run;
+use super::progress::HostExit;
+use super::turns::Turns;
+use crate::graph::dag::{Hosts, Strategy};
+use crate::graph::dependencies::Dependencies;
+use crate::graph::{Section, Step};
+use crate::vars::PlayInstance;
+use forced_handlers::ForcedHandlers;
+use handler_table::HandlerTable;
+use includes::IncludeRequests;
+use language::locks::{lock, write};
+use plan::event::Notice;
+use protocol::value::Map;
+use std::collections::{BTreeSet, HashMap};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex};
+
+/// A batch of hosts that run a play together.
+pub(crate) struct Batch {
+    pub(crate) instance: Arc<PlayInstance>,
+    /// Hosts that `serial` assigned to this batch but that are excluded because they failed in an
+    /// earlier play.
+    pub(crate) failed_earlier: Vec<String>,
+    pub(crate) handlers: Mutex<HandlerTable>,
+    /// The files and roles that hosts have requested, by step. Kept until all hosts have reached
+    /// the include.
+    pub(crate) requests: Mutex<HashMap<u32, IncludeRequests>>,
+    /// The steps whose failure ends the play for all hosts (`any_errors_fatal`).
+    pub(crate) fatal: Mutex<BTreeSet<u32>>,
+    /// Tracks which steps read other hosts' variables.
+    pub(crate) outlook: Mutex<Dependencies>,
+    pub(crate) strategy: Strategy,
+    /// `None` if hosts never wait for each other: under the `free` strategy, or with a single host.
+    pub(crate) turns: Option<Arc<Turns>>,
+    /// `None` unless `force_handlers` is set.
+    pub(crate) forced_handlers: Option<ForcedHandlers>,
+    pub(crate) max_fail_percentage: Option<f64>,
+    /// True after a failure that applies to all hosts (`any_errors_fatal`, `run_once`) and that no
+    /// `rescue` handles.
+    pub(crate) has_fatal_failure: AtomicBool,
+    /// True after `meta: end_play`, which also ends the later batches.
+    pub(crate) play_ended: AtomicBool,
+}
+
+impl Batch {
+    pub(crate) fn size(&self) -> usize {
+        self.instance.batch.len() + self.failed_earlier.len()
+    }
+
+    pub(crate) fn hosts(&self) -> Hosts {
+        self.instance.batch.iter().map(|h| Arc::from(h.as_str())).collect()
+    }
+
+    /// Fails all hosts because of this step: immediately if hosts do not wait for each other, and
+    /// otherwise at the next synchronization point.
+    pub(crate) fn fail_all(&self, run: &Run, step: &Step) {
+        lock(&self.fatal).insert(step.id);
+        if self.strategy == Strategy::Free {
+            self.check_failures(run, step);
+        }
+    }
+
+    /// Propagates a failure to the enclosing blocks in `sections`, or removes the host from the
+    /// play. Returns true if a `rescue` follows.
+    pub(crate) fn fail_host(
+        &self,
+        run: &Run,
+        host: &str,
+        sections: &[Section],
+        is_handler: bool,
+        failure: Map,
+    ) -> bool {
+        let is_rescued = run.progress.fail(host, sections, failure);
+        if !is_rescued {
+            self.forced_handlers
+                .iter()
+                .filter(|_| is_handler)
+                .for_each(|forced| forced.record_handler_failure(host));
+            // The host leaves `ansible_play_hosts` immediately, even if it still has an `always`
+            // section to run.
+            write(&self.instance.gone).insert(host.to_string());
+        }
+        is_rescued
+    }
+
+    /// Applies `any_errors_fatal` and `max_fail_percentage` after a step.
+    pub(crate) fn check_failures(&self, run: &Run, step: &Step) {
+        if lock(&self.fatal).remove(&step.id) {
+            // This includes hosts that are waiting after the step's `rescue` because they did not
+            // need it.
+            for host in self
+                .instance
+                .batch
+                .iter()
+                .filter(|host| !run.progress.has_failed_in(host, &step.context.sections))
+            {
+                self.fail_host(
+                    run,
+                    host,
+                    &step.context.sections,
+                    step.context.handler,
+                    Map::default(),
+                );
+            }
+        }
+        let failed = self
+            .instance
+            .batch
+            .iter()
+            .filter(|h| run.progress.gone(h).is_some_and(|g| g != HostExit::Ended))
+            .count();
+        let percentage = failed as f64 * 100.0 / self.size().max(1) as f64;
+        if self.max_fail_percentage.is_some_and(|max| percentage > max) {
+            if !run.exceeded_max_failures.swap(true, Ordering::Relaxed) {
+                run.observer.notice(&Notice::TooManyFailed);
+            }
+            self.end_all(run);
+        }
+    }
+
+    /// Returns true if hosts wait for each other.
+    pub(crate) fn is_linear(&self) -> bool {
+        self.strategy == Strategy::Linear
+    }
+
+    /// Removes all hosts from the play.
+    fn end_all(&self, run: &Run) {
+        for host in &self.instance.batch {
+            if run.progress.gone(host).is_none() {
+                self.leave(run, host, HostExit::Failed);
+            }
+        }
+    }
+
+    /// Removes a host from the play.
+    pub(crate) fn leave(&self, run: &Run, host: &str, why: HostExit) {
+        run.progress.leave(host, why);
+        write(&self.instance.gone).insert(host.to_string());
+    }
+
+    /// Ends the play, skipping its later batches.
+    pub(crate) fn end_play(&self) {
+        self.play_ended.store(true, Ordering::Relaxed);
+    }
+
+    /// Adds the host to the play's set of departed hosts if it has failed, become unreachable or
+    /// otherwise left the run.
+    pub(crate) fn note_gone(&self, run: &Run, host: &str) {
+        if run.progress.gone(host).is_some() {
+            write(&self.instance.gone).insert(host.to_string());
+        }
+    }
+
+    /// Removes and returns these hosts' include requests for a step. Other hosts may not have
+    /// reached the step yet.
+    pub(crate) fn take_requests(&self, step: u32, hosts: &[Arc<str>]) -> IncludeRequests {
+        let mut requests = lock(&self.requests);
+        let Some(all) = requests.get_mut(&step) else { return HashMap::new() };
+        hosts.iter().filter_map(|host| all.remove_entry(host)).collect()
+    }
+}

@@ -1,0 +1,123 @@
+//! Looks up a batch's handlers by name, and maintains the hosts' records of pending handlers.
+
+use super::Batch;
+use crate::apply::run::Run;
+use crate::apply::run::progress::HostExit;
+use crate::graph::{Context, Step};
+use crate::vars::HostScope;
+use language::diagnostic::{Diagnostic, Result};
+use language::locks::lock;
+use protocol::messages::PendingHandler;
+
+impl Batch {
+    /// Returns true if a failed host still runs its handlers (`force_handlers`).
+    pub(crate) fn is_forced(&self, run: &Run, host: &str) -> bool {
+        self.forced_handlers.as_ref().is_some_and(|forced| forced.is_forced(host))
+            && run.progress.gone(host) == Some(HostExit::Failed)
+    }
+
+    /// Notifies the handlers that an earlier run had notified but not run.
+    pub(crate) fn notify_pending(&self, run: &Run, host: &str) {
+        if !run.settings.remembers {
+            return;
+        }
+        // A resumed run replays the steps up to the first unfinished one, and those notify their
+        // handlers again. Later steps run from scratch, so they may find nothing to change and
+        // notify nothing.
+        let waiting = run.resumed_run().filter(|_| !run.journal.is_beyond(host));
+        for PendingHandler { handler, run: by, .. } in
+            run.remotes.take_owed(host, &self.instance.name, waiting)
+        {
+            let found = self.handlers_called(run, &handler);
+            if found.is_empty() {
+                continue;
+            }
+            if run.resumed_run() != Some(by.as_str()) {
+                run.warn(Diagnostic::input(format!(
+                    "{host}: the handler `{handler}` was notified by an earlier run that did not come to it"
+                )));
+            }
+            run.progress.notify(host, &handler, &found, true);
+        }
+    }
+
+    /// Removes a handler that has run from the host's record of pending handlers. In a resumed run,
+    /// this waits until the host has reached new steps: before that, only an earlier run of the
+    /// handler was found, and it may have been notified again since.
+    pub(crate) async fn handled(&self, run: &Run, host: &str, number: usize) {
+        let names = run.progress.settle(host, number);
+        if run.live && run.settings.remembers && run.journal.is_beyond(host) {
+            run.remotes.handled(host, &self.instance.name, &names).await;
+        }
+    }
+
+    /// Removes the handlers that have run from each host's record of pending handlers, at the end
+    /// of the batch.
+    pub(crate) async fn settle(&self, run: &Run) {
+        for host in &self.instance.batch {
+            self.settle_host(run, host, true).await;
+        }
+    }
+
+    /// Removes the handlers that have run from one host's record of pending handlers. `whole` is
+    /// true if the host has finished the play.
+    pub(crate) async fn settle_host(&self, run: &Run, host: &str, whole: bool) {
+        if run.live && run.settings.remembers {
+            // A failed host may not have reached all the steps that notified them.
+            let has_failed = run.progress.gone(host).is_some_and(|exit| exit != HostExit::Ended);
+            let resumed = run.resumed_run().filter(|_| whole && !has_failed);
+            run.remotes.settle(host, &self.instance.name, &run.progress.owed(host), resumed).await;
+        }
+    }
+
+    /// Removes names from the host's record of pending handlers, if `changed_when` kept the task
+    /// that recorded them from notifying.
+    pub(crate) async fn withdraw(&self, run: &Run, host: &str, mut names: Vec<String>) {
+        if run.live && run.settings.remembers {
+            names.retain(|name| !run.progress.is_pending(host, name));
+            run.remotes.withdraw(host, &self.instance.name, &names).await;
+        }
+    }
+
+    /// Adds the handlers of an included role.
+    pub(crate) fn add_handlers(
+        &self,
+        run: &Run,
+        items: &[(playbook::Item, Context)],
+    ) -> Result<()> {
+        let handlers = run.compiler.handlers(&run.fleet, &self.instance, items, 0)?;
+        lock(&self.handlers).include(handlers, &|step| self.own_name(run, step, false));
+        Ok(())
+    }
+
+    /// Returns the numbers of the handlers that a name notifies.
+    pub(crate) fn handlers_called(&self, run: &Run, name: &str) -> Vec<usize> {
+        lock(&self.handlers).notified_by(name, &|step| self.own_name(run, step, true))
+    }
+
+    /// Renders the name of a handler. If that fails, the handler can only be notified by a topic
+    /// that it listens to.
+    fn own_name(&self, run: &Run, step: &Step, warns: bool) -> Option<String> {
+        let task = step.task()?;
+        let written = task.name.as_ref()?;
+        let scope = HostScope::of_run(&run.fleet)
+            .in_play(self.instance.clone())
+            .in_context(step.context.clone());
+        match run.templates.value(written, &scope.shared()) {
+            Ok(name) => Some(name.reveal().to_string()),
+            Err(error) => {
+                if warns && task.listen.is_none() {
+                    let text = written.as_str().unwrap_or_default();
+                    let warning = Diagnostic::input(format!(
+                        "the name of the handler `{text}` cannot be rendered, and it listens to nothing"
+                    ));
+                    let why = "because it has no listen topics and the name could not be templated (host-specific variables are not \
+                               supported in handler names). The error";
+                    let said = format!("Handler '{text}' is unusable {why}: {}", error.summary);
+                    run.warn(warning.at(written.place()).note(error.summary.clone()).said(said));
+                }
+                None
+            }
+        }
+    }
+}

@@ -1,0 +1,123 @@
+//! Prepares a play for its hosts: variables, `vars_prompt` answers and `vars_files`.
+
+use super::prompts::answers;
+use crate::apply::run::progress::HostExit;
+use crate::apply::run::{PlayUse, Run};
+use crate::graph::check::has_template;
+use crate::vars::{HostScope, PlayInstance, UncertainNames};
+use language::diagnostic::{Diagnostic, Kind, Result};
+use language::files::planned;
+use language::files::planned::Found;
+use language::locks::write;
+use language::yaml::Node;
+use playbook::Vars;
+use std::path::Path;
+use std::sync::{Arc, Mutex, RwLock};
+
+/// Creates a play's state for one batch of hosts: prompts for `vars_prompt` and reads `vars_files`.
+pub(crate) fn instance(
+    run: &Run,
+    used: &PlayUse,
+    dir: &Path,
+    name: String,
+    vars: Vars,
+    all_hosts: Vec<String>,
+    batch: Vec<String>,
+) -> Result<Arc<PlayInstance>> {
+    let (prompted, rendered) = answers(run, used, &vars)?;
+    let vars = vars.into_iter().chain(rendered).collect();
+    // Hosts that failed in an earlier batch or play are excluded. A host ended by `meta` is listed
+    // again in the next batch.
+    let gone = all_hosts
+        .iter()
+        .filter(|h| run.progress.gone(h).is_some_and(|exit| exit != HostExit::Ended))
+        .cloned()
+        .collect();
+    let instance = PlayInstance {
+        play: used.play.clone(),
+        name,
+        vars,
+        files: RwLock::default(),
+        prompted,
+        roles: RwLock::default(),
+        used: RwLock::default(),
+        all_hosts,
+        batch,
+        gone: RwLock::new(gone),
+        shown: Mutex::default(),
+        dir: dir.to_path_buf(),
+    };
+    let instance = Arc::new(instance);
+    vars_files(run, &instance, None)?;
+    for host in &instance.batch {
+        // A file whose name depends on facts is read once the facts are known.
+        vars_files(run, &instance, Some(host))?;
+    }
+    Ok(instance)
+}
+
+/// Reads `vars_files`. Files with literal names are read once for the play. If any name is a
+/// template, all files are also read for each host. As in Ansible, a file that does not exist or
+/// whose name is unknown is skipped.
+pub(crate) fn vars_files(run: &Run, play: &Arc<PlayInstance>, host: Option<&str>) -> Result<()> {
+    let mut vars = Vars::new();
+    if host.is_some() && !play.play.vars_files.iter().any(has_template) {
+        return Ok(());
+    }
+    for node in &play.play.vars_files {
+        let choices: Vec<Node> =
+            node.as_list().map_or_else(|| vec![node.clone()], <[Node]>::to_vec);
+        if host.is_none() && choices.iter().any(has_template) {
+            continue;
+        }
+        if let Some(host) = host.filter(|_| !vars.is_empty() && choices.iter().any(has_template)) {
+            // The name may use variables from earlier files.
+            write(&play.files).insert(host.to_owned(), vars.clone());
+        }
+        let scope = host
+            .map_or_else(
+                || HostScope::of_run(&run.fleet),
+                |host| HostScope::of_host(&run.fleet, host),
+            )
+            .in_play(play.clone());
+        let mut names = Vec::new();
+        for choice in &choices {
+            match run.templates.value(choice, &scope.shared()) {
+                Ok(name) if name.first_unknown().is_none() => names.push(name.reveal().to_string()),
+                Err(error) if error.kind != Kind::Undefined => return Err(error),
+                _ => {}
+            }
+        }
+        let paths = names.iter().flat_map(|n| [play.dir.join("vars").join(n), play.dir.join(n)]);
+        let found =
+            paths.map(|path| planned::at(&path, true)).find(|found| *found != Found::Missing);
+        if let Some(Found::Open(why)) = &found {
+            for host in play.batch.iter().filter(|name| host.is_none_or(|host| host == *name)) {
+                run.fleet.add_uncertain(
+                    host,
+                    UncertainNames::Any,
+                    format!("which may come of {why}"),
+                );
+            }
+            continue;
+        }
+        let Some(Found::There(path)) = found else {
+            if names.len() == choices.len() {
+                let warning = Diagnostic::input(format!(
+                    "variables file `{}` does not exist",
+                    names.join("`, `")
+                ));
+                run.warn(
+                    warning.at(node.place()).note("the play goes on without it, as under Ansible"),
+                );
+            }
+            continue;
+        };
+        vars.extend(run.compiler.loader.variables(&path).map_err(|e| e.at(node.place()))?);
+    }
+    if !vars.is_empty() {
+        let mut files = write(&play.files);
+        files.insert(host.unwrap_or_default().to_string(), vars);
+    }
+    Ok(())
+}

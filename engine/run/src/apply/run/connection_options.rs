@@ -1,0 +1,325 @@
+//! Resolves a host's connection and `become` user from variables, keywords and options, in that
+//! order of precedence.
+
+use super::Run;
+use super::settings::Settings;
+use crate::graph::Context;
+use crate::vars::HostScope;
+use language::diagnostic::{Diagnostic, Result};
+use language::template::{Binding, Scope};
+use protocol::arguments::FromValue;
+use protocol::value::Value;
+use std::time::Duration;
+use transport::container::{ContainerConnection, ContainerVariables};
+use transport::{
+    Become, Connection, ConnectionKind, Listening, Outward, Ssh, container, refuse_option_like,
+    refuse_user,
+};
+
+/// The variables and keywords that determine a task's connection.
+pub(crate) struct ConnectionOptions<'a> {
+    run: &'a Run,
+    /// The scope for the `ansible_*` variables: that of the host, or of the delegate.
+    scope: HostScope,
+    /// The task's keywords.
+    context: &'a Context,
+    /// The scope for rendering keywords, which is always the task's own.
+    own: HostScope,
+}
+
+/// Returns a connection variable, or `None` if it is null or `omit`. Facts are ignored, because a
+/// host must not control how it is connected to.
+pub(crate) fn variable(run: &Run, scope: &HostScope, name: &str) -> Result<Option<Value>> {
+    let scope = &scope.as_told();
+    let value = match scope.lookup(name) {
+        Some(Binding::Value(value)) => value,
+        Some(Binding::Source(node)) => run.templates.value(&node, &scope.shared())?,
+        _ => return Ok(None),
+    };
+    if let Some(what) = value.first_unknown() {
+        return Err(Box::new(Diagnostic::unknown(name, what)));
+    }
+    Ok(Some(value)
+        .filter(|v| !matches!(v, Value::Null) && v.as_str() != Some(language::template::OMIT)))
+}
+
+impl<'a> ConnectionOptions<'a> {
+    /// Creates the options for a task that runs on `target`, which is its own host or a delegate.
+    pub(crate) fn new(
+        run: &'a Run,
+        own: &HostScope,
+        target: &HostScope,
+        context: &'a Context,
+    ) -> ConnectionOptions<'a> {
+        let scope = target.as_told();
+        let own = if std::ptr::eq(own, target) { scope.clone() } else { own.as_told() };
+        ConnectionOptions { run, scope, context, own }
+    }
+
+    /// Returns the value of the first of these connection variables that is set.
+    fn variable(&self, names: &[&str]) -> Result<Option<Value>> {
+        for name in names {
+            if let Some(value) = variable(self.run, &self.scope, name)? {
+                return Ok(Some(value));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Renders the innermost value of a task keyword that is not `omit`. Returns `None` if it is
+    /// unset or null, and fails if it is known only after apply.
+    fn keyword(&self, name: &str) -> Result<Option<Value>> {
+        for node in self.context.others.get(name).into_iter().flatten().rev() {
+            let value = self.run.templates.value(node, &self.own.shared())?;
+            if let Some(what) = value.first_unknown() {
+                return Err(Box::new(Diagnostic::unknown(name, what)));
+            }
+            // `omit` defers to the enclosing block.
+            if value.as_str() != Some(language::template::OMIT) {
+                return Ok(Some(value).filter(|v| !matches!(v, Value::Null)));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Returns as text the first of `variables` that is set, or else the task's `keyword`; an empty
+    /// `keyword` means there is none.
+    fn text(&self, variables: &[&str], keyword: &str) -> Result<Option<String>> {
+        let value = match self.variable(variables)? {
+            Some(value) => Some(value),
+            None if keyword.is_empty() => None,
+            None => self.keyword(keyword)?,
+        };
+        Ok(value.map(|v| v.reveal().to_string()))
+    }
+
+    /// Returns as a boolean the first of `variables` that is set, or else the task's `keyword`; an
+    /// empty `keyword` means there is none.
+    fn flag(&self, variables: &[&str], keyword: &str) -> Result<Option<bool>> {
+        let value = match self.variable(variables)? {
+            Some(value) => Some(value),
+            None if keyword.is_empty() => None,
+            None => self.keyword(keyword)?,
+        };
+        let name = variables.first().copied().unwrap_or(keyword);
+        value
+            .map(|v| {
+                bool::from_value(&v)
+                    .map_err(|why| Box::new(Diagnostic::input(format!("`{name}` {why}"))))
+            })
+            .transpose()
+    }
+
+    /// The connection to the host.
+    pub(crate) fn connection(&self) -> Result<Connection> {
+        let host = self.scope.host_name().unwrap_or_default().to_owned();
+        self.run.fleet.require_variables(&host)?;
+        let settings = &self.run.settings;
+        let is_here = || {
+            let named = matches!(host.as_str(), "localhost" | "127.0.0.1" | "::1");
+            named && !language::locks::read(&self.run.fleet.inventory).hosts.contains_key(&host)
+        };
+        let given = self
+            .text(&["ansible_connection"], "connection")?
+            .or_else(|| settings.connection.clone());
+        let kind = given.unwrap_or_else(|| if is_here() { "local" } else { "ssh" }.to_string());
+        let short = match kind.rsplit('.').next().unwrap_or(&kind) {
+            // The Docker CLI talks to the same daemon.
+            "docker_api" => "docker",
+            short => short,
+        };
+        match short {
+            "local" => return Ok(Connection { host, kind: ConnectionKind::Local }),
+            "ssh" | "smart" | "paramiko" | "paramiko_ssh" | "openssh" => {}
+            "socket" => {
+                let path = self
+                    .text(&["ansible_host"], "")?
+                    .filter(|path| path.starts_with('/'))
+                    .ok_or_else(|| {
+                    let error = Diagnostic::input(format!(
+                        "the connection `socket` of host `{host}` needs the full path of a socket"
+                    ));
+                    Box::new(error.hint("set `ansible_host` to it"))
+                })?;
+                let user =
+                    self.text(&["ansible_user"], "remote_user")?.unwrap_or_else(|| "root".into());
+                return Ok(Connection {
+                    host,
+                    kind: ConnectionKind::Socket(Listening { path: path.into(), user }),
+                });
+            }
+            "bus" => {
+                let name = self.text(&["ansible_host"], "")?.unwrap_or_else(|| host.clone());
+                let user =
+                    self.text(&["ansible_user"], "remote_user")?.unwrap_or_else(|| "root".into());
+                return Ok(Connection { host, kind: ConnectionKind::Bus(Outward { name, user }) });
+            }
+            inside if container::KINDS.contains(&inside) => {
+                let kind = ConnectionKind::Inside(self.inside(inside, &host)?);
+                return Ok(Connection { host, kind });
+            }
+            other => {
+                let error = Diagnostic::input(format!(
+                    "host `{host}` asks for the connection `{other}`, which is not supported"
+                ));
+                let written =
+                    self.context.nearest("connection").filter(|node| node.as_str() == Some(&kind));
+                let error = written.into_iter().fold(error, |e, node| e.at(node.place()));
+                return Err(Box::new(error.hint(format!(
+                    "supported are ssh, local, socket, bus, {}",
+                    container::KINDS.join(", ")
+                ))));
+            }
+        }
+        let address =
+            self.text(&["ansible_ssh_host", "ansible_host"], "")?.unwrap_or_else(|| host.clone());
+        refuse_option_like(&address)?;
+        let ssh = self.ssh(address, settings)?;
+        if let Some(folder) = self.text(&["ansible_remote_tmp"], "")? {
+            self.run.remotes.keep_agent_in(&host, &folder);
+        }
+        if let Some(bus) = self.run.remotes.bus()
+            && let Some(site) = self.text(&["engine_site"], "")?
+        {
+            bus.place(&host, site);
+        }
+        let client = self
+            .text(&["ansible_ssh_executable"], "")?
+            .or_else(|| self.run.more.ssh_program.clone());
+        let kind = match client {
+            Some(client) => ConnectionKind::SshClient(client, ssh),
+            None => ConnectionKind::Ssh(ssh),
+        };
+        Ok(Connection { host, kind })
+    }
+
+    /// Resolves the connection to a container or similar environment.
+    fn inside(&self, kind: &str, host: &str) -> Result<ContainerConnection> {
+        let name = self.text(&["ansible_host"], "")?.unwrap_or_else(|| host.to_owned());
+        let user = self.text(&[&format!("ansible_{kind}_user"), "ansible_user"], "remote_user")?;
+        let mut option = |ending: &str| {
+            let (inventory, environment) = container::names(kind, ending);
+            let given = self.text(&inventory.iter().map(String::as_str).collect::<Vec<_>>(), "")?;
+            Ok(given
+                .or_else(|| environment.iter().find_map(|name| std::env::var(name).ok()))
+                .filter(|text| !text.is_empty()))
+        };
+        ContainerConnection::new(
+            kind,
+            ContainerVariables {
+                name: &name,
+                user: user.or_else(|| self.run.settings.user.clone()),
+                option: &mut option,
+            },
+        )
+    }
+
+    /// Resolves the SSH options for an address from the host's variables, the task's keywords and
+    /// the settings, in that order of precedence.
+    fn ssh(&self, address: String, settings: &Settings) -> Result<Ssh> {
+        let port = self
+            .variable(&["ansible_ssh_port", "ansible_port"])?
+            .map_or_else(|| self.keyword("port"), |v| Ok(Some(v)))?;
+        let port = port.map(|v| {
+            u16::from_value(&v)
+                .map_err(|why| Box::new(Diagnostic::input(format!("`ansible_port` {why}"))))
+        });
+        let user = self
+            .text(&["ansible_ssh_user", "ansible_user"], "remote_user")?
+            .or_else(|| settings.user.clone());
+        if let Some(user) = &user {
+            refuse_user(user)?;
+        }
+        let mut args = settings.ssh_args.clone();
+        for name in ["ansible_ssh_common_args", "ansible_ssh_extra_args"] {
+            if let Some(text) = self.text(&[name], "")? {
+                args.extend(transport::split_args(&text)?);
+            }
+        }
+        let seconds = self
+            .variable(&["ansible_ssh_timeout", "ansible_timeout"])?
+            .and_then(|v| u64::from_value(&v).ok());
+        Ok(Ssh {
+            address,
+            port: port.transpose()?.or(settings.port),
+            user,
+            key_file: self
+                .text(&["ansible_ssh_private_key_file", "ansible_private_key_file"], "")?
+                .or_else(|| settings.key_file.clone()),
+            password: self
+                .text(&["ansible_password", "ansible_ssh_password", "ansible_ssh_pass"], "")?
+                .or_else(|| settings.password.clone()),
+            args,
+            host_key_checking: self
+                .flag(&["ansible_ssh_host_key_checking", "ansible_host_key_checking"], "")?
+                .unwrap_or(settings.host_key_checking),
+            timeout: Duration::from_secs(seconds.unwrap_or(settings.timeout)),
+        })
+    }
+
+    /// Returns the task's `become` user, or `None` if `become` is off.
+    pub(crate) fn user(&self) -> Result<Option<Become>> {
+        let settings = &self.run.settings;
+        let wanted = self.flag(&["ansible_become"], "become")?.unwrap_or(settings.becomes);
+        if wanted { self.becoming().map(Some) } else { Ok(None) }
+    }
+
+    /// Returns the `become` user, whether or not `become` is on.
+    fn becoming(&self) -> Result<Become> {
+        let settings = &self.run.settings;
+        let method = self
+            .text(&["ansible_become_method"], "become_method")?
+            .or_else(|| settings.become_method.clone());
+        let method = method.map_or_else(
+            || "sudo".to_string(),
+            |m| m.rsplit('.').next().unwrap_or_default().to_string(),
+        );
+        let user = self
+            .text(&["ansible_become_user"], "become_user")?
+            .or_else(|| settings.become_user.clone());
+        let user = user.unwrap_or_else(|| "root".into());
+        refuse_user(&user)?;
+        let passwords = [
+            "ansible_become_password",
+            "ansible_become_pass",
+            "ansible_sudo_pass",
+            "ansible_sudo_password",
+        ];
+        let password = self.text(&passwords, "")?.or_else(|| settings.become_password.clone());
+        Ok(Become {
+            method,
+            user,
+            exe: self
+                .text(&["ansible_become_exe"], "become_exe")?
+                .or_else(|| self.run.more.become_exe.clone()),
+            flags: self
+                .text(&["ansible_become_flags"], "become_flags")?
+                .or_else(|| self.run.more.become_flags.clone()),
+            password,
+        })
+    }
+}
+
+/// Where a task runs: the connection, the `become` user, and the delegate's name if it is not the
+/// task's own host.
+pub(crate) struct Target {
+    pub(crate) connection: Connection,
+    pub(crate) user: Option<Become>,
+    pub(crate) delegate: Option<String>,
+}
+
+impl Run {
+    /// Resolves a host's connection and `become` user outside any task.
+    pub(crate) fn way(&self, host: &str) -> Result<(Connection, Option<Become>)> {
+        let scope = HostScope::of_host(&self.fleet, host);
+        let context = Context::default();
+        let reach = ConnectionOptions::new(self, &scope, &scope, &context);
+        Ok((reach.connection()?, reach.user()?))
+    }
+
+    /// Returns the user that a host's tasks would become if a play enabled `become`.
+    pub(crate) fn becoming(&self, host: &str) -> Result<Become> {
+        let scope = HostScope::of_host(&self.fleet, host);
+        ConnectionOptions::new(self, &scope, &scope, &Context::default()).becoming()
+    }
+}

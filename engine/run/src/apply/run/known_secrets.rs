@@ -1,0 +1,119 @@
+//! The secrets that a run has sent to each host. A value loses its secret marker on the host, so
+//! later tasks are scanned for these values.
+
+use super::redaction::Redactor;
+use language::locks::lock;
+use protocol::hash_map::HashMap;
+use protocol::value::{Map, Value};
+use std::sync::{Arc, Mutex};
+
+/// Every task is searched for these secrets, so their number must not grow with the size of a loop
+/// or of the fleet.
+const MAX_SECRETS: usize = 1024;
+
+#[derive(Debug, Default)]
+pub(crate) struct HostSecrets {
+    hosts: Mutex<HashMap<String, Known>>,
+    /// The secrets of hosts from which files were fetched. A lookup may read them for any host.
+    shared: Mutex<Arc<Redactor>>,
+}
+
+#[derive(Debug, Default)]
+struct Known {
+    /// Used for results. Also includes the other lines of any content with a secret that tasks have
+    /// written.
+    results: Arc<Redactor>,
+    /// Used for arguments. Includes only the secret values themselves.
+    values: Arc<Redactor>,
+}
+
+fn extend(redactor: &mut Arc<Redactor>, more: &Redactor) {
+    if let Some(extended) = redactor.extended(more) {
+        *redactor = Arc::new(extended);
+    }
+}
+
+impl HostSecrets {
+    /// Remembers the secret arguments of a task that has changed a host.
+    pub(crate) fn keep(&self, host: &str, arguments: &Redactor) {
+        extend(&mut lock(&self.hosts).entry(host.to_owned()).or_default().results, arguments);
+    }
+
+    /// Remembers the secret values that a task uses. They are on the host even if the task changes
+    /// nothing.
+    pub(crate) fn keep_values(&self, host: &str, values: &Redactor) {
+        if values.texts().next().is_some() {
+            let mut hosts = lock(&self.hosts);
+            let known = hosts.entry(host.to_owned()).or_default();
+            if known.values.texts().count() < MAX_SECRETS {
+                extend(&mut known.results, values);
+                extend(&mut known.values, values);
+            }
+        }
+    }
+
+    /// Remembers values that an argument spec or a module has declared secret, however short they
+    /// are.
+    pub(crate) fn register(&self, host: &str, values: &Redactor) {
+        let mut hosts = lock(&self.hosts);
+        let known = hosts.entry(host.to_owned()).or_default();
+        for redactor in [&mut known.results, &mut known.values] {
+            if let Some(extended) = redactor.extended_by_all(values) {
+                *redactor = Arc::new(extended);
+            }
+        }
+    }
+
+    /// Shares a host's secret values with all hosts.
+    pub(crate) fn share(&self, host: &str) {
+        let Some(values) = lock(&self.hosts).get(host).map(|known| known.values.clone()) else {
+            return;
+        };
+        let mut shared = lock(&self.shared);
+        if shared.texts().count() < MAX_SECRETS {
+            extend(&mut shared, &values);
+        }
+    }
+
+    /// Returns the redactor for the results of a host's later tasks.
+    pub(crate) fn of(&self, host: &str) -> Option<Arc<Redactor>> {
+        lock(&self.hosts).get(host).map(|known| known.results.clone())
+    }
+
+    /// Marks the arguments in which a known secret reappears.
+    pub(crate) fn mark(&self, host: &str, args: &mut Map) {
+        let (own, shared) = (
+            lock(&self.hosts).get(host).map(|known| known.values.clone()),
+            lock(&self.shared).clone(),
+        );
+        let secrets: Vec<&str> =
+            own.iter().chain([&shared]).flat_map(|redactor| redactor.texts()).collect();
+        if !secrets.is_empty() {
+            args.values_mut().for_each(|value| *value = mark_secrets(value, &secrets));
+        }
+    }
+}
+
+fn mark_secrets(value: &Value, secrets: &[&str]) -> Value {
+    match value {
+        Value::Str(text) if secrets.iter().any(|secret| contains_word(text, secret)) => {
+            value.clone().into_secret()
+        }
+        Value::List(items) => Value::list(items.iter().map(|item| mark_secrets(item, secrets))),
+        Value::Map(map) => map
+            .iter()
+            .map(|(name, value)| (name.clone(), mark_secrets(value, secrets)))
+            .collect::<Map>()
+            .into(),
+        other => other.clone(),
+    }
+}
+
+/// Vaults also hold ordinary names: the user `postgres` must not hide the package `postgresql`.
+fn contains_word(text: &str, word: &str) -> bool {
+    let is_boundary = |neighbour: Option<char>| neighbour.is_none_or(|c| !c.is_alphanumeric());
+    text.match_indices(word).any(|(at, _)| {
+        is_boundary(text[..at].chars().next_back())
+            && is_boundary(text[at + word.len()..].chars().next())
+    })
+}

@@ -1,0 +1,562 @@
+//! The state of each host in a run: failures, blocks, notified handlers, counts.
+
+use super::records::skipped::DeclaredTasks;
+use crate::graph::{Part, Section};
+use crate::vars::RoleInstance;
+use language::locks::lock;
+use plan::event::{Counts, TaskName, UnfinishedHost};
+use playbook::Task;
+use protocol::hash_map::{HashMap, IndexMap};
+use protocol::messages::RollbackTimer;
+use protocol::value::Map;
+use std::collections::BTreeSet;
+use std::sync::{Arc, Mutex};
+use std::time::{Duration, Instant};
+
+/// Why a host has left a play.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum HostExit {
+    /// A task failed.
+    Failed,
+    /// The host was unreachable.
+    Unreachable,
+    /// The host was ended by `meta: end_host` or similar.
+    Ended,
+    /// The host's state differs from what the saved plan expects.
+    Stale,
+}
+
+#[derive(Debug, Default)]
+struct BlockState {
+    failed: bool,
+    /// True if it is unknown at plan time whether the block fails.
+    doubtful: bool,
+    /// True if the plan has changes in the block. Any change can fail.
+    has_changes: bool,
+    rescue_failed: bool,
+    always_failed: bool,
+}
+
+#[derive(Debug, Default)]
+struct HostProgress {
+    gone: Option<HostExit>,
+    blocks: HashMap<u32, BlockState>,
+    notified: BTreeSet<usize>,
+    /// The handlers for which it is unknown at plan time whether they are notified.
+    may_not_be_notified: BTreeSet<usize>,
+    /// The rollback timers of the changes that notified handlers.
+    guards: HashMap<usize, RollbackTimer>,
+    /// Each notified name, with its handlers that have not run yet.
+    owed: HashMap<String, BTreeSet<usize>>,
+    /// The inverse of `owed`.
+    names_by_handler: HashMap<usize, BTreeSet<String>>,
+    failure: Map,
+    ended: Vec<Arc<RoleInstance>>,
+    /// Roles that have run a task. The key is the first use of the role with the same parameters.
+    ran: HashMap<usize, Arc<RoleInstance>>,
+    counts: Counts,
+    declared: DeclaredTasks,
+    undone: usize,
+    /// The first task that was not reached.
+    next: Option<String>,
+    /// The task that is running.
+    current: Option<Arc<TaskName>>,
+    /// When the last task finished.
+    settled: Option<Instant>,
+}
+
+impl HostProgress {
+    fn clear_errors(&mut self) {
+        self.gone = self.gone.map(|why| if why == HostExit::Stale { why } else { HostExit::Ended });
+        // A host that is about to be rescued still runs the `rescue`. Other failures recorded in
+        // blocks are cleared.
+        self.blocks.retain(|_, block| block.failed && !block.rescue_failed && !block.always_failed);
+        if self.blocks.is_empty() {
+            self.failure.clear();
+        }
+    }
+}
+
+/// The state of all hosts. A host is added at its first step.
+#[derive(Debug, Default)]
+pub struct Progress {
+    hosts: Mutex<IndexMap<String, HostProgress>>,
+    /// Totals across all hosts, kept only for the counts that every task checks.
+    total: Mutex<Counts>,
+}
+
+impl Progress {
+    fn with<T>(&self, host: &str, change: impl FnOnce(&mut HostProgress) -> T) -> T {
+        let mut all = lock(&self.hosts);
+        match all.get_mut(host) {
+            Some(known) => change(known),
+            None => change(all.entry(host.to_string()).or_default()),
+        }
+    }
+
+    /// Returns how long a task that just finished occupied its host: since `started`, or since the
+    /// previous task ended if it started before its turn. Records the current time as the task's
+    /// end.
+    pub(crate) fn kept(&self, host: &str, started: Instant) -> Duration {
+        let now = Instant::now();
+        let last = self.with(host, |h| h.settled.replace(now));
+        now.saturating_duration_since(last.map_or(started, |last| last.max(started)))
+    }
+
+    /// Why the host has left the play, if it has.
+    pub fn gone(&self, host: &str) -> Option<HostExit> {
+        lock(&self.hosts).get(host).and_then(|h| h.gone)
+    }
+
+    /// Removes the host from the play.
+    pub fn leave(&self, host: &str, why: HostExit) {
+        self.with(host, |h| h.gone = Some(why));
+    }
+
+    /// Returns true if the host should currently run a step in these block sections.
+    pub fn active(&self, host: &str, sections: &[Section]) -> bool {
+        self.with(host, |h| {
+            h.gone.is_none()
+                && sections.iter().all(|s| {
+                    let block = h.blocks.entry(s.block).or_default();
+                    match s.part {
+                        Part::Body => !block.failed,
+                        Part::Rescue => block.failed && !block.rescue_failed,
+                        Part::Always => !block.always_failed,
+                    }
+                })
+        })
+    }
+
+    /// Records that it is unknown at plan time whether a step in these sections fails.
+    pub fn doubt(&self, host: &str, sections: &[Section]) {
+        self.with(host, |h| {
+            for section in sections.iter().filter(|s| s.part == Part::Body && s.rescues) {
+                h.blocks.entry(section.block).or_default().doubtful = true;
+            }
+        });
+    }
+
+    /// Records that the plan has a change in these sections, which is expected to succeed.
+    pub(crate) fn note_change_in_blocks(&self, host: &str, sections: &[Section]) {
+        self.with(host, |h| {
+            for section in sections.iter().filter(|s| s.part == Part::Body && s.rescues) {
+                h.blocks.entry(section.block).or_default().has_changes = true;
+            }
+        });
+    }
+
+    /// Returns true if a plan cannot predict whether the host reaches a step in a `rescue`.
+    pub fn may_rescue(&self, host: &str, sections: &[Section]) -> bool {
+        self.reaches_rescue_if(host, sections, |block| block.doubtful)
+    }
+
+    /// Returns true if the host would reach a step in a `rescue` if one of the planned changes
+    /// failed.
+    pub(crate) fn rescues_failed_change(&self, host: &str, sections: &[Section]) -> bool {
+        self.reaches_rescue_if(host, sections, |block| block.doubtful || block.has_changes)
+    }
+
+    /// Returns true if the host reaches a step in these sections, assuming that the blocks for
+    /// which `fails` holds fail.
+    fn reaches_rescue_if(
+        &self,
+        host: &str,
+        sections: &[Section],
+        fails: impl Fn(&BlockState) -> bool,
+    ) -> bool {
+        self.with(host, |h| {
+            let block = |s: &Section| h.blocks.get(&s.block);
+            let doubtful =
+                |s: &Section| block(s).is_some_and(|block| fails(block) && !block.failed);
+            h.gone.is_none()
+                && sections.iter().all(|s| match s.part {
+                    Part::Body => block(s).is_none_or(|block| !block.failed),
+                    Part::Rescue => {
+                        doubtful(s)
+                            || block(s).is_some_and(|block| block.failed && !block.rescue_failed)
+                    }
+                    Part::Always => block(s).is_none_or(|block| !block.always_failed),
+                })
+        })
+    }
+
+    /// Returns true if the host has left the play, or has a failure that already excludes it from
+    /// steps in these sections. Returns false for a host that only skips a `rescue` because its
+    /// block succeeded.
+    pub(crate) fn has_failed_in(&self, host: &str, sections: &[Section]) -> bool {
+        self.with(host, |h| {
+            let has_failed = |section: &Section| {
+                h.blocks.get(&section.block).is_some_and(|block| match section.part {
+                    Part::Body => block.failed,
+                    Part::Rescue => block.rescue_failed,
+                    Part::Always => block.always_failed,
+                })
+            };
+            h.gone.is_some() || sections.iter().any(has_failed)
+        })
+    }
+
+    /// Handles a failed step: execution continues in the innermost block with a `rescue` or
+    /// `always`, or the host leaves the play. Returns true if a `rescue` follows, either
+    /// immediately or after an inner block's `always`.
+    pub fn fail(&self, host: &str, sections: &[Section], failure: Map) -> bool {
+        let is_rescued =
+            sections.iter().any(|section| section.part == Part::Body && section.rescues);
+        self.with(host, |h| {
+            if is_rescued && !failure.is_empty() {
+                h.failure = failure;
+            }
+            Self::propagate(h, sections);
+        });
+        is_rescued
+    }
+
+    /// Marks the enclosing blocks as failed, innermost first, until one has a `rescue` or an
+    /// `always`. Without either, the host leaves the play.
+    fn propagate(host: &mut HostProgress, sections: &[Section]) {
+        for section in sections.iter().rev() {
+            let block = host.blocks.entry(section.block).or_default();
+            match section.part {
+                Part::Body => {
+                    block.failed = true;
+                    if section.rescues {
+                        return;
+                    }
+                    block.rescue_failed = true;
+                }
+                Part::Rescue => (block.failed, block.rescue_failed) = (true, true),
+                Part::Always => {
+                    block.always_failed = true;
+                    continue;
+                }
+            }
+            if section.always {
+                // `always` still runs. The end of the block propagates the failure.
+                return;
+            }
+        }
+        host.gone = Some(HostExit::Failed);
+    }
+
+    /// Ends a block. An unrescued failure is propagated to the enclosing blocks.
+    pub fn end_block(&self, host: &str, block: &Section, outer: &[Section]) {
+        self.with(host, |h| {
+            let state = h.blocks.remove(&block.block).unwrap_or_default();
+            if h.gone.is_some() {
+                return;
+            }
+            if state.failed && state.rescue_failed || state.always_failed {
+                Self::propagate(h, outer);
+            }
+        });
+    }
+
+    /// `ansible_failed_task` and `ansible_failed_result` of the last failure.
+    pub fn failure(&self, host: &str) -> Map {
+        self.with(host, |h| h.failure.clone())
+    }
+
+    /// Marks handlers as notified. `sure` is false if the notification is uncertain at plan time.
+    pub fn notify(&self, host: &str, name: &str, handlers: &[usize], sure: bool) {
+        self.with(host, |h| {
+            for handler in handlers {
+                match sure {
+                    true => drop(h.may_not_be_notified.remove(handler)),
+                    false if h.notified.contains(handler) => {}
+                    false => drop(h.may_not_be_notified.insert(*handler)),
+                }
+            }
+            h.notified.extend(handlers);
+            if !handlers.is_empty() {
+                h.owed.entry(name.to_string()).or_default().extend(handlers);
+            }
+            handlers.iter().for_each(|handler| {
+                _ = h.names_by_handler.entry(*handler).or_default().insert(name.to_string())
+            });
+        });
+    }
+
+    /// Returns true if this handler's notification is uncertain at plan time, and clears that flag.
+    pub fn is_unsure(&self, host: &str, handler: usize) -> bool {
+        self.with(host, |h| h.may_not_be_notified.remove(&handler))
+    }
+
+    /// Attaches to handlers the `revert_after` rollback timer of the change that notified them.
+    pub fn guard(&self, host: &str, handlers: &[usize], guard: &RollbackTimer) {
+        self.with(host, |h| {
+            h.guards.extend(handlers.iter().map(|handler| (*handler, guard.clone())))
+        });
+    }
+
+    /// Returns the `revert_after` rollback timer attached to a handler, if any.
+    pub fn guard_of(&self, host: &str, handler: usize) -> Option<RollbackTimer> {
+        self.with(host, |h| h.guards.get(&handler).cloned())
+    }
+
+    /// Records that a handler has run. Returns the notified names whose handlers have now all run.
+    pub fn settle(&self, host: &str, handler: usize) -> Vec<String> {
+        self.with(host, |h| {
+            let mut settled = Vec::new();
+            for name in h.names_by_handler.remove(&handler).unwrap_or_default() {
+                if h.owed
+                    .get_mut(&name)
+                    .is_some_and(|handlers| handlers.remove(&handler) && handlers.is_empty())
+                {
+                    h.owed.remove(&name);
+                    settled.push(name);
+                }
+            }
+            settled
+        })
+    }
+
+    /// Returns true if this name was notified, and one of its handlers has not run yet.
+    pub(crate) fn is_pending(&self, host: &str, name: &str) -> bool {
+        self.with(host, |h| h.owed.contains_key(name))
+    }
+
+    /// The notified names with handlers that have not run yet.
+    pub fn owed(&self, host: &str) -> Vec<String> {
+        self.with(host, |h| h.owed.keys().cloned().collect())
+    }
+
+    /// Returns true if a handler was notified, and marks it as running.
+    pub fn take_notified(&self, host: &str, handler: usize) -> bool {
+        self.with(host, |h| h.notified.remove(&handler))
+    }
+
+    /// Returns true if a handler was notified and has not started.
+    pub(crate) fn is_notified(&self, host: &str, handler: usize) -> bool {
+        self.with(host, |h| h.notified.contains(&handler))
+    }
+
+    /// Marks a handler as notified again, because it was rolled back.
+    pub fn renotify(&self, host: &str, handler: usize) {
+        self.with(host, |h| h.notified.insert(handler));
+    }
+
+    /// Returns true if any handler was notified.
+    pub fn any_notified(&self, host: &str) -> bool {
+        self.with(host, |h| !h.notified.is_empty())
+    }
+
+    /// Resets the host's block and handler state for a new play. A host that left the previous play
+    /// without failing takes part again.
+    pub fn enter_play(&self, host: &str) {
+        self.with(host, |h| {
+            h.blocks.clear();
+            h.ended.clear();
+            h.ran.clear();
+            h.notified.clear();
+            h.guards.clear();
+            h.may_not_be_notified.clear();
+            h.owed.clear();
+            h.names_by_handler.clear();
+            if h.gone == Some(HostExit::Ended) {
+                h.gone = None;
+            }
+        });
+    }
+
+    /// Clears the errors of all hosts, which take part again from the next play on.
+    pub fn clear_errors(&self) {
+        lock(&self.hosts).values_mut().for_each(HostProgress::clear_errors);
+    }
+
+    /// `meta: clear_host_errors`: a failed host takes part again from the next play on.
+    pub(crate) fn clear_errors_of(&self, host: &str) {
+        self.with(host, HostProgress::clear_errors);
+    }
+
+    /// `meta: end_role`: ends this use of a role on the host.
+    pub fn end_role(&self, host: &str, role: &Arc<RoleInstance>) {
+        self.with(host, |h| h.ended.push(role.clone()));
+    }
+
+    /// Records that a task of this role ran on the host.
+    pub fn ran_role(&self, host: &str, role: &Arc<RoleInstance>) {
+        self.with(host, |h| {
+            h.ran.entry(Self::key(role)).or_insert_with(|| role.clone());
+        });
+    }
+
+    /// Returns true if this use of a role should be skipped as a duplicate: it or one of its parent
+    /// roles runs only once, and another use of that role has already run on the host.
+    pub fn has_run(&self, host: &str, role: Option<&Arc<RoleInstance>>) -> bool {
+        let mut repeated =
+            std::iter::successors(role, |r| r.parent.as_ref()).filter(|r| r.once).peekable();
+        repeated.peek().is_some()
+            && self.with(host, |h| {
+                repeated.any(|role| {
+                    h.ran.get(&Self::key(role)).is_some_and(|ran| !Arc::ptr_eq(ran, role))
+                })
+            })
+    }
+
+    /// Returns the address of a role's first use, which identifies all its uses with the same
+    /// parameters.
+    fn key(role: &Arc<RoleInstance>) -> usize {
+        Arc::as_ptr(role.first.as_ref().unwrap_or(role)) as usize
+    }
+
+    /// Returns true if a role or one of its parent roles has ended on the host.
+    pub fn has_ended(&self, host: &str, role: Option<&Arc<RoleInstance>>) -> bool {
+        let mut chain = std::iter::successors(role, |r| r.parent.as_ref());
+        role.is_some()
+            && self.with(host, |h| {
+                chain.any(|role| h.ended.iter().any(|ended| Arc::ptr_eq(ended, role)))
+            })
+    }
+
+    /// Records that the host did not reach a task.
+    pub fn leave_undone(&self, host: &str, name: impl FnOnce() -> String) {
+        self.with(host, |h| {
+            h.undone += 1;
+            h.next.get_or_insert_with(name);
+        });
+    }
+
+    /// Records that a task has started.
+    pub fn begin(&self, host: &str, task: &Arc<TaskName>) {
+        self.with(host, |h| {
+            h.current = Some(task.clone());
+            h.declared.visit(&task.place);
+        });
+    }
+
+    /// Records that the running task has finished.
+    pub fn end(&self, host: &str) {
+        self.with(host, |h| h.current = None);
+    }
+
+    /// Returns the hosts with tasks or handlers left to run. The count of tasks is `usize::MAX`
+    /// while one is still running.
+    pub fn undone(&self) -> Vec<UnfinishedHost> {
+        let all = lock(&self.hosts);
+        let is_out = |h: &HostProgress| {
+            h.undone > 0
+                || h.current.is_some()
+                || matches!(
+                    h.gone,
+                    Some(HostExit::Failed | HostExit::Unreachable | HostExit::Stale)
+                )
+        };
+        let one = |(host, h): (&String, &HostProgress)| {
+            let mut handlers: Vec<String> = h.owed.keys().cloned().collect();
+            handlers.sort();
+            // While a task is running, the number of remaining tasks is unknown.
+            let tasks = if h.current.is_some() { usize::MAX } else { h.undone };
+            UnfinishedHost {
+                host: host.clone(),
+                tasks,
+                first: h.current.as_ref().map(|task| task.name.clone()).or_else(|| h.next.clone()),
+                handlers,
+            }
+        };
+        let all = all.iter().filter(|(_, h)| is_out(h)).map(one);
+        all.filter(|undone| undone.tasks > 0 || !undone.handlers.is_empty()).collect()
+    }
+
+    /// Records a skipped task.
+    pub fn pass(&self, host: &str, task: &Task, name: &str, place: &str) {
+        self.with(host, |h| h.declared.pass(task, name, place));
+    }
+
+    /// Records a loop item that was skipped while other items ran.
+    pub(crate) fn pass_item(&self, host: &str, task: &Task, name: &TaskName, item: &str) {
+        self.with(host, |h| h.declared.pass_item(task, name, item));
+    }
+
+    /// The tasks that were seen but not run.
+    pub fn declared(&self, host: &str) -> DeclaredTasks {
+        self.with(host, |h| h.declared.clone())
+    }
+
+    /// Updates a host's counts.
+    pub fn count(&self, host: &str, change: impl FnOnce(&mut Counts)) {
+        self.with(host, |h| {
+            let before = h.counts;
+            change(&mut h.counts);
+            let total = &mut *lock(&self.total);
+            for (total, before, after) in [
+                (&mut total.changed, before.changed, h.counts.changed),
+                (&mut total.undecided, before.undecided, h.counts.undecided),
+                (&mut total.unknown, before.unknown, h.counts.unknown),
+            ] {
+                *total = *total + after - before;
+            }
+        });
+    }
+
+    /// Returns true if nothing is known to have changed on any host.
+    pub fn is_untouched(&self) -> bool {
+        let total = lock(&self.total);
+        total.changed + total.undecided == 0
+    }
+
+    /// Returns true if nothing that was done or planned so far can affect a later task.
+    pub fn is_at_start(&self) -> bool {
+        let total = lock(&self.total);
+        total.changed + total.unknown == 0
+    }
+
+    /// The counts of all hosts, in the order in which they appeared.
+    pub fn counts(&self) -> Vec<(String, Counts, Option<HostExit>)> {
+        lock(&self.hosts).iter().map(|(name, h)| (name.clone(), h.counts, h.gone)).collect()
+    }
+
+    /// Returns one host's result counts and why it left the play, if it did; `None` if it has no
+    /// part in the run.
+    pub fn counts_of(&self, host: &str) -> Option<(Counts, Option<HostExit>)> {
+        lock(&self.hosts).get(host).map(|h| (h.counts, h.gone))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn section(block: u32, part: Part, rescues: bool, always: bool) -> Section {
+        Section { block, part, rescues, always }
+    }
+
+    #[test]
+    fn rescue_takes_a_failure_up() {
+        let p = Progress::default();
+        let body = [section(1, Part::Body, true, true)];
+        assert!(p.fail("h", &body, Map::default()));
+        assert!(!p.active("h", &body));
+        assert!(p.active("h", &[section(1, Part::Rescue, true, true)]));
+        assert!(p.active("h", &[section(1, Part::Always, true, true)]));
+        p.end_block("h", &body[0], &[]);
+        assert_eq!(p.gone("h"), None);
+    }
+
+    #[test]
+    fn always_runs_and_the_failure_goes_on() {
+        let p = Progress::default();
+        let body = [section(1, Part::Body, false, true)];
+        assert!(!p.fail("h", &body, Map::default()));
+        assert!(p.active("h", &[section(1, Part::Always, false, true)]));
+        p.end_block("h", &body[0], &[]);
+        assert_eq!(p.gone("h"), Some(HostExit::Failed));
+    }
+
+    #[test]
+    fn a_failing_rescue_fails_the_block_around() {
+        let p = Progress::default();
+        let outer = section(1, Part::Body, true, false);
+        p.fail("h", &[outer.clone(), section(2, Part::Body, true, false)], Map::default());
+        p.fail("h", &[outer.clone(), section(2, Part::Rescue, true, false)], Map::default());
+        assert!(p.active("h", &[section(1, Part::Rescue, true, false)]));
+        assert_eq!(p.gone("h"), None);
+    }
+
+    #[test]
+    fn without_blocks_the_host_is_out() {
+        let p = Progress::default();
+        assert!(!p.fail("h", &[], Map::default()));
+        assert_eq!(p.gone("h"), Some(HostExit::Failed));
+    }
+}

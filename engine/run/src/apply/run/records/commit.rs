@@ -1,0 +1,96 @@
+//! Finds the git commit that a run starts from, and whether the work tree is dirty.
+
+use host::ledger::Commit;
+use language::files::{inputs, project};
+use language::locks::lock;
+use std::ffi::OsStr;
+use std::os::unix::ffi::OsStrExt;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+use std::sync::{Mutex, OnceLock};
+use std::thread::JoinHandle;
+
+/// Runs git in the background, because `git status` can take longer than a small plan.
+#[derive(Default)]
+pub struct CommitProbe {
+    id: Option<String>,
+    status: Mutex<Option<JoinHandle<Option<Status>>>>,
+    commit: OnceLock<Option<Commit>>,
+}
+
+struct Status {
+    has_modified_files: bool,
+    untracked: Vec<PathBuf>,
+}
+
+impl CommitProbe {
+    /// Starts inspecting the repository that contains a playbook, if there is one.
+    pub(crate) fn start(playbook: &Path) -> CommitProbe {
+        let playbook = playbook.canonicalize().unwrap_or_else(|_| playbook.to_owned());
+        let root = playbook
+            .parent()
+            .and_then(language::files::checkout::repository)
+            .map(Path::to_path_buf);
+        let Some((id, root)) = root.as_deref().and_then(project::commit).zip(root) else {
+            return CommitProbe::default();
+        };
+        CommitProbe {
+            id: Some(id),
+            status: Mutex::new(Some(std::thread::spawn(move || status(&root)))),
+            commit: OnceLock::new(),
+        }
+    }
+
+    /// Returns the commit. An untracked file makes the work tree dirty only if the run has read it,
+    /// so a saved plan does not.
+    pub fn get(&self) -> Option<Commit> {
+        let find = || {
+            let id = self.id.clone()?;
+            let status = lock(&self.status).take().and_then(|thread| thread.join().ok()).flatten();
+            let is_dirty = |status: Status| {
+                let inputs =
+                    || inputs::so_far().into_keys().filter_map(|path| path.canonicalize().ok());
+                let is_untracked = |input: PathBuf| {
+                    status.untracked.iter().any(|untracked| input.starts_with(untracked))
+                };
+                status.has_modified_files
+                    || !status.untracked.is_empty() && inputs().any(is_untracked)
+            };
+            Some(Commit::new(id, status.map(is_dirty)))
+        };
+        self.commit.get_or_init(find).clone()
+    }
+}
+
+fn status(root: &Path) -> Option<Status> {
+    let mut git = Command::new("git");
+    git.args([
+        "--no-optional-locks",
+        "-c",
+        "core.fsmonitor=false",
+        "status",
+        "--porcelain",
+        "-z",
+        "--no-renames",
+        "--untracked-files=normal",
+    ]);
+    let output = git
+        .current_dir(root)
+        .stdin(Stdio::null())
+        .output()
+        .ok()
+        .filter(|output| output.status.success());
+    let Some(output) = output else {
+        tracing::debug!(root = %root.display(), "git status failed, so it is unknown whether the work tree is dirty");
+        return None;
+    };
+    let entries = || output.stdout.split(|byte| *byte == 0).filter(|entry| !entry.is_empty());
+    let untracked = entries()
+        .filter_map(|entry| entry.strip_prefix(b"?? "))
+        .map(|path| root.join(OsStr::from_bytes(path)))
+        .collect();
+    Some(Status {
+        has_modified_files: entries().any(|entry| !entry.starts_with(b"?? ")),
+        untracked,
+    })
+}

@@ -1,0 +1,199 @@
+//! The run journal: each host records the steps that it has finished. A run that resumes an
+//! interrupted one replays their results, up to the first unfinished step.
+
+use crate::apply::run::Run;
+use crate::apply::run::connection_options::Target;
+use indexmap::IndexSet;
+use language::diagnostic::{Diagnostic, Kind, Result};
+use language::locks::lock;
+use protocol::hash_map::HashMap;
+use protocol::messages::{Response, Status, Step};
+use remote::ResumedRun;
+use std::sync::{Mutex, OnceLock};
+use transport::{Become, Connection};
+
+/// The journals of all hosts.
+#[derive(Default)]
+pub(crate) struct Journal {
+    /// The ID of the run being resumed, if any.
+    pub(crate) resumed: OnceLock<String>,
+    pub(crate) hosts: Mutex<HashMap<String, HostJournal>>,
+}
+
+/// The journal of one host.
+#[derive(Default)]
+pub(crate) struct HostJournal {
+    /// How often each step has occurred so far, by its digest.
+    pub(crate) met: HashMap<String, u32>,
+    /// True once the host has reached a step that was not finished in the resumed run.
+    pub(crate) beyond: bool,
+    /// The finished steps of the current task.
+    pub(crate) taken: Vec<FinishedStep>,
+}
+
+/// A finished step, with the connection and user that it ran as.
+#[derive(Clone)]
+pub(crate) struct FinishedStep {
+    connection: Connection,
+    user: Option<Become>,
+    step: Box<Step>,
+    failed: bool,
+}
+
+/// A step and its occurrence number. Dropping it unfinished releases the number, because the step
+/// will run again.
+pub(crate) struct StepReservation<'a> {
+    journal: &'a Journal,
+    step: Option<Box<Step>>,
+}
+
+impl StepReservation<'_> {
+    /// Returns a copy of the reserved step, if there is one.
+    pub(crate) fn step(&self) -> Option<Box<Step>> {
+        self.step.clone()
+    }
+
+    /// Takes the step out, so that dropping the reservation does not release its number.
+    pub(crate) fn take(&mut self) -> Option<Box<Step>> {
+        self.step.take()
+    }
+}
+
+impl Drop for StepReservation<'_> {
+    fn drop(&mut self) {
+        self.step.iter().for_each(|step| self.journal.forget(step));
+    }
+}
+
+impl Journal {
+    /// Wraps a step in a reservation that releases its occurrence number on drop, unless it is
+    /// taken.
+    pub(crate) fn met(&self, step: Option<Box<Step>>) -> StepReservation<'_> {
+        StepReservation { journal: self, step }
+    }
+
+    pub(crate) fn with<T>(&self, host: &str, change: impl FnOnce(&mut HostJournal) -> T) -> T {
+        let mut hosts = lock(&self.hosts);
+        match hosts.get_mut(host) {
+            Some(known) => change(known),
+            None => change(hosts.entry(host.to_owned()).or_default()),
+        }
+    }
+
+    /// Returns true if the host has reached a step that was not finished in the resumed run.
+    pub(crate) fn is_beyond(&self, host: &str) -> bool {
+        self.with(host, |trail| trail.beyond)
+    }
+
+    /// Returns the number of steps that the current task has finished on a host.
+    pub(crate) fn taken(&self, host: &str) -> usize {
+        self.with(host, |trail| trail.taken.len())
+    }
+
+    /// Discards the steps of the last attempt, because the task is being retried.
+    pub(crate) fn try_again(&self, host: &str, taken: usize) {
+        self.with(host, |trail| trail.taken.truncate(taken));
+    }
+
+    /// Discards all but the first `but` finished steps of the current task and releases their
+    /// occurrence numbers, because they will run again.
+    pub(crate) fn void(&self, host: &str, but: usize) {
+        let void = self.with(host, |trail| trail.taken.split_off(but.min(trail.taken.len())));
+        void.iter().for_each(|taken| self.forget(&taken.step));
+    }
+
+    /// Decrements the occurrence count of a step, so that it gets the same ID when it runs again.
+    fn forget(&self, step: &Step) {
+        let words = step.id.rsplit_once('-').map_or("", |(words, _)| words);
+        self.with(&step.host, |trail| {
+            trail.met.get_mut(words).into_iter().for_each(|count| *count -= 1)
+        });
+    }
+
+    /// Records a step as finished in the current task. A step that is not read-only and that the
+    /// resumed run had not finished ends the replay on its host.
+    pub(crate) fn heed(&self, step: Box<Step>, target: &Target, module: &str, response: &Response) {
+        let reads = modules::registry::only_reads(module);
+        let failed = matches!(response.status, Status::Failed(_));
+        self.with(&step.host.clone(), |trail| {
+            trail.beyond |= !response.earlier.is_some_and(|earlier| earlier.finished) && !reads;
+            trail.taken.push(FinishedStep {
+                connection: target.connection.clone(),
+                user: target.user.clone(),
+                step,
+                failed,
+            });
+        });
+    }
+}
+
+impl Run {
+    /// Returns the run ID under which hosts record steps: that of the resumed run if there is one,
+    /// and otherwise this run's.
+    pub(crate) fn written_run(&self) -> &str {
+        self.journal.resumed.get().map_or_else(|| self.started.id(), String::as_str)
+    }
+
+    /// The ID of the run that this one resumes.
+    pub(crate) fn resumed_run(&self) -> Option<&str> {
+        self.journal.resumed.get().map(String::as_str)
+    }
+
+    /// Resumes this project's last interrupted run.
+    pub(crate) async fn resume(&self, hosts: &IndexSet<String>) -> Result<(), Vec<Diagnostic>> {
+        let project = self.settings.project.clone().unwrap_or_default();
+        let found =
+            futures::future::join_all(hosts.iter().map(|host| self.broken(host, &project))).await;
+        // If a host is unreachable, its first task reports that. Run IDs start with a timestamp, so
+        // the maximum is the latest.
+        let Some(last) = found.iter().flatten().flatten().max().cloned() else {
+            let unasked: Vec<Diagnostic> =
+                found.into_iter().filter_map(Result::err).map(|error| *error).collect();
+            if !unasked.is_empty() {
+                // A host that could not be queried may still have an interrupted run.
+                return Err(unasked);
+            }
+            let error = Diagnostic::new(
+                Kind::Input,
+                format!("no run of the project {project} broke off on these hosts"),
+            );
+            return Err(vec![error.hint("without `--resume`, all of it is done")]);
+        };
+        self.go_on_with(last, project, hosts.iter().zip(&found));
+        Ok(())
+    }
+
+    /// Makes this run resume the run with ID `run`. `found` lists the hosts, each with the IDs of
+    /// its interrupted runs.
+    pub(crate) fn go_on_with<'a>(
+        &self,
+        run: String,
+        project: String,
+        found: impl Iterator<Item = (&'a String, &'a Result<Vec<String>>)>,
+    ) {
+        let knows =
+            |runs: &Result<Vec<String>>| runs.as_ref().is_ok_and(|runs| runs.contains(&run));
+        let hosts = found.filter(|(_, runs)| knows(runs)).map(|(host, _)| host.clone()).collect();
+        self.remotes.resume(ResumedRun { project, run: run.clone(), hosts });
+        // This is only called once, so it cannot fail.
+        let _ = self.journal.resumed.set(run);
+    }
+
+    /// Queries a host for the IDs of the project's interrupted runs.
+    pub(crate) async fn broken(&self, host: &str, project: &str) -> Result<Vec<String>> {
+        let (connection, _) = self.way(host)?;
+        let _slot = self.forks.acquire().await;
+        self.remotes.broken(&connection, None, project).await
+    }
+
+    /// Ends a task's journal steps on a host. If something failed but the host continues
+    /// (`goes_on`), marks them as final so that a resumed run does not repeat them.
+    pub(crate) async fn end_task(&self, host: &str, goes_on: bool, failed: bool) {
+        let taken = self.journal.with(host, |trail| std::mem::take(&mut trail.taken));
+        if self.live && goes_on && (failed || taken.iter().any(|taken| taken.failed)) {
+            for FinishedStep { connection, user, step, .. } in taken {
+                self.remotes.stand(&connection, user.as_ref(), step).await;
+            }
+        }
+    }
+}

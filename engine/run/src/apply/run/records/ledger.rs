@@ -1,0 +1,324 @@
+//! The ledger, in which hosts record the tasks that declare resources and the outcome of each run.
+
+use crate::apply::run::progress::HostExit;
+use crate::apply::run::settings::ReviewedPlan;
+use crate::apply::run::{Run, tell};
+use host::ledger::Query;
+use indexmap::IndexSet;
+use language::diagnostic::{Diagnostic, Kind};
+use plan::event::Counts;
+use playbook::short_name;
+use protocol::ledger;
+use protocol::ledger::HostRun;
+use protocol::messages::{PlanUse, RunIdentity};
+use remote::LockingRun;
+use sha2::{Digest, Sha256};
+use std::collections::HashSet;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+/// Returns a task ID that is stable across runs and controllers. It is derived from the host, the
+/// task name and the file name, and from the line if the task is unnamed.
+pub(crate) fn declarer(host: &str, name: &str, module: &str, place: &str) -> String {
+    let (file, line) = place.rsplit_once(':').unwrap_or((place, ""));
+    let file = std::path::Path::new(file).file_name().unwrap_or_default().to_string_lossy();
+    let own = name.rsplit(" : ").next().unwrap_or(name);
+    let line = if short_name(own) == short_name(module) { line } else { "" };
+    format!("{:.8x}", Sha256::digest([host, name, &file, line].join("\n")))
+}
+
+/// A run's ID and start time.
+pub(crate) struct RunStart {
+    id: String,
+    began: String,
+    instant: Instant,
+}
+
+impl RunStart {
+    /// Creates the ID and start time for a run that starts now.
+    pub(crate) fn now() -> RunStart {
+        let began = plan::saved::now();
+        let digits = std::process::id() & 0xffff;
+        RunStart {
+            id: format!("{}-{digits:04x}", began.replace([':', '-'], "")),
+            began,
+            instant: Instant::now(),
+        }
+    }
+}
+
+impl RunStart {
+    /// The ID of the run.
+    pub(crate) fn id(&self) -> &str {
+        &self.id
+    }
+
+    pub(crate) fn elapsed(&self) -> Duration {
+        self.instant.elapsed()
+    }
+}
+
+impl ReviewedPlan {
+    /// Returns the ID under which hosts record this plan: a hex digest of its key.
+    fn name(&self) -> String {
+        Sha256::digest(format!("plan {}", self.key))
+            .iter()
+            .take(16)
+            .map(|byte| format!("{byte:02x}"))
+            .collect()
+    }
+
+    /// Returns the error for a plan that was already applied. Its kind is `Applied` if the plan
+    /// completed on all its hosts (`whole`), and `Stale` otherwise.
+    pub fn applied_before(&self, when: &str, by: &str, whole: bool) -> Diagnostic {
+        let plan = self.path.display();
+        let by = if by.is_empty() { String::new() } else { format!(" by {by}") };
+        if whole {
+            return Diagnostic::new(
+                Kind::Applied,
+                format!("the plan `{plan}` was applied on {when}{by}, all of it"),
+            );
+        }
+        let error = Diagnostic::new(Kind::Stale, format!("the plan `{plan}` has been applied"));
+        error
+            .note(format!("on {when}{by}; a plan is applied once"))
+            .hint("plan again; `--resume` goes on where it broke off")
+    }
+}
+
+impl Run {
+    /// Returns the identity that other runs see when this run locks a host.
+    fn claim(&self, project: String) -> RunIdentity {
+        RunIdentity {
+            run: self.started.id.clone(),
+            project,
+            by: remote::somebody(),
+            since: self.started.began.clone(),
+        }
+    }
+
+    /// Makes the run lock each host against other runs. Plans and runs without a project lock
+    /// nothing, as in Ansible.
+    pub fn claim_hosts(&self) {
+        let observer = self.observer.clone();
+        let claimant =
+            self.settings.project.clone().filter(|_| self.live).map(|project| LockingRun {
+                claim: self.claim(project),
+                patience: self.settings.lock_timeout,
+                tell: Arc::new(move |warning| tell(&*observer, warning)),
+            });
+        self.remotes.claim(claimant);
+    }
+
+    /// Marks a saved plan as applied on its hosts, so that no copy of it can be applied again.
+    /// Fails if it is already marked.
+    pub(crate) async fn use_up(
+        &self,
+        plan: &ReviewedPlan,
+        hosts: &IndexSet<String>,
+    ) -> Result<(), Vec<Diagnostic>> {
+        let (name, claim) = (plan.name(), self.claim(String::new()));
+        let use_up = async |host: &String| -> language::diagnostic::Result<Option<String>> {
+            let (connection, _) = self.way(host)?;
+            let _slot = self.forks.acquire().await;
+            self.remotes.use_plan(&connection, &name, &claim).await
+        };
+        let told = futures::future::join_all(hosts.iter().map(use_up)).await;
+        if told.iter().any(|told| matches!(told, Ok(Some(_)))) {
+            return self.refuse_again(plan, hosts.iter().map(String::as_str)).await;
+        }
+        // An unreachable host is reported when the run reaches it.
+        told.into_iter()
+            .filter_map(Result::err)
+            .find(|error| error.kind == Kind::Failed)
+            .map_or(Ok(()), |error| Err(vec![*error]))
+    }
+
+    /// Fails if any reachable host among `hosts` has recorded that the saved plan was applied.
+    ///
+    /// # Errors
+    /// If the plan was applied before. The kind is `Applied` if that apply completed, and `Stale`
+    /// otherwise.
+    pub async fn refuse_again(
+        &self,
+        plan: &ReviewedPlan,
+        hosts: impl Iterator<Item = &str>,
+    ) -> Result<(), Vec<Diagnostic>> {
+        let name = plan.name();
+        let lost: Vec<String> = self
+            .progress
+            .counts()
+            .into_iter()
+            .filter(|(.., gone)| *gone == Some(HostExit::Unreachable))
+            .map(|(host, ..)| host)
+            .collect();
+        let find = async |host: &str| {
+            // Skip hosts that were just found unreachable.
+            let (connection, _) =
+                self.way(host).ok().filter(|_| !lost.iter().any(|lost| lost == host))?;
+            let _slot = self.forks.acquire().await;
+            self.remotes.find_plan(&connection, &name).await.ok()
+        };
+        // Unreachable hosts are ignored. A host that was rebuilt since has no record of the plan.
+        let found: Vec<Option<PlanUse>> =
+            futures::future::join_all(hosts.map(find)).await.into_iter().flatten().collect();
+        let whole = found.iter().all(|used| used.as_ref().is_some_and(|used| used.whole));
+        let Some(PlanUse { when, by, .. }) = found.into_iter().flatten().next() else {
+            return Ok(());
+        };
+        Err(vec![plan.applied_before(&when, &by, whole)])
+    }
+
+    /// Returns this run's ledger entry as if it ended now, or `None` if the run is not recorded.
+    pub(crate) fn ledger_run(&self) -> Option<ledger::Run> {
+        let mut run = self.ledger_run_without_hosts()?;
+        run.hosts = self
+            .progress
+            .counts()
+            .into_iter()
+            .map(|(host, counts, gone)| self.host_run(host, counts, gone))
+            .collect();
+        if self.settings.prune.is_some() {
+            // Nothing is declared for a host without a play.
+            let own: HashSet<String> = run.hosts.iter().map(|own| own.host.clone()).collect();
+            let all = language::locks::read(&self.fleet.inventory);
+            let more = all.hosts.keys().filter(|host| !own.contains(*host));
+            run.hosts.extend(more.map(|host| self.host_run(host.clone(), Counts::default(), None)));
+        }
+        Some(run)
+    }
+
+    /// Like `ledger_run`, but includes only one host. Sending every host the full list would need
+    /// memory quadratic in the number of hosts.
+    pub(crate) fn ledger_run_of(&self, host: &str) -> Option<ledger::Run> {
+        let mut run = self.ledger_run_without_hosts()?;
+        let counts = self
+            .progress
+            .counts_of(host)
+            .or_else(|| self.settings.prune.as_ref().map(|_| (Counts::default(), None)));
+        run.hosts = counts
+            .into_iter()
+            .map(|(counts, gone)| self.host_run(host.to_owned(), counts, gone))
+            .collect();
+        Some(run)
+    }
+
+    /// Returns the ledger entry of this run without its hosts, or `None` if the run has no project.
+    fn ledger_run_without_hosts(&self) -> Option<ledger::Run> {
+        let project = self.settings.project.clone()?;
+        let (RunStart { id, began, .. }, clone) = (&self.started, self.more.clone.clone());
+        let (id, began, ended) = (id.clone(), began.clone(), plan::saved::now());
+        Some(ledger::Run {
+            id,
+            project,
+            by: remote::somebody(),
+            began,
+            ended,
+            hosts: Vec::new(),
+            clone,
+        })
+    }
+
+    /// Builds a host's part of the run's ledger entry: its counts, its former names, and whether
+    /// the whole project was applied to it.
+    fn host_run(&self, host: String, counts: Counts, gone: Option<HostExit>) -> HostRun {
+        let undone = counts.failed + counts.unreachable + counts.undecided + counts.rescued;
+        let complete = self.settings.whole
+            && !self.stopped()
+            && matches!(gone, None | Some(HostExit::Ended))
+            && undone == 0;
+        let formerly = self.former_names.formerly(&host);
+        HostRun {
+            host,
+            ok: counts.ok,
+            changed: counts.changed,
+            failed: counts.failed + counts.unreachable,
+            complete,
+            formerly,
+        }
+    }
+
+    /// Returns true if the run completed all requested work.
+    pub fn ended_well(&self) -> bool {
+        !self.stopped()
+            && self
+                .progress
+                .counts()
+                .iter()
+                .all(|(_, _, gone)| matches!(gone, None | Some(HostExit::Ended)))
+    }
+
+    /// Renames a project in the hosts' ledgers, or removes it if `to` is `None`. Returns the number
+    /// of its tasks on each host, summed over the login user and the `become` user.
+    pub async fn rename_project(
+        &self,
+        hosts: &[String],
+        project: &str,
+        to: Option<&str>,
+    ) -> Vec<(String, language::diagnostic::Result<usize>)> {
+        let one = async |host: &String| {
+            let rename = async {
+                let (connection, user) = self.way(host)?;
+                let _slot = self.forks.acquire().await;
+                let count = self.remotes.rename_project(&connection, None, project, to).await?;
+                // Also rename what plays did as root, even if the command line does not enable
+                // `become`.
+                let Some(other) = user.clone().or_else(|| self.becoming(host).ok()) else {
+                    return Ok(count);
+                };
+                match self.remotes.rename_project(&connection, Some(&other), project, to).await {
+                    Ok(more) => Ok(count + more),
+                    Err(error) if user.is_some() => Err(error),
+                    Err(_) => Ok(count),
+                }
+            };
+            (host.clone(), rename.await)
+        };
+        futures::future::join_all(hosts.iter().map(one)).await
+    }
+
+    /// Sends a host's agents what they need to record the run.
+    async fn send_report(&self, host: &str) {
+        let Some(mut report) = self.report_of(host) else { return };
+        report.commit = self.commit.get();
+        let (query, running) = (Query::Finish(report), self.remotes.ways(host));
+        // A reboot or `reset_connection` has ended these agents. Their declarations are in the
+        // journal.
+        let mut ended = self.ledger_use.logins(host);
+        ended.retain(|(_, user)| !running.iter().any(|(_, other)| other == user));
+        for (connection, user) in ended
+            .into_iter()
+            .filter(|_| !self.stopped() && self.progress.gone(host) != Some(HostExit::Unreachable))
+        {
+            let connection =
+                running.first().map_or(connection, |(connection, _)| connection.clone());
+            if let Err(error) = self.query::<()>(&(connection, user), &query).await {
+                tracing::debug!(
+                    host,
+                    error = error.summary,
+                    "the next run will record this one from its journal"
+                );
+            }
+        }
+        // Agents answer in order, so the reply to `Close` covers these too.
+        drop(self.query_running_agents(host, &query).await);
+    }
+
+    /// Records the end of this run in its hosts' ledgers. If `well` is true, nothing is left to do,
+    /// and a saved plan is marked as fully applied.
+    pub async fn write_down(&self, well: bool) {
+        let Some(run) = self.ledger_run() else { return };
+        futures::future::join_all(run.hosts.iter().map(|own| self.send_report(&own.host))).await;
+        for trouble in self.remotes.write_down(&run, well).await {
+            self.warn(language::diagnostic::Diagnostic::input(trouble));
+        }
+        let Some(plan) = self.more.plan.as_ref().filter(|_| well) else { return };
+        let (name, hosts) = (plan.name(), self.progress.counts());
+        let finish = async |host: &str| {
+            let (connection, _) = self.way(host).ok()?;
+            // If this fails, applying the plan again is still refused.
+            self.remotes.finish_plan(&connection, &name).await.ok()
+        };
+        futures::future::join_all(hosts.iter().map(|(host, ..)| finish(host))).await;
+    }
+}

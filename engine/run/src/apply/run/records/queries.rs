@@ -1,0 +1,134 @@
+//! Sends queries to the hosts' ledgers, along with the details of the run that only the controller
+//! has.
+
+use crate::apply::run::Run;
+use crate::apply::run::connection_options::Target;
+use host::ledger::{Inspection, Query, RunReport};
+use language::diagnostic::{Diagnostic, Kind, Result};
+use language::locks::lock;
+use protocol::hash_map::HashMap;
+use protocol::messages::Response;
+use remote::PendingResponse;
+use serde::de::DeserializeOwned;
+use std::collections::BTreeSet;
+use std::sync::Mutex;
+use transport::{Become, Connection};
+
+/// A connection and the user to become. Each user has a separate ledger.
+pub(crate) type Login = (Connection, Option<Become>);
+
+/// Where the tasks of each host have declared resources.
+#[derive(Default)]
+pub(crate) struct LedgerUse(Mutex<HashMap<String, HostUse>>);
+
+#[derive(Default)]
+struct HostUse {
+    logins: Vec<Login>,
+    delegated_tasks: BTreeSet<String>,
+    plays: BTreeSet<String>,
+}
+
+impl LedgerUse {
+    pub(crate) fn note_play(&self, host: &str, play: &str) {
+        lock(&self.0).entry(host.to_owned()).or_default().plays.insert(play.to_owned());
+    }
+
+    /// Records that a task of `host` may declare resources on `target`.
+    pub(crate) fn note_task(&self, host: &str, task: &str, target: &Target) {
+        let mut hosts = lock(&self.0);
+        let Some(own) = hosts.get_mut(host) else { return };
+        if target.connection.host != host {
+            own.delegated_tasks.insert(task.to_owned());
+        } else if !own
+            .logins
+            .iter()
+            .any(|(connection, user)| *connection == target.connection && *user == target.user)
+        {
+            own.logins.push((target.connection.clone(), target.user.clone()));
+        }
+    }
+
+    pub(crate) fn logins(&self, host: &str) -> Vec<Login> {
+        lock(&self.0).get(host).map(|own| own.logins.clone()).unwrap_or_default()
+    }
+}
+
+/// Extracts the answer to a query from a host's response.
+pub(crate) fn answer_of<T: DeserializeOwned>(host: &str, response: &Response) -> Result<T> {
+    Query::answer(response).map_err(|why| remote::unreadable_ledger(host, &why))
+}
+
+/// Waits for the inspections of one host, one for each agent. A ledger that cannot be read is
+/// reported when the run is recorded.
+pub(crate) async fn inspections(host: &str, pending: Vec<PendingResponse>) -> Vec<Inspection> {
+    let mut all: Vec<Inspection> = Vec::new();
+    for response in pending {
+        match response.answer().await.and_then(|response| answer_of::<Inspection>(host, &response))
+        {
+            Ok(inspection) => all.push(inspection),
+            Err(error) => {
+                tracing::debug!(host, error = error.summary, "a ledger was not inspected")
+            }
+        }
+    }
+    all
+}
+
+impl Run {
+    /// Returns the report of this run on one host, or `None` if the run is not recorded there.
+    pub(crate) fn report_of(&self, host: &str) -> Option<RunReport> {
+        let mut report = RunReport::of(self.ledger_run_of(host)?);
+        let mut skipped = self.progress.declared(host);
+        lock(&self.compiler.left_out).iter().for_each(|task| skipped.pass_unrendered(task));
+        (report.skipped, report.is_interrupted) = (skipped.0, self.stopped());
+        if let Some(own) = lock(&self.ledger_use.0).get(host) {
+            report.users = own
+                .logins
+                .iter()
+                .filter_map(|(_, user)| Some(user.as_ref()?.user.clone()))
+                .collect();
+            report.delegated_tasks.clone_from(&own.delegated_tasks);
+            report.plays.clone_from(&own.plays);
+            report.has_several_connections =
+                own.logins.iter().any(|(connection, _)| *connection != own.logins[0].0);
+        }
+        Some(report)
+    }
+
+    /// Sends a query to one user's agent, which is started if necessary, and waits for the answer.
+    pub(crate) async fn query<T: DeserializeOwned>(
+        &self,
+        (connection, user): &Login,
+        query: &Query,
+    ) -> Result<T> {
+        let _slot = self.forks.acquire().await;
+        let response = self
+            .remotes
+            .run(connection, user.as_ref(), query.request(self.request_id(), self.live))
+            .await?;
+        answer_of(&connection.host, &response)
+    }
+
+    /// Sends a query to every running agent of a host, without waiting for the answers.
+    pub(crate) async fn query_running_agents(
+        &self,
+        host: &str,
+        query: &Query,
+    ) -> Vec<PendingResponse> {
+        self.remotes.ask_running_agents(host, &query.request(self.request_id(), self.live)).await
+    }
+
+    /// Returns the login for the ledger of a `become` user of earlier tasks.
+    pub(crate) fn login_as(&self, connection: &Connection, user: &str) -> Result<Login> {
+        if user.starts_with('-') {
+            return Err(Box::new(Diagnostic::new(
+                Kind::Failed,
+                format!("`{user}` is not the name of a user"),
+            )));
+        }
+        Ok((
+            connection.clone(),
+            Some(Become { user: user.to_owned(), ..self.becoming(&connection.host)? }),
+        ))
+    }
+}

@@ -1,0 +1,118 @@
+//! Collects the tasks that a run does not evaluate on a host, so that their resources are not
+//! pruned.
+
+use crate::apply::run::Run;
+use crate::graph::Step;
+use host::ledger::{SkippedTask, SkippedTasks};
+use language::yaml::Node;
+use plan::event::TaskName;
+use playbook::{Task, short_name};
+
+/// A path with fewer literal characters around its templates would match unrelated resources.
+const MIN_LITERAL_CHARS: usize = 3;
+
+/// The project's tasks that a run saw for a host but did not run. They are still treated as
+/// declared.
+#[derive(Debug, Clone, Default)]
+pub struct DeclaredTasks(pub(super) SkippedTasks);
+
+impl DeclaredTasks {
+    /// Adds a skipped task.
+    pub fn pass(&mut self, task: &Task, name: &str, place: &str) {
+        let module = short_name(&task.action.module);
+        if module.starts_with("include") && module != "include_vars" {
+            let target = task
+                .action
+                .free_form
+                .as_ref()
+                .and_then(Node::as_str)
+                .or_else(|| argument(task, &["file", "name", "role"]));
+            return self.0.add_include(target.filter(|target| !target.contains('{')));
+        }
+        // The name may have had another value when the task was recorded.
+        if let Some(template) =
+            task.name.as_ref().and_then(Node::as_str).filter(|name| name.contains("{{"))
+        {
+            self.0.add(describe(task, &wildcard(template), place));
+        }
+        self.0.add(describe(task, name, place));
+    }
+
+    pub(crate) fn pass_item(&mut self, task: &Task, name: &TaskName, item: &str) {
+        self.0.add_item(describe(task, &name.name, &name.place), item);
+    }
+
+    pub(crate) fn visit(&mut self, place: &str) {
+        self.0.visit(place);
+    }
+
+    /// Returns true if a recorded task that has not run may still be declared: it was skipped, or a
+    /// skipped include may hold its file.
+    pub fn may_hold(&self, name: &str, place: &str) -> bool {
+        self.0.may_contain_task(name, place)
+    }
+
+    /// Adds a task whose name was never rendered.
+    pub(super) fn pass_unrendered(&mut self, task: &Task) {
+        let (name, place) = unrendered(task);
+        self.pass(task, name, &place);
+    }
+}
+
+fn unrendered(task: &Task) -> (&str, String) {
+    let name = task.name.as_ref().and_then(Node::as_str).unwrap_or(&task.action.module);
+    (name, format!("{}:{}", task.place.source.path().display(), task.place.line))
+}
+
+fn argument<'t>(task: &'t Task, names: &[&str]) -> Option<&'t str> {
+    names
+        .iter()
+        .find_map(|wanted| task.action.args.iter().find(|(name, _)| name == wanted)?.1.as_str())
+}
+
+fn describe(task: &Task, name: &str, place: &str) -> SkippedTask {
+    let module = match short_name(&task.action.module) {
+        "template" => "copy",
+        module => module,
+    };
+    let is_specific = |pattern: &String| {
+        pattern.chars().filter(|c| c.is_alphanumeric()).count() >= MIN_LITERAL_CHARS
+    };
+    let mut skipped = SkippedTask::default();
+    (skipped.name, skipped.is_named, skipped.place) =
+        (name.to_owned(), task.name.is_some(), place.to_owned());
+    skipped.module = modules::registry::find(module).map(|module| module.name.to_owned());
+    skipped.target = argument(task, &["path", "dest", "name"])
+        .map(wildcard)
+        .filter(is_specific)
+        .filter(|_| skipped.module.is_some() && !modules::registry::only_reads(module));
+    skipped
+}
+
+/// Converts a template to a wildcard pattern that matches all of its values.
+fn wildcard(template: &str) -> String {
+    let (mut pattern, mut rest) = (String::new(), template);
+    while let Some((literal, expression)) = rest.split_once("{{") {
+        pattern = format!("{pattern}{literal}*");
+        rest = expression.split_once("}}").map_or("", |(_, rest)| rest);
+    }
+    (pattern + rest).replace('[', "?")
+}
+
+impl Run {
+    /// Returns true if the run may find resources that are no longer declared.
+    pub(crate) fn tracks_skipped_tasks(&self) -> bool {
+        self.settings.whole && self.settings.project.is_some()
+    }
+
+    /// Records a step that a host does not reach although it has not failed, for example after
+    /// `meta: end_host`.
+    pub(crate) fn note_unreached(&self, host: &str, step: &Step) {
+        if let Some(task) =
+            step.task().filter(|_| self.tracks_skipped_tasks() && !step.context.handler)
+        {
+            let (name, place) = unrendered(task);
+            self.progress.pass(host, task, name, &place);
+        }
+    }
+}

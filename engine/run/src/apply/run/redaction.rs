@@ -1,0 +1,325 @@
+//! Redacts the secrets that a task was given from its result.
+
+use crate::apply::outcome::action_result::ActionResult;
+use crate::apply::outcome::hidden_names;
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use language::diagnostic::Result;
+use language::vault::{REDACTED, Redaction, Vault};
+use protocol::arguments::FromValue;
+use protocol::change::Change;
+use protocol::messages::{Response, Status};
+use protocol::value::{Map, Value};
+use std::path::PathBuf;
+use std::sync::Arc;
+
+/// Arguments that form a program's command line or input. Its output may contain anything derived
+/// from them.
+const PROGRAM_ARGUMENTS: [&str; 4] = ["_raw_params", "cmd", "argv", "stdin"];
+/// Return values that contain a program's output.
+const OUTPUT_KEYS: [&str; 6] = ["cmd", "stdout", "stderr", "stdout_lines", "stderr_lines", "msg"];
+
+/// An argument whose name contains one of these is secret, regardless of where its value comes
+/// from.
+pub(crate) const PASSWORDS: [&str; 5] = ["password", "passphrase", "secret", "token", "api_key"];
+
+/// Secret arguments that cannot be recognized by name, with their modules.
+const SECRET_ARGUMENTS: [(&str, &str); 1] = [("docker_secret", "data")];
+
+/// Arguments that identify a task's resource. A plan shows them even with `no_log`.
+const IDENTIFYING_ARGUMENTS: [&str; 3] = ["path", "dest", "name"];
+/// Shorter arguments of a `no_log` task are common words such as `root`, and stay visible.
+const MIN_SECRET_BYTES: usize = 8;
+
+/// Marks password arguments, and arguments hidden by `no_log`, as secret.
+pub(crate) fn with_secrets_marked(module: &str, mut args: Map, is_hidden: bool) -> Map {
+    let is_named = |name: &str| {
+        PASSWORDS.iter().any(|part| name.contains(part))
+            || SECRET_ARGUMENTS.contains(&(module, name))
+    };
+    let known = modules::registry::find(module);
+    // The other controller actions handle variables, which are left unchanged.
+    if known.is_none() && module != "raw" {
+        return args;
+    }
+    for (name, value) in &mut args {
+        let Some(name) = name.as_str().filter(|name| is_hidden || is_named(name)) else { continue };
+        let declared = known.map(|module| (module.arguments)()).unwrap_or_default();
+        let argument = declared
+            .iter()
+            .find(|argument| argument.name == name || argument.aliases.contains(&name));
+        let is_secret = match value {
+            Value::Null | Value::Unknown(_) => false,
+            // Arguments of other types are only options for handling passwords.
+            _ if is_named(name)
+                && argument.is_some_and(|argument| {
+                    argument.kind == String::KIND && argument.choices.is_empty()
+                }) =>
+            {
+                true
+            }
+            Value::Str(text) if text.len() < MIN_SECRET_BYTES => false,
+            Value::Str(_) | Value::List(_) | Value::Map(_) => {
+                is_hidden
+                    && !IDENTIFYING_ARGUMENTS.contains(&name)
+                    && argument.is_none_or(|argument| argument.kind != PathBuf::KIND)
+            }
+            _ => false,
+        };
+        if is_secret {
+            *value = std::mem::take(value).into_secret();
+        }
+    }
+    with_content_marked(module, args)
+}
+
+/// Marks secrets in Kubernetes object definitions.
+pub(crate) fn with_content_marked(module: &str, args: Map) -> Map {
+    let speaks_to_cluster =
+        module.starts_with("k8s") || module.starts_with("helm") || module == "kubernetes";
+    if speaks_to_cluster { modules::containers::kubernetes::secrets::marked(args) } else { args }
+}
+
+/// Holds the secrets that a task was given, and redacts them in its result.
+#[derive(Debug, Default)]
+pub(crate) struct Redactor {
+    secrets: Redaction,
+    /// True if a program's command line or input is secret, which makes all its output secret.
+    program: bool,
+}
+
+impl Redactor {
+    /// A redactor for the secrets in these values.
+    pub(crate) fn of<'a>(values: impl IntoIterator<Item = &'a Value>, vault: &Vault) -> Redactor {
+        Redactor { secrets: Redaction::of(values, vault), program: false }
+    }
+
+    /// A redactor for only the secret values that `values` were rendered from, without the
+    /// surrounding text.
+    pub(crate) fn of_parts<'a>(
+        values: impl IntoIterator<Item = &'a Value>,
+        vault: &Vault,
+    ) -> Redactor {
+        let secret = values.into_iter().filter(|value| value.has_secret());
+        let parts: Vec<Arc<str>> =
+            secret.flat_map(|value| vault.within(&value.revealed().to_string())).collect();
+        // A variable may itself be a whole file with a secret in it.
+        let is_document = |part: &&Arc<str>| {
+            part.contains('\n')
+                && parts.iter().any(|other| other != *part && part.contains(&**other))
+        };
+        let parts: Vec<Value> = parts
+            .iter()
+            .filter(|part| !is_document(part))
+            .map(|part| Value::Str(part.clone()).into_secret())
+            .collect();
+        Redactor::of(&parts, &Vault::default())
+    }
+
+    /// A redactor for the secret parts of names that a ledger has reported.
+    pub(crate) fn of_names<'a>(names: impl IntoIterator<Item = &'a String>) -> Redactor {
+        let names: Vec<Value> =
+            names.into_iter().map(|name| Value::str(name).into_secret()).collect();
+        Redactor::of(&names, &Vault::default())
+    }
+
+    /// Returns this redactor extended with the long secrets of `other`, or `None` if it already has
+    /// them.
+    pub(super) fn extended(&self, other: &Redactor) -> Option<Redactor> {
+        self.secrets.with_long(&other.secrets).map(|secrets| Redactor { secrets, program: false })
+    }
+
+    /// Like [`Redactor::extended`], with secrets of any length.
+    pub(super) fn extended_by_all(&self, other: &Redactor) -> Option<Redactor> {
+        self.secrets.with_all(&other.secrets).map(|secrets| Redactor { secrets, program: false })
+    }
+
+    pub(crate) fn texts(&self) -> impl Iterator<Item = &str> {
+        self.secrets.texts()
+    }
+
+    /// A redactor for the secrets in the arguments of a task, and in `others`.
+    pub(crate) fn of_task(args: &Map, others: &[Value], vault: &Vault) -> Redactor {
+        let program = args.iter().any(|(name, value)| {
+            value.has_secret() && name.as_str().is_some_and(|n| PROGRAM_ARGUMENTS.contains(&n))
+        });
+        Redactor { program, ..Redactor::of(args.values().chain(others), vault) }
+    }
+
+    /// Redacts the secrets in an agent's response. Return values that contain a secret stay usable
+    /// but are marked as secret.
+    pub(crate) fn cover(&self, response: &mut Response) {
+        if self.secrets.is_empty() {
+            return;
+        }
+        self.map(&mut response.returns);
+        response.changes.iter_mut().for_each(|c| self.change(c));
+        response.warnings.iter_mut().for_each(|w| *w = self.text(w));
+        match &mut response.status {
+            Status::Failed(failure) => {
+                failure.message =
+                    if self.program { REDACTED.into() } else { self.text(&failure.message) };
+                failure.hint = failure.hint.as_deref().map(|h| self.text(h).into());
+                self.map(&mut failure.returns);
+            }
+            Status::Unknown(what) => *what = self.text(what),
+            Status::Done | Status::Skipped | Status::Refused => {}
+        }
+    }
+
+    /// Redacts the secrets in an action's result or error.
+    pub(crate) fn done(&self, done: Result<ActionResult>) -> Result<ActionResult> {
+        if self.secrets.is_empty() {
+            return done;
+        }
+        let mut done = done.map_err(|error| Box::new(self.secrets.diagnostic(*error)))?;
+        self.map(&mut done.returns);
+        done.changes.iter_mut().for_each(|c| self.change(c));
+        done.warnings.iter_mut().for_each(|w| *w = self.text(w));
+        done.message = done.message.map(|message| self.text(&message));
+        done.hint = done.hint.map(|hint| self.text(&hint));
+        done.problem =
+            done.problem.map(|problem| Arc::new(self.secrets.diagnostic(problem.as_ref().clone())));
+        Ok(done)
+    }
+
+    /// Returns the text with the secrets redacted.
+    pub(crate) fn text(&self, text: &str) -> String {
+        self.secrets.text(text)
+    }
+
+    /// Redacts the secrets in a change's name and fields. If one side of a field is secret, both
+    /// become so.
+    pub(crate) fn change(&self, change: &mut Change) {
+        let name = if self.program && change.kind == "command" {
+            REDACTED.into()
+        } else {
+            self.text(&change.name)
+        };
+        if name != change.name {
+            hidden_names::hide(change);
+        }
+        change.name = name;
+        for field in &mut change.fields {
+            field.name = self.text(&field.name);
+            (field.before, field.after) = (self.value(&field.before), self.value(&field.after));
+            // A value that is replaced by a secret is probably the previous secret.
+            if field.before.has_secret() || field.after.has_secret() {
+                let hide = |value: &Value| {
+                    if matches!(value, Value::Null) {
+                        Value::Null
+                    } else {
+                        value.clone().into_secret()
+                    }
+                };
+                (field.before, field.after) = (hide(&field.before), hide(&field.after));
+            }
+        }
+    }
+
+    /// Marks the keys and values that contain a secret as secret, and all of a program's output if
+    /// its command line or input is secret.
+    pub(crate) fn map(&self, map: &mut Map) {
+        let cover = |(name, value): (Value, Value)| {
+            let said = self.program && name.as_str().is_some_and(|n| OUTPUT_KEYS.contains(&n));
+            (self.value(&name), if said { value.into_secret() } else { self.value(&value) })
+        };
+        *map = std::mem::take(map).into_iter().map(cover).collect();
+    }
+
+    /// Returns true if a string is Base64, as returned by `slurp`, and its decoded form contains a
+    /// secret.
+    fn is_in_base64(&self, text: &str) -> bool {
+        // Shorter words are often valid Base64 by chance.
+        text.len() >= MIN_SECRET_BYTES
+            && STANDARD
+                .decode(text.trim_end())
+                .is_ok_and(|bytes| self.secrets.repeats(&String::from_utf8_lossy(&bytes)))
+    }
+
+    /// Returns the value with every string that contains a secret marked as secret, at any depth.
+    fn value(&self, value: &Value) -> Value {
+        match value {
+            Value::Str(text) if self.secrets.repeats(text) || self.is_in_base64(text) => {
+                value.clone().into_secret()
+            }
+            Value::List(items) => Value::list(items.iter().map(|v| self.value(v))),
+            Value::Map(map) => {
+                map.iter().map(|(k, v)| (self.value(k), self.value(v))).collect::<Map>().into()
+            }
+            other => other.clone(),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use protocol::change::Action;
+    use protocol::outcome::Failure;
+
+    #[test]
+    fn what_a_task_was_given_does_not_come_back() {
+        let vault = Vault::default();
+        vault.remember("S3cret!".into());
+        let line = Value::str("mysql -pS3cret! db").into_secret();
+        let mut returns = Map::default();
+        returns.insert(
+            "cmd".into(),
+            Value::list([Value::str("mysql"), Value::str("-pS3cret!"), Value::str("db")]),
+        );
+        returns.insert("stdout".into(), "using S3cret!\n".into());
+        returns.insert("rc".into(), Value::Int(1));
+        let failure =
+            Failure { returns, ..Failure::new("mysql -pS3cret! db: refused").hint("S3cret!?") };
+        let change = Change::new(Action::Run, "command", "mysql -pS3cret! db").field(
+            "x",
+            Value::Null,
+            "S3cret!",
+        );
+        let mut response = Response {
+            id: 1,
+            status: Status::Failed(failure),
+            returns: Map::default(),
+            changes: vec![change],
+            warnings: vec!["S3cret!".into()],
+            ..Response::default()
+        };
+        Redactor::of([&line, &Value::str("mysql")], &vault).cover(&mut response);
+        let Status::Failed(failure) = &response.status else { panic!("no failure") };
+        assert_eq!(
+            (failure.message.as_str(), failure.hint.as_deref()),
+            ("(sensitive): refused", Some("(sensitive)?"))
+        );
+        let shown = Value::from(failure.returns.clone()).redacted().to_string();
+        assert_eq!(
+            shown,
+            "{'cmd': ['mysql', '(sensitive)', 'db'], 'stdout': '(sensitive)', 'rc': 1}"
+        );
+        assert_eq!(
+            failure.returns["stdout"].as_str(),
+            Some("using S3cret!\n"),
+            "later tasks can use it"
+        );
+        assert_eq!(
+            (response.changes[0].name.as_str(), response.warnings[0].as_str()),
+            ("(sensitive)", "(sensitive)")
+        );
+        assert_eq!(response.changes[0].fields[0].after.redacted().to_string(), "(sensitive)");
+    }
+
+    #[test]
+    fn what_a_program_says_is_as_secret_as_its_line() {
+        let args: Map = [("_raw_params".into(), Value::str("tr a-z A-Z <<< abc").into_secret())]
+            .into_iter()
+            .collect();
+        let mut returns: Map = [("stdout".into(), Value::str("ABC")), ("rc".into(), Value::Int(0))]
+            .into_iter()
+            .collect();
+        Redactor::of_task(&args, &[], &Vault::default()).map(&mut returns);
+        assert_eq!(
+            Value::from(returns).redacted().to_string(),
+            "{'stdout': '(sensitive)', 'rc': 0}"
+        );
+    }
+}

@@ -1,0 +1,132 @@
+//! Connects requests to the guard of a reviewed plan, which approves or refuses changes before
+//! hosts make them.
+
+use super::Run;
+use super::redaction::Redactor;
+use crate::apply::outcome::TaskOutcome;
+use crate::apply::outcome::action_result::ActionResult;
+use plan::Row;
+use plan::compare::{Guard, TaskReview};
+use plan::event::{Changed, TaskName};
+use protocol::change::Change;
+use protocol::messages::Request;
+use protocol::review::Review;
+use std::sync::Arc;
+use std::time::Duration;
+
+/// The message of a task whose change was refused.
+pub(crate) const REFUSED: &str = "refused: the change is not in the reviewed plan";
+
+/// Checks the changes of one task on one host against the reviewed plan.
+pub(crate) struct Reviewer<'a> {
+    run: &'a Run,
+    guard: &'a Guard,
+    task: &'a TaskName,
+    host: &'a str,
+    /// True if `no_log` hides the task's changes.
+    pub(crate) hidden: bool,
+    /// Redact changes in the same way as the plan did.
+    pub(crate) redactors: Vec<Arc<Redactor>>,
+    /// True if the task's result may hide what it does, as `changed_when` can.
+    pub(crate) may_not_report: bool,
+}
+
+impl Run {
+    /// Returns the reviewer for a task on a host, or `None` if the run does not enforce a plan.
+    pub(crate) fn reviewer<'a>(
+        &'a self,
+        task: &'a TaskName,
+        host: &'a str,
+    ) -> Option<Reviewer<'a>> {
+        let guard = self.held_to.get()?;
+        Some(Reviewer {
+            run: self,
+            guard,
+            task,
+            host,
+            hidden: false,
+            redactors: Vec::new(),
+            may_not_report: false,
+        })
+    }
+
+    /// Returns true if the host was stopped because it deviated from the reviewed plan.
+    pub(crate) fn has_deviated(&self, host: &str) -> bool {
+        self.held_to.get().is_some_and(|guard| guard.has_stopped(host))
+    }
+}
+
+impl Reviewer<'_> {
+    /// Returns what the plan permits the task to do.
+    pub(crate) fn review(&self) -> Arc<TaskReview> {
+        self.guard.review(self.task, self.host)
+    }
+
+    /// Returns true if the task may make these changes. Otherwise the host is stopped.
+    pub(crate) async fn approve(&self, mut changes: Vec<Change>) -> bool {
+        if self.may_not_report && self.review().is_legacy() {
+            // Earlier releases left these out of their plans.
+            let is_temporary_file = playbook::short_name(&self.task.module) == "tempfile";
+            changes.retain(|change| !change.may_be_none() && !is_temporary_file);
+        }
+        self.guard.approve(self.task, self.host, self.as_planned(changes)).await
+    }
+
+    /// Converts changes to the form in which a plan holds them: redacted, and with fingerprints.
+    pub(crate) fn as_planned(&self, mut changes: Vec<Change>) -> Row {
+        for redactor in self.redactors.iter().chain(&self.run.host_secrets.of(self.host)) {
+            changes.iter_mut().for_each(|change| redactor.change(change));
+        }
+        let result = ActionResult {
+            changed: Changed::Yes,
+            changes,
+            ..ActionResult::ok(protocol::value::Map::default())
+        };
+        let outcome = TaskOutcome { hidden: self.hidden, ..TaskOutcome::of(result, "") };
+        let mut result = outcome.report(Duration::ZERO, None);
+        result.seals = self
+            .run
+            .settings
+            .sealer
+            .as_ref()
+            .map(|sealer| sealer.seals(&outcome.changes, self.hidden))
+            .unwrap_or_default();
+        Row::of(&result)
+    }
+
+    /// Restricts a request to the reviewed changes. `loop_subject` is what the request acts on, if
+    /// it is one item of a loop.
+    pub(crate) fn restrict(&self, request: &mut Request, loop_subject: Option<&str>) {
+        let review = self.review();
+        let key = self.run.settings.sealer.as_ref().map_or("", |sealer| sealer.key());
+        Review::new(key.to_owned(), review.for_agent(loop_subject)).attach_to(request);
+        request.packages = Some(review.packages());
+    }
+
+    /// Awaits the `response` to request `id`, and meanwhile approves or refuses the changes that
+    /// its agent submits. `is_its_turn` must wait until the host's earlier tasks have finished, and
+    /// return false if the task was rolled back.
+    pub(crate) async fn supervise<T, F>(
+        &self,
+        id: u64,
+        response: impl Future<Output = T>,
+        is_its_turn: impl Fn() -> F,
+    ) -> T
+    where
+        F: Future<Output = bool>,
+    {
+        let mut approver = self.run.remotes.approver(id);
+        let decide = async {
+            while let Some(request) = approver.requests.recv().await {
+                let is_approved = is_its_turn().await && self.approve(request.changes).await;
+                // If the connection has closed in the meantime, the response reports that.
+                let _ = request.verdict.send(is_approved);
+            }
+            std::future::pending().await
+        };
+        tokio::select! {
+            response = response => response,
+            never = decide => never,
+        }
+    }
+}

@@ -1,0 +1,118 @@
+//! `--target`: limits a run to certain hosts, or to individual resources on them. The hosts' other
+//! tasks are only planned, so that their results are available to later tasks.
+
+use super::Run;
+use inventory::Inventory;
+use language::diagnostic::{Diagnostic, Result};
+use language::locks::lock;
+use protocol::change::Named;
+use std::collections::HashSet;
+use std::sync::Mutex;
+
+/// The value of one `--target`.
+#[derive(Debug, Clone, PartialEq)]
+pub struct TargetFilter {
+    /// The original argument.
+    pub text: String,
+    /// The selected hosts.
+    pub hosts: Vec<String>,
+    /// The selected resource, or `None` for all.
+    pub resource: Option<Named>,
+}
+
+impl TargetFilter {
+    /// Parses `HOST[:RESOURCE]`. The host may be a pattern. The resource name may be preceded by
+    /// its kind: `unit nginx.service`.
+    ///
+    /// # Errors
+    /// If no host matches.
+    pub fn parse(text: &str, inventory: &Inventory) -> Result<TargetFilter> {
+        let colons = text.match_indices(':').map(|(at, _)| at);
+        // Host names may contain colons, as IPv6 addresses do.
+        let named = std::iter::once(text.len())
+            .chain(colons.clone().rev())
+            .find(|at| inventory.hosts.contains_key(&text[..*at]));
+        let end = named.or_else(|| colons.clone().next()).unwrap_or(text.len());
+        let (pattern, rest) = text.split_at(end);
+        let hosts = inventory.select(pattern)?;
+        if hosts.is_empty() {
+            let error = Diagnostic::input(format!("`--target {text}` matches no host"));
+            let error = error.nearest(pattern, inventory.hosts.keys().map(String::as_str));
+            return Err(Box::new(
+                error.hint("it takes HOST or HOST:RESOURCE, such as `web-1:/etc/motd`"),
+            ));
+        }
+        let resource = rest.strip_prefix(':').map(str::trim).filter(|name| !name.is_empty());
+        let resource = resource.map(|name| match name.split_once(' ') {
+            Some((kind, name)) if !kind.contains('/') => {
+                Named { kind: kind.into(), name: name.trim().into() }
+            }
+            _ => Named { kind: "*".into(), name: name.into() },
+        });
+        Ok(TargetFilter { text: text.to_owned(), hosts, resource })
+    }
+}
+
+/// The targeted resources that matched a task.
+#[derive(Default)]
+pub(crate) struct MatchedTargets(pub(crate) Mutex<HashSet<Named>>);
+
+/// Returns the resources that the run is limited to on a host, or `None` if there is no limit.
+pub(crate) fn only(run: &Run, host: &str) -> Option<Vec<Named>> {
+    if run.settings.aims.is_empty() {
+        return None;
+    }
+    let own: Vec<&TargetFilter> = run
+        .settings
+        .aims
+        .iter()
+        .filter(|aim| aim.hosts.iter().any(|other| other == host))
+        .collect();
+    if own.iter().any(|aim| aim.resource.is_none()) {
+        return None;
+    }
+    Some(own.into_iter().filter_map(|aim| aim.resource.clone()).collect())
+}
+
+impl Run {
+    /// Warns about targeted resources that no task manages.
+    pub(crate) fn warn_of_unmatched_targets(&self) {
+        let met = lock(&self.matched_targets.0);
+        for aim in &self.settings.aims {
+            if aim.resource.as_ref().is_some_and(|resource| !met.contains(resource)) {
+                let warning = Diagnostic::input(format!(
+                    "`--target {}`: no task of {} is for it",
+                    aim.text,
+                    aim.hosts.join(", ")
+                ));
+                self.warn(warning.hint(
+                    "a plan names resources as they are to be written here: `+ file /etc/motd`",
+                ));
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn hosts_and_resources_are_told_apart() {
+        let inventory = Inventory::read(&["web-1,web-2,::1,".to_string()]).unwrap();
+        let aim = |text: &str| {
+            let TargetFilter { hosts, resource, .. } =
+                TargetFilter::parse(text, &inventory).unwrap();
+            format!(
+                "{} {}",
+                hosts.join(","),
+                resource.map_or_else(String::new, |named| format!("{}|{}", named.kind, named.name))
+            )
+        };
+        assert_eq!(aim("web-1"), "web-1 ");
+        assert_eq!(aim("web-*:/etc/a b:c"), "web-1,web-2 *|/etc/a b:c");
+        assert_eq!(aim("web-2:unit nginx.service"), "web-2 unit|nginx.service");
+        assert_eq!(aim("::1:/x"), "::1 *|/x");
+        assert!(TargetFilter::parse("web:/x", &inventory).is_err());
+    }
+}

@@ -1,0 +1,239 @@
+//! Keeps the hosts of a batch in the order of Ansible's `linear` strategy, although each host
+//! prepares its steps at its own pace.
+//!
+//! A step's *turn* opens when every host has finished all earlier steps. The invariant is:
+//!
+//! > A step may be prepared before its turn, but nothing that it does can be observed until then,
+//! > and what it has read is only used if no earlier step has changed anything since.
+//!
+//! [`QueueSlot`](super::host_queue::QueueSlot) enforces this together with the order within each
+//! host: a step can only commit through its slot. Before its turn, a step's requests are read-only
+//! probes, which the agent refuses as soon as they would change something.
+//!
+//! A plan changes no host, so there only the steps that other hosts can observe through variables
+//! wait for their turns.
+
+use crate::graph::Step;
+use crate::graph::dag::{Dag, Vertex};
+use language::locks::lock;
+use petgraph::stable_graph::NodeIndex;
+use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
+use std::sync::{Arc, Mutex, OnceLock};
+use tokio::sync::Notify;
+
+/// A step's position in the playbook's order. The steps of an include or a flush extend its
+/// position, so they sort right after it.
+type Position = Box<[usize]>;
+
+/// What a step may do before its turn.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum TurnRule {
+    /// The step is not even prepared before its turn.
+    StartInTurn,
+    /// The step may be prepared early, and commits in its turn.
+    CommitInTurn,
+    /// Other hosts cannot observe the step, so it need not wait.
+    Unobservable,
+}
+
+/// The turns of one batch.
+#[derive(Default)]
+pub(crate) struct Turns {
+    state: Mutex<State>,
+    /// How many times a step may have changed something outside the controller's memory.
+    changes: AtomicU64,
+}
+
+#[derive(Default)]
+struct State {
+    /// The unfinished turns, of which the first is open.
+    unfinished: BTreeMap<Position, Arc<Turn>>,
+    /// Each turn with the first of its nodes in the graph, in ascending order.
+    by_first_node: Vec<(NodeIndex, Arc<Turn>)>,
+}
+
+struct Turn {
+    position: Position,
+    rule: TurnRule,
+    unfinished_nodes: AtomicUsize,
+    /// The value of `Turns::changes` when the turn opened.
+    changes_when_opened: OnceLock<u64>,
+    opened: Notify,
+}
+
+/// One node's share of a turn. The next turn opens when all tickets of this one are dropped.
+pub(crate) struct Ticket {
+    turns: Arc<Turns>,
+    turn: Arc<Turn>,
+}
+
+impl Turns {
+    /// Creates turns for the nodes from index `first` on, which `parent` has added to the graph.
+    /// `rule` receives a step and the step directly before it, if that ran on each host separately.
+    pub(crate) fn add(
+        &self,
+        dag: &Dag,
+        first: usize,
+        parent: Option<&Ticket>,
+        rule: impl Fn(&Step, Option<&Step>) -> TurnRule,
+    ) {
+        let prefix = parent.map_or(&[][..], |parent| &parent.turn.position);
+        let mut added: Vec<(NodeIndex, Arc<Turn>)> = Vec::new();
+        let mut previous: Option<&Arc<Step>> = None;
+        for node in (first..dag.node_count()).map(NodeIndex::new) {
+            let step = match &dag[node] {
+                Vertex::Barrier { .. } | Vertex::Gate => continue,
+                Vertex::Run { step, .. } => Some(step),
+                Vertex::Once { .. } | Vertex::Unfold { .. } | Vertex::Meet { .. } => None,
+            };
+            if !step.zip(previous).is_some_and(|(step, previous)| Arc::ptr_eq(step, previous)) {
+                let turn = Turn {
+                    position: [prefix, &[added.len()]].concat().into(),
+                    rule: step.map_or(TurnRule::StartInTurn, |step| {
+                        rule(step, previous.map(AsRef::as_ref))
+                    }),
+                    unfinished_nodes: AtomicUsize::new(0),
+                    changes_when_opened: OnceLock::new(),
+                    opened: Notify::new(),
+                };
+                added.push((node, Arc::new(turn)));
+            }
+            added
+                .last()
+                .inspect(|(_, turn)| _ = turn.unfinished_nodes.fetch_add(1, Ordering::Relaxed));
+            previous = step;
+        }
+        let mut state = lock(&self.state);
+        state
+            .unfinished
+            .extend(added.iter().map(|(_, turn)| (turn.position.clone(), turn.clone())));
+        state.by_first_node.extend(added);
+        self.open_first(&state);
+    }
+
+    /// Returns the ticket of a node that is not a barrier. Must be called exactly once for each
+    /// such node.
+    pub(crate) fn ticket(self: &Arc<Turns>, node: NodeIndex) -> Option<Ticket> {
+        let state = lock(&self.state);
+        let index =
+            state.by_first_node.partition_point(|(first, _)| *first <= node).checked_sub(1)?;
+        Some(Ticket { turns: self.clone(), turn: state.by_first_node[index].1.clone() })
+    }
+
+    fn open_first(&self, state: &State) {
+        if let Some((_, turn)) = state.unfinished.first_key_value()
+            && turn.changes_when_opened.set(self.changes.load(Ordering::SeqCst)).is_ok()
+        {
+            turn.opened.notify_waiters();
+        }
+    }
+}
+
+impl Ticket {
+    pub(crate) fn rule(&self) -> TurnRule {
+        self.turn.rule
+    }
+
+    /// Returns true if every host has finished all earlier steps.
+    pub(crate) fn is_open(&self) -> bool {
+        self.turn.changes_when_opened.get().is_some()
+    }
+
+    pub(crate) async fn wait_until_open(&self) {
+        // Created before the check, so that no notification is missed.
+        let opened = self.turn.opened.notified();
+        if !self.is_open() {
+            opened.await;
+        }
+    }
+
+    /// Returns a counter that increases whenever an earlier step changes something. It is final
+    /// once the turn is open.
+    pub(crate) fn earlier_changes(&self) -> u64 {
+        // Read first: if the turn is still closed afterwards, the value includes no change of this
+        // step or a later one.
+        let current = self.turns.changes.load(Ordering::SeqCst);
+        self.turn.changes_when_opened.get().copied().unwrap_or(current)
+    }
+
+    /// Invalidates what later steps have already read. Call it after the change has been made.
+    pub(crate) fn note_change(&self) {
+        self.turns.changes.fetch_add(1, Ordering::SeqCst);
+    }
+}
+
+impl Drop for Ticket {
+    fn drop(&mut self) {
+        if self.turn.unfinished_nodes.fetch_sub(1, Ordering::SeqCst) == 1 {
+            let mut state = lock(&self.turns.state);
+            state.unfinished.remove(&self.turn.position);
+            self.turns.open_first(&state);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::graph::{Found, StepKind};
+
+    /// Adds one step for two hosts to the graph, and returns its nodes.
+    fn add_step(dag: &mut Dag) -> [NodeIndex; 2] {
+        let step = Arc::new(Step {
+            id: 0,
+            path: Arc::default(),
+            kind: StepKind::Flush(None),
+            context: Arc::default(),
+            outer: Arc::default(),
+            name: Found::default(),
+            plain: Found::default(),
+        });
+        ["a", "b"].map(|host| {
+            dag.add_node(Vertex::Run { step: step.clone(), host: host.into(), level: false })
+        })
+    }
+
+    #[test]
+    fn a_turn_opens_when_all_hosts_have_finished_the_earlier_steps() {
+        let (turns, mut dag) = (Arc::new(Turns::default()), Dag::new());
+        let nodes = [add_step(&mut dag), add_step(&mut dag), add_step(&mut dag)];
+        turns.add(&dag, 0, None, |_, _| TurnRule::CommitInTurn);
+        let [[a1, b1], second, [a3, _b3]] =
+            nodes.map(|nodes| nodes.map(|node| turns.ticket(node).unwrap()));
+        assert!(a1.is_open() && !second[0].is_open());
+        // In a plan, a later step may end first.
+        drop((second, a1));
+        assert!(!a3.is_open());
+        drop(b1);
+        assert!(a3.is_open());
+    }
+
+    #[test]
+    fn included_steps_come_before_the_next_step() {
+        let (turns, mut dag) = (Arc::new(Turns::default()), Dag::new());
+        let nodes = [add_step(&mut dag), add_step(&mut dag)];
+        turns.add(&dag, 0, None, |_, _| TurnRule::CommitInTurn);
+        let [include, next] = nodes.map(|nodes| nodes.map(|node| turns.ticket(node).unwrap()));
+        let inner = add_step(&mut dag);
+        turns.add(&dag, inner[0].index(), Some(&include[0]), |_, _| TurnRule::CommitInTurn);
+        let inner = inner.map(|node| turns.ticket(node).unwrap());
+        drop(include);
+        assert!(inner[0].is_open() && !next[0].is_open());
+        drop(inner);
+        assert!(next[0].is_open());
+    }
+
+    #[test]
+    fn only_changes_of_earlier_steps_count() {
+        let (turns, mut dag) = (Arc::new(Turns::default()), Dag::new());
+        let nodes = [add_step(&mut dag), add_step(&mut dag)];
+        turns.add(&dag, 0, None, |_, _| TurnRule::CommitInTurn);
+        let [first, [a, b]] = nodes.map(|nodes| nodes.map(|node| turns.ticket(node).unwrap()));
+        first[0].note_change();
+        assert_eq!(a.earlier_changes(), 1);
+        drop(first);
+        b.note_change();
+        assert_eq!(a.earlier_changes(), 1);
+    }
+}

@@ -1,0 +1,416 @@
+//! Runs one task on one host: condition, loop, retries, result.
+
+mod check_mode_dependence;
+mod failed_task;
+pub(crate) mod failure;
+pub(crate) mod handlers;
+pub(crate) mod include;
+pub(crate) mod loops;
+pub(crate) mod retries;
+pub(crate) mod statistics;
+pub(crate) mod unknown;
+
+use crate::apply::action;
+use crate::apply::context::{RolledBack, TaskContext, pipelining, scope_of};
+use crate::apply::module::target::empty_delegate;
+use crate::apply::outcome::action_result::{ActionResult, FactOwner};
+use crate::apply::outcome::{TaskOutcome, Unreported};
+use crate::apply::run::Run;
+use crate::apply::run::batch::Batch;
+use crate::apply::run::host_queue::{QueueSlot, Snapshot};
+use crate::apply::run::progress::HostExit;
+use crate::graph::{Step, StepKind};
+use crate::vars::{HostScope, prediction};
+use language::diagnostic::{Diagnostic, Result};
+use language::template::Condition;
+use language::vault::Redaction;
+use language::yaml::Node;
+use plan::event::{Changed, Event, Notice, Status};
+use playbook::controller_actions::Trait;
+use playbook::{Task, controller_actions, short_name};
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::{Duration, Instant};
+
+/// Runs a `meta: flush_handlers` task, which may have a condition. Returns true if handlers should
+/// run on `host` now.
+pub(crate) async fn flushes(
+    run: &Arc<Run>,
+    batch: &Arc<Batch>,
+    step: &Arc<Step>,
+    host: &Arc<str>,
+) -> bool {
+    let slot = run.queues.push(host, None, None, 1);
+    let snapshot = slot.snapshot(false, false).await;
+    perform(run, batch, step, host, &slot, &snapshot)
+        .await
+        .is_ok_and(|status| status == Some(Status::Ok))
+}
+
+/// Runs the task of a step on `host` and applies its result. Returns its status, `None` if nothing
+/// could run, or `RolledBack` if it was prepared speculatively and must run again.
+pub(crate) async fn perform(
+    run: &Arc<Run>,
+    batch: &Arc<Batch>,
+    step: &Arc<Step>,
+    host: &Arc<str>,
+    slot: &QueueSlot,
+    snapshot: &Snapshot,
+) -> Result<Option<Status>, RolledBack> {
+    let depends =
+        run.fleet.prediction.as_ref().is_some_and(|prediction| {
+            prediction.is_dependent_task(&step.path, step.context.handler)
+        });
+    let executed_before = run.fleet.executed_lookups();
+    let result =
+        prediction::track(depends, perform_tracked(run, batch, step, host, slot, snapshot)).await;
+    if run.live
+        && (!pipelining::reports_all_changes(run, step)
+            || run.fleet.executed_lookups() != executed_before)
+    {
+        slot.note_change();
+    }
+    result
+}
+
+async fn perform_tracked(
+    run: &Arc<Run>,
+    batch: &Arc<Batch>,
+    step: &Arc<Step>,
+    host: &Arc<str>,
+    slot: &QueueSlot,
+    snapshot: &Snapshot,
+) -> Result<Option<Status>, RolledBack> {
+    let Some(task) = step.task() else { return Ok(None) };
+    let scope = scope_of(run, batch, step, host, snapshot);
+    // `group_by` may have added the host to a group whose variables cannot be read.
+    let called =
+        match run.fleet.require_variables(host).and_then(|()| module_called(run, task, &scope)) {
+            Ok(called) => called,
+            Err(_) if !slot.is_valid(snapshot) => {
+                return Err(RolledBack {
+                    depends_on_pending_hosts: snapshot.depends_on_pending_hosts(),
+                });
+            }
+            Err(error) => {
+                run.reject(*error);
+                return Ok(None);
+            }
+        };
+    let task = called.as_ref().unwrap_or(task);
+    let handler = if let StepKind::Handler(_, number) = step.kind { Some(number) } else { None };
+    let may_not_be_notified =
+        handler.is_some_and(|number| !run.live && run.progress.is_unsure(host, number));
+    let may_speculate = pipelining::may_speculate(run, step);
+    let ctx = TaskContext {
+        handler,
+        may_not_be_notified,
+        may_speculate,
+        ..TaskContext::new((run, batch), (step, task), host, scope, (slot, snapshot))
+    };
+    if snapshot.pending.is_none() {
+        ctx.start().await;
+    }
+    let started = Instant::now();
+    let outcome = match step.is_include() {
+        true => include::request(&ctx, step, host).await,
+        false => ctx.looped().await,
+    };
+    check_mode_dependence::pass_on(&ctx, step);
+    let outcome = ctx.covered(outcome);
+    ctx.publish(&outcome);
+    let has_begun = ctx.start().await;
+    if !has_begun || ctx.was_refused.load(Ordering::Relaxed) {
+        if has_begun {
+            // The host refused the task, so it is no longer running and still has to be done.
+            run.progress.end(host);
+        }
+        return Err(RolledBack { depends_on_pending_hosts: snapshot.depends_on_pending_hosts() });
+    }
+    let outcome = ctx.fail_if_unknown(outcome);
+    if outcome.is_failure() {
+        // Other hosts can observe any failure, through `ansible_play_hosts`.
+        slot.wait_for_turn().await;
+    }
+    let status = outcome.status;
+    if !run.live && unknown::may_fail(&outcome) {
+        run.progress.doubt(host, &step.context.sections);
+    } else if run.fleet.prediction.is_some() && !outcome.changes.is_empty() {
+        run.progress.note_change_in_blocks(host, &step.context.sections);
+    }
+    let unchanged = run.live
+        && outcome.changed == Changed::No
+        && task.changed_when.is_some()
+        && task.notify.is_some();
+    let goes_on = apply_outcome(&ctx, step, outcome, run.progress.kept(host, started));
+    run.end_task(host, goes_on, status == Status::Failed).await;
+    run.progress.end(host);
+    if unchanged {
+        // The host recorded handlers as pending that turned out not to be notified.
+        match ctx.notified(&ctx.scope) {
+            Ok(names) if task.looped.is_none() => {
+                batch.withdraw(run, host, names.into_iter().map(|(name, _)| name).collect()).await
+            }
+            // The names may differ between items.
+            _ => batch.settle_host(run, host, false).await,
+        }
+    }
+    Ok(Some(status))
+}
+
+/// Returns the task with its module name rendered, if that is a template
+/// (`action: "{{ module }} …"`).
+fn module_called(run: &Run, task: &Task, scope: &HostScope) -> Result<Option<Arc<Task>>> {
+    if !task.action.module.contains("{{") {
+        return Ok(None);
+    }
+    let node = Node::new(
+        task.action.place.clone(),
+        language::yaml::Data::Str(task.action.module.as_str().into()),
+    );
+    let mut task = task.clone();
+    task.action.module = run.templates.value(&node, &scope.shared())?.to_string();
+    Ok(Some(Arc::new(task)))
+}
+
+/// Applies the result: registers it, stores facts, notifies handlers, propagates failures to the
+/// enclosing blocks, and reports it. Returns false if the task failed.
+fn apply_outcome(
+    ctx: &TaskContext<'_>,
+    step: &Step,
+    mut outcome: TaskOutcome,
+    elapsed: Duration,
+) -> bool {
+    let run = ctx.run;
+    let registered = ctx.registers(&mut outcome);
+    if matches!(outcome.status, Status::Failed | Status::Unreachable) {
+        let keyword =
+            if outcome.status == Status::Failed { "ignore_errors" } else { "ignore_unreachable" };
+        // A loop has already evaluated this for each item.
+        match if outcome.looped { Ok(outcome.ignored) } else { ctx.flag(keyword) } {
+            Ok(ignored) => outcome.ignored |= ignored,
+            Err(error) => outcome = TaskOutcome::broken(&error),
+        }
+    }
+    outcome.ignored &= !run.has_deviated(ctx.host);
+    // All hosts get the result of a `run_once` task, including those that left the play and may be
+    // in the next one.
+    let once = ctx.batch.is_linear() && ctx.flag_or("run_once", false).unwrap_or(false);
+    let others = ctx
+        .batch
+        .instance
+        .batch
+        .iter()
+        .chain(&ctx.batch.failed_earlier)
+        .map(String::as_str)
+        .filter(|host| *host != ctx.host);
+    let others = others.filter(|host| run.progress.gone(host) != Some(HostExit::Unreachable));
+    for host in std::iter::once(ctx.host).chain(once.then_some(others).into_iter().flatten()) {
+        for (name, value) in &registered {
+            run.fleet.remember(host, name, value.clone());
+        }
+        learn(run, host, &outcome);
+        let owner = match &outcome.learner {
+            FactOwner::Delegate(other) => other.as_str(),
+            _ => host,
+        };
+        for (name, fact) in &outcome.set {
+            run.fleet.remember(owner, name, fact.clone());
+        }
+        for (names, whence) in &outcome.may_set {
+            run.fleet.add_uncertain(owner, names.clone(), whence.clone());
+        }
+    }
+    let has_run =
+        !matches!(outcome.status, Status::Skipped | Status::Unreachable) && step.module() != "meta";
+    if let Some(role) = ctx.inherited.role.as_ref().filter(|_| has_run) {
+        run.progress.ran_role(ctx.host, role);
+    }
+    if outcome.changed != Changed::No && matches!(outcome.status, Status::Ok | Status::Unknown) {
+        // A loop has already evaluated this for each item. If the items are unknown, the names may
+        // be too.
+        let names = match (&outcome.notifies, &ctx.task.looped) {
+            (Some(names), _) => Ok(names.clone()),
+            (None, Some(_)) => Ok(ctx.notified(&ctx.scope).unwrap_or_default()),
+            (None, None) => ctx.notified(&ctx.scope),
+        };
+        // The change may already have happened by apply time, but it is planned like any other.
+        let is_planned =
+            outcome.changes.iter().any(|change| !change.is_sure() && !change.may_find_nothing());
+        let sure =
+            outcome.changed == Changed::Yes || is_planned || unknown::surely_runs(ctx, &outcome);
+        match names.map(|names| handlers::notify(ctx, names, sure)) {
+            // An error in the playbook ends the run and cannot be rescued.
+            Ok(Err(error)) => run.reject(*error),
+            // The host has changed, but its handlers are unknown. Only this host fails.
+            Err(error) => outcome.fail_evaluation("notify", &error),
+            Ok(Ok(())) => {}
+        }
+    }
+    let mut result = outcome.report(elapsed, None);
+    // The plan guard has already checked the changes.
+    let sealer = run.settings.sealer.as_ref().filter(|_| run.held_to.get().is_none());
+    result.seals =
+        sealer.map(|sealer| sealer.seals(&outcome.changes, outcome.hidden)).unwrap_or_default();
+    ctx.report_unreported(&outcome);
+    if outcome.is_failure() {
+        result.rescued = failure::fail(ctx, step, &outcome, once || step.is_for_all());
+    }
+    if step.module() == "meta" {
+        // As in Ansible, `meta` is not reported or counted unless it fails.
+        if result.status == Status::Ok {
+            let text = result.message.clone().unwrap_or_default();
+            run.observer.observe(&Event::Meta {
+                task: ctx.name.clone(),
+                host: ctx.host.to_string(),
+                text,
+            });
+            return true;
+        }
+        run.observer
+            .observe(&Event::TaskStarted { task: ctx.name.clone(), host: ctx.host.to_string() });
+    }
+    if step.module() != "meta" || result.is_failure() {
+        statistics::count(run, ctx.host, short_name(&ctx.task.action.module), &result);
+    }
+    let goes_on = !result.is_failure();
+    run.observer.observe(&Event::TaskDone {
+        task: ctx.name.clone(),
+        host: ctx.host.to_string(),
+        result: Arc::new(result),
+    });
+    goes_on
+}
+
+/// Stores the facts in a result for the host that they belong to.
+fn learn(run: &Run, host: &str, outcome: &TaskOutcome) {
+    let Some(facts) = &outcome.facts else { return };
+    match &outcome.learner {
+        FactOwner::Own => run.fleet.hear(host, facts),
+        // `set_fact`: values set by the user, which also become variables.
+        FactOwner::Delegate(other) if !outcome.set.is_empty() => run.fleet.learn(other, facts),
+        FactOwner::Delegate(other) => run.fleet.hear(other, facts),
+        FactOwner::Nobody => {}
+    }
+}
+
+impl TaskContext<'_> {
+    /// Runs the task for one loop item, or once if there is no loop: evaluates the condition,
+    /// retries, and determines the outcome.
+    async fn once(&self, scope: &HostScope) -> TaskOutcome {
+        let scope = &scope.hiding(self.hides(scope));
+        let outcome = self.done(scope).await;
+        TaskOutcome { hidden: outcome.hidden || scope.hidden, ..outcome }
+    }
+
+    /// Runs the task once, subject to its `when`, and redacts secrets in the outcome's messages. An
+    /// unknown outcome counts as unchanged if the task is read-only or not selected by `--target`.
+    async fn done(&self, scope: &HostScope) -> TaskOutcome {
+        if let Some(error) =
+            crate::graph::check::late_flags(self.task).or_else(|| empty_delegate(self, scope))
+        {
+            return TaskOutcome::broken(&error);
+        }
+        let mut outcome = self.fail_if_out_of_reach(self.run_if_condition_holds(scope).await);
+        self.leave_failure_open(scope, &mut outcome);
+        self.covered(self.without_unreported(outcome))
+    }
+
+    /// Stops reporting changes that are uncertain at plan time if the task declares that it changes
+    /// nothing or is not selected by `--target`.
+    fn without_unreported(&self, mut outcome: TaskOutcome) -> TaskOutcome {
+        // A temporary file is a change unless `changed_when` overrides that.
+        let fleeting = !self.run.live && short_name(&self.task.action.module) == "tempfile";
+        if outcome.status != Status::Unknown && !fleeting {
+            return outcome;
+        }
+        if self.is_unselected(&outcome.changes) {
+            outcome.changed = Changed::No;
+            outcome.changes.clear();
+        } else if self.changes_nothing() {
+            outcome.changed = Changed::No;
+            outcome.unreport_changes();
+        }
+        outcome
+    }
+
+    /// Notifies observers of the task's unreported actions, if the plan is going to be applied.
+    fn report_unreported(&self, outcome: &TaskOutcome) {
+        if self.run.live || self.run.settings.sealer.is_none() {
+            return;
+        }
+        for Unreported { change, unknown } in outcome.redacted_unreported() {
+            self.run.observer.notice(&Notice::Unreported {
+                task: self.name.clone(),
+                host: self.host.to_owned(),
+                change,
+                unknown,
+            });
+        }
+    }
+
+    /// Redacts the secrets that were used to render a result's messages.
+    fn covered(&self, outcome: TaskOutcome) -> TaskOutcome {
+        let secrets = language::locks::lock(&self.scope.secrets);
+        if secrets.is_empty() || outcome.says_nothing() {
+            return outcome;
+        }
+        outcome.covered(&Redaction::of(secrets.iter(), self.run.templates.vault()))
+    }
+
+    /// Returns the outcome for a false condition. The task is still treated as declared.
+    pub(crate) fn skipped_by_condition(&self, condition: Option<String>) -> TaskOutcome {
+        self.note_unevaluated();
+        TaskOutcome::skipped(condition)
+    }
+
+    /// Returns true if the task is read-only, so that a plan need not show it.
+    pub(crate) fn changes_nothing(&self) -> bool {
+        let name = playbook::short_name(&self.task.action.module);
+        // `changed_when` can declare a change even for a read-only module.
+        if let Some(says) = &self.task.changed_when {
+            return matches!(says.data(), language::yaml::Data::Bool(false));
+        }
+        modules::registry::only_reads(name) || controller_actions::has(name, Trait::OnlyLooks)
+    }
+
+    /// Evaluates `when` and, if it is true, runs the task with its retries. If the condition is
+    /// unknown at plan time, so is the outcome.
+    async fn run_if_condition_holds(&self, scope: &HostScope) -> TaskOutcome {
+        let is_meta = short_name(&self.task.action.module) == "meta";
+        match self.holds(&self.inherited.when, &self.seeing_earlier_items(scope)) {
+            Ok((Condition::True, _)) if self.may_not_be_notified => {
+                return self
+                    .may_run(scope, "runs only if a task that notifies it changes something".into())
+                    .await;
+            }
+            Ok((Condition::True, _)) => {}
+            Ok((Condition::False, _)) if is_meta => {
+                if let Some(returns) = action::meta::skipped(self) {
+                    return TaskOutcome::of(
+                        ActionResult { status: Status::Skipped, ..ActionResult::ok(returns) },
+                        self.register_name(),
+                    );
+                }
+                let warning = Diagnostic::input(
+                    "this kind of `meta` knows no condition: it runs whatever `when` says",
+                );
+                self.run.warn(warning.at(&self.task.place));
+            }
+            // The loop records which items it skipped.
+            Ok((Condition::False, condition)) if self.task.looped.is_some() => {
+                return TaskOutcome::skipped(condition);
+            }
+            Ok((Condition::False, condition)) => return self.skipped_by_condition(condition),
+            Ok((Condition::Unknown(what), _)) => {
+                return self
+                    .may_run(scope, format!("may run: its condition depends on {what}"))
+                    .await;
+            }
+            Err(error) => {
+                return TaskOutcome::broken(&error.said_while("A 'when' expression failed"));
+            }
+        }
+        self.tries(scope).await.unwrap_or_else(|error| TaskOutcome::broken(&error))
+    }
+}

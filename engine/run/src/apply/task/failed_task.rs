@@ -1,0 +1,119 @@
+//! Builds `ansible_failed_task`: a task's keywords, with Ansible's defaults for those that it does
+//! not set.
+
+use crate::apply::context::TaskContext;
+use crate::apply::context::keywords::conditions_of;
+use language::locks::lock;
+use language::yaml::Node;
+use protocol::value::{Map, Value};
+
+/// Inheritable keywords that default to null.
+const OPTIONAL: [&str; 9] = [
+    "become_exe",
+    "become_flags",
+    "become_user",
+    "debugger",
+    "delegate_facts",
+    "delegate_to",
+    "port",
+    "remote_user",
+    "run_once",
+];
+/// Inheritable keywords that default to false.
+const FLAGS: [&str; 7] = [
+    "any_errors_fatal",
+    "become",
+    "check_mode",
+    "diff",
+    "ignore_errors",
+    "ignore_unreachable",
+    "no_log",
+];
+
+pub(super) fn failed_task(ctx: &TaskContext<'_>) -> Value {
+    let (task, inherited) = (ctx.task, ctx.inherited);
+    // The task may have failed because a template cannot be rendered, and its `rescue` must still
+    // work.
+    let rendered = |node: &Node| {
+        ctx.run.templates.value(node, &ctx.scope.shared()).unwrap_or_else(|_| node.raw())
+    };
+    let keyword = |name: &str, default: Value| inherited.nearest(name).map_or(default, rendered);
+    let own = |node: &Option<Node>, default: Value| node.as_ref().map_or(default, rendered);
+    let conditions = |node: &Option<Node>| {
+        Value::list(node.iter().flat_map(conditions_of).map(|condition| condition.raw()))
+    };
+    let all_levels =
+        |name: &str| Value::list(inherited.others.get(name).into_iter().flatten().map(Node::raw));
+
+    let role_prefix =
+        inherited.role.as_ref().map(|role| format!("{} : ", role.name)).unwrap_or_default();
+    let name = if task.name.is_some() {
+        ctx.name.name.strip_prefix(&role_prefix).unwrap_or(&ctx.name.name)
+    } else {
+        ""
+    };
+    let written_arguments = || {
+        let free_form =
+            task.action.free_form.iter().map(|node| (Value::str("_raw_params"), node.raw()));
+        task.action
+            .args
+            .iter()
+            .map(|(name, node)| (Value::str(name), node.raw()))
+            .chain(free_form)
+            .collect::<Map>()
+    };
+    let arguments =
+        Value::from(lock(&ctx.rendered_arguments).take().unwrap_or_else(written_arguments));
+    let notify = task
+        .notify
+        .as_ref()
+        .map(rendered)
+        .map(|names| if names.as_list().is_some() { names } else { Value::list([names]) });
+    let entries = [
+        ("name", Value::str(name)),
+        ("action", Value::str(&ctx.name.module)),
+        ("args", if ctx.hides(&ctx.scope) { arguments.into_secret() } else { arguments }),
+        ("async", own(&task.background, Value::Int(0))),
+        ("become_method", keyword("become_method", Value::str("sudo"))),
+        ("changed_when", conditions(&task.changed_when)),
+        ("collections", Value::list(inherited.collections().iter().map(Value::str))),
+        (
+            "connection",
+            keyword(
+                "connection",
+                Value::str(ctx.run.settings.connection.as_deref().unwrap_or("ssh")),
+            ),
+        ),
+        ("delay", own(&task.delay, Value::Int(5))),
+        ("environment", all_levels("environment")),
+        ("failed_when", conditions(&task.failed_when)),
+        ("loop", task.looped.as_ref().map_or(Value::Null, |looped| looped.items.raw())),
+        (
+            "loop_control",
+            task.loop_control
+                .as_ref()
+                .map_or_else(|| Value::map([("loop_var", Value::str("item"))]), Node::raw),
+        ),
+        (
+            "loop_with",
+            task.looped
+                .as_ref()
+                .and_then(|looped| looped.lookup.as_deref())
+                .map_or(Value::Null, Value::str),
+        ),
+        ("module_defaults", all_levels("module_defaults")),
+        ("notify", notify.unwrap_or_default()),
+        ("poll", own(&task.poll, Value::Int(15))),
+        ("register", task.register.as_deref().map_or(Value::Null, Value::str)),
+        ("retries", own(&task.retries, Value::Null)),
+        ("tags", Value::list(inherited.tags.iter().map(Value::str))),
+        ("throttle", keyword("throttle", Value::Int(0))),
+        ("timeout", keyword("timeout", Value::Int(0))),
+        ("until", conditions(&task.until)),
+        ("vars", Value::map(task.keywords.vars.iter().map(|(name, node)| (name, node.raw())))),
+        ("when", Value::list(inherited.when.iter().map(Node::raw))),
+    ];
+    let optional = OPTIONAL.map(|name| (name, keyword(name, Value::Null)));
+    let flags = FLAGS.map(|name| (name, keyword(name, Value::Bool(false))));
+    Value::map(entries.into_iter().chain(optional).chain(flags))
+}

@@ -1,0 +1,56 @@
+//! Applies a task's failure to its host and to the other hosts.
+
+use super::failed_task::failed_task;
+use crate::apply::context::TaskContext;
+use crate::apply::outcome::TaskOutcome;
+use crate::apply::run::progress::HostExit;
+use crate::graph::Step;
+use plan::event::Status;
+use protocol::value::{Map, Value};
+use std::sync::atomic::Ordering;
+
+/// Passes a failure to the host's `rescue`, or removes the host from the play. If `all` is true,
+/// does the same for all other hosts. Returns true if a `rescue` follows.
+pub(crate) fn fail(ctx: &TaskContext<'_>, step: &Step, outcome: &TaskOutcome, all: bool) -> bool {
+    let may_be_rescued = step.context.sections.iter().any(|section| section.rescues);
+    let task = if may_be_rescued { failed_task(ctx) } else { Value::Null };
+    let result =
+        if outcome.hidden { outcome.value.clone().into_secret() } else { outcome.value.clone() };
+    let failure: Map = [("ansible_failed_task", task), ("ansible_failed_result", result)]
+        .map(|(name, value)| (Value::str(name), value))
+        .into_iter()
+        .collect();
+    let (run, sections) = (ctx.run, &step.context.sections);
+    let has_deviated = run.has_deviated(ctx.host);
+    if all && !has_deviated {
+        let others = ctx
+            .batch
+            .instance
+            .batch
+            .iter()
+            .filter(|host| **host != ctx.host && !run.progress.has_failed_in(host, sections));
+        others.for_each(|host| {
+            _ = ctx.batch.fail_host(run, host, sections, step.context.handler, failure.clone())
+        });
+    }
+    let rescued = match outcome.status {
+        Status::Unreachable => {
+            ctx.batch.leave(run, ctx.host, HostExit::Unreachable);
+            false
+        }
+        // A `rescue` is meant for task failures, and may be destructive.
+        _ if has_deviated => {
+            ctx.batch.leave(run, ctx.host, HostExit::Stale);
+            false
+        }
+        _ => ctx.batch.fail_host(run, ctx.host, sections, step.context.handler, failure),
+    };
+    let is_fatal = ctx.flag_or("any_errors_fatal", run.settings.any_errors_fatal).unwrap_or(false);
+    if is_fatal {
+        ctx.batch.fail_all(ctx.run, step);
+    }
+    if (is_fatal || all && !has_deviated) && !rescued {
+        ctx.batch.has_fatal_failure.store(true, Ordering::Relaxed);
+    }
+    rescued
+}

@@ -1,0 +1,42 @@
+//! Notifies handlers.
+
+use crate::apply::context::TaskContext;
+use crate::apply::module::revert_after;
+use language::diagnostic::{Diagnostic, Result};
+use language::yaml::Node;
+use plan::event::Notice;
+
+/// Notifies the handlers that match these names by name, by `role : name`, or by a `listen` topic.
+/// `sure` is false if it is unknown at plan time whether the task changes anything.
+pub(crate) fn notify(ctx: &TaskContext<'_>, names: Vec<(String, Node)>, sure: bool) -> Result<()> {
+    let guard = if ctx.run.live { revert_after::wanted(ctx, &ctx.scope)? } else { None };
+    for (name, node) in names {
+        let found = ctx.batch.handlers_called(ctx.run, &name);
+        if found.is_empty() {
+            let handlers = language::locks::lock(&ctx.batch.handlers);
+            let known: Vec<String> = handlers
+                .steps()
+                .filter_map(|step| step.task()?.name.as_ref()?.as_str().map(str::to_string))
+                .collect();
+            let error =
+                Diagnostic::input(format!("no handler is called `{name}` or listens to it"))
+                    .at(node.place());
+            let lists = "either the main handlers list nor in the listening handlers list";
+            let error =
+                error.said(format!("The requested handler '{name}' was not found in {lists}"));
+            let error = error.nearest(&name, known.iter().map(String::as_str));
+            if ctx.run.settings.error_on_missing_handler {
+                return Err(Box::new(error));
+            }
+            ctx.run.warn(error);
+        }
+        ctx.run.progress.notify(ctx.host, &name, &found, sure);
+        found.iter().for_each(|_| {
+            ctx.run
+                .observer
+                .notice(&Notice::Notified { handler: name.clone(), host: ctx.host.to_string() })
+        });
+        guard.iter().for_each(|guard| ctx.run.progress.guard(ctx.host, &found, guard));
+    }
+    Ok(())
+}

@@ -1,0 +1,316 @@
+//! `include_tasks` and `include_role`: each host evaluates what it wants to include. The play adds
+//! the steps once all hosts have done so.
+
+mod unknown;
+
+use super::loops::Items;
+use crate::apply::context::TaskContext;
+use crate::apply::module::arguments::arguments;
+use crate::apply::outcome::TaskOutcome;
+use crate::apply::outcome::action_result::ActionResult;
+use crate::apply::run::batch::includes::{IncludeRequest, IncludeTarget};
+use crate::graph::compile::{RoleCall, missing_file, named_at, task_file};
+use crate::graph::{Context, Step};
+use crate::vars::HostScope;
+use language::diagnostic::{Diagnostic, Kind, Result};
+use language::locks::lock;
+use language::template::Condition;
+use language::yaml::Node;
+use playbook::{Item, Vars, short_name};
+use protocol::arguments::FromValue;
+use protocol::value::{Map, Value};
+use std::sync::Arc;
+
+pub(crate) use unknown::imagine;
+
+/// Evaluates an include on a host, and stores the request until all hosts have reached the include.
+pub(crate) async fn request(ctx: &TaskContext<'_>, step: &Step, host: &Arc<str>) -> TaskOutcome {
+    match requests(ctx, step) {
+        // The include was evaluated too early and will be evaluated again.
+        Ok(IncludeDecision::Wanted(_)) if !ctx.may_send(&ctx.scope) => TaskOutcome::skipped(None),
+        Ok(IncludeDecision::Wanted(wanted)) => {
+            lock(&ctx.batch.requests)
+                .entry(step.id)
+                .or_default()
+                .insert(host.clone(), wanted.clone());
+            let mut included = Map::default();
+            included
+                .insert("include".into(), Value::list(wanted.iter().map(IncludeRequest::shown)));
+            let performed = ActionResult::ok(included);
+            TaskOutcome::of(performed, &ctx.name.name)
+        }
+        Ok(IncludeDecision::Skipped(condition)) => ctx.skipped_by_condition(condition),
+        Ok(IncludeDecision::Unknown(why)) => {
+            let may_set = if !ctx.run.live && ctx.start().await {
+                imagine(ctx, step).await
+            } else {
+                Vec::new()
+            };
+            TaskOutcome { may_set, ..TaskOutcome::unknown(&ctx.name.name, why) }
+        }
+        Err(error) => {
+            if !is_rescuable(ctx) {
+                ctx.run.reject((*error).clone());
+            }
+            TaskOutcome { hidden: ctx.no_log_of_loop(), ..TaskOutcome::include_failed(&error) }
+        }
+    }
+}
+
+/// Returns true unless `include_role` sets `rescuable: false`, in which case a missing or invalid
+/// role ends the run.
+fn is_rescuable(ctx: &TaskContext<'_>) -> bool {
+    let asked =
+        ctx.task.action.args.iter().find(|(name, _)| name == "rescuable").map(|(_, node)| node);
+    let value = asked.and_then(|node| ctx.run.templates.value(node, &ctx.scope.shared()).ok());
+    value.is_none_or(|value| bool::from_value(&value).unwrap_or(true))
+}
+
+enum IncludeDecision {
+    Wanted(Vec<IncludeRequest>),
+    Skipped(Option<String>),
+    Unknown(String),
+}
+
+/// Decides what this host includes across all loop items: a list of files or roles, or that the
+/// include is skipped or unknown at plan time.
+fn requests(ctx: &TaskContext<'_>, step: &Step) -> Result<IncludeDecision> {
+    let Some(looped) = &ctx.task.looped else {
+        return evaluate_item(ctx, step, &ctx.scope, Map::default());
+    };
+    let items = match ctx.items(looped) {
+        Ok(Items::Known(items)) => items,
+        Ok(Items::Unknown(what)) => {
+            return Ok(IncludeDecision::Unknown(format!(
+                "includes for items that depend on {what}"
+            )));
+        }
+        Err(error) => match ctx.holds(&ctx.inherited.when, &ctx.scope) {
+            Ok((Condition::False, condition)) => return Ok(IncludeDecision::Skipped(condition)),
+            _ => return Err(error),
+        },
+    };
+    let control = ctx.control()?;
+    let (mut wanted, mut skipped) = (Vec::new(), None);
+    for number in 0..items.len() {
+        let locals = control.locals(&items, number);
+        let scope = ctx.scope.with_locals(locals.clone());
+        match evaluate_item(ctx, step, &scope, locals)? {
+            IncludeDecision::Wanted(more) => {
+                let label = if control.is_labelled() {
+                    Some(ctx.label(&control, &items[number], &scope)?)
+                } else {
+                    None
+                };
+                wanted.extend(more.into_iter().map(|request| IncludeRequest {
+                    number,
+                    label: label.clone(),
+                    ..request
+                }));
+            }
+            IncludeDecision::Skipped(condition) => skipped = Some(condition),
+            unknown => return Ok(unknown),
+        }
+    }
+    if skipped.is_some() {
+        ctx.note_unevaluated();
+    }
+    Ok(match (wanted.is_empty(), skipped) {
+        (true, Some(condition)) => IncludeDecision::Skipped(condition),
+        _ => IncludeDecision::Wanted(wanted),
+    })
+}
+
+/// Evaluates the condition and arguments of an include for one loop item, or once if there is no
+/// loop.
+fn evaluate_item(
+    ctx: &TaskContext<'_>,
+    step: &Step,
+    scope: &HostScope,
+    locals: Map,
+) -> Result<IncludeDecision> {
+    match ctx.holds(&ctx.inherited.when, scope)? {
+        (Condition::True, _) => {}
+        (Condition::False, condition) => return Ok(IncludeDecision::Skipped(condition)),
+        (Condition::Unknown(what), _) => {
+            return Ok(IncludeDecision::Unknown(format!(
+                "may include: its condition depends on {what}"
+            )));
+        }
+    }
+    let args = arguments(ctx, scope)?;
+    if let Some(what) = args.values().find_map(Value::first_unknown) {
+        return Ok(IncludeDecision::Unknown(format!("includes what depends on {what}")));
+    }
+    match wanted(ctx, step, scope, locals, &args) {
+        Ok(wanted) => Ok(IncludeDecision::Wanted(vec![wanted])),
+        Err(error) if error.kind == Kind::Unknown => {
+            Ok(IncludeDecision::Unknown(format!("includes {}", error.summary)))
+        }
+        Err(error) => Err(error),
+    }
+}
+
+/// Resolves and loads the file or role that these arguments name, and returns the request to
+/// include it.
+pub(crate) fn wanted(
+    ctx: &TaskContext<'_>,
+    step: &Step,
+    scope: &HostScope,
+    locals: Map,
+    args: &Map,
+) -> Result<IncludeRequest> {
+    let mut context = inherited_by_included(ctx, step, locals)?;
+    let text = |name: &str| args.get(name).map(|v| v.reveal().to_string());
+    let (what, key) = match short_name(&ctx.task.action.module) {
+        "include_role" => {
+            let call = role_call(ctx, &text, args)?;
+            // Load the role now, so that a missing or invalid role fails this task and a `rescue`
+            // can handle it.
+            let near = context.role.as_ref().and_then(|role| role.role.path.parent());
+            let role = ctx
+                .run
+                .compiler
+                .loader
+                .role(&call.name, &ctx.batch.instance.dir, near)
+                .map_err(|e| e.at(&call.place))?;
+            role.tasks(&call.tasks_from)?;
+            role.handlers(&call.handlers_from)?;
+            for (kind, from) in [("vars", &call.vars_from), ("defaults", &call.defaults_from)] {
+                from.iter()
+                    .try_for_each(|from| role.variables(kind, from).map(drop))
+                    .map_err(|e| e.at(&call.place))?;
+            }
+            let key = call.key();
+            if has_imports(&role.tasks(&call.tasks_from)?) && !is_requested(ctx, step, &key) {
+                ctx.run
+                    .compiler
+                    .include_role(&ctx.run.fleet, &ctx.batch.instance, &call, &context)
+                    .map_err(|e| e.at(&call.place))?;
+            }
+            (IncludeTarget::Role(Box::new(call)), key)
+        }
+        module => {
+            if module == "include" {
+                context.params.push(Arc::new(crate::graph::compile::included_variables(ctx.task)));
+            }
+            let name = text("file").or_else(|| text("_raw_params")).unwrap_or_default();
+            let place =
+                ctx.task.action.free_form.as_ref().map_or(&ctx.task.action.place, Node::place);
+            let path = task_file(&name, &context, &ctx.batch.instance);
+            let path =
+                path.ok_or_else(|| missing_file(&name, &context, &ctx.batch.instance, place))?;
+            let items = ctx.run.compiler.loader.tasks(&path).map_err(|e| e.at(place))?;
+            let key =
+                std::path::absolute(&path).unwrap_or_else(|_| path.clone()).display().to_string();
+            if has_imports(&items) && !is_requested(ctx, step, &key) {
+                ctx.run
+                    .compiler
+                    .include_tasks(&ctx.run.fleet, &ctx.batch.instance, &path, &context)
+                    .map_err(|e| e.at(place))?;
+            }
+            (IncludeTarget::Tasks(path), key)
+        }
+    };
+    let place =
+        ctx.task.action.free_form.as_ref().map_or(&ctx.task.action.place, Node::place).clone();
+    Ok(IncludeRequest {
+        what,
+        context,
+        key,
+        place,
+        number: 0,
+        label: None,
+        hidden: ctx.hides(scope),
+    })
+}
+
+/// Returns true if these tasks contain static imports. A missing import makes the include fail.
+fn has_imports(items: &[Item]) -> bool {
+    items.iter().any(|item| match item {
+        Item::Task(task) => {
+            matches!(short_name(&task.action.module), "import_tasks" | "import_role")
+        }
+        Item::Block(block) => {
+            has_imports(&block.body) || has_imports(&block.rescue) || has_imports(&block.always)
+        }
+    })
+}
+
+/// Returns true if another host has already requested the same include.
+fn is_requested(ctx: &TaskContext<'_>, step: &Step, key: &str) -> bool {
+    let requests = lock(&ctx.batch.requests);
+    requests
+        .get(&step.id)
+        .is_some_and(|hosts| hosts.values().flatten().any(|request| request.key == key))
+}
+
+/// Parses the arguments of `include_role`. `text` returns an argument as a string.
+fn role_call(
+    ctx: &TaskContext<'_>,
+    text: &dyn Fn(&str) -> Option<String>,
+    args: &Map,
+) -> Result<RoleCall> {
+    let known = playbook::controller_actions::ROLE;
+    if let Some(wrong) = args.keys().map(Value::to_string).find(|k| !known.contains(&k.as_str())) {
+        let error = Diagnostic::input(format!("`include_role` has no argument `{wrong}`"))
+            .at(&ctx.task.action.place);
+        return Err(Box::new(error.nearest(&wrong, known.iter().copied())));
+    }
+    let name = text("name").or_else(|| text("role"));
+    Ok(RoleCall {
+        name: name.ok_or_else(|| {
+            Diagnostic::input("`include_role` needs the argument `name`").at(&ctx.task.action.place)
+        })?,
+        tasks_from: text("tasks_from").unwrap_or_else(|| "main".into()),
+        handlers_from: text("handlers_from").unwrap_or_else(|| "main".into()),
+        vars_from: text("vars_from"),
+        defaults_from: text("defaults_from"),
+        // An included role's variables are private unless configured otherwise.
+        public: args.get("public").map_or(ctx.run.compiler.private_roles == Some(false), |v| {
+            bool::from_value(v).unwrap_or(false)
+        }),
+        repeats: args.get("allow_duplicates").is_none_or(|v| bool::from_value(v).unwrap_or(true)),
+        validates: args
+            .get("rolespec_validate")
+            .is_none_or(|v| bool::from_value(v).unwrap_or(true)),
+        place: named_at(ctx.task),
+    })
+}
+
+/// Returns the context that included tasks inherit: the include's enclosing context, its `vars` and
+/// `apply`, and its loop item.
+fn inherited_by_included(ctx: &TaskContext<'_>, step: &Step, locals: Map) -> Result<Context> {
+    let mut context = (*step.outer).clone();
+    let own: Vec<Arc<Vars>> = ctx.inherited.vars.iter().skip(context.vars.len()).cloned().collect();
+    context.params.extend(own);
+    context.locals.extend(locals);
+    let apply = ctx.task.action.args.iter().find(|(k, _)| k == "apply").map(|(_, node)| node);
+    for (key, value) in apply.and_then(Node::as_map).unwrap_or_default() {
+        let list = || value.as_list().map_or_else(|| vec![value.clone()], <[Node]>::to_vec);
+        match key.as_str().unwrap_or_default() {
+            "when" => context.when.extend(list()),
+            "notify" => context.notify.extend(list()),
+            "tags" => {
+                let texts = list();
+                let tags = texts
+                    .iter()
+                    .filter_map(Node::as_str)
+                    .flat_map(|t| t.split(','))
+                    .map(|t| t.trim().to_string());
+                context.tags.extend(tags);
+            }
+            "vars" => {
+                let pairs = value.as_map().unwrap_or_default();
+                context.vars.push(Arc::new(
+                    pairs
+                        .iter()
+                        .filter_map(|(k, v)| Some((k.as_str()?.to_string(), v.clone())))
+                        .collect(),
+                ));
+            }
+            other => context.others.entry(other.to_string()).or_default().push(value.clone()),
+        }
+    }
+    Ok(context)
+}

@@ -1,0 +1,189 @@
+//! Includes whose condition or target is unknown at plan time. Anything that their tasks may set,
+//! notify or change is unknown from then on.
+
+use super::wanted;
+use crate::apply::context::{TaskContext, UncertainInclude};
+use crate::apply::module::arguments::arguments;
+use crate::apply::module::leave_open;
+use crate::apply::run::batch::includes::{IncludeRequest, IncludeTarget, expand};
+use crate::apply::task::loops::Items;
+use crate::apply::task::unknown;
+use crate::graph::Step;
+use crate::vars::prediction::without_executing;
+use crate::vars::{HostScope, RoleInstance, UncertainNames};
+use language::locks::{read, write};
+use language::template::Condition;
+use language::yaml::{Data, Node};
+use playbook::{search, short_name};
+use protocol::value::{Map, Value};
+use std::path::PathBuf;
+use std::sync::Arc;
+
+/// In a plan, marks everything that the tasks of an uncertain include could set, notify or change
+/// as unknown. Returns those variables, each with its origin.
+pub(crate) async fn imagine(ctx: &TaskContext<'_>, step: &Step) -> Vec<(UncertainNames, String)> {
+    let Some(requests) = without_executing(|| possible_requests(ctx, step)) else {
+        return mark_all_unknown(ctx).await;
+    };
+    let mut may_set = Vec::new();
+    for request in requests {
+        may_set.extend(unfolded(ctx, step, &request).await);
+    }
+    may_set
+}
+
+/// Marks all the host's variables and resources as unknown, for an include whose content is unknown
+/// at plan time. Returns that marker with its origin.
+async fn mark_all_unknown(ctx: &TaskContext<'_>) -> Vec<(UncertainNames, String)> {
+    let what = format!("the task `{}`", ctx.name.name);
+    leave_open(ctx, &ctx.scope, &Map::default(), &what).await;
+    ctx.leave_open(vec![(UncertainNames::Any, format!("which {what} may set"))])
+}
+
+/// Returns every request that the include may make, or `None` if it could include any file or role.
+fn possible_requests(ctx: &TaskContext<'_>, step: &Step) -> Option<Vec<IncludeRequest>> {
+    let each: Vec<(HostScope, Map)> = match &ctx.task.looped {
+        None => vec![(ctx.scope.clone(), Map::default())],
+        Some(looped) => {
+            let control = ctx.control().ok()?;
+            let items = match ctx.items(looped).ok()? {
+                Items::Known(items) => items,
+                Items::Unknown(what) => vec![Value::unknown(what)],
+            };
+            let locals = (0..items.len()).map(|number| control.locals(&items, number));
+            locals.map(|locals| (ctx.scope.with_locals(locals.clone()), locals)).collect()
+        }
+    };
+    let mut requests = Vec::new();
+    for (scope, locals) in each {
+        if matches!(ctx.holds(&ctx.inherited.when, &scope), Ok((Condition::False, _))) {
+            continue;
+        }
+        let args = arguments(ctx, &scope).ok()?;
+        for args in arguments_per_candidate(ctx, &scope, args)? {
+            requests.push(wanted(ctx, step, &scope, locals.clone(), &args).ok()?);
+        }
+    }
+    Some(requests)
+}
+
+/// Returns the include's arguments once for each file that its name may resolve to.
+fn arguments_per_candidate(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    args: Map,
+) -> Option<Vec<Map>> {
+    let names = ["file", "_raw_params", "name", "role"];
+    let Some(name) = names
+        .into_iter()
+        .find(|name| args.get(*name).is_some_and(|value| value.first_unknown().is_some()))
+    else {
+        return Some(vec![args]);
+    };
+    if short_name(&ctx.task.action.module) == "include_role" {
+        return None;
+    }
+    let written =
+        ctx.task.action.args.iter().find(|(key, _)| key == name).map(|(_, node)| node).or(ctx
+            .task
+            .action
+            .free_form
+            .as_ref())?;
+    let pattern = pattern(ctx, scope, written)?;
+    let role = ctx.inherited.role.as_ref().map(|role| role.role.path.as_path());
+    let folders = search::task_folders(role, &ctx.inherited.dirs, &ctx.batch.instance.dir);
+    let files = folders
+        .iter()
+        .map(|folder| language::template::glob(&folder.join(&pattern)))
+        .find(|files| !files.is_empty())?;
+    let with = |file: PathBuf| {
+        let mut args = args.clone();
+        args.insert(name.into(), file.display().to_string().into());
+        args
+    };
+    Some(files.into_iter().map(with).collect())
+}
+
+/// Returns a glob for a file name, with `*` for its unknown parts, or `None` if no part is known.
+fn pattern(ctx: &TaskContext<'_>, scope: &HostScope, written: &Node) -> Option<String> {
+    let (mut pattern, mut rest) = (String::new(), written.as_str()?);
+    while let Some((before, (inner, after))) =
+        rest.split_once("{{").and_then(|(before, after)| Some((before, after.split_once("}}")?)))
+    {
+        pattern.push_str(before);
+        let part = Node::new(written.place().clone(), Data::Str(format!("{{{{{inner}}}}}").into()));
+        let value = ctx.run.templates.value(&part, &scope.shared()).ok()?;
+        match value.first_unknown() {
+            Some(_) => pattern.push('*'),
+            None => pattern.push_str(&value.reveal().to_string()),
+        }
+        rest = after;
+    }
+    pattern.push_str(rest);
+    (pattern != "*" && !pattern.contains("{%")).then_some(pattern)
+}
+
+/// Expands one file or role that may be included, and marks what its tasks could set or change as
+/// unknown. Returns those variables, each with its origin.
+async fn unfolded(
+    ctx: &TaskContext<'_>,
+    step: &Step,
+    request: &IncludeRequest,
+) -> Vec<(UncertainNames, String)> {
+    if std::iter::successors(ctx.uncertain_include.as_ref(), |inclusion| inclusion.parent.as_ref())
+        .any(|inclusion| inclusion.key == request.key)
+    {
+        // The file includes itself and has already been processed.
+        return Vec::new();
+    }
+    let name = match &request.what {
+        IncludeTarget::Tasks(path) => {
+            format!("the included {}", path.file_name().unwrap_or_default().to_string_lossy())
+        }
+        IncludeTarget::Role(call) => format!("the included role {}", call.name),
+    };
+    let roles = &ctx.batch.instance.roles;
+    let before: Vec<Arc<RoleInstance>> = read(roles).clone();
+    let Ok(unfolded) = expand(ctx.run, ctx.batch, step, request) else {
+        return mark_all_unknown(ctx).await;
+    };
+    let is_of_it = |role: &Arc<RoleInstance>| {
+        let called = matches!(&request.what, IncludeTarget::Role(call) if call.name == role.name);
+        let within = || {
+            unfolded
+                .steps
+                .iter()
+                .any(|step| step.context.role.as_ref().is_some_and(|own| Arc::ptr_eq(own, role)))
+        };
+        !before.iter().any(|known| Arc::ptr_eq(known, role)) && (called || within())
+    };
+    let mut may_set = Vec::new();
+    // A role's variables are visible to the play. This role's are uncertain, so remove them again.
+    write(roles).retain(|role| {
+        let is_of_it = is_of_it(role);
+        if is_of_it {
+            let names = |vars: &playbook::Vars| {
+                vars.iter().map(|(name, _)| name.clone()).collect::<Vec<_>>()
+            };
+            may_set.extend(
+                names(&role.vars)
+                    .into_iter()
+                    .map(UncertainNames::Included)
+                    .chain(names(&role.defaults).into_iter().map(UncertainNames::Default)),
+            );
+        }
+        !is_of_it
+    });
+    let may_set =
+        may_set.into_iter().map(|names| (names, format!("which {name} may set"))).collect();
+    let mut may_set = ctx.leave_open(may_set);
+    let inclusion = Arc::new(UncertainInclude {
+        name,
+        key: request.key.clone(),
+        parent: ctx.uncertain_include.clone(),
+    });
+    for step in &unfolded.steps {
+        may_set.extend(unknown::imagine_included(ctx, step, &inclusion).await);
+    }
+    may_set
+}

@@ -1,0 +1,563 @@
+//! Loops: evaluates the items of `loop` and `with_*`, and combines their results.
+
+use crate::apply::action::facts::is_name;
+use crate::apply::context::TaskContext;
+use crate::apply::context::keywords::{conditions_of, unconvertible};
+use crate::apply::module::arguments::before_2_19;
+use crate::apply::outcome::TaskOutcome;
+use crate::apply::outcome::action_result::FactOwner;
+use crate::vars::{ExpectedEffects, HostScope};
+use futures::stream;
+use futures::stream::StreamExt;
+use language::diagnostic::{Diagnostic, Kind, Result};
+use language::locks::lock;
+use language::template::Condition;
+use language::yaml::Node;
+use plan::event::{Changed, Event, Status};
+use playbook::Loop;
+use protocol::arguments::FromValue;
+use protocol::value::{Map, Value};
+use std::sync::atomic::Ordering;
+use std::sync::{Arc, Mutex};
+use std::time::{Duration, Instant};
+
+/// The maximum number of loop items in flight on a host.
+const MAX_ITEMS_IN_FLIGHT: usize = 32;
+
+/// The result of every item is kept until the loop ends, at more than a kilobyte each.
+const MAX_ITEMS: usize = 500_000;
+
+/// The items of a loop.
+pub(crate) enum Items {
+    /// The items in order.
+    Known(Vec<Value>),
+    /// The items are known only after apply. Holds a description of what they depend on.
+    Unknown(String),
+}
+
+/// The options of `loop_control`.
+pub(crate) struct LoopControl {
+    /// The variable that holds the item.
+    pub(crate) variable: String,
+    index: Option<String>,
+    label: Option<Node>,
+    pause: f64,
+    extended: bool,
+    allitems: bool,
+    break_when: Vec<Node>,
+}
+
+impl TaskContext<'_> {
+    /// Evaluates `loop` or `with_*` into a task's items, which may be unknown at plan time. The
+    /// items of a secret list stay secret.
+    pub(crate) fn items(&self, looped: &Loop) -> Result<Items> {
+        let shared = self.scope.shared();
+        let value = match &looped.lookup {
+            None => self.run.templates.value(&looped.items, &shared),
+            Some(name) => {
+                self.run.templates.lookup(name, &looped.items, &self.task.action.module, &shared)
+            }
+        };
+        let value = value.map_err(|error| {
+            Box::new(before_2_19::explain(self, &self.scope, &looped.items, *error))
+        })?;
+        let value = before_2_19::convert_string(self, "loop", &value, looped.items.place())
+            .unwrap_or(value);
+        if let Value::Unknown(what) = value.reveal() {
+            return Ok(Items::Unknown(what.to_string()));
+        }
+        match value.as_list() {
+            Some(items) if items.len() > MAX_ITEMS => {
+                let summary = format!(
+                    "the loop has {} items, and at most {MAX_ITEMS} are supported",
+                    items.len()
+                );
+                Err(Box::new(Diagnostic::input(summary).at(looped.items.place())))
+            }
+            Some(items) if matches!(value, Value::Secret(_)) => {
+                Ok(Items::Known(items.iter().cloned().map(Value::into_secret).collect()))
+            }
+            Some(items) => Ok(Items::Known(items.to_vec())),
+            None => Err(Box::new(
+                Diagnostic::input(format!(
+                    "`loop` needs a list, not {}",
+                    language::diagnostic::with_article(value.type_name())
+                ))
+                .said(format!(
+                    "The `loop` value must resolve to a 'list', not '{}'.",
+                    value.python_type()
+                ))
+                .at(looped.items.place())
+                .hint(match value.type_name() {
+                    "dictionary" => "loop over `dict | dict2items`",
+                    _ => "give a list, or use `| list`",
+                }),
+            )),
+        }
+    }
+
+    /// Reads `loop_control`.
+    pub(crate) fn control(&self) -> Result<LoopControl> {
+        let mut control = LoopControl {
+            variable: "item".into(),
+            index: None,
+            label: None,
+            pause: 0.0,
+            extended: false,
+            allitems: true,
+            break_when: Vec::new(),
+        };
+        let Some(node) = &self.task.loop_control else { return Ok(control) };
+        let shared = self.scope.shared();
+        let text =
+            |node: &Node| self.run.templates.value(node, &shared).map(|v| v.reveal().to_string());
+        let name = |key: &str, node: &Node| -> Result<String> {
+            let name = text(node)?;
+            if is_name(&name) {
+                return Ok(name);
+            }
+            let error = Diagnostic::input(format!(
+                "`{key}` cannot be `{name}`: that is no name of a variable"
+            ))
+            .at(node.place());
+            Err(Box::new(error.said(format!("Invalid '{key}': Invalid variable name '{name}'."))))
+        };
+        let flag = |key: &str, node: &Node| -> Result<bool> {
+            let value = self.run.templates.value(node, &shared)?;
+            bool::from_value(&value)
+                .map_err(|why| Box::new(unconvertible(key, "bool", &value, &why).at(node.place())))
+        };
+        for (key, value) in node.as_map().unwrap_or_default() {
+            match key.as_str().unwrap_or_default() {
+                "loop_var" => control.variable = name("loop_var", value)?,
+                "index_var" => control.index = Some(name("index_var", value)?),
+                "label" => control.label = Some(value.clone()),
+                "pause" => {
+                    control.pause = self.number(Some(value), "pause", &self.scope)?.unwrap_or(0.0)
+                }
+                "extended" => control.extended = flag("extended", value)?,
+                "extended_allitems" => control.allitems = flag("extended_allitems", value)?,
+                "break_when" => control.break_when = conditions_of(value),
+                other => {
+                    let known = [
+                        "loop_var",
+                        "index_var",
+                        "label",
+                        "pause",
+                        "extended",
+                        "extended_allitems",
+                        "break_when",
+                    ];
+                    return Err(Box::new(
+                        Diagnostic::input(format!("`loop_control` has no `{other}`"))
+                            .at(key.place())
+                            .nearest(other, known),
+                    ));
+                }
+            }
+        }
+        Ok(control)
+    }
+
+    /// Returns the scope for an item that depends on `what`, which is known only after apply.
+    pub(crate) fn with_unknown_item(&self, what: &str) -> HostScope {
+        let mut locals =
+            self.control().map(|control| control.locals(&[Value::Null], 0)).unwrap_or_default();
+        locals.retain(|name, _| {
+            !matches!(name.as_str(), Some("ansible_loop_var" | "ansible_index_var"))
+        });
+        locals.values_mut().for_each(|value| *value = Value::unknown(what));
+        let scope = self.scope.with_locals(locals);
+        scope.hiding(self.hides(&scope))
+    }
+
+    /// Runs the task once, or for each item of its loop.
+    pub(crate) async fn looped(&self) -> TaskOutcome {
+        let Some(looped) = &self.task.looped else { return self.once(&self.scope).await };
+        match self.run_items(looped).await {
+            Ok(outcome) => outcome,
+            Err(error) => {
+                // As in Ansible, a false condition suppresses only undefined-variable errors in the
+                // loop expression.
+                if error.kind == Kind::Undefined
+                    && let Ok((Condition::False, condition)) =
+                        self.holds(&self.inherited.when, &self.scope)
+                {
+                    return self.skipped_by_condition(condition);
+                }
+                TaskOutcome { hidden: self.no_log_of_loop(), ..TaskOutcome::broken(&error) }
+            }
+        }
+    }
+
+    /// Runs the task for each item of its loop, pipelined where that is safe, reports each item,
+    /// and returns the combined outcome.
+    async fn run_items(&self, looped: &Loop) -> Result<TaskOutcome> {
+        let items = match self.items(looped)? {
+            Items::Known(items) => items,
+            Items::Unknown(what) => {
+                let scope = self.with_unknown_item(&what);
+                if let Ok((Condition::False, condition)) = self.holds(&self.inherited.when, &scope)
+                {
+                    return Ok(self.skipped_by_condition(condition));
+                }
+                let outcome =
+                    self.may_run(&scope, format!("runs for items that depend on {what}")).await;
+                return Ok(TaskOutcome {
+                    hidden: scope.hidden,
+                    ..self.without_unreported(outcome)
+                });
+            }
+        };
+        let control = match self.control() {
+            Ok(control) => control,
+            Err(error) => {
+                // The task has not started, so Ansible reports the error without a prefix.
+                let mut outcome =
+                    TaskOutcome { hidden: self.no_log_of_loop(), ..TaskOutcome::broken(&error) };
+                outcome.set_value("msg", error.words().into());
+                return Ok(outcome);
+            }
+        };
+        self.items_to_send.store(items.len(), Ordering::Relaxed);
+        let most = if self.may_send_ahead(&control) { MAX_ITEMS_IN_FLIGHT } else { 1 };
+        let (before, last) = (Arc::new(self.effects_between_items()), Mutex::default());
+        // Items are prepared lazily and sent one after another, so that the host receives them in
+        // order.
+        let mut running = stream::iter(0..items.len())
+            .map(|number| self.item(&control, &items, number, &before, &last))
+            .buffered(most);
+        let mut outcomes = Vec::new();
+        // As in ansible-core 2.21 and later, if one item ignores failures, the failures of all
+        // items are ignored.
+        let mut forgiven = false;
+        let mut taken = self.run.journal.taken(self.host);
+        while let Some((mut scope, mut outcome, elapsed)) = running.next().await {
+            let item = &items[outcomes.len()];
+            if !self.start().await {
+                break;
+            }
+            let is_void = scope.pending.as_ref().is_some_and(|pending| !pending.is_valid());
+            scope = scope.with_pending(None);
+            if is_void {
+                // All earlier items have now finished, and no later one has started.
+                self.run.journal.void(self.host, taken);
+                scope = self.with_previous_result(scope, &last);
+                outcome = self.once(&scope).await;
+            }
+            taken = self.run.journal.taken(self.host);
+            outcome.set_value("item", item.clone());
+            outcome.set_value("ansible_loop_var", Value::str(&control.variable));
+            if control.variable != "item" {
+                outcome.set_value(&control.variable, item.clone());
+            }
+            // The next item may need this item's facts.
+            super::learn(self.run, self.host, &outcome);
+            let ends = self.should_break(&control, &scope, &mut outcome);
+            match outcome.status {
+                Status::Skipped => {}
+                Status::Unreachable => {
+                    outcome.ignored = self.flag_in(&scope, "ignore_unreachable").unwrap_or(false)
+                }
+                Status::Failed => {
+                    outcome.ignored = self.flag_in(&scope, "ignore_errors").unwrap_or(false)
+                }
+                _ => forgiven |= self.flag_in(&scope, "ignore_errors").unwrap_or(false),
+            }
+            if self.may_notify() && matches!(outcome.status, Status::Ok | Status::Unknown) {
+                match self.notified(&self.seeing(&scope, &outcome)) {
+                    Ok(names) => outcome.notifies = Some(names),
+                    Err(error) => outcome.fail_evaluation("notify", &error),
+                }
+            }
+            let label = match self.label(&control, item, &self.seeing(&scope, &outcome)) {
+                Ok(label) => Some(label),
+                // The label may refer to results that a skipped item does not have.
+                Err(error) if outcome.status == Status::Skipped => {
+                    outcome
+                        .warn(format!("Failed to template loop_control label: {}", error.words()));
+                    None
+                }
+                Err(error) => {
+                    outcome.fail_label(&error);
+                    outcome.ignored = self.flag_in(&scope, "ignore_errors").unwrap_or(false);
+                    None
+                }
+            };
+            forgiven |= outcome.ignored && outcome.status == Status::Failed;
+            let result =
+                Arc::new(outcome.report(elapsed, Some(label.unwrap_or_else(|| "None".into()))));
+            self.run.observer.observe(&Event::ItemDone {
+                task: self.name.clone(),
+                host: self.host.to_string(),
+                result,
+            });
+            // With `ignore_unreachable`, a later item may still cause it to be ignored.
+            let unreachable = outcome.status == Status::Unreachable
+                && self.inherited.nearest("ignore_unreachable").is_none();
+            outcome.hide();
+            self.finish_item(&scope, &outcome);
+            *lock(&last) = Some(outcome.value.clone()).filter(|_| self.task.register.is_some());
+            outcomes.push(outcome);
+            if unreachable || ends || self.run.has_deviated(self.host) {
+                break;
+            }
+        }
+        let skipped = items
+            .iter()
+            .zip(&outcomes)
+            .filter(|(_, outcome)| outcome.status == Status::Skipped)
+            .map(|(item, _)| item);
+        let skipped: Vec<&Value> = skipped.collect();
+        if outcomes.len() < items.len() && self.start().await
+            || !items.is_empty() && skipped.len() == items.len()
+        {
+            self.note_unevaluated();
+        } else {
+            skipped.into_iter().for_each(|item| self.note_skipped_item(item));
+        }
+        Ok(combine_items(outcomes, forgiven))
+    }
+
+    /// Returns true if the loop ends after this item. A `break_when` that cannot be evaluated fails
+    /// the item, and ends the loop too.
+    fn should_break(
+        &self,
+        control: &LoopControl,
+        scope: &HostScope,
+        outcome: &mut TaskOutcome,
+    ) -> bool {
+        if control.break_when.is_empty() {
+            return false;
+        }
+        match self.holds(&control.break_when, &self.seeing(scope, outcome)) {
+            Ok((verdict, _)) => {
+                outcome.set_value("break_when_result", Value::Bool(verdict == Condition::True));
+                verdict == Condition::True
+            }
+            Err(error) => {
+                outcome.fail_condition("break_when", &error);
+                true
+            }
+        }
+    }
+
+    /// Runs the task for one item. Returns the scope used, the outcome and the duration.
+    async fn item(
+        &self,
+        control: &LoopControl,
+        items: &[Value],
+        number: usize,
+        before: &Arc<ExpectedEffects>,
+        last: &Mutex<Option<Value>>,
+    ) -> (HostScope, TaskOutcome, Duration) {
+        if number > 0 && control.pause > 0.0 && self.run.live {
+            tokio::time::sleep(Duration::from_secs_f64(control.pause)).await;
+        }
+        let started = Instant::now();
+        let mut scope = self.scope.with_locals(control.locals(items, number));
+        scope = match number > 0 && self.may_speculate {
+            true => scope.behind_step(before.clone()),
+            false => self.with_previous_result(scope, last),
+        };
+        if self.items_run_singly.load(Ordering::Relaxed) {
+            scope.pending.iter().for_each(|pending| pending.invalidate());
+            return (scope, TaskOutcome::skipped(None), Duration::ZERO);
+        }
+        let outcome = self.once(&scope).await;
+        let asked = scope.pending.as_ref().is_some_and(|pending| pending.was_sent());
+        if outcome.status == Status::Skipped && !asked && self.may_send(&scope) {
+            self.item_sent(self.may_release_next());
+        }
+        let elapsed = started.elapsed();
+        // Await here, where later items still make progress, because the task starts only after
+        // their probes have been answered.
+        self.start().await;
+        (scope, outcome, elapsed)
+    }
+
+    /// Adds the previous item's result to the scope, under the task's `register` name.
+    fn with_previous_result(&self, scope: HostScope, last: &Mutex<Option<Value>>) -> HostScope {
+        match (&self.task.register, lock(last).clone()) {
+            (Some(name), Some(result)) => {
+                scope.with_locals([(Value::str(name), result)].into_iter().collect())
+            }
+            _ => scope,
+        }
+    }
+
+    /// Returns true if an item may be sent before the previous one has finished.
+    fn may_send_ahead(&self, control: &LoopControl) -> bool {
+        let carried = modules::registry::find(&self.task.action.module).is_some()
+            || self.task.action.module.ends_with("template");
+        self.may_speculate && carried && control.pause == 0.0 && control.break_when.is_empty()
+    }
+
+    /// The label of an item in reports.
+    pub(crate) fn label(
+        &self,
+        control: &LoopControl,
+        item: &Value,
+        scope: &HostScope,
+    ) -> Result<String> {
+        let label = match &control.label {
+            None => item.clone(),
+            Some(node) => match self.run.templates.value(node, &scope.shared()) {
+                // If the label is unknown at plan time, show the item itself.
+                Ok(label) if label.first_unknown().is_some() => item.clone(),
+                label => label?,
+            },
+        };
+        Ok(label.redacted().to_string())
+    }
+}
+
+impl LoopControl {
+    /// Returns true if `loop_control.label` is set.
+    pub(crate) fn is_labelled(&self) -> bool {
+        self.label.is_some()
+    }
+
+    /// Returns the loop variables for one item.
+    pub(crate) fn locals(&self, items: &[Value], number: usize) -> Map {
+        let mut locals = Map::default();
+        let mut set = |name: &str, value: Value| locals.insert(Value::str(name), value);
+        set(&self.variable, items[number].clone());
+        set("ansible_loop_var", Value::str(&self.variable));
+        if let Some(index) = &self.index {
+            set(index, number.into());
+            set("ansible_index_var", Value::str(index));
+        }
+        if self.extended {
+            let mut around = Map::default();
+            let length = items.len();
+            for (name, value) in [
+                ("index", Value::from(number + 1)),
+                ("index0", number.into()),
+                ("revindex", (length - number).into()),
+                ("revindex0", (length - number - 1).into()),
+                ("first", (number == 0).into()),
+                ("last", (number + 1 == length).into()),
+                ("length", length.into()),
+                ("allitems", Value::list(items.iter().cloned())),
+            ] {
+                if self.allitems || name != "allitems" {
+                    around.insert(Value::str(name), value);
+                }
+            }
+            if number > 0 {
+                around.insert("previtem".into(), items[number - 1].clone());
+            }
+            if number + 1 < length {
+                around.insert("nextitem".into(), items[number + 1].clone());
+            }
+            set("ansible_loop", around.into());
+        }
+        locals
+    }
+}
+
+/// Combines the outcomes of all items into the task's outcome. `forgiven` is true if
+/// `ignore_errors` was true for any item, which ignores all failures.
+fn combine_items(outcomes: Vec<TaskOutcome>, forgiven: bool) -> TaskOutcome {
+    let any = |status: Status| outcomes.iter().any(|o| o.status == status);
+    let ignored = match any(Status::Unreachable) {
+        true => outcomes.iter().any(|o| o.status == Status::Unreachable && o.ignored),
+        false => forgiven && any(Status::Failed),
+    };
+    let all_skipped = outcomes.iter().all(|o| o.status == Status::Skipped);
+    let status = if any(Status::Unreachable) {
+        Status::Unreachable
+    } else if any(Status::Failed) {
+        Status::Failed
+    } else if all_skipped {
+        Status::Skipped
+    } else if outcomes.iter().any(|o| o.status == Status::Unknown) {
+        Status::Unknown
+    } else {
+        Status::Ok
+    };
+    let changed = match () {
+        () if outcomes.iter().any(|o| o.changed == Changed::Yes) => Changed::Yes,
+        () if outcomes.iter().any(|o| o.changed == Changed::Unknown) => Changed::Unknown,
+        () => Changed::No,
+    };
+    let mut value = Map::default();
+    value.insert("results".into(), Value::list(outcomes.iter().map(|o| o.value.clone())));
+    let warnings: Vec<Value> = outcomes
+        .iter()
+        .filter(|o| !o.hidden)
+        .filter_map(|o| o.value.get("warnings")?.as_list())
+        .flatten()
+        .cloned()
+        .collect();
+    if !warnings.is_empty() {
+        value.insert("warnings".into(), warnings.into());
+    }
+    value.insert(
+        "changed".into(),
+        match changed {
+            Changed::Unknown => Value::unknown("changed"),
+            changed => Value::Bool(changed == Changed::Yes),
+        },
+    );
+    let may_fail = status != Status::Failed
+        && outcomes.iter().any(|o| matches!(o.value.get("failed"), Some(Value::Unknown(_))));
+    value.insert(
+        "failed".into(),
+        if may_fail { Value::unknown("failed") } else { Value::Bool(status == Status::Failed) },
+    );
+    let msg = match status {
+        Status::Failed => "One or more items failed",
+        Status::Skipped if outcomes.is_empty() => "No items in the list",
+        Status::Skipped => "All items skipped",
+        _ => "All items completed",
+    };
+    let entry =
+        if status == Status::Skipped && outcomes.is_empty() { "skipped_reason" } else { "msg" };
+    value.insert(entry.into(), msg.into());
+    if status == Status::Skipped {
+        value.insert("skipped".into(), Value::Bool(true));
+    }
+    let failure =
+        outcomes.iter().find(|o| matches!(o.status, Status::Failed | Status::Unreachable));
+    let mut facts: Option<Map> = None;
+    for more in outcomes.iter().filter_map(|o| o.facts.as_ref()) {
+        facts.get_or_insert_default().extend(more.clone());
+    }
+    let mut notifies: Option<Vec<(String, Node)>> = None;
+    for (name, node) in outcomes.iter().filter_map(|o| o.notifies.as_ref()).flatten() {
+        let names = notifies.get_or_insert_default();
+        if !names.iter().any(|(known, _)| known == name) {
+            names.push((name.clone(), node.clone()));
+        }
+    }
+    TaskOutcome {
+        status,
+        changed,
+        ignored,
+        looped: true,
+        notifies,
+        quiet: false,
+        hidden: !outcomes.is_empty() && outcomes.iter().all(|o| o.hidden),
+        broken: outcomes.iter().any(|o| o.broken),
+        message: failure
+            .or_else(|| outcomes.iter().find(|o| o.status == status))
+            .and_then(|o| o.message.clone()),
+        hint: failure.and_then(|o| o.hint.clone()),
+        problem: failure.and_then(|o| o.problem.clone()),
+        delegate: outcomes.last().and_then(|o| o.delegate.clone()),
+        earlier: !outcomes.is_empty()
+            && outcomes.iter().all(|o| o.earlier || o.status == Status::Skipped)
+            && !all_skipped,
+        facts,
+        learner: outcomes.last().map_or(FactOwner::Own, |o| o.learner.clone()),
+        set: outcomes.iter().flat_map(|o| o.set.clone()).collect(),
+        may_set: outcomes.iter().flat_map(|o| o.may_set.clone()).collect(),
+        warnings: outcomes.iter().flat_map(|o| o.warnings.clone()).collect(),
+        runs: outcomes.iter().any(|o| o.runs && !o.changes.is_empty()),
+        unreported: outcomes.iter().flat_map(|o| o.unreported.clone()).collect(),
+        changes: outcomes.into_iter().flat_map(|o| o.changes).collect(),
+        value: value.into(),
+    }
+}

@@ -1,0 +1,339 @@
+//! Tasks for which it is unknown at plan time whether they run. The variables, handlers and changes
+//! that they may produce are unknown from then on, and are never guessed. An apply that depends on
+//! an unknown value fails.
+
+use super::loops::Items;
+use super::{handlers, include};
+use crate::apply::action::include_vars;
+use crate::apply::context::{TaskContext, UncertainInclude, scope_of};
+use crate::apply::module::arguments::arguments;
+use crate::apply::module::{leave_open, subject};
+use crate::apply::outcome::TaskOutcome;
+use crate::apply::outcome::action_result::ActionResult;
+use crate::apply::run::Run;
+use crate::apply::run::batch::Batch;
+use crate::apply::run::host_queue::{QueueSlot, Snapshot};
+use crate::apply::run::redaction::with_secrets_marked;
+use crate::graph::{Part, Step};
+use crate::vars::prediction::{self, without_executing};
+use crate::vars::{HostScope, UncertainNames};
+use language::template::Condition;
+use language::yaml::Data;
+use plan::event::{Event, Status};
+use playbook::controller_actions::Trait;
+use playbook::{controller_actions, short_name};
+use protocol::change::Change;
+use protocol::value::{Map, Value};
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::sync::OnceCell;
+
+impl TaskContext<'_> {
+    /// Returns the unknown outcome of a task that may or may not run, with the variables that it
+    /// may set. Marks what it may change on the host as unknown.
+    pub(crate) async fn may_run(&self, scope: &HostScope, why: String) -> TaskOutcome {
+        let (outcome, args) = self.describe_possible_run(scope, why);
+        if let Some(args) = args.filter(|_| !self.run.live) {
+            leave_open(self, scope, &args, &format!("the task `{}`", self.name.name)).await;
+        }
+        outcome
+    }
+
+    /// Returns the unknown outcome of a task that may run, and its arguments if it may change the
+    /// host.
+    fn describe_possible_run(&self, scope: &HostScope, why: String) -> (TaskOutcome, Option<Map>) {
+        let mut outcome =
+            TaskOutcome { runs: false, ..TaskOutcome::unknown(self.register_name(), why) };
+        let module = short_name(&self.task.action.module);
+        let whence = self.whence();
+        without_executing(|| {
+            outcome.may_set = self
+                .names_set(scope, module)
+                .into_iter()
+                .map(|names| (names, whence.clone()))
+                .collect();
+            if !subject::may_change_host(module) {
+                return (outcome, None);
+            }
+            let args =
+                arguments(self, scope).unwrap_or_else(|_| subject::render_arguments(self, scope));
+            let args = with_secrets_marked(module, args, scope.hidden);
+            outcome.changes = vec![subject::change(self, scope, module, &args)];
+            (outcome, Some(args))
+        })
+    }
+
+    /// In a plan, makes `failed` unknown in the result of a task that may fail without stopping its
+    /// host.
+    pub(crate) fn leave_failure_open(&self, scope: &HostScope, outcome: &mut TaskOutcome) {
+        if self.run.fleet.prediction.is_none() || outcome.status != Status::Ok {
+            return;
+        }
+        // A plan can predict failures of file changes, but not of programs.
+        let runs_program =
+            |change: &Change| !matches!(change.kind.as_str(), "file" | "directory" | "link");
+        let is_uncertain = may_fail(outcome) && !outcome.changes.is_empty()
+            || !outcome.unreported.is_empty()
+            || outcome.changes.iter().any(runs_program);
+        let never_fails = self
+            .task
+            .failed_when
+            .as_ref()
+            .is_some_and(|node| matches!(node.data(), Data::Bool(false)));
+        let is_handled =
+            || self.inherited.sections.iter().any(|section| section.rescues || section.always);
+        if is_uncertain
+            && !never_fails
+            && (self.flag_in(scope, "ignore_errors").unwrap_or(true) || is_handled())
+        {
+            for name in ["failed", "msg"] {
+                outcome.set_value(name, Value::unknown(name));
+            }
+        }
+    }
+
+    /// Returns the variables that the task sets if it runs, excluding the registered result.
+    pub(super) fn names_set(&self, scope: &HostScope, module: &str) -> Vec<UncertainNames> {
+        match module {
+            "set_fact" => {
+                let names = self
+                    .task
+                    .action
+                    .args
+                    .iter()
+                    .map(|(name, _)| name)
+                    .filter(|name| *name != "cacheable");
+                names
+                    .map(|name| {
+                        if name.contains("{{") {
+                            UncertainNames::Any
+                        } else {
+                            UncertainNames::Set(name.clone())
+                        }
+                    })
+                    .collect()
+            }
+            "include_vars" => {
+                // Arguments that cannot be rendered count as unknown.
+                let args = arguments(self, scope)
+                    .unwrap_or_else(|_| Map::from_iter([("file".into(), Value::unknown("file"))]));
+                include_vars::names(self, scope, &args)
+            }
+            _ if controller_actions::has(module, Trait::GathersFacts) => {
+                vec![UncertainNames::Facts]
+            }
+            _ if modules::registry::find(module).is_some_and(|module| module.tells_facts) => {
+                vec![UncertainNames::Facts]
+            }
+            _ => Vec::new(),
+        }
+    }
+
+    /// During apply, fails a task whose result is still unknown because it depends on a task in
+    /// check mode. This ensures that nothing is silently skipped.
+    pub(crate) fn fail_if_unknown(&self, outcome: TaskOutcome) -> TaskOutcome {
+        let may_be_open = !self.run.live || self.name.checks || !self.run.settings.aims.is_empty();
+        match outcome.status {
+            Status::Unknown if !may_be_open => {
+                let why =
+                    outcome.message.unwrap_or_else(|| "it depends on what is not known".to_owned());
+                TaskOutcome::of(
+                    ActionResult::failed(format!(
+                        "not done: {why}, which a task in check mode left open"
+                    )),
+                    "",
+                )
+            }
+            _ => outcome,
+        }
+    }
+}
+
+/// Lists a task in a `rescue` as one that may run. If the plan cannot predict whether the block
+/// fails, the task's effects are unknown from then on. If the block can only fail through a planned
+/// change, the rest of the plan assumes that it succeeds.
+pub(crate) async fn imagine(
+    run: &Arc<Run>,
+    batch: &Arc<Batch>,
+    step: &Arc<Step>,
+    host: &Arc<str>,
+    slot: &QueueSlot,
+    snapshot: &Snapshot,
+) {
+    let Some(task) = step.task() else { return };
+    let scope = scope_of(run, batch, step, host, snapshot);
+    // The task does not start, so it must not be reported as running.
+    let started = OnceCell::new_with(Some(true));
+    let ctx = TaskContext {
+        started,
+        ..TaskContext::new((run, batch), (step, task), host, scope, (slot, snapshot))
+    };
+    let why = "runs only if a task before it fails";
+    let is_expected = run.progress.may_rescue(host, &step.context.sections);
+    let describe = async {
+        if step.is_include() {
+            ctx.report_possible_run(&TaskOutcome::unknown(&ctx.name.name, why.into()));
+            Box::pin(include::imagine(&ctx, step)).await;
+        } else {
+            ctx.imagined(why, is_expected).await;
+        }
+    };
+    // Check mode would not reach the task, so its lookups must not run.
+    prediction::track(run.fleet.prediction.is_some(), describe).await;
+}
+
+/// Handles a task in a file or role that may or may not be included. Returns the variables that it
+/// may set.
+pub(crate) async fn imagine_included(
+    around: &TaskContext<'_>,
+    step: &Arc<Step>,
+    inclusion: &Arc<UncertainInclude>,
+) -> Vec<(UncertainNames, String)> {
+    let Some(task) = step.task() else { return Vec::new() };
+    let host: Arc<str> = around.host.into();
+    let scope = scope_of(around.run, around.batch, step, &host, around.snapshot);
+    let started = OnceCell::new_with(Some(true));
+    let of = TaskContext::new(
+        (around.run, around.batch),
+        (step, task),
+        &host,
+        scope,
+        (around.slot, around.snapshot),
+    );
+    let ctx = TaskContext { started, uncertain_include: Some(inclusion.clone()), ..of };
+    // The task's own condition may rule it out.
+    if matches!(ctx.holds(&ctx.inherited.when, &ctx.scope), Ok((Condition::False, _))) {
+        return ctx.leave_open(ctx.may_register().collect());
+    }
+    if step.is_include() {
+        return Box::pin(include::imagine(&ctx, step)).await;
+    }
+    ctx.imagined(&format!("runs only if {} is included", inclusion.name), true).await
+}
+
+impl TaskContext<'_> {
+    /// Returns the task's registered names as variables that may be set.
+    fn may_register(&self) -> impl Iterator<Item = (UncertainNames, String)> + '_ {
+        let whence = self.whence();
+        self.task
+            .registered_names()
+            .map(move |name| (UncertainNames::Set(name.clone()), whence.clone()))
+    }
+
+    /// Lists a task that the plan does not reach as one that may run, together with its handlers.
+    /// With `affects_later_tasks`, everything that it may set or change becomes unknown, and the
+    /// variables are returned.
+    async fn imagined(
+        &self,
+        why: &str,
+        affects_later_tasks: bool,
+    ) -> Vec<(UncertainNames, String)> {
+        let (mut may_set, mut changes) = (Vec::new(), Vec::new());
+        for scope in self.possible_items() {
+            let outcome = if affects_later_tasks {
+                self.may_run(&scope, why.into()).await
+            } else {
+                self.describe_possible_run(&scope, why.into()).0
+            };
+            may_set.clone_from(&outcome.may_set);
+            changes.extend(outcome.changes);
+        }
+        if !changes.is_empty() {
+            let outcome = TaskOutcome {
+                changes,
+                hidden: self.hides(&self.scope),
+                ..TaskOutcome::unknown(self.register_name(), why.into())
+            };
+            self.report_possible_run(&self.without_unreported(outcome));
+        }
+        if !self.changes_nothing()
+            && let Ok(names) = self.notified(&self.scope)
+        {
+            // A missing handler is reported only if its task definitely runs.
+            let known = names
+                .into_iter()
+                .filter(|(name, _)| !self.batch.handlers_called(self.run, name).is_empty())
+                .collect();
+            let _ = handlers::notify(self, known, false);
+        }
+        if affects_later_tasks {
+            self.leave_open(self.may_register().chain(may_set).collect())
+        } else {
+            Vec::new()
+        }
+    }
+
+    /// Returns the scope of each loop item for which a task that may run would act, or the task's
+    /// own scope if it has no loop.
+    fn possible_items(&self) -> Vec<HostScope> {
+        let Some(looped) = &self.task.looped else {
+            return vec![self.scope.hiding(self.hides(&self.scope))];
+        };
+        let (Ok(Items::Known(items)), Ok(control)) =
+            (without_executing(|| self.items(looped)), self.control())
+        else {
+            return vec![self.with_unknown_item("the loop's items")];
+        };
+        let scopes =
+            (0..items.len()).map(|number| self.scope.with_locals(control.locals(&items, number)));
+        scopes.map(|scope| scope.hiding(self.hides(&scope))).collect()
+    }
+
+    /// Reports a task that the plan does not reach, so that it is listed in the plan.
+    fn report_possible_run(&self, outcome: &TaskOutcome) {
+        if self.run.fleet.prediction.is_none() {
+            return;
+        }
+        let (task, host) = (self.name.clone(), self.host.to_owned());
+        let result = Arc::new(outcome.report(Duration::ZERO, None));
+        self.report_unreported(outcome);
+        self.run.observer.observe(&Event::TaskStarted { task: task.clone(), host: host.clone() });
+        self.run.observer.observe(&Event::TaskDone { task, host, result });
+    }
+
+    /// The origin of the variables that the task may set, as a clause for messages.
+    fn whence(&self) -> String {
+        match &self.uncertain_include {
+            Some(inclusion) => format!("which {} may set", inclusion.name),
+            None => format!("which the task `{}` may set", self.name.name),
+        }
+    }
+
+    /// Marks these host variables as unknown in the plan, each with its origin, and returns them.
+    pub(crate) fn leave_open(
+        &self,
+        may_set: Vec<(UncertainNames, String)>,
+    ) -> Vec<(UncertainNames, String)> {
+        for (names, whence) in &may_set {
+            self.run.fleet.add_uncertain(self.host, names.clone(), whence.clone());
+        }
+        may_set
+    }
+}
+
+/// Returns true if it is unknown at plan time whether the task fails.
+pub(crate) fn may_fail(outcome: &TaskOutcome) -> bool {
+    outcome.status == Status::Unknown || outcome.value.first_unknown().is_some()
+}
+
+/// Returns true if the task runs a command that is only partly unknown. That is always a change.
+pub(crate) fn surely_runs(ctx: &TaskContext<'_>, outcome: &TaskOutcome) -> bool {
+    let may_not = ctx.task.changed_when.is_some()
+        || ctx
+            .task
+            .action
+            .args
+            .iter()
+            .any(|(name, _)| matches!(name.as_str(), "creates" | "removes"));
+    outcome.runs
+        && !may_not
+        && outcome
+            .changes
+            .iter()
+            .any(|change| matches!(change.kind.as_str(), "command" | "shell" | "raw" | "script"))
+}
+
+/// Returns true if a step is in a `rescue` section.
+pub(crate) fn rescues(step: &Step) -> bool {
+    step.context.sections.iter().any(|section| section.part == Part::Rescue)
+}

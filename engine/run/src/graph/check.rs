@@ -1,0 +1,340 @@
+//! Static checks of a task that need no host: template syntax, argument names and literal values.
+
+use contract::module::Module;
+use language::diagnostic::Diagnostic;
+use language::source::Place;
+use language::template::Templates;
+use language::yaml::{Data, Node};
+use playbook::controller_actions::{Action, FREE, META};
+use playbook::{Loop, Task, Vars, controller_actions, is_task_keyword, known_module, short_name};
+use protocol::arguments::{Argument, ArgumentError, refuse_other_words, refuse_unknown};
+use protocol::value::{Map, Value};
+
+/// Modules whose arguments the controller completes later, so only the names can be checked now.
+const CONTROLLER_COMPLETED_MODULES: [&str; 4] = ["copy", "unarchive", "script", "binary"];
+
+/// Arguments that a task may set although their names start with `_`.
+const ALLOWED_UNDERSCORE_ARGUMENTS: [&str; 2] = [FREE, "_diff_peek"];
+
+/// Returns the errors in a task that can be found without a host. `defaults` is true if
+/// `module_defaults` may supply missing arguments.
+pub fn mistakes(task: &Task, templates: &Templates, defaults: bool) -> Vec<Diagnostic> {
+    let mut found: Vec<Diagnostic> = syntax_error(task, templates).into_iter().collect();
+    found.extend(late_flags(task));
+    found.extend(arguments(task, defaults).map(|error| located_error(task, error)));
+    found
+}
+
+/// Returns true if a task's arguments definitely contain words that are not `name=value`.
+pub(crate) fn has_stray_text(task: &Task) -> bool {
+    task.action.stray && !task.action.free_form.as_ref().is_some_and(has_template)
+}
+
+/// Builds the error for argument words that are not `name=value`.
+pub(crate) fn stray_text(task: &Task) -> Diagnostic {
+    let action = &task.action;
+    let place = action.free_form.as_ref().map_or(&action.place, Node::place);
+    let error = Diagnostic::input(format!("`{}` takes no free text", action.module))
+        .at(place)
+        .label("not `name=value`");
+    let error = error.hint("write the arguments as a dictionary, or put the value into quotes");
+    let module = if action.module.contains('.') {
+        action.module.clone()
+    } else {
+        format!("ansible.builtin.{}", action.module)
+    };
+    error.said(format!("Action '{module}' does not support raw params."))
+}
+
+/// Returns an error for the task's first boolean keyword whose string value is not a valid boolean.
+pub(crate) fn late_flags(task: &Task) -> Option<Diagnostic> {
+    task.keywords.others.iter().find_map(|(name, node)| {
+        let text = node.as_str().filter(|text| playbook::is_no_flag(name, text))?;
+        let error =
+            Diagnostic::input(format!("`{name}` must be a boolean, not `{text}`")).at(node.place());
+        Some(error.said(format!("The value '{text}' could not be converted to 'bool'.")))
+    })
+}
+
+/// Returns the first syntax error in the templates and conditions of a task.
+fn syntax_error(task: &Task, templates: &Templates) -> Option<Diagnostic> {
+    let is_assert = short_name(&task.action.module) == "assert";
+    let looped = task.looped.as_ref().map(|Loop { items, .. }| items);
+    let values = task
+        .action
+        .args
+        .iter()
+        .filter(|(name, _)| !(is_assert && name == "that"))
+        .map(|(_, node)| node);
+    let values = values.chain(&task.action.free_form).chain(&task.action.templates).chain(looped);
+    let values = values.chain(task.keywords.vars.iter().map(|(_, node)| node));
+    let asserted = task
+        .action
+        .args
+        .iter()
+        .filter(|(name, _)| is_assert && name == "that")
+        .map(|(_, node)| node);
+    let conditions = task
+        .keywords
+        .when
+        .iter()
+        .chain(&task.until)
+        .chain(&task.changed_when)
+        .chain(&task.failed_when)
+        .chain(asserted);
+    let conditions = conditions
+        .flat_map(|node| node.as_list().map_or_else(|| vec![node.clone()], <[Node]>::to_vec));
+    let error = values.map(|node| templates.readable(node)).find_map(Result::err);
+    let error = error.or_else(|| {
+        conditions.map(|node| templates.readable_condition(&node)).find_map(Result::err)
+    })?;
+    Some(error.at(&task.place))
+}
+
+/// Returns the first template syntax error in the values of `vars`; `None` if all parse.
+pub fn readable_variables(vars: &Vars, templates: &Templates) -> Option<Diagnostic> {
+    vars.iter().map(|(_, node)| templates.readable(node)).find_map(Result::err).map(|error| *error)
+}
+
+/// Returns the first error in a task's arguments. Also returns `None` if they cannot be checked
+/// before rendering. With `defaults`, required arguments may be missing, because `module_defaults`
+/// may supply them.
+fn arguments(task: &Task, defaults: bool) -> Option<ArgumentError> {
+    let name = short_name(&task.action.module);
+    if !task.action.templates.is_empty() || task.action.stray {
+        return None;
+    }
+    if name == "set_fact" && task.action.args.is_empty() {
+        let hint = Some("write them as a dictionary, or as `name=value`".to_string());
+        return Some(ArgumentError {
+            argument: None,
+            message: "`set_fact` sets no variable".into(),
+            hint,
+            familiar: None,
+        });
+    }
+    if let Some(action) = controller_actions::find(name) {
+        return action_argument_error(task, action, defaults);
+    }
+    let module = modules::registry::find(name)?;
+    let mut given: Map = task
+        .action
+        .args
+        .iter()
+        .filter(|(k, v)| declares(module, k) || !may_be_omitted(v))
+        .map(|(k, v)| (Value::str(k), v.raw()))
+        .collect();
+    if let Some(free_form) = &task.action.free_form {
+        given.insert("_raw_params".into(), free_form.raw());
+    }
+    module_argument_error(module, &given, task, defaults)
+}
+
+/// Returns the error for an unknown argument that is accepted only while its template yields
+/// `omit`.
+pub fn refused_unless_omitted(task: &Task) -> Option<Diagnostic> {
+    let module = modules::registry::find(short_name(&task.action.module))?;
+    let args = task.action.args.iter().filter(|(_, value)| may_be_omitted(value));
+    let given: Map = args.map(|(name, value)| (Value::str(name), value.raw())).collect();
+    let error = refuse_unknown(module.name, &given, (module.arguments)()).err()?;
+    Some(located_error(task, error).note("the task fails once its value is not omitted"))
+}
+
+/// Returns true if a value is a template that mentions `omit`.
+fn may_be_omitted(value: &Node) -> bool {
+    value.as_str().is_some_and(|text| text.contains("{{") && text.contains("omit"))
+}
+
+/// Returns true if a module has an argument with this name or alias.
+fn declares(module: &Module, name: &str) -> bool {
+    (module.arguments)()
+        .iter()
+        .any(|argument| argument.name == name || argument.aliases.contains(&name))
+}
+
+/// Returns the first error in a controller action's arguments: an unknown argument, an unknown
+/// `meta` action or, unless `defaults` is true, a missing argument.
+fn action_argument_error(task: &Task, action: &Action, defaults: bool) -> Option<ArgumentError> {
+    let given = |name: &str| {
+        if name == FREE {
+            task.action.free_form.is_some()
+        } else {
+            task.action.args.iter().any(|(k, _)| k == name)
+        }
+    };
+    let (name, known) = (action.name, action.arguments);
+    let unknown =
+        task.action.args.iter().find(|(k, _)| !known.is_empty() && !known.contains(&k.as_str()));
+    if let Some((wrong, _)) = unknown {
+        let near = protocol::arguments::nearest(wrong, known.iter().copied())
+            .map(|near| format!("did you mean `{near}`?"));
+        let hint = near.or_else(|| Some(format!("it takes: {}", known.join(", "))));
+        return Some(ArgumentError {
+            argument: Some(wrong.clone()),
+            message: format!("`{name}` has no argument `{wrong}`"),
+            hint,
+            familiar: None,
+        });
+    }
+    let written = task
+        .action
+        .free_form
+        .as_ref()
+        .filter(|node| name == "meta" && !has_template(node))
+        .map(|node| node.raw().to_string());
+    if let Some(wrong) = written.as_deref().map(str::trim).filter(|text| !META.contains(text)) {
+        let near =
+            protocol::arguments::nearest(wrong, META).map(|near| format!("did you mean `{near}`?"));
+        return Some(ArgumentError {
+            argument: None,
+            message: format!("`meta` knows no `{wrong}`"),
+            hint: near.or_else(|| Some(format!("it takes: {}", META.join(", ")))),
+            familiar: Some(format!("invalid meta action requested: {wrong}")),
+        });
+    }
+    let missing = action
+        .needed
+        .iter()
+        .find(|names| !names.iter().any(|name| given(name)))
+        .filter(|_| !defaults)?;
+    let message = match missing.first() {
+        Some(argument) if *argument != FREE => format!("`{name}` needs the argument `{argument}`"),
+        _ => format!("`{name}` is empty"),
+    };
+    let familiar =
+        (name == "include_tasks").then(|| format!("No file specified for {}", task.action.module));
+    Some(ArgumentError { argument: None, message, hint: None, familiar })
+}
+
+/// Returns the first error in the arguments `given` to a module. With `defaults`, only unknown
+/// names are reported. Templated values are not checked.
+fn module_argument_error(
+    module: &Module,
+    given: &Map,
+    task: &Task,
+    defaults: bool,
+) -> Option<ArgumentError> {
+    let declared = (module.arguments)();
+    let hidden = given
+        .keys()
+        .filter_map(Value::as_str)
+        .find(|k| k.starts_with('_') && !ALLOWED_UNDERSCORE_ARGUMENTS.contains(k));
+    if let Some(name) = hidden {
+        let message = format!("`{}` has no argument `{name}`", module.name);
+        return Some(ArgumentError {
+            argument: Some(name.to_string()),
+            message,
+            hint: None,
+            familiar: None,
+        });
+    }
+    if let Err(error) = refuse_unknown(module.name, given, declared) {
+        return Some(error);
+    }
+    if defaults {
+        return None;
+    }
+    let names = |argument: &Argument| {
+        std::iter::once(argument.name)
+            .chain(argument.aliases.iter().copied())
+            .any(|n| given.contains_key(n))
+    };
+    let missing = declared.iter().find(|argument| argument.required && !names(argument));
+    let open = task.action.args.iter().any(|(_, node)| has_template(node))
+        || task.action.free_form.as_ref().is_some_and(has_template);
+    match missing {
+        Some(argument) if open || CONTROLLER_COMPLETED_MODULES.contains(&module.name) => {
+            let message = format!("`{}` needs the argument `{}`", module.name, argument.name);
+            Some(ArgumentError { argument: None, message, hint: None, familiar: None })
+        }
+        _ if open || CONTROLLER_COMPLETED_MODULES.contains(&module.name) => {
+            let plain = task.action.args.iter().filter(|(_, node)| !has_template(node));
+            refuse_other_words(
+                module.name,
+                &plain.map(|(name, node)| (Value::str(name), node.raw())).collect(),
+                declared,
+            )
+            .err()
+        }
+        _ => (module.check)(given).err(),
+    }
+}
+
+/// Returns true if any of these `module_defaults` may apply to a task's module.
+pub fn may_have_defaults<'a>(task: &Task, mut defaults: impl Iterator<Item = &'a Node>) -> bool {
+    let short = short_name(&task.action.module);
+    let is_meant =
+        |name: &str| name.starts_with("group/") || short_name(name) == short || !known_module(name);
+    defaults.any(|node| {
+        let dictionaries = node.as_list().unwrap_or(std::slice::from_ref(node));
+        dictionaries.iter().any(|one| {
+            one.as_map()
+                .is_none_or(|map| map.iter().any(|(name, _)| name.as_str().is_none_or(is_meant)))
+        })
+    })
+}
+
+/// Returns true if the task's module or controller action has an argument with this name.
+fn accepts_argument(task: &Task, argument: &str) -> bool {
+    let name = short_name(&task.action.module);
+    match controller_actions::find(name) {
+        Some(action) => action.arguments.is_empty() || action.arguments.contains(&argument),
+        None => modules::registry::find(name).is_some_and(|module| declares(module, argument)),
+    }
+}
+
+/// Turns an argument error into a diagnostic that points at the argument concerned, or else at the
+/// task.
+fn located_error(task: &Task, error: ArgumentError) -> Diagnostic {
+    let is_unknown = error.argument.as_deref().is_some_and(|name| !accepts_argument(task, name));
+    let argument =
+        error.argument.as_ref().and_then(|name| task.action.args.iter().find(|(k, _)| k == name));
+    let place = match argument {
+        Some((name, node)) if is_unknown => argument_name_place(node.place(), name),
+        Some((_, node)) => node.place().clone(),
+        // A missing argument has no location, so point at the whole task.
+        None if short_name(&task.action.module) == "include_tasks" => task.place.clone(),
+        None => task.action.place.clone(),
+    };
+    let mut diagnostic = Diagnostic::input(error.message).at(&place);
+    diagnostic.hints = match error.argument.filter(|name| is_unknown && is_task_keyword(name)) {
+        Some(name) => vec![format!(
+            "`{name}` is a keyword of the task: indent it as `{}`",
+            task.action.module
+        )],
+        None => error.hint.into_iter().collect(),
+    };
+    diagnostic.said = error.familiar;
+    diagnostic
+}
+
+/// Returns the source position of an argument's name if it is on the same line as its value, and
+/// otherwise that of the value.
+fn argument_name_place(value: &Place, name: &str) -> Place {
+    let line = value.source.line(value.line).unwrap_or_default();
+    let lead: String = line
+        .chars()
+        .take((value.column as usize).saturating_sub(1) + name.chars().count() + 1)
+        .collect();
+    match lead
+        .rmatch_indices(name)
+        .map(|(at, _)| at)
+        .find(|at| lead[at + name.len()..].trim_start_matches(['"', '\'']).starts_with([':', '=']))
+    {
+        Some(at) => {
+            let count = |text: &str| u32::try_from(text.chars().count()).unwrap_or(0);
+            Place { column: count(&lead[..at]) + 1, length: count(name), ..value.clone() }
+        }
+        None => value.clone(),
+    }
+}
+
+/// Returns true if a value contains templates.
+pub fn has_template(node: &Node) -> bool {
+    match node.data() {
+        Data::Str(text) => text.contains("{{") || text.contains("{%"),
+        Data::List(items) => items.iter().any(has_template),
+        Data::Map(pairs) => pairs.iter().any(|(k, v)| has_template(k) || has_template(v)),
+        _ => false,
+    }
+}

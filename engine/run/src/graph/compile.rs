@@ -1,0 +1,660 @@
+//! Compiles plays into steps: expands static imports and roles, propagates keywords, and filters by
+//! tags. Nothing runs here.
+
+mod arguments;
+mod files;
+mod gathering;
+mod roles;
+mod unknown_tags;
+
+use super::tags::Selection;
+use super::{Context, Found, Part, Section, Step, StepKind};
+use crate::vars::{Fleet, HostScope, PlayInstance};
+use language::diagnostic::{Diagnostic, Result};
+use language::source::Place;
+use language::template::Templates;
+use language::yaml::Node;
+use playbook::{Action, Block, Item, Keywords, Loader, Task, Vars, library};
+use protocol::value::Value;
+use std::collections::HashMap;
+use std::mem::take;
+use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicU32, Ordering};
+use std::sync::{Arc, Mutex};
+use unknown_tags::TagSurvey;
+
+pub use files::{missing_file, task_file};
+pub use roles::RoleCall;
+
+/// The nesting depth of imports, includes and roles beyond which recursion is assumed.
+const DEPTH: usize = 50;
+
+/// Compiles plays into steps. Each run has one.
+pub struct Compiler {
+    /// Reads files.
+    pub loader: Arc<Loader>,
+    /// Renders file and role names.
+    pub templates: Arc<Templates>,
+    /// `--tags`, `--skip-tags`.
+    pub selection: Selection,
+    /// Tasks excluded by tags.
+    pub left_out: Mutex<Vec<Arc<Task>>>,
+    /// `private_role_vars`: true if the variables of a role are hidden from the play unless the
+    /// role is called as `public`.
+    pub private_roles: Option<bool>,
+    /// `facts_modules`: the modules that gather facts at the start of a play. If empty, `setup` is
+    /// used.
+    pub facts_modules: Vec<String>,
+    numbers: AtomicU32,
+    /// Collects tags until `unknown_tags` is called. `None` if the selection names no tag.
+    tag_survey: Mutex<Option<TagSurvey>>,
+}
+
+/// One of a play's handlers, which are listed in execution order.
+#[derive(Debug, Clone)]
+pub struct Handler {
+    /// The step that runs it.
+    pub step: Arc<Step>,
+}
+
+/// The result of an expansion.
+#[derive(Default)]
+pub struct Unfolded {
+    /// Steps in order.
+    pub steps: Vec<Arc<Step>>,
+    /// Role handlers, which are not numbered yet.
+    pub handlers: Vec<(Item, Context)>,
+    /// Errors found during the expansion.
+    pub problems: Vec<Diagnostic>,
+}
+
+/// The expansion of one play.
+struct Unfold<'a> {
+    compiler: &'a Compiler,
+    fleet: &'a Arc<Fleet>,
+    play: &'a Arc<PlayInstance>,
+    out: Unfolded,
+    depth: usize,
+    /// True within a block of handlers.
+    in_handler_block: bool,
+    /// The number of steps produced by each source line.
+    lines: HashMap<String, usize>,
+}
+
+impl Compiler {
+    /// Creates a compiler whose step ids begin at 1.
+    pub fn new(loader: Arc<Loader>, templates: Arc<Templates>, selection: Selection) -> Compiler {
+        let names_tags = selection.named().next().is_some();
+        Compiler {
+            loader,
+            templates,
+            tag_survey: Mutex::new(names_tags.then(TagSurvey::default)),
+            selection,
+            left_out: Mutex::default(),
+            private_roles: None,
+            facts_modules: Vec::new(),
+            numbers: AtomicU32::new(1),
+        }
+    }
+
+    /// Allocates an id that no other step or block of the run has.
+    pub fn number(&self) -> u32 {
+        self.numbers.fetch_add(1, Ordering::Relaxed)
+    }
+
+    /// Expands a whole play: fact gathering, `pre_tasks`, roles, tasks and `post_tasks`, with
+    /// handler flushes in between.
+    pub fn play(
+        &self,
+        fleet: &Arc<Fleet>,
+        play: &Arc<PlayInstance>,
+        base: &Context,
+    ) -> Result<Unfolded> {
+        let mut unfold = Unfold::new(self, fleet, play, 0);
+        let written = play.play.clone();
+        // Play variables have their own precedence, below that of block and task variables.
+        let keywords = Keywords { vars: Vars::new(), ..(*written.keywords).clone() };
+        let context = unfold.inherit(base, &keywords)?;
+        for (name, node) in &written.keywords.vars {
+            self.loader.warn_if_reserved(name, node.place());
+        }
+        unfold
+            .out
+            .problems
+            .extend(super::check::readable_variables(&written.keywords.vars, &self.templates));
+        unfold.gather(&context)?;
+        unfold.play_validation(&context)?;
+        // Role variables are visible to the whole play, so load them before the first task.
+        let mut roles = Vec::new();
+        for role in &written.roles {
+            unfold.resolve_role(role, &context, None, false, &mut roles)?;
+        }
+        let of_roles = take(&mut unfold.out.handlers);
+        unfold.items(&written.pre_tasks, &context)?;
+        let imported_by_pre_tasks = take(&mut unfold.out.handlers);
+        unfold.flush(&context);
+        for (instance, context) in roles {
+            unfold.validation(&instance, "main", &context, &written.place);
+            unfold.role_tasks(&instance, "main", &context)?;
+        }
+        let imported_by_roles = take(&mut unfold.out.handlers);
+        unfold.items(&written.tasks, &context)?;
+        let imported_by_tasks = take(&mut unfold.out.handlers);
+        unfold.flush(&context);
+        unfold.items(&written.post_tasks, &context)?;
+        let imported_by_post_tasks = take(&mut unfold.out.handlers);
+        let of_play = written.handlers.iter().map(|item| (item.clone(), context.clone())).collect();
+        // Handlers run in this order, and a later one overrides an earlier one of the same name.
+        // Ansible does put `post_tasks` before `tasks`. The handlers of `include_role` are appended
+        // when the include runs.
+        unfold.out.handlers = [
+            of_roles,
+            of_play,
+            imported_by_roles,
+            imported_by_pre_tasks,
+            imported_by_post_tasks,
+            imported_by_tasks,
+        ]
+        .concat();
+        if unfold.out.handlers.is_empty() {
+            unfold.flush(&context);
+        } else {
+            // A handler may notify one that is defined before it, so flush once more.
+            unfold.push(StepKind::Flush(None), context.clone(), &context);
+        }
+        Ok(unfold.out)
+    }
+
+    /// The steps of an included task file.
+    pub fn include_tasks(
+        &self,
+        fleet: &Arc<Fleet>,
+        play: &Arc<PlayInstance>,
+        file: &Path,
+        context: &Context,
+    ) -> Result<Unfolded> {
+        let mut unfold = Unfold::new(self, fleet, play, context.dirs.len());
+        let items = self.loader.tasks(file)?;
+        let context = in_dir(context, file);
+        unfold.check_depth(file)?;
+        unfold.items(&items, &context)?;
+        Ok(unfold.out)
+    }
+
+    /// The steps of an included role.
+    pub fn include_role(
+        &self,
+        fleet: &Arc<Fleet>,
+        play: &Arc<PlayInstance>,
+        role: &RoleCall,
+        context: &Context,
+    ) -> Result<Unfolded> {
+        let mut unfold = Unfold::new(self, fleet, play, context.dirs.len());
+        unfold.call_role(role, context)?;
+        Ok(unfold.out)
+    }
+
+    /// Turns handlers into steps, numbered from `first`.
+    pub fn handlers(
+        &self,
+        fleet: &Arc<Fleet>,
+        play: &Arc<PlayInstance>,
+        items: &[(Item, Context)],
+        first: usize,
+    ) -> Result<Vec<Handler>> {
+        let mut handlers = Vec::new();
+        for (item, context) in items {
+            let mut unfold = Unfold::new(self, fleet, play, 0);
+            // The handler has the same identity in the play, regardless of which include added it.
+            let trail = context.trail.split('/').next().unwrap_or_default().into();
+            // It also does not belong to the blocks around that include.
+            let context = &Context {
+                handler: true,
+                trail,
+                sections: Vec::new(),
+                notify: Vec::new(),
+                ..context.clone()
+            };
+            // A handler runs regardless of its tags, because a selected task notified it.
+            unfold.each_item(std::slice::from_ref(item), context, false)?;
+            for step in unfold.out.steps {
+                let StepKind::Task(task) = &step.kind else { continue };
+                let kind = StepKind::Handler(task.clone(), first + handlers.len());
+                handlers.push(Handler { step: Arc::new(Step { kind, ..(*step).clone() }) });
+            }
+        }
+        Ok(handlers)
+    }
+}
+
+/// Returns a copy of `context` with the directory of `file` added to the search path for relative
+/// paths.
+fn in_dir(context: &Context, file: &Path) -> Context {
+    let mut context = context.clone();
+    context.dirs.push(file.parent().map_or_else(PathBuf::new, Path::to_path_buf));
+    context
+}
+
+impl<'a> Unfold<'a> {
+    fn new(
+        compiler: &'a Compiler,
+        fleet: &'a Arc<Fleet>,
+        play: &'a Arc<PlayInstance>,
+        depth: usize,
+    ) -> Unfold<'a> {
+        Unfold {
+            compiler,
+            fleet,
+            play,
+            out: Unfolded::default(),
+            depth,
+            in_handler_block: false,
+            lines: HashMap::new(),
+        }
+    }
+
+    /// Returns the key that identifies a step in every run of the same input: include trail, role,
+    /// file and line, with `#n` for repeats. Empty for a step without a task.
+    fn path(&mut self, kind: &StepKind, context: &Context) -> Arc<str> {
+        let (StepKind::Task(task) | StepKind::Handler(task, _) | StepKind::Flush(Some(task))) =
+            kind
+        else {
+            return Arc::default();
+        };
+        // Use only the file name, because the full path differs between machines.
+        let file = task.place.source.path().file_name().unwrap_or_default().to_string_lossy();
+        let role = context.role.as_ref().map(|role| format!("{}:", role.name)).unwrap_or_default();
+        let own = format!("{}/{role}{file}:{}", context.trail, task.place.line);
+        let met = self.lines.entry(own.clone()).or_default();
+        *met += 1;
+        if *met == 1 { own.into() } else { format!("{own}#{met}").into() }
+    }
+
+    /// Returns the variables of the run, the play and `context`, without those of any host.
+    fn scope(&self, context: &Context) -> Arc<dyn language::template::Scope> {
+        HostScope::of_run(self.fleet)
+            .in_play(self.play.clone())
+            .in_context(Arc::new(context.clone()))
+            .shared()
+    }
+
+    /// Renders the name of an imported file or role without any host variables.
+    fn static_text(&self, node: &Node, context: &Context, what: &str) -> Result<String> {
+        let value = self.compiler.templates.value(node, &self.scope(context)).map_err(|e| {
+            let include = what.replace("import", "include");
+            e.note(format!("`{what}` is resolved before any host is known, so facts and host variables cannot be used here"))
+                .hint(format!("use `{include}` when the name depends on a host"))
+        })?;
+        Ok(value.to_string())
+    }
+
+    fn check_depth(&self, what: &Path) -> Result<()> {
+        match self.depth > DEPTH {
+            true => Err(recursive(&what.display().to_string())),
+            false => Ok(()),
+        }
+    }
+
+    /// Returns `outer` with the conditions, tags, variables and other keywords of `keywords` added.
+    fn inherit(&self, outer: &Context, keywords: &Keywords) -> Result<Context> {
+        let mut context = outer.clone();
+        context.when.extend(keywords.when.iter().cloned());
+        for node in &keywords.tags {
+            self.read_tags(node, outer, &mut context.tags)?;
+        }
+        for (name, node) in &keywords.vars {
+            self.compiler.loader.warn_if_reserved(name, node.place());
+        }
+        if !keywords.vars.is_empty() {
+            context.vars.push(Arc::new(keywords.vars.clone()));
+        }
+        for (name, node) in &keywords.others {
+            context.others.entry(name.clone()).or_default().push(node.clone());
+        }
+        Ok(context)
+    }
+
+    /// Renders a `tags` value, splits it at commas and appends the tags that `into` lacks.
+    fn read_tags(&self, node: &Node, context: &Context, into: &mut Vec<String>) -> Result<()> {
+        let value = match node.as_str() {
+            Some(text) if !text.contains("{{") => Value::str(text),
+            _ => self.compiler.templates.value(node, &self.scope(context))?,
+        };
+        let texts: Vec<String> = match value.as_list() {
+            Some(list) => list.iter().map(Value::to_string).collect(),
+            None => vec![value.to_string()],
+        };
+        for tag in texts.iter().flat_map(|t| t.split(',')).map(str::trim).filter(|t| !t.is_empty())
+        {
+            if !into.iter().any(|t| t == tag) {
+                into.push(tag.to_string());
+            }
+        }
+        Ok(())
+    }
+
+    /// Appends a step with a new id. `outer` is its context without its own keywords.
+    fn push(&mut self, kind: StepKind, context: Context, outer: &Context) {
+        let (id, path) = (self.compiler.number(), self.path(&kind, &context));
+        self.out.steps.push(Arc::new(Step {
+            id,
+            path,
+            kind,
+            context: Arc::new(context),
+            outer: Arc::new(outer.clone()),
+            name: Found::default(),
+            plain: Found::default(),
+        }));
+    }
+
+    /// Adds a handler flush, unless nothing since the last flush could have notified a handler.
+    fn flush(&mut self, context: &Context) {
+        let notifies = |step: &Step| {
+            step.is_include()
+                || !step.context.notify.is_empty()
+                || step.task().is_some_and(|t| t.notify.is_some())
+        };
+        // An explicit flush does not count, because a host may skip it or never reach it.
+        let mut since = self
+            .out
+            .steps
+            .iter()
+            .rev()
+            .take_while(|step| !matches!(step.kind, StepKind::Flush(None)));
+        if since.any(|step| notifies(step)) {
+            self.push(StepKind::Flush(None), context.clone(), context);
+        }
+    }
+
+    /// Expands tasks and blocks into steps, omitting those excluded by tags.
+    fn items(&mut self, items: &[Item], context: &Context) -> Result<()> {
+        self.each_item(items, context, true)
+    }
+
+    /// Expands tasks and blocks into steps. If `select` is true, omits those excluded by tags.
+    fn each_item(&mut self, items: &[Item], context: &Context, select: bool) -> Result<()> {
+        for item in items {
+            match item {
+                Item::Task(task) => self.task(task, context, select)?,
+                Item::Block(block) => self.block(block, context, select)?,
+            }
+        }
+        Ok(())
+    }
+
+    /// Expands a block into steps, as `expand_sections` does. Fails for a block within a block of
+    /// handlers.
+    fn block(&mut self, block: &Arc<Block>, outer: &Context, select: bool) -> Result<()> {
+        if outer.handler && std::mem::replace(&mut self.in_handler_block, true) {
+            let error =
+                Diagnostic::input("a handler cannot be a block within a block").at(&block.place);
+            return Err(Box::new(error.said("Using a block as a handler is not supported.")));
+        }
+        let done = self.expand_sections(block, outer, select);
+        self.in_handler_block = false;
+        done
+    }
+
+    /// Expands the `block`, `rescue` and `always` sections of a block, and adds an end step if it
+    /// has either of the last two.
+    fn expand_sections(&mut self, block: &Arc<Block>, outer: &Context, select: bool) -> Result<()> {
+        let mut context = self.inherit(outer, &block.keywords)?;
+        context.notify.extend(block.notify.iter().cloned());
+        let section = Section {
+            block: self.compiler.number(),
+            part: Part::Body,
+            rescues: !block.rescue.is_empty(),
+            always: !block.always.is_empty(),
+        };
+        let first = self.out.steps.len();
+        let mut rescues = section.rescues;
+        for (part, items) in [
+            (Part::Body, &block.body),
+            (Part::Rescue, &block.rescue),
+            (Part::Always, &block.always),
+        ] {
+            let mut inner = context.clone();
+            inner.sections.push(Section { part, ..section });
+            let before = self.out.steps.len();
+            self.each_item(items, &inner, select)?;
+            rescues &= part != Part::Rescue
+                || self.out.steps[before..].iter().any(|step| step.task().is_some());
+        }
+        if rescues != section.rescues {
+            // Tags have excluded every task in the `rescue`, so it rescues nothing.
+            self.out.steps[first..]
+                .iter_mut()
+                .for_each(|step| *step = Arc::new(without_rescue(step, section.block)));
+        }
+        if rescues || section.always {
+            self.push(StepKind::BlockEnd(Section { rescues, ..section }), outer.clone(), outer);
+        }
+        Ok(())
+    }
+
+    /// Adds the step for a task and records its errors, or expands the task if it is a static
+    /// import. If `select` is true, omits a task excluded by tags.
+    fn task(&mut self, task: &Arc<Task>, outer: &Context, select: bool) -> Result<()> {
+        let context = self.inherit(outer, &task.keywords)?;
+        if let Some(survey) = &mut *language::locks::lock(&self.compiler.tag_survey) {
+            survey.add(task, &context, self.play);
+        }
+        let collections = context.collections();
+        let task = &library::meant_among(task, &collections);
+        let notifying = || {
+            let mut context = context.clone();
+            context.notify.extend(task.notify.iter().cloned());
+            context
+        };
+        let meta = |what| {
+            playbook::short_name(&task.action.module) == "meta" && meta_of(task) == Some(what)
+        };
+        match playbook::short_name(&task.action.module) {
+            role @ ("include_role" | "import_role") if outer.handler => {
+                let error =
+                    Diagnostic::input(format!("a handler cannot be `{role}`")).at(&task.place);
+                return Err(Box::new(
+                    error.said(format!("Using '{role}' as a handler is not supported.")),
+                ));
+            }
+            _ if outer.handler && meta("flush_handlers") => {
+                let error = Diagnostic::input("a handler cannot flush handlers").at(&task.place);
+                return Err(Box::new(error.said("flush_handlers cannot be used as a handler")));
+            }
+            _ if meta("end_role") && (outer.handler || context.role.is_none()) => {
+                let whence = if outer.handler { "a handler" } else { "outside of a role" };
+                let error = Diagnostic::input("`meta: end_role` stands in no role").at(&task.place);
+                let error = error.hint("use `end_play` or `end_host` outside of roles");
+                return Err(Box::new(
+                    error.said(format!("Cannot execute 'end_role' from {whence}")),
+                ));
+            }
+            "import_tasks" => return self.import_tasks(task, &notifying()),
+            "include" if is_import(task) => {
+                let mut context = notifying();
+                context.vars.push(Arc::new(included_variables(task)));
+                return self.import_tasks(task, &context);
+            }
+            "import_role" => {
+                let context = notifying();
+                let call = self.role_call(task, &context)?;
+                return self.call_role(&call, &context);
+            }
+            _ => {}
+        }
+        // Handlers run regardless of their tags, and so do the tasks that they import.
+        if select && !context.handler && !self.compiler.selection.takes(&context.tags) {
+            language::locks::lock(&self.compiler.left_out).push(task.clone());
+            return Ok(());
+        }
+        if let Some(first) = context.when.first().filter(|_| failure_is_fatal(task, &context)) {
+            // The first condition is always evaluated.
+            self.out.problems.extend(
+                self.compiler
+                    .templates
+                    .readable_condition(first)
+                    .err()
+                    .map(|error| error.at(&task.place)),
+            );
+        }
+        if always_runs_and_is_fatal(task, &context) {
+            let defaults = super::check::may_have_defaults(
+                task,
+                context.others.get("module_defaults").into_iter().flatten(),
+            );
+            self.out.problems.extend(super::check::mistakes(
+                task,
+                &self.compiler.templates,
+                defaults,
+            ));
+            // As in Ansible, this is not an error in a play without hosts.
+            if !self.play.all_hosts.is_empty() && super::check::has_stray_text(task) {
+                self.out.problems.push(super::check::stray_text(task));
+            }
+        }
+        // An unknown module cannot be rescued.
+        if context.when.is_empty() {
+            let module = &task.action.module;
+            let known = playbook::known_module(module) || module.contains("{{");
+            if !known && !library::has_among(module, &task.path, &collections) {
+                self.out.problems.push(playbook::unknown_module(module, &task.action.place));
+            }
+        }
+        let kind = if meta("flush_handlers") {
+            StepKind::Flush(Some(task.clone()))
+        } else {
+            StepKind::Task(task.clone())
+        };
+        self.push(kind, context, outer);
+        Ok(())
+    }
+
+    fn import_tasks(&mut self, task: &Arc<Task>, context: &Context) -> Result<()> {
+        let file = task
+            .action
+            .args
+            .iter()
+            .find(|(k, _)| k == "file")
+            .map(|(_, v)| v)
+            .or(task.action.free_form.as_ref());
+        let file =
+            file.ok_or_else(|| Diagnostic::input("`import_tasks` needs a file").at(&task.place))?;
+        let name = self.static_text(file, context, "import_tasks")?;
+        let path = task_file(&name, context, self.play)
+            .ok_or_else(|| missing_file(&name, context, self.play, file.place()))?;
+        self.depth += 1;
+        self.check_depth(&path).map_err(|e| e.at(file.place()))?;
+        let items = self.compiler.loader.tasks(&path).map_err(|e| e.at(file.place()))?;
+        let done = self.items(&items, &in_dir(context, &path));
+        self.depth -= 1;
+        done
+    }
+}
+
+/// Returns a copy of a step for which the enclosing block with this number has no `rescue`.
+fn without_rescue(step: &Step, block: u32) -> Step {
+    let changed = |context: &Context| {
+        let mut context = context.clone();
+        context
+            .sections
+            .iter_mut()
+            .filter(|section| section.block == block)
+            .for_each(|section| section.rescues = false);
+        Arc::new(context)
+    };
+    Step { context: changed(&step.context), outer: changed(&step.outer), ..step.clone() }
+}
+
+/// Returns true if a legacy `include` can be expanded statically, because it does not depend on a
+/// host.
+fn is_import(task: &Task) -> bool {
+    let file = task
+        .action
+        .args
+        .iter()
+        .find(|(k, _)| k == "file")
+        .map(|(_, v)| v)
+        .or(task.action.free_form.as_ref());
+    task.looped.is_none()
+        && task.action.templates.is_empty()
+        && file.is_some_and(|file| !super::check::has_template(file))
+}
+
+/// Returns the variables passed as arguments to a legacy `include`.
+pub(crate) fn included_variables(task: &Task) -> Vars {
+    task.action
+        .args
+        .iter()
+        .filter(|(name, _)| !["file", "apply"].contains(&name.as_str()))
+        .cloned()
+        .collect()
+}
+
+/// Returns the action of a `meta` task, such as `flush_handlers`.
+fn meta_of(task: &Task) -> Option<&str> {
+    task.action.free_form.as_ref().and_then(Node::as_str)
+}
+
+/// Returns true if a task definitely runs and its failure ends the play. Errors in such a task stop
+/// the run before it starts. Other tasks fail when they are reached, as in Ansible.
+fn always_runs_and_is_fatal(task: &Task, context: &Context) -> bool {
+    context.when.is_empty() && failure_is_fatal(task, context)
+}
+
+/// Returns true if a task's failure definitely ends the play: it has no loop, `failed_when`,
+/// `ignore_errors` or `rescue`.
+fn failure_is_fatal(task: &Task, context: &Context) -> bool {
+    let forgiven = task.failed_when.is_some() || context.others.contains_key("ignore_errors");
+    let rescued = context.sections.iter().any(|s| s.rescues && s.part == Part::Body);
+    task.looped.is_none() && !forgiven && !rescued
+}
+
+/// Builds an implicit task, such as the one that gathers facts at the start of a play or checks the
+/// arguments of a role.
+fn own_task(module: &str, place: Place, path: &Path, name: Node, args: Vars) -> Task {
+    Task {
+        action: Action {
+            place: place.clone(),
+            module: module.to_string(),
+            args,
+            free_form: None,
+            templates: Vec::new(),
+            local: false,
+            stray: false,
+        },
+        place,
+        path: path.to_path_buf(),
+        name: Some(name),
+        keywords: Arc::default(),
+        looped: None,
+        loop_control: None,
+        register: None,
+        projections: Arc::default(),
+        reads_own_results: false,
+        until: None,
+        retries: None,
+        delay: None,
+        changed_when: None,
+        failed_when: None,
+        notify: None,
+        listen: None,
+        background: None,
+        poll: None,
+        own: true,
+    }
+}
+
+/// Returns the source location of the role name in a task.
+pub(crate) fn named_at(task: &Task) -> Place {
+    let name = task.action.args.iter().find(|(k, _)| matches!(k.as_str(), "name" | "role"));
+    name.map_or(&task.place, |(_, node)| node.place()).clone()
+}
+
+/// Returns the error for includes of `what` that are nested more than `DEPTH` levels deep.
+fn recursive(what: &str) -> Box<Diagnostic> {
+    let summary = format!("`{what}` includes itself: more than {DEPTH} levels deep");
+    Box::new(
+        Diagnostic::input(summary)
+            .hint("break the circle, or put a condition on a dynamic include"),
+    )
+}

@@ -1,0 +1,48 @@
+//! Finds the files of imports and includes.
+
+use crate::graph::Context;
+use crate::vars::PlayInstance;
+use language::diagnostic::{Diagnostic, Kind};
+use language::files::planned::{self, Found};
+use language::source::Place;
+use playbook::search;
+use std::path::PathBuf;
+
+/// Finds the file for an import or include: next to the including file, in the role's `tasks`, or
+/// next to the playbook.
+pub fn task_file(name: &str, context: &Context, play: &PlayInstance) -> Option<PathBuf> {
+    match planned::first(candidates(name, context, play), true) {
+        Found::There(path) => Some(path),
+        Found::Missing | Found::Open(_) => None,
+    }
+}
+
+/// Returns the candidate paths for the task file `name`, in search order.
+fn candidates(name: &str, context: &Context, play: &PlayInstance) -> Vec<PathBuf> {
+    let role = context.role.as_ref().map(|r| r.role.path.as_path());
+    search::task_folders(role, &context.dirs, &play.dir).iter().map(|dir| dir.join(name)).collect()
+}
+
+/// Builds the error for a task file that was not found, or that a planned task would create.
+pub fn missing_file(
+    name: &str,
+    context: &Context,
+    play: &PlayInstance,
+    place: &Place,
+) -> Box<Diagnostic> {
+    if let Found::Open(why) = planned::first(candidates(name, context, play), true) {
+        return Box::new(Diagnostic::new(Kind::Unknown, why).at(place));
+    }
+    let mut error = Diagnostic::input(format!("task file `{name}` does not exist")).at(place);
+    let paths = candidates(name, context, play);
+    let near = paths.iter().find_map(|path| language::files::near(path));
+    error = error.note(format!("looked for {}", language::files::listed(&paths)));
+    error.hints.extend(near.map(|near| format!("did you mean `{near}`?")));
+    let last = paths.last().map(|path| {
+        std::path::absolute(path).unwrap_or_else(|_| path.clone()).display().to_string()
+    });
+    Box::new(error.said(format!(
+        "Could not find or access '{}' on the Ansible Controller.",
+        last.unwrap_or_default()
+    )))
+}

@@ -1,0 +1,241 @@
+//! Expands roles: those listed in plays, role dependencies, and imported or included roles.
+
+use super::{DEPTH, Unfold, in_dir, named_at, recursive};
+use crate::graph::Context;
+use crate::vars::{RoleInstance, RoleRun};
+use language::diagnostic::{Diagnostic, Result};
+use language::locks::{read, write};
+use language::source::Place;
+use playbook::{RoleUse, Table, Task};
+use protocol::arguments::FromValue;
+use std::sync::{Arc, RwLock};
+
+/// `import_role` or `include_role` with its arguments rendered.
+#[derive(Debug, Clone)]
+pub struct RoleCall {
+    /// Name of the role.
+    pub name: String,
+    /// `tasks_from`. Defaults to `main`.
+    pub tasks_from: String,
+    /// `handlers_from`.
+    pub handlers_from: String,
+    /// `vars_from`.
+    pub vars_from: Option<String>,
+    /// `defaults_from`.
+    pub defaults_from: Option<String>,
+    /// True if the role's variables are visible to the whole play.
+    pub public: bool,
+    /// `allow_duplicates`: if true, the role runs again even if another call has already run it.
+    pub repeats: bool,
+    /// `rolespec_validate`: if true, the role's variables are validated against its
+    /// `argument_specs`.
+    pub validates: bool,
+    /// The source location of the call.
+    pub place: Place,
+}
+
+impl RoleCall {
+    /// Returns a key that is equal for calls that expand to the same steps. Any argument may be a
+    /// template that differs between hosts, so the pattern is exhaustive: a new field does not
+    /// compile until it is considered here.
+    pub(crate) fn key(&self) -> String {
+        let RoleCall {
+            name,
+            tasks_from,
+            handlers_from,
+            vars_from,
+            defaults_from,
+            public,
+            repeats,
+            validates,
+            place: _,
+        } = self;
+        format!(
+            "{:?}",
+            (name, tasks_from, handlers_from, vars_from, defaults_from, public, repeats, validates)
+        )
+    }
+}
+
+impl Unfold<'_> {
+    /// Renders the arguments of an `import_role` task, without any host.
+    pub(super) fn role_call(&self, task: &Task, context: &Context) -> Result<RoleCall> {
+        let text = |name: &str| -> Result<Option<String>> {
+            let node = task.action.args.iter().find(|(k, _)| k == name).map(|(_, v)| v);
+            node.map(|n| self.static_text(n, context, "import_role")).transpose()
+        };
+        let flag = |name: &str, usual: bool| -> Result<bool> {
+            Ok(text(name)?.map_or(usual, |given| bool::from_value(&given.into()).unwrap_or(false)))
+        };
+        let name = match text("name")?.or(text("role")?) {
+            Some(name) => name,
+            None => {
+                return Err(Box::new(
+                    Diagnostic::input("`import_role` needs the argument `name`").at(&task.place),
+                ));
+            }
+        };
+        Ok(RoleCall {
+            name,
+            tasks_from: text("tasks_from")?.unwrap_or_else(|| "main".into()),
+            handlers_from: text("handlers_from")?.unwrap_or_else(|| "main".into()),
+            vars_from: text("vars_from")?,
+            defaults_from: text("defaults_from")?,
+            public: flag("public", self.compiler.private_roles != Some(true))?,
+            repeats: flag("allow_duplicates", true)?,
+            validates: flag("rolespec_validate", true)?,
+            place: named_at(task),
+        })
+    }
+
+    pub(super) fn load_role(
+        &self,
+        name: &str,
+        context: &Context,
+        place: &Place,
+    ) -> Result<Arc<playbook::Role>> {
+        let near = context.role.as_ref().and_then(|r| r.role.path.parent());
+        self.compiler.loader.role(name, &self.play.dir, near).map_err(|e| e.at(place).into())
+    }
+
+    /// Expands an imported or included role into steps: its dependencies, the check of its
+    /// arguments, then its tasks. Also registers its handlers and, if it is public, its variables.
+    pub(super) fn call_role(&mut self, call: &RoleCall, context: &Context) -> Result<()> {
+        self.depth += 1;
+        if self.depth > DEPTH {
+            return Err(recursive(&call.name).at(&call.place).into());
+        }
+        let role = self.load_role(&call.name, context, &call.place)?;
+        let mut before = Vec::new();
+        for dependency in &role.dependencies {
+            self.resolve_role(dependency, context, context.role.clone(), true, &mut before)?;
+        }
+        let before_roles = before.iter().map(|(instance, _)| instance.role.clone()).collect();
+        for (instance, context) in before {
+            self.validation(&instance, "main", &context, &call.place);
+            self.role_tasks(&instance, "main", &context)?;
+        }
+        let variables = |kind: &str, from: &Option<String>, main: &Table| match from {
+            Some(from) => role.variables(kind, from).map(Table::from),
+            None => Ok(main.clone()),
+        };
+        // Calls are distinguished from uses in `roles:`.
+        let same = |run: &&RoleRun| run.keywords.is_none() && run.instance.role.path == role.path;
+        let first = read(&self.play.used).iter().find(same).map(RoleRun::root);
+        let instance = Arc::new(RoleInstance {
+            name: call.name.clone(),
+            defaults: variables("defaults", &call.defaults_from, &role.defaults)?,
+            vars: variables("vars", &call.vars_from, &role.vars)?,
+            params: Vec::new(),
+            parent: context.role.clone(),
+            dependency: false,
+            first,
+            once: !call.repeats,
+            dependencies: RwLock::new(before_roles),
+            role,
+        });
+        write(&self.play.used).push(RoleRun { instance: instance.clone(), keywords: None });
+        let mut context = context.clone();
+        context.enter(instance.clone());
+        if call.public {
+            write(&self.play.roles).push(instance.clone());
+        }
+        self.role_handlers(&instance, &call.handlers_from, &context)?;
+        if call.validates {
+            self.validation(&instance, &call.tasks_from, &context, &call.place);
+        }
+        let done = self.role_tasks(&instance, &call.tasks_from, &context);
+        self.depth -= 1;
+        done
+    }
+
+    /// Adds the handlers of a role's handler file `from` to those of the play.
+    pub(super) fn role_handlers(
+        &mut self,
+        instance: &Arc<RoleInstance>,
+        from: &str,
+        context: &Context,
+    ) -> Result<()> {
+        let context = in_dir(context, &instance.role.path.join("handlers/main.yml"));
+        for item in instance.role.handlers(from)? {
+            self.out.handlers.push((item, context.clone()));
+        }
+        Ok(())
+    }
+
+    /// Expands a role's task file `from` into steps.
+    pub(super) fn role_tasks(
+        &mut self,
+        instance: &Arc<RoleInstance>,
+        from: &str,
+        context: &Context,
+    ) -> Result<()> {
+        let items = instance.role.tasks(from)?;
+        self.items(&items, &in_dir(context, &instance.role.path.join("tasks/main.yml")))
+    }
+
+    /// Loads a role listed in `roles:` or as a dependency, and appends it to `into` after its own
+    /// dependencies. Each role runs once, unless its parameters or keywords differ or it allows
+    /// duplicates.
+    pub(super) fn resolve_role(
+        &mut self,
+        used: &RoleUse,
+        outer: &Context,
+        parent: Option<Arc<RoleInstance>>,
+        dependency: bool,
+        into: &mut Vec<(Arc<RoleInstance>, Context)>,
+    ) -> Result<()> {
+        self.depth += 1;
+        let name = self.static_text(&used.name, outer, "roles")?;
+        if self.depth > DEPTH {
+            return Err(recursive(&name).at(&used.place).into());
+        }
+        let near = Context { role: parent.clone(), ..outer.clone() };
+        let role = self.load_role(&name, &near, used.name.place())?;
+        let mut context = self.inherit(outer, &used.keywords)?;
+        let mut instance = RoleInstance {
+            name,
+            defaults: role.defaults.clone(),
+            vars: role.vars.clone(),
+            params: used.params.clone(),
+            parent,
+            dependency,
+            first: None,
+            once: false,
+            dependencies: RwLock::default(),
+            role: role.clone(),
+        };
+        if !role.allow_duplicates {
+            instance.first = read(&self.play.used)
+                .iter()
+                .find(|other| other.is_repeated_by(&instance, &used.keywords))
+                .map(RoleRun::root);
+            instance.once = instance.first.is_some();
+        }
+        let instance = Arc::new(instance);
+        for dependency in &role.dependencies {
+            self.resolve_role(dependency, &context, Some(instance.clone()), true, into)?;
+        }
+        if let Some(parent) = instance.parent.as_ref().filter(|_| dependency) {
+            parent.depends_on(&role);
+        }
+        context.enter(instance.clone());
+        if instance.first.is_none() {
+            // Record this only after resolving dependencies, so that a role that depends on itself
+            // is an error and not a duplicate.
+            write(&self.play.used).push(RoleRun {
+                instance: instance.clone(),
+                keywords: Some(used.keywords.clone()),
+            });
+            if self.compiler.private_roles != Some(true) {
+                write(&self.play.roles).push(instance.clone());
+            }
+        }
+        // Do this for a repeated role too. As in Ansible, the last copy of a handler is the one
+        // that runs.
+        self.role_handlers(&instance, "main", &context)?;
+        into.push((instance, context));
+        self.depth -= 1;
+        Ok(())
+    }
+}

@@ -1,0 +1,302 @@
+//! Builds a play's graph: a node for each step and host, and an edge for each ordering constraint.
+
+use super::dependencies::Needs;
+use super::{Step, StepKind};
+use contract::module::Effects;
+use petgraph::Direction;
+use petgraph::stable_graph::{NodeIndex, StableDiGraph};
+use petgraph::visit::EdgeRef;
+use playbook::controller_actions::{self, Trait};
+use protocol::hash_map::IndexMap;
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+/// A play's graph. The target of an edge waits for its source.
+pub type Dag = StableDiGraph<Vertex, Edge>;
+
+/// Hosts that run the same steps.
+pub type Hosts = Arc<[Arc<str>]>;
+
+/// A node in a play's graph.
+#[derive(Debug, Clone)]
+pub enum Vertex {
+    /// A step on one host. The host's later steps may start before it finishes, but finish after
+    /// it.
+    Run {
+        /// The step.
+        step: Arc<Step>,
+        /// The host.
+        host: Arc<str>,
+        /// True if all hosts have reached this point, and wait until this step has read their
+        /// variables.
+        level: bool,
+    },
+    /// A step that one host runs on behalf of all these hosts (`run_once`).
+    Once {
+        /// The step.
+        step: Arc<Step>,
+        /// The hosts. The first one still in the play runs the step.
+        hosts: Hosts,
+    },
+    /// An include or handler flush. More nodes are added here once all these hosts have reached it.
+    Unfold {
+        /// The include or flush.
+        step: Arc<Step>,
+        /// The hosts that it applies to.
+        hosts: Hosts,
+    },
+    /// Hosts wait here until all of them have finished the preceding steps.
+    Barrier {
+        /// The hosts that wait.
+        hosts: Hosts,
+    },
+    /// Hosts continue together from here, so that no host changes what another host's earlier step
+    /// is still reading.
+    Gate,
+    /// Hosts wait for each other here, because a failure of the step may end the play for all of
+    /// them.
+    Meet {
+        /// The preceding step.
+        step: Arc<Step>,
+        /// The hosts that wait.
+        hosts: Hosts,
+    },
+}
+
+/// Why one node waits for another.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Edge {
+    /// Both nodes belong to the same host.
+    Order,
+    /// The hosts wait for each other.
+    Barrier,
+}
+
+/// How the hosts of a play wait for each other.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Strategy {
+    /// A task that can observe other hosts starts only when all of them have finished the preceding
+    /// tasks.
+    Linear,
+    /// Hosts do not wait for each other.
+    Free,
+}
+
+/// The rules for where hosts wait for each other.
+pub struct Order<'a> {
+    /// The play's strategy.
+    pub strategy: Strategy,
+    /// Returns what a step reads other than its own host.
+    pub needs: Box<dyn Fn(&Step) -> Needs + 'a>,
+    /// True if some hosts are the controller, so that their file changes are visible on it.
+    pub here: bool,
+    /// Returns true if one host runs a step for all.
+    pub once: Box<dyn Fn(&Step) -> bool + 'a>,
+    /// Returns true if hosts synchronize after a step, because its failure may end the play for
+    /// other hosts.
+    pub meets: Box<dyn Fn(&Step) -> bool + 'a>,
+}
+
+/// Each host's current last node. The next node added for that host waits for it.
+pub type Tails = IndexMap<Arc<str>, NodeIndex>;
+
+/// Steps and the hosts that run them together.
+pub type Fragment = (Vec<Arc<Step>>, Hosts);
+
+/// Adds steps for hosts, after the node `entry` if it is given. Returns the last node of each host.
+pub fn append(
+    dag: &mut Dag,
+    fragments: &[Fragment],
+    entry: Option<NodeIndex>,
+    order: &Order<'_>,
+) -> Tails {
+    let mut tails = Tails::default();
+    for (steps, hosts) in fragments {
+        if let Some(entry) = entry {
+            for host in hosts.iter() {
+                tails.entry(host.clone()).or_insert(entry);
+            }
+        }
+        // Earlier steps may have changed files on the controller.
+        let mut track = GraphBuilder {
+            dag,
+            hosts,
+            tails: &mut tails,
+            order,
+            observed: false,
+            stirred: entry.is_some(),
+        };
+        steps.iter().for_each(|step| track.add(step));
+    }
+    tails
+}
+
+/// Makes the nodes `after` wait for the newly added nodes `tails`. Each waits for its own host's
+/// tail or, if `together` is true, for the tails of all hosts.
+pub fn insert(dag: &mut Dag, after: &[(NodeIndex, Edge)], mut tails: Tails, together: bool) {
+    if together && after.len() > 1 {
+        let gate = dag.add_node(Vertex::Gate);
+        connect(dag, tails.values().copied(), gate);
+        tails.values_mut().for_each(|end| *end = gate);
+    }
+    for (after, edge) in after {
+        match &dag[*after] {
+            Vertex::Run { host, .. } if !together => {
+                if let Some(own) = tails.get(host) {
+                    dag.add_edge(*own, *after, *edge);
+                }
+            }
+            _ => connect(dag, tails.values().copied(), *after),
+        }
+    }
+}
+
+/// The nodes that wait for a node.
+pub fn successors(dag: &Dag, node: NodeIndex) -> Vec<(NodeIndex, Edge)> {
+    dag.edges(node).map(|edge| (edge.target(), *edge.weight())).collect()
+}
+
+/// Adds a barrier for these hosts after a node.
+pub fn barrier(dag: &mut Dag, after: NodeIndex, hosts: &Hosts) -> NodeIndex {
+    let node = dag.add_node(Vertex::Barrier { hosts: hosts.clone() });
+    dag.add_edge(after, node, Edge::Barrier);
+    node
+}
+
+/// Makes `node` wait for every predecessor that `step` has on any host.
+pub fn wait_as(dag: &mut Dag, node: NodeIndex, step: &Step) {
+    let same = |at: &NodeIndex| matches!(&dag[*at], Vertex::Run { step: other, .. } if other.id == step.id);
+    let same: Vec<NodeIndex> = dag.node_indices().filter(same).collect();
+    let before: Vec<NodeIndex> =
+        same.into_iter().flat_map(|at| dag.neighbors_directed(at, Direction::Incoming)).collect();
+    connect(dag, before.into_iter(), node);
+}
+
+/// Makes a node wait for others, without duplicate edges.
+fn connect(dag: &mut Dag, before: impl Iterator<Item = NodeIndex>, node: NodeIndex) {
+    let before: BTreeSet<NodeIndex> = before.collect();
+    for before in before {
+        dag.add_edge(before, node, Edge::Barrier);
+    }
+}
+
+/// The builder state while steps are added for a set of hosts.
+struct GraphBuilder<'a> {
+    dag: &'a mut Dag,
+    hosts: &'a Hosts,
+    tails: &'a mut Tails,
+    order: &'a Order<'a>,
+    /// True if the last step reads other hosts, which must not continue until every host has
+    /// started it.
+    observed: bool,
+    /// True if steps since the last barrier may have changed files on the controller.
+    stirred: bool,
+}
+
+impl GraphBuilder<'_> {
+    /// Adds the nodes of one step for these hosts, with the barriers that it needs before and after
+    /// it.
+    fn add(&mut self, step: &Arc<Step>) {
+        let linear = self.order.strategy == Strategy::Linear;
+        let all = || self.hosts.clone();
+        match step.kind {
+            StepKind::Flush(_) => self.unfold(step),
+            StepKind::Task(_) | StepKind::Handler(..) if (self.order.once)(step) => {
+                self.join(Vertex::Once { step: step.clone(), hosts: all() });
+                if step.is_include() {
+                    self.join(Vertex::Unfold { step: step.clone(), hosts: all() });
+                }
+            }
+            _ => {
+                let level = !linear || self.hosts.len() == 1 || self.synchronize_before(step);
+                for host in self.hosts.iter() {
+                    let node = self.dag.add_node(Vertex::Run {
+                        step: step.clone(),
+                        host: host.clone(),
+                        level,
+                    });
+                    if let Some(before) = self.tails.insert(host.clone(), node) {
+                        self.dag.add_edge(before, node, Edge::Order);
+                    }
+                }
+                if step.is_include() {
+                    self.unfold(step);
+                }
+            }
+        }
+        if linear && step.task().is_some() && (self.order.meets)(step) {
+            self.join(Vertex::Meet { step: step.clone(), hosts: self.hosts.clone() });
+        }
+    }
+
+    /// Adds a barrier if the step needs one, and returns true if the step may observe other hosts.
+    fn synchronize_before(&mut self, step: &Step) -> bool {
+        let (needs, wide) = ((self.order.needs)(step), is_wide(step));
+        let observes = wide || needs.others || needs.files && self.stirred;
+        let observed = std::mem::replace(&mut self.observed, observes);
+        self.stirred = self.stirred && !observes || wide || step.is_include() || self.order.here;
+        let before: BTreeSet<NodeIndex> =
+            self.hosts.iter().filter_map(|host| self.tails.get(host).copied()).collect();
+        // Hosts that come from one of these nodes have already synchronized.
+        let waited = |node: &NodeIndex| {
+            matches!(
+                self.dag[*node],
+                Vertex::Barrier { .. } | Vertex::Once { .. } | Vertex::Meet { .. }
+            )
+        };
+        if observes && !(before.len() <= 1 && before.iter().all(waited)) {
+            self.join(Vertex::Barrier { hosts: self.hosts.clone() });
+        } else if observed && before.len() > 1 {
+            self.join(Vertex::Gate);
+        }
+        observes
+    }
+
+    /// Adds the node at which an include or a flush of handlers is expanded: one for all hosts
+    /// under the linear strategy, else one per host.
+    fn unfold(&mut self, step: &Arc<Step>) {
+        if self.order.strategy == Strategy::Linear {
+            return self.join(Vertex::Unfold { step: step.clone(), hosts: self.hosts.clone() });
+        }
+        for host in self.hosts.iter() {
+            let node = self
+                .dag
+                .add_node(Vertex::Unfold { step: step.clone(), hosts: [host.clone()].into() });
+            if let Some(before) = self.tails.insert(host.clone(), node) {
+                self.dag.add_edge(before, node, Edge::Order);
+            }
+        }
+    }
+
+    /// Adds one node that waits for the last node of every host and becomes the last node of each.
+    fn join(&mut self, vertex: Vertex) {
+        let node = self.dag.add_node(vertex);
+        connect(self.dag, self.hosts.iter().filter_map(|host| self.tails.get(host).copied()), node);
+        self.tails.extend(self.hosts.iter().map(|host| (host.clone(), node)));
+    }
+}
+
+/// Returns true if a step can observe other hosts, because of its module or its arguments.
+pub fn observes(step: &Step, order: &Order<'_>) -> bool {
+    is_wide(step) || (order.needs)(step).others
+}
+
+/// Returns true if the step runs on a machine other than its host.
+fn is_delegated(step: &Step) -> bool {
+    step.context.nearest("delegate_to").is_some()
+        || step.task().is_some_and(|task| task.action.local)
+}
+
+/// Returns true if a step may observe or change more than its own host.
+pub(crate) fn is_wide(step: &Step) -> bool {
+    if matches!(step.kind, StepKind::BlockEnd(_)) {
+        return false;
+    }
+    is_delegated(step)
+        || match step.module() {
+            name if controller_actions::has(name, Trait::ObservesOwnHostOnly) => false,
+            name => {
+                modules::registry::find(name).is_none_or(|module| module.effects == Effects::World)
+            }
+        }
+}

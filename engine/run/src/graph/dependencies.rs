@@ -1,0 +1,382 @@
+//! Determines which steps read other hosts' variables, and which read controller files that other
+//! hosts may have changed. It scans the identifiers in their templates and in the variables that
+//! those templates use.
+//!
+//! Every identifier counts, so a step may wait for others unnecessarily. A dependency missed here,
+//! for example in a variables file that is loaded later, is detected when it is read. See
+//! [`crate::vars::PendingView`].
+
+use super::Step;
+use crate::vars::{Fleet, OF_OTHERS, PlayInstance, RoleInstance};
+use inventory::{LOCAL_NAMES, PlaybookVars, Var};
+use language::locks::read;
+use language::template::Binding;
+use language::yaml::{Data, Node};
+use playbook::controller_actions::{self, Trait};
+use playbook::{Vars, search};
+use std::collections::{HashMap, HashSet};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+#[doc(hidden)]
+pub use crate::compat::graph_dependencies::*;
+
+/// Identifiers that let a template read variables by computed name.
+const DYNAMIC_VARIABLE_WORDS: [&str; 2] = ["vars", "varnames"];
+
+/// Identifiers that let a template read files.
+const FILE_ACCESS_WORDS: [&str; 14] = [
+    "lookup",
+    "query",
+    "q",
+    "fileglob",
+    "file",
+    "is_file",
+    "directory",
+    "is_dir",
+    "exists",
+    "link",
+    "is_link",
+    "link_exists",
+    "mount",
+    "same_file",
+];
+
+/// Modules that read files on the controller.
+const FILE_READING_MODULES: [&str; 8] =
+    ["assemble", "binary", "copy", "k8s", "script", "synchronize", "unarchive", "uri"];
+
+/// Loop lookups that read only variables.
+const VARIABLE_ONLY_LOOKUPS: [&str; 10] = [
+    "dict",
+    "flattened",
+    "indexed_items",
+    "items",
+    "list",
+    "nested",
+    "random_choice",
+    "sequence",
+    "subelements",
+    "together",
+];
+
+/// What a step reads other than its own host.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Needs {
+    /// True if the step reads other hosts' variables.
+    pub others: bool,
+    /// True if the step reads files on the controller.
+    pub files: bool,
+}
+
+/// An index of the identifiers used in the templates of variables and files.
+#[derive(Debug, Default)]
+pub struct Dependencies {
+    /// The index shared by all plays.
+    below: Option<Arc<Dependencies>>,
+    words: HashMap<String, HashSet<Box<str>>>,
+    files: HashMap<PathBuf, HashSet<Box<str>>>,
+    /// True if any variable reads other hosts.
+    leads: bool,
+    /// True if some host may be the controller.
+    pub here: bool,
+}
+
+impl Dependencies {
+    /// Indexes the template identifiers in inventory and command-line variables.
+    pub fn of(fleet: &Fleet) -> Dependencies {
+        let mut outlook = Dependencies::default();
+        let beside = read(&fleet.playbook_vars).clone();
+        let inventory = read(&fleet.inventory);
+        let hosts = inventory.hosts.values().flat_map(|host| [&host.vars, &host.files]);
+        let groups = inventory.groups.values().flat_map(|group| [&group.vars, &group.files]);
+        let PlaybookVars { groups: beside_groups, hosts: beside_hosts, .. } = &*beside;
+        for (name, var) in hosts
+            .chain(groups)
+            .chain(beside_groups.values())
+            .chain(beside_hosts.values())
+            .flat_map(|vars| vars.iter())
+        {
+            outlook.here |= may_be_controller(name, || var.raw().to_string());
+            if let Var::Source(node) = var {
+                outlook.define(name, node);
+            }
+        }
+        for (name, binding) in &fleet.extra {
+            if let Binding::Source(node) = binding {
+                outlook.define(name, node);
+            }
+        }
+        outlook
+    }
+
+    /// Returns an index of the variables of a play and its roles, layered over the shared index
+    /// `below`.
+    pub fn over(below: Arc<Dependencies>, play: &PlayInstance) -> Dependencies {
+        let here = below.here || play.batch.iter().any(|host| LOCAL_NAMES.contains(&host.as_str()));
+        let mut outlook = Dependencies {
+            leads: below.leads,
+            here,
+            below: Some(below),
+            ..Dependencies::default()
+        };
+        outlook.define_all(&play.vars);
+        read(&play.files).values().for_each(|vars| outlook.define_all(vars));
+        read(&play.roles).iter().for_each(|role| outlook.define_role(role));
+        outlook
+    }
+
+    /// Indexes the task, block and role variables that are in scope for these steps.
+    pub fn take_in(&mut self, steps: &[Arc<Step>]) {
+        let mut seen = HashSet::new();
+        for context in steps.iter().map(|step| &step.context) {
+            self.here |= context.others.contains_key("connection");
+            for vars in context
+                .vars
+                .iter()
+                .chain(&context.params)
+                .filter(|vars| seen.insert(Arc::as_ptr(vars).cast::<()>()))
+            {
+                self.define_all(vars);
+            }
+            for role in std::iter::successors(context.role.as_ref(), |role| role.parent.as_ref()) {
+                if seen.insert(Arc::as_ptr(role).cast::<()>()) {
+                    self.define_role(role);
+                }
+            }
+        }
+    }
+
+    /// Indexes the variables, defaults and parameters of a role, and the variables of its
+    /// dependencies.
+    fn define_role(&mut self, role: &RoleInstance) {
+        [&role.vars, &role.defaults, &role.params]
+            .into_iter()
+            .for_each(|vars| self.define_all(vars));
+        read(&role.dependencies).iter().for_each(|role| self.define_all(&role.vars));
+    }
+
+    /// Indexes the template identifiers of each variable in `vars`.
+    fn define_all(&mut self, vars: &Vars) {
+        vars.iter().for_each(|(name, node)| self.define(name, node));
+    }
+
+    /// Records the template identifiers of one variable, and whether it reads other hosts or may
+    /// make a host the controller.
+    fn define(&mut self, name: &str, node: &Node) {
+        self.here |= may_be_controller(name, || node.raw().to_string());
+        let mut words = HashSet::new();
+        collect_template_words(node, &mut words);
+        if !words.is_empty() {
+            self.leads |= OF_OTHERS.iter().any(|word| words.contains(*word));
+            self.words.entry(name.to_owned()).or_default().extend(words);
+        }
+    }
+
+    /// Returns what a step may read other than its own host.
+    pub fn needs(&mut self, step: &Step, play: &PlayInstance) -> Needs {
+        let Some(task) = step.task() else { return Needs::default() };
+        let mut words = HashSet::new();
+        let expressions = step
+            .context
+            .when
+            .iter()
+            .chain(&task.until)
+            .chain(&task.changed_when)
+            .chain(&task.failed_when);
+        expressions
+            .chain(&task.loop_control)
+            .for_each(|node| collect_expression_words(node, &mut words));
+        let action = &task.action;
+        // `assert` and `debug` accept conditions and variable names without braces.
+        match step.module() {
+            "assert" | "debug" => {
+                action.args.iter().for_each(|(_, node)| collect_expression_words(node, &mut words))
+            }
+            _ => action.args.iter().for_each(|(_, node)| collect_template_words(node, &mut words)),
+        }
+        let others =
+            step.context.others.values().flatten().chain(&step.context.notify).chain(&task.notify);
+        let written = others
+            .chain(&action.free_form)
+            .chain(&action.templates)
+            .chain(&task.name)
+            .chain(task.looped.iter().map(|l| &l.items));
+        written.for_each(|node| collect_template_words(node, &mut words));
+        if step.module() == "template" {
+            self.collect_file_words(step, play, &mut words);
+        }
+        let looks = task.looped.as_ref().and_then(|looped| looped.lookup.as_deref());
+        let looks = looks.is_some_and(|lookup| {
+            !VARIABLE_ONLY_LOOKUPS.contains(&lookup.rsplit('.').next().unwrap_or(lookup))
+        });
+        let needs = self.lead_to(words);
+        Needs {
+            files: needs.files
+                || looks
+                || FILE_READING_MODULES.contains(&step.module())
+                || controller_actions::has(step.module(), Trait::ReadsControllerFiles),
+            ..needs
+        }
+    }
+
+    /// Adds to `words` the template identifiers in the file that a `template` step renders. If the
+    /// file name is itself a template, uses all files in `templates` directories.
+    fn collect_file_words(
+        &mut self,
+        step: &Step,
+        play: &PlayInstance,
+        words: &mut HashSet<Box<str>>,
+    ) {
+        let source =
+            step.task().and_then(|task| task.action.args.iter().find(|(name, _)| name == "src"));
+        let source = source.and_then(|(_, node)| node.as_str()).unwrap_or("{{ }}");
+        let role = std::iter::successors(step.context.role.as_ref(), |role| role.parent.as_ref())
+            .map(|role| role.role.path.as_path());
+        let folders = search::folders("templates", role, &step.context.dirs, Some(&play.dir));
+        let files = match source.contains("{{") {
+            true => folders
+                .iter()
+                .filter(|folder| folder.ends_with("templates"))
+                .flat_map(|folder| files_below(folder))
+                .collect(),
+            false => folders
+                .iter()
+                .map(|folder| folder.join(source))
+                .find(|file| file.is_file())
+                .into_iter()
+                .collect::<Vec<_>>(),
+        };
+        for file in files {
+            let known = self.files.entry(file.clone()).or_insert_with(|| {
+                let mut words = HashSet::new();
+                // An unreadable file is reported where it is used.
+                templates_in(&std::fs::read_to_string(&file).unwrap_or_default(), &mut words);
+                words
+            });
+            words.extend(known.iter().cloned());
+        }
+    }
+
+    /// Returns whether these identifiers read other hosts or controller files, directly or through
+    /// the variables that they name.
+    fn lead_to(&self, words: HashSet<Box<str>>) -> Needs {
+        let (mut needs, mut seen) = (Needs::default(), HashSet::new());
+        let mut open: Vec<&str> = words.iter().map(|word| &**word).collect();
+        while let Some(word) = open.pop().filter(|_| !needs.others) {
+            needs.others =
+                OF_OTHERS.contains(&word) || self.leads && DYNAMIC_VARIABLE_WORDS.contains(&word);
+            needs.files |=
+                FILE_ACCESS_WORDS.contains(&word) || DYNAMIC_VARIABLE_WORDS.contains(&word);
+            if seen.insert(word) {
+                let below = self.below.iter().filter_map(|below| below.words.get(word));
+                open.extend(
+                    self.words.get(word).into_iter().chain(below).flatten().map(|word| &**word),
+                );
+            }
+        }
+        needs
+    }
+}
+
+/// Returns true if a variable may make a host the controller.
+fn may_be_controller(name: &str, value: impl Fn() -> String) -> bool {
+    match name {
+        "ansible_connection" => !value().ends_with("ssh"),
+        "ansible_host" | "ansible_ssh_host" => LOCAL_NAMES.contains(&value().as_str()),
+        _ => false,
+    }
+}
+
+/// Adds to `words` the identifiers inside all templates of a value, recursively.
+fn collect_template_words(node: &Node, words: &mut HashSet<Box<str>>) {
+    match node.data() {
+        Data::Str(text) => templates_in(text, words),
+        Data::List(items) => items.iter().for_each(|item| collect_template_words(item, words)),
+        Data::Map(pairs) => pairs.iter().for_each(|(key, value)| {
+            collect_template_words(key, words);
+            collect_template_words(value, words);
+        }),
+        _ => {}
+    }
+}
+
+/// Adds to `words` the identifiers of a value whose strings are bare Jinja expressions,
+/// recursively.
+fn collect_expression_words(node: &Node, words: &mut HashSet<Box<str>>) {
+    match node.data() {
+        Data::Str(text) => words_in(text, words),
+        Data::List(items) => items.iter().for_each(|item| collect_expression_words(item, words)),
+        Data::Map(pairs) => {
+            pairs.iter().for_each(|(_, value)| collect_expression_words(value, words))
+        }
+        _ => {}
+    }
+}
+
+/// Adds to `words` the identifiers inside the `{{ }}` and `{% %}` of a string.
+fn templates_in(text: &str, words: &mut HashSet<Box<str>>) {
+    let mut rest = text;
+    while let Some(start) = rest.find("{{").into_iter().chain(rest.find("{%")).min() {
+        let inside = &rest[start + 2..];
+        let end =
+            inside.find("}}").into_iter().chain(inside.find("%}")).min().unwrap_or(inside.len());
+        words_in(&inside[..end], words);
+        rest = &inside[end..];
+    }
+}
+
+/// Adds every identifier in `text` to `words`.
+fn words_in(text: &str, words: &mut HashSet<Box<str>>) {
+    let parts = text.split(|c: char| !(c.is_alphanumeric() || c == '_'));
+    for word in parts.filter(|word| word.starts_with(|c: char| !c.is_ascii_digit())) {
+        if !words.contains(word) {
+            words.insert(word.into());
+        }
+    }
+}
+
+fn files_below(folder: &Path) -> Vec<PathBuf> {
+    let entries =
+        std::fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path());
+    entries.flat_map(|path| if path.is_dir() { files_below(&path) } else { vec![path] }).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn words(text: &str) -> Vec<String> {
+        let mut words = HashSet::new();
+        templates_in(text, &mut words);
+        let mut words: Vec<String> = words.into_iter().map(String::from).collect();
+        words.sort();
+        words
+    }
+
+    #[test]
+    fn words_stand_between_braces() {
+        assert_eq!(
+            words("include hostvars {{ a.b['c'] | d(1) }} x {% for h in groups %}{{ h }}"),
+            ["a", "b", "c", "d", "for", "groups", "h", "in"]
+        );
+        assert!(words("no template").is_empty());
+    }
+
+    #[test]
+    fn variables_lead_on() {
+        let mut outlook = Dependencies::default();
+        outlook.words.insert("peers".into(), ["all".into()].into());
+        outlook.words.insert("all".into(), ["hostvars".into(), "peers".into()].into());
+        outlook.words.insert("own".into(), ["port".into()].into());
+        let lead_to = |outlook: &Dependencies, words: &[&str]| {
+            outlook.lead_to(words.iter().map(|word| Box::from(*word)).collect())
+        };
+        assert!(lead_to(&outlook, &["peers"]).others);
+        assert_eq!(lead_to(&outlook, &["own"]), Needs::default());
+        assert_eq!(lead_to(&outlook, &["own", "lookup"]), Needs { others: false, files: true });
+        assert!(!lead_to(&outlook, &["vars"]).others);
+        outlook.leads = true;
+        assert!(lead_to(&outlook, &["vars"]).others);
+    }
+}

@@ -1,0 +1,11 @@
+//! Runs playbooks: resolves variables, compiles plays into task graphs, and plans or applies them.
+//!
+//! This is an internal crate with no stable interface. Other programs should use `engine`.
+
+// All output must go through `terminal::output`, which escapes control characters.
+#![warn(clippy::print_stdout, clippy::print_stderr)]
+
+pub mod apply;
+mod compat;
+pub mod graph;
+pub mod vars;

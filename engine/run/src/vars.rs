@@ -1,0 +1,502 @@
+//! The variables of a run: each host's variables, resolved by Ansible's 22 levels of precedence.
+
+mod cache;
+mod context;
+mod facts;
+mod magic;
+mod pending;
+mod play;
+pub mod prediction;
+mod scope;
+mod task_results;
+mod unknown;
+
+pub use cache::FactCache;
+pub use context::{Context, Part, Section};
+use inventory::{Inventory, PlaybookVars, UnreadableVars, Var, merge};
+use language::diagnostic::{Diagnostic, Result};
+use language::locks::{lock, read, write};
+use language::template::Binding;
+use language::vault::Vault;
+use language::yaml::Node;
+pub use magic::NAMES as MAGIC;
+pub(crate) use magic::OF_OTHERS;
+pub use pending::{ExpectedEffects, ExpectedFacts, PendingView};
+pub use play::{PlayInstance, RoleInstance, RoleRun, VisibleHosts};
+use playbook::Loader;
+use protocol::hash_map::{HashMap, IndexMap};
+use protocol::value::{Map, Value};
+pub use scope::{HostScope, Levels};
+use std::collections::{BTreeSet, HashSet};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, RwLock};
+pub use task_results::TaskResults;
+pub use unknown::{UncertainNames, UncertainVariables};
+
+#[doc(hidden)]
+pub use crate::compat::vars::*;
+
+/// All variables of a run.
+pub struct Fleet {
+    /// The hosts and groups. `add_host` and `group_by` add more.
+    pub inventory: RwLock<Inventory>,
+    /// The `group_vars/` and `host_vars/` next to the current playbook.
+    pub playbook_vars: RwLock<Arc<PlaybookVars>>,
+    /// `-e`.
+    pub extra: IndexMap<String, Binding>,
+    /// The options exposed as magic variables.
+    pub options: Options,
+    /// The default login, used if no variable or keyword sets one.
+    pub login: Login,
+    memories: RwLock<HashMap<String, Arc<HostMemory>>>,
+    /// Incremented whenever values computed from the inventory become outdated.
+    generation: AtomicU64,
+    groups: Mutex<Option<Value>>,
+    loader: Arc<Loader>,
+    /// Cached strings that were found in the user's files.
+    written: Mutex<HashSet<String>>,
+    /// Change counters: `changes` for changes to any variable, and `set` for names set by tasks.
+    changes: AtomicU64,
+    set: Mutex<HashMap<String, u64>>,
+    /// If true, templates that read `vars` produce a warning.
+    warns_of_vars: AtomicBool,
+    /// The variable files next to the current playbook that could not be read.
+    unreadable_beside_playbook: RwLock<UnreadableVars>,
+    /// False while every variable file is readable, so that tasks can check without taking locks.
+    has_unreadable: AtomicBool,
+    /// Set in a plan that predicts an apply, as opposed to Ansible's check mode.
+    pub prediction: Option<prediction::Prediction>,
+    /// False if templates must be rendered every time (`--lockstep`).
+    pub caches_templates: bool,
+    executed_lookups: AtomicU64,
+}
+
+/// A host's inventory variables, lowest precedence first.
+type Layers = Arc<Vec<Arc<inventory::Vars>>>;
+
+/// The options that playbooks can read.
+#[derive(Debug, Clone, Default)]
+pub struct Options {
+    /// `ansible_check_mode`.
+    pub check: bool,
+    /// `ansible_diff_mode`.
+    pub diff: bool,
+    /// `ansible_forks`.
+    pub forks: usize,
+    /// The default `ansible_connection`.
+    pub connection: Option<String>,
+    /// `ansible_timeout`: the connection timeout in seconds.
+    pub timeout: u64,
+    /// `ansible_verbosity`.
+    pub verbosity: u8,
+    /// `ansible_run_tags`.
+    pub tags: Vec<String>,
+    /// `ansible_skip_tags`.
+    pub skip_tags: Vec<String>,
+    /// The names of secret variables.
+    pub sensitive: Vec<String>,
+    /// `ansible_limit`.
+    pub limit: Option<String>,
+    /// `hash_behaviour = merge`: dictionaries from different precedence levels are merged.
+    pub merge: bool,
+    /// `gathering`: which plays gather facts.
+    pub gathering: Gathering,
+    /// `inject_facts_as_vars = False`: facts are available only through `ansible_facts`.
+    pub hides_facts: bool,
+    /// The cache that keeps facts between runs.
+    pub cache: Option<FactCache>,
+}
+
+/// The login from the command line or configuration. It is exposed through variables such as
+/// `ansible_user`.
+#[derive(Debug, Clone, Default)]
+pub struct Login {
+    pub user: Option<String>,
+    pub key_file: Option<String>,
+}
+
+/// Which plays gather facts.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum Gathering {
+    /// All plays, unless they disable it.
+    #[default]
+    Implicit,
+    /// Only plays that enable it.
+    Explicit,
+    /// Like `implicit`, except for hosts whose facts are known.
+    Smart,
+}
+
+/// The variables that a run has collected for a host.
+#[derive(Default)]
+pub struct HostMemory {
+    /// The host's inventory name.
+    pub name: Arc<str>,
+    /// The facts, without the prefix `ansible_`.
+    pub facts: RwLock<Arc<Map>>,
+    /// The facts that were reported without the prefix.
+    pub plain: RwLock<BTreeSet<String>>,
+    /// The variables set by `set_fact` and `register`.
+    pub set: RwLock<Map>,
+    /// The unrendered variables from `include_vars`.
+    pub included: RwLock<IndexMap<String, Node>>,
+    /// In a plan, variables that the host may have.
+    pub open: RwLock<UncertainVariables>,
+    /// The variables that an argument spec has declared `no_log`.
+    pub(crate) no_log_variables: RwLock<BTreeSet<String>>,
+    /// The host's cached inventory variables, with the generation that they are valid for.
+    layers: RwLock<Option<(u64, Layers)>>,
+}
+
+impl HostMemory {
+    /// Stores facts without their `ansible_` prefix, and records which were reported without it.
+    fn learn(&self, facts: &Map) {
+        let (mut known, mut plain) = (write(&self.facts), write(&self.plain));
+        let known = Arc::make_mut(&mut known);
+        for (name, value) in facts {
+            let text = name.to_string();
+            match text.strip_prefix("ansible_") {
+                Some(bare) => {
+                    plain.remove(bare);
+                    known.insert(Value::str(bare), value.clone());
+                }
+                None => {
+                    plain.insert(text);
+                    known.insert(name.clone(), value.clone());
+                }
+            }
+        }
+    }
+
+    /// Returns the facts under the names that they were reported with.
+    fn by_name(&self) -> Map {
+        let plain = read(&self.plain);
+        let name = |bare: &Value| match plain.contains(&bare.to_string()) {
+            true => bare.clone(),
+            false => Value::from(format!("ansible_{bare}")),
+        };
+        read(&self.facts).iter().map(|(bare, value)| (name(bare), value.clone())).collect()
+    }
+
+    /// Returns the fact that a top-level variable such as `ansible_hostname` refers to. Returns
+    /// `None` if there is none or facts may not set that name.
+    fn fact(&self, name: &str) -> Option<Value> {
+        let plain = read(&self.plain);
+        let key = name
+            .strip_prefix("ansible_")
+            .filter(|bare| !plain.contains(*bare))
+            .or_else(|| plain.contains(name).then_some(name))?;
+        // Most names are not facts, and that check is cheaper than the one for restricted names.
+        read(&self.facts).get(key).filter(|_| facts::counts(name)).cloned()
+    }
+}
+
+impl Fleet {
+    /// Creates the variable store, with no facts.
+    pub fn new(
+        inventory: Inventory,
+        extra: IndexMap<String, Binding>,
+        options: Options,
+        loader: Arc<Loader>,
+    ) -> Fleet {
+        Fleet {
+            loader,
+            written: Mutex::default(),
+            changes: AtomicU64::new(0),
+            set: Mutex::default(),
+            has_unreadable: AtomicBool::new(!inventory.unreadable().is_empty()),
+            unreadable_beside_playbook: RwLock::default(),
+            inventory: RwLock::new(inventory),
+            playbook_vars: RwLock::default(),
+            extra,
+            options,
+            login: Login::default(),
+            memories: RwLock::default(),
+            generation: AtomicU64::new(0),
+            groups: Mutex::default(),
+            warns_of_vars: AtomicBool::new(false),
+            prediction: None,
+            caches_templates: true,
+            executed_lookups: AtomicU64::new(0),
+        }
+    }
+
+    /// Returns how many lookups have run a program or sent a request, which may have changed
+    /// anything.
+    pub(crate) fn executed_lookups(&self) -> u64 {
+        self.executed_lookups.load(Ordering::SeqCst)
+    }
+
+    /// Enables a warning for templates that read `vars`, which ansible-core is about to remove.
+    pub fn warn_of_vars(&self) {
+        self.warns_of_vars.store(true, Ordering::Relaxed);
+    }
+
+    /// Emits the deprecation warning for a template that reads `vars`, if `warn_of_vars` has turned
+    /// it on.
+    pub(crate) fn note_vars(&self) {
+        if self.warns_of_vars.load(Ordering::Relaxed) {
+            self.loader.warn(Diagnostic::input(
+                "The internal \"vars\" dictionary is deprecated: ansible-core 2.24 will not have it. Name the variable itself",
+            ));
+        }
+    }
+
+    /// Returns the facts and variables collected for a host. On first use, creates them and loads
+    /// the fact cache.
+    pub fn memory(&self, host: &str) -> Arc<HostMemory> {
+        if let Some(memory) = read(&self.memories).get(host) {
+            return memory.clone();
+        }
+        let memory = HostMemory { name: host.into(), ..HostMemory::default() };
+        if let Some(facts) = self.options.cache.as_ref().and_then(|cache| cache.load(host)) {
+            memory.learn(&facts);
+            self.warn_of_restricted(&facts, host);
+        }
+        write(&self.memories).entry(host.to_string()).or_insert_with(|| Arc::new(memory)).clone()
+    }
+
+    /// Returns a host's inventory variables, lowest precedence first.
+    pub fn layers(&self, host: &HostMemory) -> Layers {
+        // Read this before the inventory, so that a concurrent change results in a new generation.
+        let generation = self.generation.load(Ordering::Acquire);
+        if let Some((_, found)) =
+            read(&host.layers).as_ref().filter(|(known, _)| *known == generation)
+        {
+            return found.clone();
+        }
+        let beside = read(&self.playbook_vars).clone();
+        let layers = Arc::new(read(&self.inventory).variables(&host.name, Some(&beside)));
+        *write(&host.layers) = Some((generation, layers.clone()));
+        layers
+    }
+
+    /// Returns true if the user wrote this string, in a playbook file or a variable. Any other
+    /// string may come from a host and is never evaluated.
+    pub fn is_written(&self, text: &str, host: Option<&HostMemory>) -> bool {
+        if lock(&self.written).contains(text) {
+            return true;
+        }
+        let holds =
+            |binding: &Binding| matches!(binding, Binding::Source(node) if node.holds(text));
+        let of_host = || {
+            host.is_some_and(|host| {
+                self.layers(host)
+                    .iter()
+                    .any(|layer| layer.values().map(Var::binding).any(|b| holds(&b)))
+            })
+        };
+        let found = self.loader.has_read(text) || self.extra.values().any(holds) || of_host();
+        if found {
+            lock(&self.written).insert(text.to_owned());
+        }
+        found
+    }
+
+    /// Fails if a host needs a file in `group_vars/` or `host_vars/` that could not be read.
+    pub(crate) fn require_variables(&self, host: &str) -> Result<()> {
+        if !self.has_unreadable.load(Ordering::Acquire) {
+            return Ok(());
+        }
+        let (inventory, beside_playbook) =
+            (read(&self.inventory), read(&self.unreadable_beside_playbook));
+        let error = [inventory.unreadable(), &beside_playbook]
+            .into_iter()
+            .find_map(|files| files.error_for(host, &inventory));
+        error.map_or(Ok(()), |error| Err(Box::new(error.clone())))
+    }
+
+    /// Reads the `group_vars/` and `host_vars/` in a playbook's directory and switches to them.
+    /// Errors in individual files are deferred to `require_variables`.
+    pub(crate) fn enter_playbook_dir(
+        &self,
+        dir: &std::path::Path,
+        vault: &Arc<Vault>,
+    ) -> Result<()> {
+        let (vars, unreadable) = PlaybookVars::read_deferring(dir, vault)?;
+        self.has_unreadable.fetch_or(!unreadable.is_empty(), Ordering::Release);
+        *write(&self.unreadable_beside_playbook) = unreadable;
+        self.enter_playbook(vars);
+        Ok(())
+    }
+
+    /// Switches to the `group_vars/` and `host_vars/` of another playbook, and invalidates cached
+    /// values.
+    pub fn enter_playbook(&self, beside: PlaybookVars) {
+        *write(&self.playbook_vars) = Arc::new(beside);
+        self.invalidate_caches();
+    }
+
+    /// Changes the inventory, and invalidates the values computed from it.
+    pub fn change_inventory<T>(&self, change: impl FnOnce(&mut Inventory) -> T) -> T {
+        let mut inventory = write(&self.inventory);
+        let out = change(&mut inventory);
+        self.has_unreadable.fetch_or(!inventory.unreadable().is_empty(), Ordering::Release);
+        drop(inventory);
+        self.invalidate_caches();
+        out
+    }
+
+    /// Returns the `groups` variable: the hosts in each group.
+    pub fn groups(&self) -> Value {
+        let all =
+            || {
+                let inventory = read(&self.inventory);
+                Value::map(inventory.groups.keys().map(|name| {
+                    (name, Value::list(inventory.hosts_of(name).iter().map(Value::str)))
+                }))
+            };
+        lock(&self.groups).get_or_insert_with(all).clone()
+    }
+
+    /// Returns a counter that increases whenever the inventory or the playbook's `group_vars/` and
+    /// `host_vars/` change.
+    pub fn generation(&self) -> u64 {
+        self.generation.load(Ordering::Acquire)
+    }
+
+    /// Returns a version number for cache invalidation that grows whenever a variable of this name
+    /// may have changed on any host.
+    pub fn age(&self, name: &str) -> u64 {
+        self.changes.load(Ordering::Acquire)
+            + lock(&self.set).get(name).copied().unwrap_or_default()
+    }
+
+    /// Records that variables have changed.
+    fn note_change(&self) {
+        self.changes.fetch_add(1, Ordering::Release);
+    }
+
+    fn invalidate_caches(&self) {
+        self.note_change();
+        self.generation.fetch_add(1, Ordering::Release);
+        lock(&self.groups).take();
+    }
+
+    /// Stores facts for a host, named with or without `ansible_`, and updates the fact cache except
+    /// in a plan.
+    pub fn learn(&self, host: &str, facts: &Map) {
+        let memory = self.memory(host);
+        memory.learn(facts);
+        self.note_change();
+        self.cache_facts(host, &memory);
+    }
+
+    /// Stores the facts that a host has reported, and warns about those that cannot become
+    /// variables.
+    pub fn hear(&self, host: &str, facts: &Map) {
+        self.warn_of_restricted(facts, host);
+        self.learn(host, facts);
+    }
+
+    /// Warns about each fact whose name is restricted and so does not become a variable.
+    fn warn_of_restricted(&self, facts: &Map, host: &str) {
+        let names = facts.keys().map(Value::to_string).filter(|name| !facts::counts(name));
+        names.for_each(|name| self.loader.warn(facts::left_out(&name, host)));
+    }
+
+    /// Clears a host's facts, including those in the cache.
+    pub fn forget(&self, host: &str) {
+        let memory = self.memory(host);
+        *write(&memory.facts) = Arc::default();
+        write(&memory.plain).clear();
+        self.note_change();
+        self.cache_facts(host, &memory);
+    }
+
+    /// Writes a host's facts to the fact cache, if there is one and this is not a plan.
+    fn cache_facts(&self, host: &str, memory: &HostMemory) {
+        // A plan changes nothing, not even the cache.
+        if let Some(cache) =
+            self.options.cache.as_ref().filter(|_| !self.options.check && self.prediction.is_none())
+        {
+            cache.store(host, &memory.by_name());
+        }
+    }
+
+    /// Stores the variables that `include_vars` read for a host, merging dictionaries if
+    /// `hash_behaviour` is `merge`.
+    pub fn include(&self, host: &str, vars: IndexMap<String, Node>) {
+        let memory = self.memory(host);
+        let mut known = write(&memory.included);
+        for (name, node) in vars {
+            let below = known.get(&name).filter(|_| self.options.merge);
+            let node = below.map_or_else(|| node.clone(), |below| merge::nodes(below, &node));
+            write(&memory.open).was_included(&name);
+            known.insert(name, node);
+        }
+        self.note_change();
+    }
+
+    /// In a plan, records variables that a host may have. `whence` describes their origin as a
+    /// clause: `which … may set`.
+    pub fn add_uncertain(&self, host: &str, names: UncertainNames, whence: String) {
+        let memory = self.memory(host);
+        if let UncertainNames::Set(name) = &names
+            && let Some(known) = write(&memory.set).get_mut(name.as_str())
+        {
+            // The variable exists either way, but its value is uncertain.
+            *known = Value::unknown(format!("{name}, {whence}"));
+        } else {
+            write(&memory.open).add(names, whence);
+        }
+        self.note_change();
+    }
+
+    /// Stores a variable from `set_fact` or `register`.
+    pub fn remember(&self, host: &str, name: &str, value: Value) {
+        let memory = self.memory(host);
+        write(&memory.set).insert(Value::str(name), value);
+        write(&memory.open).was_set(name);
+        *lock(&self.set).entry(name.to_owned()).or_default() += 1;
+    }
+}
+
+/// Returns the last definition of `name` in `vars`, which is the one that wins.
+pub(crate) fn last<'a>(vars: &'a playbook::Vars, name: &str) -> Option<&'a Node> {
+    vars.iter().rev().find(|(k, _)| k == name).map(|(_, v)| v)
+}
+
+/// Parses one `-e` option: `k=v …`, inline YAML or JSON, or `@file`.
+pub fn extra_vars(option: &str, vault: &Vault) -> Result<IndexMap<String, Binding>> {
+    let source = match option.strip_prefix('@') {
+        Some(path) => {
+            let source = language::source::Source::read(path);
+            let source = source
+                .map_err(|e| e.note(format!("its variables are asked for by `-e {option}`")))?;
+            vault.plain(source)?
+        }
+        None => language::source::Source::new("--extra-vars", option),
+    };
+    let mut vars = IndexMap::default();
+    let trimmed = option.trim_start();
+    if !option.starts_with('@')
+        && !trimmed.starts_with('{')
+        && !trimmed.starts_with('[')
+        && option.contains('=')
+    {
+        for (name, node) in playbook::key_values(option, &source)? {
+            vars.insert(name, Binding::Source(node));
+        }
+        return Ok(vars);
+    }
+    for node in language::yaml::parse(&source)?.nodes {
+        let Some(pairs) = node.as_map() else {
+            return Err(Box::new(
+                Diagnostic::input(format!(
+                    "extra variables must be a dictionary, not {}",
+                    language::diagnostic::with_article(node.type_name())
+                ))
+                .at(node.place())
+                .hint("write `-e name=value`, `-e '{\"name\": value}'` or `-e @file.yaml`"),
+            ));
+        };
+        for (key, value) in pairs {
+            let name = key.as_str().ok_or_else(|| {
+                Diagnostic::input("a variable's name must be text").at(key.place())
+            })?;
+            vars.insert(name.to_string(), Binding::Source(value.clone()));
+        }
+    }
+    Ok(vars)
+}

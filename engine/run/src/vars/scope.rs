@@ -1,0 +1,500 @@
+//! The scope of one task on one host. Resolves variables by precedence level.
+
+use super::{
+    Context, ExpectedEffects, Fleet, HostMemory, PendingView, PlayInstance, RoleInstance,
+    TaskResults, UncertainVariables, facts, last, lock, magic, read,
+};
+use inventory::merge;
+use language::template::{Binding, Scope, Scopes};
+use language::yaml::Node;
+use playbook::search;
+use protocol::value::{Map, Value};
+use std::collections::HashSet;
+use std::ops::ControlFlow;
+use std::path::PathBuf;
+use std::sync::{Arc, Mutex};
+
+/// The variables that a task on a host can use. It is cheap to clone and to pass to templates.
+#[derive(Clone)]
+pub struct HostScope(Arc<Levels>);
+
+/// The sources of a scope's variables.
+#[derive(Clone)]
+pub struct Levels {
+    /// The variables of the whole run.
+    pub fleet: Arc<Fleet>,
+    /// The host, or `None` for values that are evaluated once per play.
+    pub host: Option<Arc<HostMemory>>,
+    /// The play, or `None` for `hostvars` of other hosts.
+    pub play: Option<Arc<PlayInstance>>,
+    /// The task's inherited context, if this is a task scope.
+    pub context: Option<Arc<Context>>,
+    /// Local variables, such as loop variables. Only extra variables override them.
+    pub locals: Arc<Map>,
+    /// The running task's results, for its conditions and `register` expressions.
+    pub results: Option<Arc<TaskResults>>,
+    /// The module of the task.
+    pub module: Option<Arc<str>>,
+    /// The pending effects of earlier steps, or `None` if they have all finished.
+    pub pending: Option<Arc<PendingView>>,
+    /// True if facts must not override the user's variables. This applies to everything that
+    /// controls where and as which user tasks run.
+    pub as_told: bool,
+    /// True if `no_log` hides the result of the task.
+    pub hidden: bool,
+    /// The secrets used by templates in this scope, so that they can be redacted from messages.
+    pub secrets: Arc<Mutex<HashSet<Value>>>,
+}
+
+impl std::ops::Deref for HostScope {
+    type Target = Levels;
+    fn deref(&self) -> &Levels {
+        &self.0
+    }
+}
+
+impl HostScope {
+    /// The scope without a play or a host.
+    pub fn of_run(fleet: &Arc<Fleet>) -> HostScope {
+        HostScope(Arc::new(Levels {
+            fleet: fleet.clone(),
+            host: None,
+            play: None,
+            context: None,
+            locals: Arc::default(),
+            results: None,
+            module: None,
+            pending: None,
+            as_told: false,
+            hidden: false,
+            secrets: Arc::default(),
+        }))
+    }
+
+    /// Returns a host's scope, as exposed by `hostvars[host]`.
+    pub fn of_host(fleet: &Arc<Fleet>, host: &str) -> HostScope {
+        HostScope::of_run(fleet).with(|levels| levels.host = Some(fleet.memory(host)))
+    }
+
+    fn with(mut self, change: impl FnOnce(&mut Levels)) -> HostScope {
+        change(Arc::make_mut(&mut self.0));
+        self
+    }
+
+    /// Adds a play.
+    #[must_use]
+    pub fn in_play(self, play: Arc<PlayInstance>) -> HostScope {
+        self.with(|levels| levels.play = Some(play))
+    }
+
+    /// Adds a task's inherited context.
+    #[must_use]
+    pub fn in_context(self, context: Arc<Context>) -> HostScope {
+        self.with(|levels| levels.context = Some(context))
+    }
+
+    /// Returns this scope for another host, without the task's context (its role, `vars` and
+    /// keywords).
+    #[must_use]
+    pub fn elsewhere(&self, host: &str) -> HostScope {
+        let host = Some(self.fleet.memory(host));
+        self.clone().with(|levels| (levels.host, levels.context) = (host, None))
+    }
+
+    /// Adds local variables.
+    #[must_use]
+    pub fn with_locals(&self, locals: Map) -> HostScope {
+        self.clone().with(|levels| Arc::make_mut(&mut levels.locals).extend(locals))
+    }
+
+    /// Exposes the running task's results, or hides them if `results` is `None`.
+    #[must_use]
+    pub fn with_results(&self, results: Option<Arc<TaskResults>>) -> HostScope {
+        if self.0.results.is_none() && results.is_none() {
+            self.clone()
+        } else {
+            self.clone().with(|levels| levels.results = results)
+        }
+    }
+
+    /// Sets the task's module, which determines the directories searched for files.
+    #[must_use]
+    pub fn for_module(self, module: &str) -> HostScope {
+        self.with(|levels| levels.module = Some(module.into()))
+    }
+
+    /// Returns the scope for values that control where and as which user tasks run. In it, facts do
+    /// not override the user's variables.
+    #[must_use]
+    pub fn as_told(&self) -> HostScope {
+        if self.0.as_told {
+            self.clone()
+        } else {
+            self.clone().with(|levels| levels.as_told = true)
+        }
+    }
+
+    /// Sets whether `no_log` applies.
+    #[must_use]
+    pub fn hiding(&self, hidden: bool) -> HostScope {
+        if self.0.hidden == hidden {
+            self.clone()
+        } else {
+            self.clone().with(|levels| levels.hidden = hidden)
+        }
+    }
+
+    /// Sets the pending effects of earlier steps.
+    #[must_use]
+    pub fn with_pending(self, pending: Option<Arc<PendingView>>) -> HostScope {
+        self.with(|levels| levels.pending = pending)
+    }
+
+    /// Adds one more unfinished step.
+    #[must_use]
+    pub fn behind_step(self, effects: Arc<ExpectedEffects>) -> HostScope {
+        let pending =
+            Some(Arc::new(PendingView::behind_one_more(self.pending.as_deref(), effects)));
+        self.with_pending(pending)
+    }
+
+    /// Returns the scope in the form that templates accept.
+    pub fn shared(&self) -> Arc<dyn Scope> {
+        self.0.clone()
+    }
+}
+
+impl Levels {
+    /// The host's name.
+    pub fn host_name(&self) -> Option<&str> {
+        self.host.as_ref().map(|host| &*host.name)
+    }
+
+    /// Returns the task's role and its parent roles.
+    fn roles(&self) -> impl Iterator<Item = &Arc<RoleInstance>> {
+        std::iter::successors(self.context.as_ref().and_then(|c| c.role.as_ref()), |role| {
+            role.parent.as_ref()
+        })
+    }
+
+    /// Calls `take` for the task's role and its parents, then for the play's roles, last first,
+    /// until it breaks.
+    fn each_role(&self, take: &mut dyn FnMut(&RoleInstance) -> ControlFlow<()>) -> ControlFlow<()> {
+        self.roles().try_for_each(|role| take(role))?;
+        self.play
+            .iter()
+            .try_for_each(|play| read(&play.roles).iter().rev().try_for_each(|role| take(role)))
+    }
+
+    /// Passes to `take` the value from each level that defines `name`, highest precedence first,
+    /// until it breaks.
+    fn levels(&self, name: &str, take: &mut Take<'_>) -> ControlFlow<()> {
+        self.set_for_task(name, take)?;
+        self.hidden_by(name, UncertainVariables::may_be_set, take, |take| {
+            self.below_set(name, take)
+        })?;
+        self.below_set(name, take)
+    }
+
+    /// Passes to `take` the values of `name` in the precedence levels below `register` and
+    /// `set_fact`, highest first.
+    fn below_set(&self, name: &str, take: &mut Take<'_>) -> ControlFlow<()> {
+        let below = |take: &mut Take<'_>| {
+            self.included(name, take)?;
+            self.set_by_play(name, take)?;
+            self.visit_host_and_defaults(name, take)
+        };
+        self.hidden_by(name, UncertainVariables::may_be_included, take, below)?;
+        below(take)
+    }
+
+    /// In a plan, passes an unknown value to `take` if the levels `below` define `name` and a task
+    /// that may run would override it. `whence` looks up such a task.
+    fn hidden_by(
+        &self,
+        name: &str,
+        whence: for<'a> fn(&'a UncertainVariables, &str) -> Option<&'a String>,
+        take: &mut Take<'_>,
+        below: impl FnOnce(&mut Take<'_>) -> ControlFlow<()>,
+    ) -> ControlFlow<()> {
+        let whence = self.host.as_ref().and_then(|host| whence(&read(&host.open), name).cloned());
+        match whence.filter(|_| first(below).is_some()) {
+            Some(whence) => take(Binding::Value(Value::unknown(format!("{name}, {whence}")))),
+            None => ControlFlow::Continue(()),
+        }
+    }
+
+    /// Returns the value of `name` from the precedence levels above facts.
+    pub(super) fn set(&self, name: &str) -> Option<Binding> {
+        first(|take| {
+            self.set_for_task(name, take)?;
+            self.included(name, take)?;
+            self.set_by_play(name, take)
+        })
+    }
+
+    /// Passes to `take` the values of `name` in precedence levels 22 to 19: extra variables, loop
+    /// variables, include and role parameters, `set_fact` and `register`.
+    fn set_for_task(&self, name: &str, take: &mut Take<'_>) -> ControlFlow<()> {
+        if let Some(found) = self.fleet.extra.get(name) {
+            take(found.clone())?;
+        }
+        if let Some(value) = self.locals.get(name) {
+            take(Binding::Value(value.clone()))?;
+        }
+        if let Some(found) = self.results.as_ref().and_then(|results| results.binding(name)) {
+            take(found)?;
+        }
+        if let Some(context) = &self.context {
+            if let Some(value) = context.locals.get(name) {
+                take(Binding::Value(value.clone()))?;
+            }
+            each(context.params.iter().rev().map(AsRef::as_ref), name, take)?;
+        }
+        for role in self.roles() {
+            each([&role.params], name, take)?;
+        }
+        if let Some(host) = &self.host {
+            if let Some(to_come) = self.pending.as_ref().and_then(|pending| pending.variable(name))
+            {
+                take(to_come)?;
+            }
+            if let Some(value) = read(&host.set).get(name) {
+                take(Binding::Value(value.clone()))?;
+            }
+        }
+        ControlFlow::Continue(())
+    }
+
+    /// Passes to `take` the values of `name` in precedence levels 18 to 15: `include_vars`, then
+    /// the `vars` of tasks, blocks and roles.
+    fn included(&self, name: &str, take: &mut Take<'_>) -> ControlFlow<()> {
+        if let Some(host) = &self.host
+            && let Some(node) = read(&host.included).get(name)
+        {
+            take(Binding::Source(node.clone()))?;
+        }
+        if let Some(context) = &self.context {
+            each(context.vars.iter().rev().map(AsRef::as_ref), name, take)?;
+        }
+        let mut own = true;
+        self.each_role(&mut |role| {
+            found(role.vars.get(name), take)?;
+            match std::mem::take(&mut own) {
+                true => read(&role.dependencies)
+                    .iter()
+                    .rev()
+                    .try_for_each(|role| found(role.vars.get(name), take)),
+                false => ControlFlow::Continue(()),
+            }
+        })
+    }
+
+    /// Passes to `take` the values of `name` in precedence levels 14 to 12: the play's
+    /// `vars_files`, `vars_prompt` and `vars`.
+    fn set_by_play(&self, name: &str, take: &mut Take<'_>) -> ControlFlow<()> {
+        let Some(play) = &self.play else { return ControlFlow::Continue(()) };
+        let files = read(&play.files);
+        let own = self.host_name().and_then(|host| files.get(host));
+        each(own.into_iter().chain(files.get("")), name, take)?;
+        if let Some(value) = play.prompted.get(name) {
+            take(Binding::Value(value.clone()))?;
+        }
+        each([&play.vars], name, take)
+    }
+
+    /// Passes to `take` the values of `name` in precedence levels 11 to 2: facts, inventory, role
+    /// defaults. With `as_told`, facts come last.
+    fn visit_host_and_defaults(&self, name: &str, take: &mut Take<'_>) -> ControlFlow<()> {
+        if !self.as_told {
+            self.visit_facts(name, take)?;
+        }
+        if let Some(host) = &self.host {
+            for var in self.fleet.layers(host).iter().rev().filter_map(|layer| layer.get(name)) {
+                take(var.binding())?;
+            }
+        }
+        self.each_role(&mut |role| found(role.defaults.get(name), take))?;
+        if self.as_told { self.visit_facts(name, take) } else { ControlFlow::Continue(()) }
+    }
+
+    /// Passes to `take` the host's fact of this name (precedence level 11), after an unknown value
+    /// if a pending step may report it.
+    fn visit_facts(&self, name: &str, take: &mut Take<'_>) -> ControlFlow<()> {
+        let Some(host) = &self.host else { return ControlFlow::Continue(()) };
+        if let Some(to_come) = self.pending.as_ref().and_then(|pending| pending.fact(name)) {
+            take(to_come)?;
+        }
+        let fact = if self.fleet.options.hides_facts { None } else { host.fact(name) };
+        fact.map_or(ControlFlow::Continue(()), |value| take(Binding::Value(value)))
+    }
+
+    /// Returns the value of `name` from the highest level that defines it, or the merged
+    /// dictionaries.
+    pub(super) fn leveled(&self, name: &str) -> Option<Binding> {
+        if !self.fleet.options.merge {
+            return first(|take| self.levels(name, take));
+        }
+        let mut found: Vec<Binding> = Vec::new();
+        let _ = self.levels(name, &mut |binding| {
+            let last = merge::ends(&binding);
+            if !last || found.is_empty() {
+                found.push(binding);
+            }
+            if last { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
+        });
+        let mut strongest_last = found.into_iter().rev();
+        let weakest = strongest_last.next()?;
+        Some(strongest_last.fold(weakest, |weak, strong| merge::bindings(&weak, strong)))
+    }
+}
+
+/// Receives the value from one level, and breaks to stop the search.
+type Take<'a> = dyn FnMut(Binding) -> ControlFlow<()> + 'a;
+
+/// Returns the first value that a search finds.
+fn first(search: impl FnOnce(&mut Take<'_>) -> ControlFlow<()>) -> Option<Binding> {
+    let mut found = None;
+    let _ = search(&mut |binding| {
+        found = Some(binding);
+        ControlFlow::Break(())
+    });
+    found
+}
+
+/// Passes to `take` the value of `name` in each of the variable lists that defines it.
+fn each<'a>(
+    vars: impl IntoIterator<Item = &'a playbook::Vars>,
+    name: &str,
+    take: &mut Take<'_>,
+) -> ControlFlow<()> {
+    vars.into_iter().try_for_each(|vars| found(last(vars, name), take))
+}
+
+/// Passes `node` to `take` if it is `Some`, else continues the search.
+fn found(node: Option<&Node>, take: &mut Take<'_>) -> ControlFlow<()> {
+    node.map_or(ControlFlow::Continue(()), |node| take(Binding::Source(node.clone())))
+}
+
+impl Scope for Levels {
+    fn lookup(&self, name: &str) -> Option<Binding> {
+        if let Some(prediction) = &self.fleet.prediction {
+            prediction.note_read(name);
+        }
+        let set = magic::lookup(self, name).or_else(|| self.leveled(name));
+        set.or_else(|| magic::otherwise_named(self, name)).or_else(|| magic::way(self, name))
+    }
+
+    fn names(&self) -> Vec<String> {
+        self.is_over();
+        let mut names: Vec<String> = magic::NAMES.iter().map(|n| n.to_string()).collect();
+        names.extend(self.fleet.extra.keys().cloned());
+        names.extend(self.locals.keys().map(Value::to_string));
+        let mut vars = |vars: &playbook::Vars| names.extend(vars.iter().map(|(k, _)| k.clone()));
+        if let Some(context) = &self.context {
+            context.params.iter().chain(&context.vars).for_each(|v| vars(v));
+        }
+        let _ = self.each_role(&mut |role| {
+            [&role.params, &role.vars, &role.defaults].into_iter().for_each(&mut vars);
+            ControlFlow::Continue(())
+        });
+        if let Some(play) = &self.play {
+            vars(&play.vars);
+            read(&play.files).values().for_each(vars);
+            names.extend(play.prompted.keys().map(Value::to_string));
+        }
+        if let Some(host) = &self.host {
+            names.extend(read(&host.set).keys().map(Value::to_string));
+            names.extend(read(&host.included).keys().cloned());
+            if !self.fleet.options.hides_facts {
+                names.extend(
+                    host.by_name().keys().map(Value::to_string).filter(|name| facts::counts(name)),
+                );
+            }
+            names.extend(self.fleet.layers(host).iter().flat_map(|l| l.keys().cloned()));
+        }
+        names.sort();
+        names.dedup();
+        names
+    }
+
+    fn error(&self) -> Option<Box<language::diagnostic::Diagnostic>> {
+        self.fleet.require_variables(self.host_name()?).err()
+    }
+
+    fn is_secret(&self, name: &str) -> bool {
+        self.fleet.options.sensitive.iter().any(|secret| secret == name)
+            || self.host.as_ref().is_some_and(|host| read(&host.no_log_variables).contains(name))
+    }
+
+    fn is_written(&self, text: &str) -> bool {
+        self.fleet.is_written(text, self.host.as_deref())
+    }
+
+    fn hear(&self, secret: &Value) {
+        lock(&self.secrets).insert(secret.clone());
+    }
+
+    fn open(&self, name: &str) -> Option<String> {
+        read(&self.host.as_ref()?.open).whence(name).cloned()
+    }
+
+    fn age(&self, name: &str) -> Option<u64> {
+        // A cached rendering would hide from the plan that the variable was read.
+        let is_tracked = self
+            .fleet
+            .prediction
+            .as_ref()
+            .is_some_and(|prediction| prediction.is_dependent_variable(name));
+        (!is_tracked).then(|| self.fleet.age(name))
+    }
+
+    fn is_prediction(&self) -> bool {
+        self.fleet.prediction.is_some()
+    }
+
+    fn may_cache(&self) -> bool {
+        self.fleet.caches_templates
+    }
+
+    fn may_execute(&self) -> bool {
+        self.fleet.executed_lookups.fetch_add(1, std::sync::atomic::Ordering::SeqCst);
+        !self.is_prediction() || !super::prediction::must_not_execute()
+    }
+
+    fn is_over(&self) -> bool {
+        self.pending.as_ref().is_none_or(|pending| pending.require_settled())
+    }
+
+    fn module(&self) -> Option<&str> {
+        self.module.as_deref()
+    }
+
+    fn search_path(&self, kind: &str) -> Vec<PathBuf> {
+        if let Some(pending) = &self.pending {
+            pending.read_controller_files();
+        }
+        let roles: Vec<_> = self.roles().collect();
+        let dirs = self.context.as_ref().map(|c| c.dirs.as_slice()).unwrap_or_default();
+        search::folders(
+            kind,
+            roles.iter().map(|r| r.role.path.as_path()),
+            dirs,
+            self.play.as_ref().map(|p| p.dir.as_path()),
+        )
+    }
+}
+
+/// The `hostvars` variable.
+pub(super) struct AllHosts(pub(super) Arc<Fleet>);
+
+impl Scopes for AllHosts {
+    fn scope(&self, name: &str) -> Option<Arc<dyn Scope>> {
+        let known = read(&self.0.inventory).hosts.contains_key(name)
+            || matches!(name, "localhost" | "127.0.0.1" | "::1");
+        known.then(|| HostScope::of_host(&self.0, name).shared())
+    }
+    fn names(&self) -> Vec<String> {
+        read(&self.0.inventory).hosts.keys().cloned().collect()
+    }
+}

@@ -1,9 +1,0 @@
-//! Uploads and starts agents on hosts.
-
-mod agent_log;
-pub(super) mod bootstrap;
-mod digest_cache;
-pub(crate) mod escalation;
-pub(super) mod executable;
-mod machine;
-pub(super) mod program;

@@ -1,0 +1,46 @@
+//! Escapes text for safe display in each report format.
+
+pub use language::printable::markup::html;
+pub use language::printable::markup::markdown;
+pub use language::printable::markup::xml;
+use language::printable::{is_hidden, write_sign};
+pub use language::printable::{json, line, lines, original, value};
+use std::borrow::Cow;
+
+/// Replaces control and invisible characters with visible escapes, as the last step before writing
+/// to a terminal or a human-readable file. With `colours`, this program's own colour codes are
+/// kept.
+pub(super) fn screened(text: &str, colours: bool) -> Cow<'_, str> {
+    if text.bytes().all(|b| matches!(b, b' '..=b'~' | b'\n' | b'\t')) {
+        return Cow::Borrowed(text);
+    }
+    let mut out = String::with_capacity(text.len() + 16);
+    let (mut rest, mut before) = (text, None);
+    while let Some(c) = rest.chars().next() {
+        let own = if colours && c == '\u{1b}' { super::paint::own(rest) } else { 0 };
+        let sign = own == 0 && is_hidden(before, c);
+        match own {
+            0 if sign => write_sign(&mut out, c),
+            0 => out.push(c),
+            own => out.push_str(&rest[..own]),
+        }
+        (before, rest) = (Some(c).filter(|_| !sign), &rest[own.max(c.len_utf8())..]);
+    }
+    Cow::Owned(out)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_own_colours_pass() {
+        let paint = crate::paint::Paint { colour: true };
+        let text = format!("{}\u{1b}[8mhidden\u{1b}]0;title\u{7}", paint.red("x"));
+        assert_eq!(
+            screened(&text, true),
+            format!("{}\\u{{1b}}[8mhidden\\u{{1b}}]0;title\\u{{7}}", paint.red("x"))
+        );
+        assert!(!screened(&text, false).contains('\u{1b}'));
+    }
+}

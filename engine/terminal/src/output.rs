@@ -1,0 +1,87 @@
+//! The only path to stdout and stderr. Text is escaped by [`super::legible`], and a write error
+//! never aborts the current operation. Callers that print a result check [`lost`] at the end.
+
+use super::legible::{json, screened};
+use super::paint::Paint;
+use std::io::{ErrorKind, IsTerminal, Write};
+use std::os::fd::BorrowedFd;
+use std::sync::OnceLock;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+/// The first error in writing to stdout.
+static STDOUT_ERROR: OnceLock<String> = OnceLock::new();
+
+/// Whether stdout was closed at startup. Rust reopens it as `/dev/null` before `main`, which would
+/// silently discard all output.
+static STDOUT_WAS_CLOSED: AtomicBool = AtomicBool::new(false);
+
+extern "C" fn look() {
+    // SAFETY: the descriptor is only queried with `fcntl`; it is never read, written or closed.
+    let stdout = unsafe { BorrowedFd::borrow_raw(1) };
+    STDOUT_WAS_CLOSED.store(rustix::io::fcntl_getfd(stdout).is_err(), Ordering::Relaxed);
+}
+
+// SAFETY: functions in this section run once before `main`, after the C library is initialised, and
+// `look` only makes a system call.
+#[cfg_attr(target_os = "linux", unsafe(link_section = ".init_array"))]
+#[cfg_attr(target_os = "macos", unsafe(link_section = "__DATA,__mod_init_func"))]
+#[used]
+static CHECK_STDOUT_AT_STARTUP: extern "C" fn() = look;
+
+/// Prints part of a result to stdout.
+pub fn print(text: &str) {
+    print_painted(text, Paint::stdout().colour);
+}
+
+/// Prints a result as JSON, using JSON escapes to keep it safe for terminals.
+pub fn print_json(value: &impl serde::Serialize) {
+    // Callers pass plain data with string keys, which always serialises.
+    let text = serde_json::to_string_pretty(value).unwrap_or_default();
+    print(&format!("{}\n", json(&text)));
+}
+
+/// Prints a result as YAML. It is only escaped on a terminal, since plain YAML scalars have no
+/// escapes.
+pub fn print_yaml(text: &str) {
+    if std::io::stdout().is_terminal() { print(text) } else { print_bytes(text.as_bytes()) }
+}
+
+/// Prints text to stdout with control characters escaped. With `colours`, this program's colour
+/// codes are kept, even without a terminal.
+pub fn print_painted(text: &str, colours: bool) {
+    print_bytes(screened(text, colours).as_bytes());
+}
+
+/// Prints bytes unchanged, for external content such as a decrypted file.
+pub fn print_bytes(bytes: &[u8]) {
+    let mut out = std::io::stdout().lock();
+    let written = match STDOUT_WAS_CLOSED.load(Ordering::Relaxed) {
+        true => Err(rustix::io::Errno::BADF.into()),
+        false => out.write_all(bytes).and_then(|()| out.flush()),
+    };
+    // A closed pipe, as with `| head`, is not an error.
+    if let Err(error) = written
+        && error.kind() != ErrorKind::BrokenPipe
+    {
+        STDOUT_ERROR.get_or_init(|| error.to_string());
+    }
+}
+
+/// Prints text to stderr with control characters escaped, ignoring write errors.
+pub fn tell(text: &str) {
+    tell_painted(text, Paint::stderr().colour);
+}
+
+/// Prints text to stderr with control characters escaped. With `colours`, this program's colour
+/// codes are kept, even without a terminal.
+pub fn tell_painted(text: &str, colours: bool) {
+    let text = screened(text, colours);
+    let mut err = std::io::stderr().lock();
+    // There is nowhere left to report this error.
+    let _ = err.write_all(text.as_bytes()).and_then(|()| err.flush());
+}
+
+/// Returns the first error in writing to stdout, if there was one. A broken pipe does not count.
+pub fn lost() -> Option<&'static str> {
+    STDOUT_ERROR.get().map(String::as_str)
+}

@@ -1,0 +1,156 @@
+//! Prompts on the user's terminal, even if output is redirected.
+
+use super::legible::screened;
+use indicatif::TermLike;
+use language::locks::lock;
+use rustix::termios::tcgetwinsize;
+use std::fmt::Write as _;
+use std::fs::File;
+use std::io::{BufRead, BufReader, IsTerminal, Result, Write};
+use std::sync::Mutex;
+
+/// An interactive terminal.
+pub struct Terminal(File);
+
+impl Terminal {
+    /// Opens the user's terminal for reading and writing. Returns `None` if none of stdin, stdout
+    /// and stderr is a terminal, as in scripts, even those started by hand.
+    pub fn open() -> Option<Terminal> {
+        let streams = [
+            std::io::stdin().is_terminal(),
+            std::io::stdout().is_terminal(),
+            std::io::stderr().is_terminal(),
+        ];
+        // If the terminal is not the controlling terminal, it is only reachable through the
+        // standard streams.
+        let own = streams.contains(&true).then(|| "/dev/tty".to_owned());
+        let others = (0..3)
+            .filter(|number| streams[*number])
+            .map(|number| format!("/proc/self/fd/{number}"));
+        own.into_iter()
+            .chain(others)
+            .find_map(|path| File::options().read(true).write(true).open(path).ok())
+            .map(Terminal)
+    }
+
+    /// Writes text to the terminal, with control characters escaped.
+    pub(crate) fn say(&self, text: &str) -> Result<()> {
+        (&self.0).write_all(screened(text, true).as_bytes())
+    }
+
+    /// Prints a question and returns the line typed in answer, without its line end. Returns an
+    /// empty string at the end of input.
+    pub fn ask(&self, question: &str) -> Result<String> {
+        self.say(question)?;
+        let mut line = String::new();
+        if BufReader::new(&self.0).read_line(&mut line)? == 0 {
+            // End of input does not echo a newline, so end the prompt's line here.
+            self.say("\n")?;
+        }
+        Ok(line.trim_end_matches(['\r', '\n']).to_owned())
+    }
+}
+
+/// Draws progress on stderr, whose terminal may be closed at any time. indicatif's own draw target
+/// would abort the program in that case.
+#[derive(Debug, Default)]
+pub struct Screen(Mutex<String>);
+
+impl Screen {
+    /// Appends formatted text to the buffer that `flush` writes to stderr.
+    fn put(&self, text: std::fmt::Arguments<'_>) -> Result<()> {
+        // Writing to a `String` cannot fail.
+        let _ = lock(&self.0).write_fmt(text);
+        Ok(())
+    }
+
+    /// Buffers a cursor movement by `by` lines or columns, in the direction of ECMA-48's `letter`.
+    fn move_cursor(&self, by: usize, letter: char) -> Result<()> {
+        if by > 0 { self.put(format_args!("\u{1b}[{by}{letter}")) } else { Ok(()) }
+    }
+}
+
+impl TermLike for Screen {
+    fn width(&self) -> u16 {
+        tcgetwinsize(std::io::stderr())
+            .ok()
+            .map(|size| size.ws_col)
+            .filter(|width| *width > 0)
+            .unwrap_or(80)
+    }
+
+    fn height(&self) -> u16 {
+        tcgetwinsize(std::io::stderr())
+            .ok()
+            .map(|size| size.ws_row)
+            .filter(|height| *height > 0)
+            .unwrap_or(24)
+    }
+
+    fn move_cursor_up(&self, by: usize) -> Result<()> {
+        self.move_cursor(by, 'A')
+    }
+
+    fn move_cursor_down(&self, by: usize) -> Result<()> {
+        self.move_cursor(by, 'B')
+    }
+
+    fn move_cursor_right(&self, by: usize) -> Result<()> {
+        self.move_cursor(by, 'C')
+    }
+
+    fn move_cursor_left(&self, by: usize) -> Result<()> {
+        self.move_cursor(by, 'D')
+    }
+
+    fn write_line(&self, text: &str) -> Result<()> {
+        self.put(format_args!("{text}\n"))
+    }
+
+    fn write_str(&self, text: &str) -> Result<()> {
+        self.put(format_args!("{text}"))
+    }
+
+    fn clear_line(&self) -> Result<()> {
+        self.put(format_args!("\r\u{1b}[2K"))
+    }
+
+    fn flush(&self) -> Result<()> {
+        let drawn = std::mem::take(&mut *lock(&self.0));
+        let mut err = std::io::stderr().lock();
+        let _ = err.write_all(drawn.as_bytes()).and_then(|()| err.flush());
+        Ok(())
+    }
+}
+
+/// Shows a prompt on the terminal, or on stderr if there is no terminal.
+pub fn prompt(text: &str) {
+    if Terminal::open().is_none_or(|terminal| terminal.say(text).is_err()) {
+        super::output::tell(text);
+    }
+}
+
+/// Reads one line from stdin, and returns it without its line ending. On a terminal it shows the
+/// prompt first, and turns echo off if `hidden`.
+pub fn read_line(text: &str, hidden: bool) -> std::io::Result<String> {
+    use rustix::termios::{LocalModes, OptionalActions, tcgetattr, tcsetattr};
+    let stdin = std::io::stdin();
+    let shown = tcgetattr(&stdin).ok();
+    if let Some(shown) = &shown {
+        let mut quiet = shown.clone();
+        if hidden {
+            quiet.local_modes.remove(LocalModes::ECHO);
+        }
+        tcsetattr(&stdin, OptionalActions::Now, &quiet)?;
+        prompt(text);
+    }
+    let mut line = String::new();
+    let read = stdin.read_line(&mut line);
+    if let Some(shown) = &shown {
+        tcsetattr(&stdin, OptionalActions::Now, shown)?;
+        if hidden {
+            prompt("\n");
+        }
+    }
+    read.map(|_| line.trim_end_matches(['\r', '\n']).to_owned())
+}

@@ -1,0 +1,284 @@
+//! The keys that controllers and workers use to authenticate each other, regardless of who runs the
+//! bus.
+
+use data_encoding::BASE64;
+use language::diagnostic::{Diagnostic, Kind, Result};
+use language::source::Source;
+use std::fmt::Write as _;
+use std::io::Write as _;
+use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt, PermissionsExt};
+use std::path::{Path, PathBuf};
+
+/// The Noise IK handshake, in which both sides have the other's public key in advance.
+pub(super) const NOISE: &str = "Noise_IK_25519_ChaChaPoly_BLAKE2s";
+
+/// The key pair that identifies a machine.
+#[derive(Clone)]
+pub(super) struct KeyPair {
+    pub(super) private: Vec<u8>,
+    pub(super) public: Vec<u8>,
+}
+
+/// A trusted machine: one `NAME KEY` line of the `workers` or `controllers` file.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct KeyLine {
+    /// The machine's name on the bus.
+    pub name: String,
+    /// The machine's public key.
+    pub key: Vec<u8>,
+}
+
+impl KeyLine {
+    /// Returns the public key in base64.
+    pub fn key_text(&self) -> String {
+        BASE64.encode(&self.key)
+    }
+}
+
+/// The directory with this machine's key and the keys that it trusts.
+#[derive(Debug, Clone)]
+pub struct BusFolder(PathBuf);
+
+impl BusFolder {
+    /// Uses the given directory, or `~/.config/engine/bus` by default.
+    pub fn new(given: Option<PathBuf>) -> BusFolder {
+        let own = || {
+            let variable =
+                |name| std::env::var_os(name).filter(|value| !value.is_empty()).map(PathBuf::from);
+            variable("XDG_CONFIG_HOME")
+                .or_else(|| variable("HOME").map(|home| home.join(".config")))
+                .unwrap_or_default()
+                .join("engine/bus")
+        };
+        BusFolder(given.unwrap_or_else(own))
+    }
+
+    /// Returns the directory's path.
+    pub fn path(&self) -> &Path {
+        &self.0
+    }
+
+    /// Returns the path of a file in the directory.
+    pub fn file(&self, name: &str) -> PathBuf {
+        self.0.join(name)
+    }
+
+    /// Returns this machine's public key, generating a key pair if there is none.
+    ///
+    /// # Errors
+    /// The directory cannot be written, or the existing key is corrupt.
+    pub fn public_key(&self) -> Result<String> {
+        let path = self.file("key");
+        if !path.exists() {
+            self.make_key(&path)?;
+        }
+        Ok(BASE64.encode(&self.key()?.public))
+    }
+
+    fn make_key(&self, path: &Path) -> Result<()> {
+        let params = NOISE.parse().map_err(|e| invalid_key_error(path, format!("{e}")))?;
+        let pair = snow::Builder::new(params)
+            .generate_keypair()
+            .map_err(|e| invalid_key_error(path, e.to_string()))?;
+        let mut text =
+            "# Who has this file is this machine, for everybody on the bus who trusts it.\n"
+                .to_owned();
+        for (name, key) in [("private", &pair.private), ("public", &pair.public)] {
+            // Writing to a `String` cannot fail.
+            let _ = writeln!(text, "{name} {}", BASE64.encode(key));
+        }
+        let write = || {
+            std::fs::DirBuilder::new().recursive(true).mode(0o700).create(&self.0)?;
+            std::fs::OpenOptions::new()
+                .create_new(true)
+                .write(true)
+                .mode(0o600)
+                .open(path)?
+                .write_all(text.as_bytes())
+        };
+        write().map_err(|e: std::io::Error| {
+            Box::new(
+                Diagnostic::new(Kind::System, format!("cannot write {}", path.display()))
+                    .note(e.to_string()),
+            )
+        })
+    }
+
+    /// Reads this machine's key pair. Fails if the file is missing, damaged or accessible to other
+    /// users.
+    pub(super) fn key(&self) -> Result<KeyPair> {
+        let path = self.file("key");
+        if !path.exists() {
+            let error = Diagnostic::input(format!(
+                "this machine has no key for the bus: {} is missing",
+                path.display()
+            ));
+            return Err(Box::new(
+                error.hint("`engine bus key` makes one, and says who has to know it"),
+            ));
+        }
+        let others = std::fs::metadata(&path)
+            .map(|found| found.permissions().mode() & 0o077)
+            .unwrap_or_default();
+        if others != 0 {
+            let error = Diagnostic::input(format!(
+                "others may read this machine's private key, {}",
+                path.display()
+            ));
+            return Err(Box::new(error.hint(format!(
+                "`chmod 600 {}`; if somebody did, make a new one",
+                path.display()
+            ))));
+        }
+        let source = Source::read(&path)?;
+        let lines = lines(&source, "a word and a key")?;
+        let find = |name: &str| {
+            let found = lines.iter().find(|line| line.name == name).map(|line| line.key.clone());
+            found.ok_or_else(|| invalid_key_error(&path, format!("it has no line `{name}`")))
+        };
+        Ok(KeyPair { private: find("private")?, public: find("public")? })
+    }
+
+    /// The workers that a controller trusts.
+    pub(super) fn workers(&self) -> Result<Vec<KeyLine>> {
+        self.trusted("workers", "`engine bus key` on a worker prints its line")
+    }
+
+    /// The controllers that a worker trusts.
+    pub(super) fn controllers(&self) -> Result<Vec<KeyLine>> {
+        self.trusted("controllers", "`engine bus key` on a controller prints its line")
+    }
+
+    /// Returns the controllers that may take over this controller's runs, and vice versa.
+    pub(super) fn peers(&self) -> Result<Vec<KeyLine>> {
+        let path = self.file("peers");
+        if path.exists() {
+            lines(&Source::read(&path)?, "a name and a key")
+        } else {
+            Ok(Vec::new())
+        }
+    }
+
+    /// Reads the trusted keys from the file `name` in the directory. Fails with `hint` if there are
+    /// none.
+    fn trusted(&self, name: &str, hint: &str) -> Result<Vec<KeyLine>> {
+        let path = self.file(name);
+        let known = if path.exists() {
+            lines(&Source::read(&path)?, "a name and a key")?
+        } else {
+            Vec::new()
+        };
+        if known.is_empty() {
+            let error = Diagnostic::input(format!(
+                "no {name} are trusted: {} has no line `NAME KEY`",
+                path.display()
+            ));
+            return Err(Box::new(error.hint(hint)));
+        }
+        Ok(known)
+    }
+}
+
+/// Returns the error for an invalid key file.
+fn invalid_key_error(path: &Path, why: String) -> Box<Diagnostic> {
+    Box::new(Diagnostic::input(format!("{} is no key for the bus", path.display())).note(why))
+}
+
+/// Parses a file's `NAME KEY` lines, ignoring blank lines and comments.
+fn lines(source: &Source, form: &str) -> Result<Vec<KeyLine>> {
+    let mut all = Vec::new();
+    for (number, line) in source.text().replace("\r\n", "\n").split(['\n', '\r']).enumerate() {
+        let line = line.split('#').next().unwrap_or_default();
+        let words: Vec<&str> = line.split_whitespace().collect();
+        let wrong = |why: &str| {
+            let shown = source.path().display();
+            Box::new(
+                Diagnostic::input(format!("line {} of {shown} is not {form}", number + 1))
+                    .note(why.to_owned()),
+            )
+        };
+        match words[..] {
+            [] => {}
+            [name, key] => {
+                let key = BASE64.decode(key.as_bytes()).ok().filter(|key| key.len() == 32);
+                let key =
+                    key.ok_or_else(|| wrong("a key is 44 characters long and ends with `=`"))?;
+                all.push(KeyLine { name: checked_name(name)?.to_owned(), key });
+            }
+            _ => return Err(wrong("there are not two words in it")),
+        }
+    }
+    Ok(all)
+}
+
+/// Returns `name` if it is valid on the bus, else an error. It becomes part of a NATS subject,
+/// where dots separate parts and `*` and `>` are wildcards.
+pub fn checked_name(name: &str) -> Result<&str> {
+    let fits = |c: char| c.is_ascii_alphanumeric() || "-_.:@".contains(c);
+    if name.is_empty() || name.len() > 255 || !name.chars().all(fits) {
+        let error =
+            Diagnostic::input(format!("`{}` cannot be a name on the bus", name.escape_debug()));
+        return Err(Box::new(error.hint("use letters, digits, and `-`, `_`, `.`, `:`, `@`")));
+    }
+    Ok(name)
+}
+
+/// Encodes a name as one token of a NATS subject, with its dots percent-encoded.
+pub(super) fn subject_part(name: &str) -> String {
+    // A dot would start a new token, which has separate permissions.
+    name.replace('.', "%2E")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_key_is_made_once_and_stays_private() {
+        let dir = tempfile::tempdir().unwrap();
+        let folder = BusFolder::new(Some(dir.path().join("bus")));
+        assert!(folder.key().is_err_and(|e| e.hints[0].contains("engine bus key")));
+        let public = folder.public_key().unwrap();
+        assert_eq!(
+            (folder.public_key().unwrap(), BASE64.encode(&folder.key().unwrap().public)),
+            (public.clone(), public)
+        );
+        std::fs::set_permissions(folder.file("key"), std::fs::Permissions::from_mode(0o644))
+            .unwrap();
+        assert!(folder.key().is_err_and(|e| e.summary.contains("others may read")));
+    }
+
+    #[test]
+    fn lists_are_read_as_people_save_them() {
+        let dir = tempfile::tempdir().unwrap();
+        let folder = BusFolder::new(Some(dir.path().to_owned()));
+        let key = BASE64.encode(&[7; 32]);
+        let text = format!("# ours\n\n  east-1 {key}  # by the door\nwest.example.org\t{key}\n");
+        let utf16: Vec<u8> = [0xff, 0xfe]
+            .into_iter()
+            .chain(text.encode_utf16().flat_map(u16::to_le_bytes))
+            .collect();
+        for bytes in [
+            text.clone().into_bytes(),
+            text.replace('\n', "\r\n").into_bytes(),
+            format!("\u{feff}{text}").into_bytes(),
+            utf16,
+        ] {
+            std::fs::write(folder.file("workers"), bytes).unwrap();
+            let names: Vec<String> =
+                folder.workers().unwrap().into_iter().map(|line| line.name).collect();
+            assert_eq!(names, ["east-1", "west.example.org"]);
+        }
+        for (wrong, told) in [
+            ("east", "two words"),
+            ("\r\n\r\neast", "line 3 of"),
+            ("east short", "44 characters"),
+            (&format!("ea*st {key}")[..], "cannot be a name"),
+        ] {
+            std::fs::write(folder.file("workers"), wrong).unwrap();
+            let error = folder.workers().unwrap_err();
+            assert!(format!("{} {:?}", error.summary, error.notes).contains(told), "{error:?}");
+        }
+        assert!(folder.controllers().is_err());
+    }
+}

@@ -1,0 +1,370 @@
+//! A controller's tunnel to a worker, and the remote commands started over it.
+
+use super::keys::{KeyLine, KeyPair, NOISE, subject_part};
+use super::messages::{
+    FromWorker, Hello, PROTOCOL, Stream, ToWorker, Trouble, Welcome, decode, encode,
+};
+use super::pieces::Sent;
+use super::streams::{Input, ROOM};
+use super::tunnel::Tunnel;
+use crate::ssh::NO_CHANNEL;
+use crate::{Channel, Connection, StartError, lost};
+use async_nats::Client;
+use futures::StreamExt;
+use language::diagnostic::{Diagnostic, Kind, Result};
+use ring::rand::{SecureRandom, SystemRandom};
+use std::collections::HashMap;
+use std::sync::atomic::{AtomicU32, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::time::Duration;
+use tokio::io::{AsyncWriteExt, DuplexStream};
+use tokio::sync::{Semaphore, mpsc, oneshot};
+
+/// The timeout for a worker to log in to a host.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(180);
+/// The timeout for a worker's handshake reply.
+const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
+/// Flow-control credit is returned after this many bytes have been consumed.
+const CREDIT_BATCH_BYTES: usize = ROOM / 8;
+
+/// A tunnel to a worker.
+pub(super) struct Link {
+    worker: String,
+    tunnel: Arc<Tunnel>,
+    numbers: AtomicU32,
+    /// The callers waiting for the result of a `Connect` or `Start` request.
+    answers: Mutex<HashMap<u32, oneshot::Sender<Option<Trouble>>>>,
+    channels: Mutex<HashMap<u32, Running>>,
+    sent: tokio::sync::Mutex<Sent>,
+}
+
+/// A command that is running on a host.
+struct Running {
+    output: mpsc::UnboundedSender<Vec<u8>>,
+    errors: mpsc::UnboundedSender<Vec<u8>>,
+    /// The flow-control window for the command's stdin.
+    room: Arc<Semaphore>,
+    ending: Option<oneshot::Sender<i32>>,
+}
+
+/// A connection to a host through a worker.
+#[derive(Clone)]
+pub struct Route {
+    link: Arc<Link>,
+    number: u32,
+}
+
+impl std::fmt::Debug for Route {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "Route({} over {})", self.number, self.link.worker)
+    }
+}
+
+impl Link {
+    /// Opens a tunnel to a worker by a Noise handshake, which proves that the worker holds the
+    /// trusted key.
+    pub(super) async fn begin(
+        client: &Client,
+        own: &KeyPair,
+        worker: &KeyLine,
+    ) -> Result<Arc<Link>> {
+        let name = &worker.name;
+        let unreachable = |why: String| {
+            Box::new(
+                Diagnostic::new(Kind::Unreachable, format!("worker `{name}` cannot be used"))
+                    .note(why),
+            )
+        };
+        let system = |why: &dyn std::fmt::Display| unreachable(why.to_string());
+        let mut random = [0; 16];
+        SystemRandom::new()
+            .fill(&mut random)
+            .map_err(|_| unreachable("this machine has no random numbers".into()))?;
+        let id = data_encoding::HEXLOWER.encode(&random);
+        let builder = snow::Builder::new(NOISE.parse().map_err(|e: snow::Error| system(&e))?);
+        let keyed = builder
+            .local_private_key(&own.private)
+            .and_then(|b| b.remote_public_key(&worker.key))
+            .and_then(|b| b.prologue(id.as_bytes()));
+        let mut handshake =
+            keyed.and_then(snow::Builder::build_initiator).map_err(|e| system(&e))?;
+        let mut noise = vec![0; 1024];
+        let length = handshake.write_message(&[], &mut noise).map_err(|e| system(&e))?;
+        noise.truncate(length);
+        // Subscribe before the handshake, so that no message is missed.
+        let inbox =
+            client.subscribe(format!("engine.tunnel.{id}.out")).await.map_err(|e| system(&e))?;
+        let hello = encode(&Hello { id: id.clone(), protocol: PROTOCOL, noise }).into();
+        let greeting = client.request(format!("engine.worker.{}", subject_part(name)), hello);
+        let answer = tokio::time::timeout(HANDSHAKE_TIMEOUT, greeting).await;
+        let answer = answer
+            .map_err(|_| unreachable("it does not answer".into()))?
+            .map_err(|e| system(&e))?;
+        match decode(&answer.payload) {
+            Some(Welcome::Accepted(noise)) => {
+                let mut nothing = vec![0; noise.len()];
+                let proven = handshake.read_message(&noise, &mut nothing);
+                proven.map_err(|_| {
+                    unreachable(
+                        "who answers in its name does not have the key that is trusted".into(),
+                    )
+                })?;
+            }
+            Some(Welcome::Refused(why)) => return Err(unreachable(why)),
+            None => return Err(unreachable("it speaks another protocol".into())),
+        }
+        let [to, from] = ["in", "out"].map(|end| format!("engine.tunnel.{id}.{end}"));
+        let (tunnel, messages) =
+            Tunnel::begin(client.clone(), handshake, inbox, to, from).map_err(|e| system(&e))?;
+        let link = Arc::new(Link {
+            worker: name.clone(),
+            tunnel,
+            numbers: AtomicU32::new(0),
+            answers: Mutex::default(),
+            channels: Mutex::default(),
+            sent: tokio::sync::Mutex::default(),
+        });
+        tracing::debug!(worker = name, "the tunnel is open");
+        tokio::spawn(Link::listen(Arc::downgrade(&link), messages));
+        Ok(link)
+    }
+
+    pub(super) fn alive(&self) -> bool {
+        !self.tunnel.is_over()
+    }
+
+    /// Makes the worker connect to a host.
+    pub(super) async fn connect(self: &Arc<Self>, connection: &Connection) -> Result<Route> {
+        let route = self.number();
+        tracing::debug!(
+            worker = self.worker,
+            host = connection.host,
+            "connecting through a worker"
+        );
+        let message = ToWorker::Connect { route, connection: Box::new(connection.clone()) };
+        self.ask(&connection.host, route, message).await?;
+        Ok(Route { link: self.clone(), number: route })
+    }
+
+    /// Notifies the worker that the controller is done, so that it need not wait for a timeout.
+    pub(super) async fn leave(&self) {
+        self.tunnel.send(&encode(&ToWorker::Leave)).await;
+        self.tunnel.close();
+    }
+
+    /// Allocates the next number for a route or channel.
+    fn number(&self) -> u32 {
+        self.numbers.fetch_add(1, Ordering::Relaxed)
+    }
+
+    /// Sends a message to the worker. Returns false if the tunnel is closed.
+    async fn tell(&self, message: &ToWorker) -> bool {
+        self.tunnel.send(&encode(message)).await
+    }
+
+    /// Sends a request to the worker and waits for the answer with this `number`. Fails if the
+    /// worker reports an error, is gone or times out.
+    async fn ask(&self, host: &str, number: u32, message: ToWorker) -> Result<()> {
+        let gone = || Box::new(lost(host).note(format!("worker `{}` is gone", self.worker)));
+        let (reply, answer) = oneshot::channel();
+        lock(&self.answers).insert(number, reply);
+        if !self.tell(&message).await {
+            return Err(gone());
+        }
+        match tokio::time::timeout(REQUEST_TIMEOUT, answer).await {
+            Ok(Ok(None)) => Ok(()),
+            Ok(Ok(Some(trouble))) => Err(Box::new(trouble.told_by(&self.worker))),
+            Ok(Err(_)) => Err(gone()),
+            Err(_) => Err(Box::new(lost(host).note(format!(
+                "worker `{}` has not connected to it in {} s",
+                self.worker,
+                REQUEST_TIMEOUT.as_secs()
+            )))),
+        }
+    }
+
+    /// Dispatches the worker's messages until the tunnel closes.
+    async fn listen(link: Weak<Link>, mut messages: mpsc::UnboundedReceiver<Vec<u8>>) {
+        while let Some(message) = messages.recv().await {
+            let Some(link) = link.upgrade() else { return };
+            if let Some(message) = decode(&message) {
+                link.hear(message);
+            }
+        }
+        if let Some(link) = link.upgrade() {
+            // Dropping the senders wakes all waiting callers.
+            lock(&link.answers).clear();
+            lock(&link.channels).clear();
+        }
+    }
+
+    /// Routes a worker's message to the waiting request or the running program that it is for.
+    fn hear(&self, message: FromWorker) {
+        let mut channels = lock(&self.channels);
+        match message {
+            FromWorker::Answer { number, trouble } => {
+                if let Some(reply) = lock(&self.answers).remove(&number) {
+                    // The caller may have timed out.
+                    let _ = reply.send(trouble);
+                }
+            }
+            FromWorker::Output { channel, stream, data } => {
+                if let Some(running) = channels.get(&channel) {
+                    // The reader may have been dropped.
+                    let _ = running.stream(stream).send(data);
+                }
+            }
+            FromWorker::OutputEnd { channel, stream } => {
+                if let Some(running) = channels.get_mut(&channel) {
+                    // Dropping the old sender signals end of stream to the reader.
+                    let (closed, _) = mpsc::unbounded_channel();
+                    *if stream == Stream::Output {
+                        &mut running.output
+                    } else {
+                        &mut running.errors
+                    } = closed;
+                }
+            }
+            FromWorker::Room { channel, bytes } => {
+                channels
+                    .get(&channel)
+                    .into_iter()
+                    .for_each(|running| running.room.add_permits(bytes as usize));
+            }
+            FromWorker::Ended { channel, code } => {
+                if let Some(ending) =
+                    channels.get_mut(&channel).and_then(|running| running.ending.take())
+                {
+                    let _ = ending.send(code);
+                }
+            }
+        }
+    }
+
+    /// Forwards a program's stdin to the worker, as flow control allows, and then signals its end.
+    async fn feed(
+        self: Arc<Self>,
+        channel: u32,
+        mut input: futures::channel::mpsc::Receiver<Vec<u8>>,
+        room: Arc<Semaphore>,
+    ) {
+        while let Some(data) = input.next().await {
+            let room = tokio::select! {
+                room = room.acquire_many(data.len() as u32) => room,
+                () = self.tunnel.ended() => return,
+            };
+            room.into_iter().for_each(tokio::sync::SemaphorePermit::forget);
+            // Hold the lock while sending, because the worker numbers chunks in order of arrival.
+            let mut sent = self.sent.lock().await;
+            let piece = sent.piece(data);
+            if !self.tell(&ToWorker::Input { channel, piece }).await {
+                return;
+            }
+        }
+        self.tell(&ToWorker::InputEnd { channel }).await;
+    }
+
+    /// Copies a program's stdout or stderr from the worker into `to`, and grants the worker
+    /// flow-control credit for what was consumed.
+    async fn hand_on(
+        self: Arc<Self>,
+        channel: u32,
+        stream: Stream,
+        mut pieces: mpsc::UnboundedReceiver<Vec<u8>>,
+        mut to: DuplexStream,
+    ) {
+        let mut taken = 0;
+        while let Some(piece) = pieces.recv().await {
+            // Keep granting credit even if the reader is gone, so that the command does not block.
+            let _ = to.write_all(&piece).await;
+            taken += piece.len();
+            if taken >= CREDIT_BATCH_BYTES {
+                self.tell(&ToWorker::Room { channel, stream, bytes: taken as u32 }).await;
+                taken = 0;
+            }
+        }
+    }
+}
+
+impl Drop for Link {
+    fn drop(&mut self) {
+        self.tunnel.close();
+    }
+}
+
+impl Running {
+    fn stream(&self, stream: Stream) -> &mpsc::UnboundedSender<Vec<u8>> {
+        if stream == Stream::Output { &self.output } else { &self.errors }
+    }
+}
+
+impl Route {
+    /// Starts `sh -c SCRIPT` on the host.
+    pub(crate) async fn start(&self, host: &str, script: &str) -> Result<Channel, StartError> {
+        let (link, channel) = (&self.link, self.link.number());
+        let (output, output_pieces) = mpsc::unbounded_channel();
+        let (errors, errors_pieces) = mpsc::unbounded_channel();
+        let (ending, ended) = oneshot::channel();
+        let room = Arc::new(Semaphore::new(ROOM));
+        lock(&link.channels)
+            .insert(channel, Running { output, errors, room: room.clone(), ending: Some(ending) });
+        let started = link
+            .ask(
+                host,
+                channel,
+                ToWorker::Start { route: self.number, channel, script: script.to_owned() },
+            )
+            .await;
+        if let Err(error) = started {
+            lock(&link.channels).remove(&channel);
+            return Err(if error.summary.ends_with(NO_CHANNEL) {
+                StartError::NoChannel(error)
+            } else {
+                StartError::Other(error)
+            });
+        }
+        let (stdin, input) = Input::new();
+        let [(stdout, to_output), (stderr, to_errors)] =
+            [(); 2].map(|()| tokio::io::duplex(64 << 10));
+        tokio::spawn(link.clone().feed(channel, input, room));
+        let reading =
+            tokio::spawn(link.clone().hand_on(channel, Stream::Output, output_pieces, to_output));
+        tokio::spawn(link.clone().hand_on(channel, Stream::Errors, errors_pieces, to_errors));
+        let link = link.clone();
+        let ending = Box::pin(async move {
+            let code = ended.await.unwrap_or(255);
+            // Keep the channel until its remaining output has been read.
+            tokio::spawn(async move {
+                let _ = reading.await;
+                lock(&link.channels).remove(&channel);
+            });
+            code
+        });
+        Ok(Channel {
+            stdin: Box::new(stdin),
+            stdout: Box::new(stdout),
+            stderr: Box::new(stderr),
+            ending,
+        })
+    }
+
+    /// Returns true while the tunnel to the worker is open.
+    pub(crate) fn alive(&self) -> bool {
+        self.link.alive()
+    }
+
+    /// Waits until the tunnel to the worker closes. The worker itself monitors whether the host
+    /// still responds.
+    pub(crate) async fn silence(&self) {
+        self.link.tunnel.ended().await;
+    }
+
+    /// Closes the connection to the host.
+    pub(crate) async fn shut(&self) {
+        self.link.tell(&ToWorker::Shut { route: self.number }).await;
+    }
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}

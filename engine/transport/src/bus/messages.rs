@@ -1,0 +1,167 @@
+//! The messages for discovery, the handshake and the tunnel.
+
+use crate::Connection;
+use language::diagnostic::{Diagnostic, Kind};
+use protocol::messages::bytes;
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+
+/// The protocol version, exchanged before a tunnel opens. It changes with every incompatible change
+/// to the messages.
+pub(super) const PROTOCOL: u32 = 1;
+/// The subject for worker discovery.
+pub(super) const WORKERS: &str = "engine.workers";
+
+/// A worker's reply to any discovery query. Its key is only used if it is trusted, and the
+/// handshake proves that the worker owns it.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub(super) struct Announcement {
+    pub(super) name: String,
+    #[serde(with = "bytes")]
+    pub(super) key: Vec<u8>,
+    /// The site that the worker serves; `None` for hosts without a site.
+    pub(super) site: Option<String>,
+    /// True if the worker is a host that serves only itself.
+    pub(super) is_host: bool,
+    pub(super) protocol: u32,
+}
+
+/// A controller's request to open a tunnel.
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) struct Hello {
+    /// A unique ID for the tunnel's subjects.
+    pub(super) id: String,
+    pub(super) protocol: u32,
+    #[serde(with = "bytes")]
+    pub(super) noise: Vec<u8>,
+}
+
+/// A worker's reply to `Hello`.
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) enum Welcome {
+    Accepted(#[serde(with = "bytes")] Vec<u8>),
+    Refused(String),
+}
+
+/// A chunk of a command's input. A repeated chunk is sent by number, so that its data crosses the
+/// bus only once per worker.
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) enum Piece {
+    New(#[serde(with = "bytes")] Vec<u8>),
+    Again(u64),
+}
+
+/// A message from a controller to a worker.
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) enum ToWorker {
+    /// Connect to a host, identified by `route` from now on.
+    Connect {
+        route: u32,
+        connection: Box<Connection>,
+    },
+    /// Start `sh -c SCRIPT` on the host.
+    Start {
+        route: u32,
+        channel: u32,
+        script: String,
+    },
+    Input {
+        channel: u32,
+        piece: Piece,
+    },
+    /// Close the command's stdin.
+    InputEnd {
+        channel: u32,
+    },
+    /// Flow-control credit: this many bytes of a stream were consumed, and as many more may be
+    /// sent.
+    Room {
+        channel: u32,
+        stream: Stream,
+        bytes: u32,
+    },
+    /// Close the connection to the host.
+    Shut {
+        route: u32,
+    },
+    /// The controller is done.
+    Leave,
+}
+
+/// A message from a worker to a controller.
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) enum FromWorker {
+    /// The result of `Connect` or `Start`, identified by the route or channel number.
+    Answer {
+        number: u32,
+        trouble: Option<Trouble>,
+    },
+    Output {
+        channel: u32,
+        stream: Stream,
+        #[serde(with = "bytes")]
+        data: Vec<u8>,
+    },
+    OutputEnd {
+        channel: u32,
+        stream: Stream,
+    },
+    /// Flow-control credit: this many bytes of input were consumed, and as many more may be sent.
+    Room {
+        channel: u32,
+        bytes: u32,
+    },
+    /// The command exited with this code.
+    Ended {
+        channel: u32,
+        code: i32,
+    },
+}
+
+/// A command's stdout or stderr.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) enum Stream {
+    Output,
+    Errors,
+}
+
+/// A user-facing error from a worker.
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) struct Trouble {
+    kind: u8,
+    summary: String,
+    notes: Vec<String>,
+    hints: Vec<String>,
+}
+
+const KINDS: [Kind; 4] = [Kind::Unreachable, Kind::Failed, Kind::System, Kind::Input];
+
+impl Trouble {
+    pub(super) fn of(error: &Diagnostic) -> Trouble {
+        let kind = KINDS.iter().position(|kind| *kind == error.kind).unwrap_or_default() as u8;
+        Trouble {
+            kind,
+            summary: error.summary.clone(),
+            notes: error.notes.clone(),
+            hints: error.hints.clone(),
+        }
+    }
+
+    /// Converts the error back into a diagnostic, with a note that names the worker that reported
+    /// it.
+    pub(super) fn told_by(self, worker: &str) -> Diagnostic {
+        let kind = KINDS.get(usize::from(self.kind)).copied().unwrap_or(Kind::Unreachable);
+        let error =
+            self.notes.into_iter().fold(Diagnostic::new(kind, self.summary), Diagnostic::note);
+        self.hints.into_iter().fold(error.note(format!("worker `{worker}`")), Diagnostic::hint)
+    }
+}
+
+pub(super) fn encode(message: &impl Serialize) -> Vec<u8> {
+    // All messages are representable in MessagePack, and encoding to memory cannot fail.
+    rmp_serde::to_vec_named(message).unwrap_or_default()
+}
+
+pub(super) fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Option<T> {
+    rmp_serde::from_slice(bytes).ok()
+}

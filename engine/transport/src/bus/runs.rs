@@ -1,0 +1,362 @@
+//! Stores a record of each active run in JetStream, so that another controller can take over the
+//! run if its controller dies.
+//!
+//! The `engine-runs` bucket has one entry per run, rewritten every few seconds as a heartbeat. An
+//! entry that stops changing belongs to a dead controller. It holds one copy of the record for each
+//! machine in the `peers` file, encrypted to that machine's key with Noise pattern X, which also
+//! authenticates the writer. The bus operator can therefore neither read nor forge records. Task
+//! results are stored on the hosts, not here.
+
+use super::Bus;
+use super::keys::{KeyLine, KeyPair};
+use super::messages::{PROTOCOL, decode, encode};
+use async_nats::Client;
+use async_nats::jetstream::{self, kv};
+use bytes::Bytes;
+use futures::TryStreamExt;
+use language::diagnostic::{Diagnostic, Kind, Result};
+use serde::{Deserialize, Serialize};
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+use tokio::task::AbortHandle;
+
+const BUCKET: &str = "engine-runs";
+const NOISE: &str = "Noise_X_25519_ChaChaPoly_BLAKE2s";
+/// The maximum size of a Noise message, less room for its overhead.
+const MAX_RECORD_BYTES: usize = 65_000;
+/// How often a run renews its entry.
+const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(5);
+/// How long an entry must stay unchanged to count as abandoned. This exceeds the time that a NATS
+/// cluster may take to elect a new leader.
+const HEARTBEAT_TIMEOUT: Duration = Duration::from_secs(20);
+/// The delay before retrying a failed JetStream request.
+const RETRY_DELAY: Duration = Duration::from_millis(500);
+/// How long a run can be taken over. An older record could be a replayed copy from a run that has
+/// since ended.
+const MAX_RECORD_AGE: Duration = Duration::from_secs(24 * 3600);
+
+/// What another controller needs to take over a run.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RunRecord {
+    /// The ID under which hosts record the run's task results.
+    pub run: String,
+    /// The user who started the run.
+    pub by: String,
+    /// The project name, which is the same in every clone of the repository.
+    pub project: String,
+    /// The checked-out commit, if the playbooks are in a repository.
+    pub commit: Option<String>,
+    /// The working directory, relative to the repository root.
+    pub folder: PathBuf,
+    /// The playbooks, relative to the working directory.
+    pub playbooks: Vec<PathBuf>,
+    /// The command-line arguments.
+    pub arguments: Vec<String>,
+}
+
+/// The plaintext that is encrypted for a peer.
+#[derive(Debug, Serialize, Deserialize)]
+struct Letter {
+    protocol: u32,
+    /// The Unix time of writing, in seconds.
+    written: u64,
+    record: RunRecord,
+}
+
+/// The value of an entry: one encrypted copy per peer.
+#[derive(Debug, Default, Serialize, Deserialize)]
+struct Letters(Vec<Sealed>);
+
+#[derive(Debug, Serialize, Deserialize)]
+struct Sealed(#[serde(with = "protocol::messages::bytes")] Vec<u8>);
+
+/// A run whose heartbeat is being sent, until it is stopped or dropped.
+pub struct KeptRun {
+    entry: Arc<Entry>,
+    beats: AbortHandle,
+}
+
+struct Entry {
+    bucket: kv::Store,
+    key: KeyPair,
+    peers: Vec<KeyLine>,
+    /// `None` once the run has ended.
+    record: tokio::sync::Mutex<Option<RunRecord>>,
+}
+
+/// An abandoned run, whose controller has stopped sending heartbeats.
+pub struct LeftRun {
+    pub record: RunRecord,
+    bucket: kv::Store,
+    value: Bytes,
+    revision: u64,
+}
+
+/// Returns the error for a failure to store run records in JetStream, with `why` as its cause.
+fn jetstream_error(why: &dyn std::fmt::Display) -> Box<Diagnostic> {
+    let error = Diagnostic::new(
+        Kind::System,
+        "the bus does not keep what other controllers need to take up runs",
+    )
+    .note(why.to_string());
+    Box::new(error.hint("JetStream has to be on: `nats-server --jetstream`; `engine bus permissions` prints what it has to allow"))
+}
+
+impl Bus {
+    /// Returns true if other controllers may take over this controller's runs.
+    pub fn has_peers(&self) -> bool {
+        // An invalid file is reported when it is used.
+        self.address.folder.peers().map_or(true, |peers| !peers.is_empty())
+    }
+
+    /// Stores a run's record in JetStream and renews it as a heartbeat, so that a peer can take the
+    /// run over if this controller dies. Returns `None` if there are no peers.
+    ///
+    /// # Errors
+    /// The file `peers` is invalid, or the record cannot be stored on the bus.
+    pub async fn keep(&self, record: RunRecord) -> Result<Option<KeptRun>> {
+        let peers = self.address.folder.peers()?;
+        if peers.is_empty() {
+            return Ok(None);
+        }
+        let joined = self.joined().await?;
+        let bucket = bucket(&joined.client).await?;
+        let entry = Arc::new(Entry {
+            bucket,
+            key: joined.key.clone(),
+            peers,
+            record: tokio::sync::Mutex::new(Some(record)),
+        });
+        entry.write().await?;
+        let beating = entry.clone();
+        let beats = tokio::spawn(async move {
+            loop {
+                tokio::time::sleep(HEARTBEAT_INTERVAL).await;
+                // While the bus is down, no peer can take over the run either.
+                let _ = beating.write().await;
+            }
+        });
+        Ok(Some(KeptRun { entry, beats: beats.abort_handle() }))
+    }
+
+    /// Returns the runs of peers whose heartbeat has stopped. Waits for `HEARTBEAT_TIMEOUT` to be
+    /// sure, unless there are no runs at all.
+    ///
+    /// # Errors
+    /// The bus cannot be queried.
+    pub async fn left(&self) -> Result<Vec<LeftRun>> {
+        let joined = self.joined().await?;
+        let peers = self.address.folder.peers()?;
+        let bucket = bucket(&joined.client).await?;
+        let before = entries(&bucket).await?;
+        if before.is_empty() {
+            return Ok(Vec::new());
+        }
+        tokio::time::sleep(HEARTBEAT_TIMEOUT).await;
+        let now = entries(&bucket).await?;
+        let same = now.into_iter().filter(|entry| {
+            before.iter().any(|old| (&old.key, old.revision) == (&entry.key, entry.revision))
+        });
+        let opened = same.filter_map(|entry| {
+            let record = decrypt_record(&entry.value, &entry.key, &joined.key, &peers)?;
+            Some(LeftRun {
+                record,
+                bucket: bucket.clone(),
+                value: entry.value,
+                revision: entry.revision,
+            })
+        });
+        Ok(opened.collect())
+    }
+}
+
+/// Returns the bucket, creating it if necessary, with three replicas if the cluster allows.
+async fn bucket(client: &Client) -> Result<kv::Store> {
+    let (context, is_cluster) =
+        (jetstream::new(client.clone()), client.server_info().cluster.is_some());
+    if let Ok(bucket) = context.get_key_value(BUCKET).await {
+        return Ok(bucket);
+    }
+    let config = |num_replicas| kv::Config {
+        bucket: BUCKET.to_owned(),
+        description: "runs of engine, for controllers that take them up".to_owned(),
+        history: 1,
+        max_age: MAX_RECORD_AGE,
+        num_replicas,
+        ..kv::Config::default()
+    };
+    // A cluster that has just started has no leader yet.
+    for _ in 0..if is_cluster { 10 } else { 0 } {
+        if let Ok(bucket) = context.create_key_value(config(3)).await {
+            return Ok(bucket);
+        }
+        tokio::time::sleep(RETRY_DELAY).await;
+    }
+    context.create_key_value(config(1)).await.map_err(|e| jetstream_error(&e))
+}
+
+/// Returns the bucket's current entries, without deleted ones.
+async fn entries(bucket: &kv::Store) -> Result<Vec<kv::Entry>> {
+    let all = bucket
+        .stream
+        .info_with_subjects(format!("{}>", bucket.prefix))
+        .await
+        .map_err(|e| jetstream_error(&e))?;
+    let subjects: Vec<(String, usize)> =
+        all.try_collect().await.map_err(|e| jetstream_error(&e))?;
+    let mut entries = Vec::new();
+    for (subject, _) in subjects {
+        let key = subject.strip_prefix(&bucket.prefix).unwrap_or(&subject);
+        let found = bucket.entry(key).await.map_err(|e| jetstream_error(&e))?;
+        entries.extend(found.filter(|entry| entry.operation == kv::Operation::Put));
+    }
+    Ok(entries)
+}
+
+impl Entry {
+    /// Writes the encrypted run record as a heartbeat, unless the run is over. Holds the record's
+    /// lock, so that nothing is written after `forget`.
+    async fn write(&self) -> Result<()> {
+        let record = self.record.lock().await;
+        let Some(record) = record.as_ref() else { return Ok(()) };
+        let value = encrypt_record(record, &self.key, &self.peers)?;
+        self.bucket.put(&record.run, value.into()).await.map(drop).map_err(|e| jetstream_error(&e))
+    }
+}
+
+impl KeptRun {
+    /// Stops the heartbeat and purges the run's record, retrying for a while, so that no peer takes
+    /// over a run that has ended.
+    pub async fn forget(&self) {
+        self.beats.abort();
+        let Some(record) = self.entry.record.lock().await.take() else { return };
+        let began = Instant::now();
+        // A cluster that has lost a server needs time to elect a leader. If the record remains, a
+        // peer takes over the run and finds it finished.
+        while self.entry.bucket.purge(&record.run).await.is_err()
+            && began.elapsed() < HEARTBEAT_TIMEOUT
+        {
+            tokio::time::sleep(RETRY_DELAY).await;
+        }
+    }
+}
+
+impl Drop for KeptRun {
+    fn drop(&mut self) {
+        self.beats.abort();
+    }
+}
+
+impl LeftRun {
+    /// Claims the abandoned run for this controller by compare-and-swap. Returns false if that
+    /// fails, for example because another controller was faster.
+    pub async fn claim(&mut self) -> bool {
+        let claimed = self.bucket.update(&self.record.run, self.value.clone(), self.revision).await;
+        claimed.map(|revision| self.revision = revision).is_ok()
+    }
+
+    /// Purges the abandoned run's record, unless it was rewritten since it was read or claimed.
+    /// Ignores errors.
+    pub async fn forget(&self) {
+        // A record that remains is examined again later.
+        let _ = self.bucket.purge_expect_revision(&self.record.run, Some(self.revision)).await;
+    }
+}
+
+fn now() -> u64 {
+    SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs()
+}
+
+/// Returns a Noise builder with this machine's private key, bound to the run's ID.
+fn builder<'a>(
+    run: &'a str,
+    own: &'a KeyPair,
+) -> std::result::Result<snow::Builder<'a>, snow::Error> {
+    // Bind the ciphertext to its entry, so that the bus cannot move it to another.
+    snow::Builder::new(NOISE.parse()?).local_private_key(&own.private)?.prologue(run.as_bytes())
+}
+
+/// Encrypts a run record once for each peer, and returns the encoded value of its bucket entry.
+fn encrypt_record(record: &RunRecord, own: &KeyPair, peers: &[KeyLine]) -> Result<Vec<u8>> {
+    let letter = encode(&Letter { protocol: PROTOCOL, written: now(), record: record.clone() });
+    if letter.len() > MAX_RECORD_BYTES {
+        return Err(jetstream_error(&format!(
+            "the command has {} bytes, and {MAX_RECORD_BYTES} are the most",
+            letter.len()
+        )));
+    }
+    let one = |peer: &KeyLine| {
+        let mut noise =
+            builder(&record.run, own)?.remote_public_key(&peer.key)?.build_initiator()?;
+        let mut sealed = vec![0; letter.len() + 512];
+        let length = noise.write_message(&letter, &mut sealed)?;
+        sealed.truncate(length);
+        Ok(Sealed(sealed))
+    };
+    let letters = peers
+        .iter()
+        .map(one)
+        .collect::<std::result::Result<Vec<Sealed>, snow::Error>>()
+        .map_err(|e| jetstream_error(&e))?;
+    Ok(encode(&Letters(letters)))
+}
+
+/// Decrypts this machine's copy of a run record from a bucket entry. Returns `None` unless a peer
+/// wrote it, for this run and protocol version, within `MAX_RECORD_AGE`.
+fn decrypt_record(value: &[u8], run: &str, own: &KeyPair, peers: &[KeyLine]) -> Option<RunRecord> {
+    let Letters(letters) = decode(value)?;
+    let letter = letters.iter().find_map(|Sealed(sealed)| {
+        let mut noise = builder(run, own).ok()?.build_responder().ok()?;
+        let mut letter = vec![0; sealed.len()];
+        let length = noise.read_message(sealed, &mut letter).ok()?;
+        let writer = noise.get_remote_static()?;
+        peers.iter().any(|peer| peer.key == writer).then(|| decode::<Letter>(&letter[..length]))?
+    })?;
+    let is_fresh = now().abs_diff(letter.written) <= MAX_RECORD_AGE.as_secs();
+    (letter.protocol == PROTOCOL && is_fresh && letter.record.run == run).then_some(letter.record)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn pair() -> KeyPair {
+        let pair = snow::Builder::new(NOISE.parse().unwrap()).generate_keypair().unwrap();
+        KeyPair { private: pair.private, public: pair.public }
+    }
+
+    fn line(pair: &KeyPair) -> KeyLine {
+        KeyLine { name: "peer".into(), key: pair.public.clone() }
+    }
+
+    #[test]
+    fn only_peers_read_and_write_what_a_run_does() {
+        let [desk, spare, other, stranger] = [(); 4].map(|()| pair());
+        let record = RunRecord {
+            run: "20260101T000000Z-0001".into(),
+            by: "me@desk".into(),
+            project: "shop/site.yaml".into(),
+            commit: None,
+            folder: PathBuf::new(),
+            playbooks: vec!["site.yaml".into()],
+            arguments: vec!["apply".into(), "-e".into(), "secret=1".into()],
+        };
+        let value = encrypt_record(&record, &desk, &[line(&spare), line(&other)]).unwrap();
+        assert!(!value.windows(6).any(|part| part == b"secret"));
+        let read = |own: &KeyPair, run: &str, from: &KeyPair| {
+            decrypt_record(&value, run, own, &[line(from)])
+        };
+        assert_eq!(read(&spare, &record.run, &desk), Some(record.clone()));
+        assert_eq!(read(&other, &record.run, &desk), Some(record.clone()));
+        // Wrong recipient; untrusted writer; moved to another run's entry.
+        assert_eq!(read(&stranger, &record.run, &desk), None);
+        assert_eq!(read(&spare, &record.run, &other), None);
+        assert_eq!(read(&spare, "20260101T000000Z-0002", &desk), None);
+        let long = RunRecord { arguments: vec!["x".repeat(MAX_RECORD_BYTES)], ..record };
+        assert!(
+            encrypt_record(&long, &desk, &[line(&spare)]).unwrap_err().notes[0]
+                .contains("the most")
+        );
+    }
+}

@@ -1,0 +1,441 @@
+//! The bus worker: connects to hosts on behalf of controllers, starts commands on them and relays
+//! their streams.
+
+use super::client::BusAddress;
+use super::keys::{BusFolder, KeyLine, KeyPair, NOISE, checked_name, subject_part};
+use super::messages::{
+    Announcement, FromWorker, Hello, PROTOCOL, Stream, ToWorker, Trouble, WORKERS, Welcome, decode,
+    encode,
+};
+use super::pieces::Received;
+use super::streams::ROOM;
+use super::tunnel::{PIECE, Tunnel};
+use crate::{Channel, Connection, ConnectionKind, Transport, make_room};
+use async_nats::{Client, Message};
+use data_encoding::BASE64;
+use futures::StreamExt;
+use language::diagnostic::{Diagnostic, Kind, Result};
+use snow::HandshakeState;
+use std::collections::HashMap;
+use std::path::PathBuf;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
+use tokio::sync::{Notify, Semaphore, mpsc};
+
+/// The maximum number of connections that a worker opens concurrently.
+const MAX_CONCURRENT_CONNECTS: usize = 32;
+/// The number of hosts that the open file limit is raised for, if the system allows it.
+const MAX_HOSTS: usize = 100_000;
+
+/// The hosts that a worker serves.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Reach {
+    /// SSH hosts in this site, or those without a site if `None`.
+    Site(Option<String>),
+    /// Only the machine that the worker runs on.
+    ThisHost,
+}
+
+/// A worker's configuration.
+#[derive(Debug, Clone)]
+pub struct WorkerOptions {
+    /// The bus.
+    pub address: BusAddress,
+    /// The worker's name, under which controllers trust its key.
+    pub name: String,
+    /// The hosts that the worker serves.
+    pub reach: Reach,
+}
+
+/// Worker state shared by all its tunnels.
+struct Worker {
+    name: String,
+    reach: Reach,
+    key: KeyPair,
+    folder: BusFolder,
+    client: Client,
+    /// This program's path, used as ssh's askpass helper.
+    program: PathBuf,
+    connecting: Semaphore,
+}
+
+/// Serves controllers until the bus connection is permanently lost. `ready` is called once the
+/// worker is reachable.
+///
+/// # Errors
+/// There is no key, no controller is trusted, or the bus rejects this machine.
+pub async fn serve(options: WorkerOptions, ready: impl FnOnce()) -> Result<()> {
+    checked_name(&options.name)?;
+    make_room(MAX_HOSTS);
+    let folder = options.address.folder.clone();
+    let key = folder.key()?;
+    folder.controllers()?;
+    let client = options.address.connect(&options.name).await?;
+    let system = |e: async_nats::SubscribeError| {
+        Box::new(Diagnostic::new(Kind::System, "the bus refuses this worker").note(e.to_string()))
+    };
+    let mut asked = client.subscribe(WORKERS).await.map_err(system)?;
+    let mut greeted = client
+        .subscribe(format!("engine.worker.{}", subject_part(&options.name)))
+        .await
+        .map_err(system)?;
+    let program = std::env::current_exe().unwrap_or_default();
+    let worker = Arc::new(Worker {
+        name: options.name,
+        reach: options.reach,
+        key,
+        folder,
+        client,
+        program,
+        connecting: Semaphore::new(MAX_CONCURRENT_CONNECTS),
+    });
+    // Flush, so that the broker has registered the subscriptions.
+    let _ = worker.client.flush().await;
+    ready();
+    loop {
+        tokio::select! {
+            Some(question) = asked.next() => worker.announce(question).await,
+            Some(greeting) = greeted.next() => {
+                tokio::spawn(worker.clone().greet(greeting));
+            }
+            else => return Err(Box::new(Diagnostic::new(Kind::System, "the connection to the bus is over"))),
+        }
+    }
+}
+
+impl Worker {
+    /// Replies to a controller's discovery query with this worker's name, public key and site.
+    async fn announce(&self, question: Message) {
+        let Some(reply) = question.reply else { return };
+        let (site, is_host) = match &self.reach {
+            Reach::Site(site) => (site.clone(), false),
+            Reach::ThisHost => (None, true),
+        };
+        let announcement = Announcement {
+            name: self.name.clone(),
+            key: self.key.public.clone(),
+            site,
+            is_host,
+            protocol: PROTOCOL,
+        };
+        // If this is lost, the controller queries again.
+        let _ = self.client.publish(reply, encode(&announcement).into()).await;
+    }
+
+    /// Answers a controller's handshake, and serves the controller if it is trusted.
+    async fn greet(self: Arc<Self>, greeting: Message) {
+        let Some(reply) = greeting.reply else { return };
+        let accepted = self.accept(&greeting.payload);
+        tracing::debug!(refusal = accepted.as_ref().err(), "a controller requested a tunnel");
+        let (welcome, begun) = match accepted {
+            Ok((id, noise, handshake)) => (Welcome::Accepted(noise), Some((id, handshake))),
+            Err(why) => (Welcome::Refused(why), None),
+        };
+        let Some((id, handshake)) = begun else {
+            let _ = self.client.publish(reply, encode(&welcome).into()).await;
+            return;
+        };
+        // Subscribe before replying, so that no message is missed.
+        let [own, to] = ["in", "out"].map(|end| format!("engine.tunnel.{id}.{end}"));
+        let Ok(inbox) = self.client.subscribe(own.clone()).await else { return };
+        if self.client.publish(reply, encode(&welcome).into()).await.is_err() {
+            return;
+        }
+        if let Ok((tunnel, messages)) =
+            Tunnel::begin(self.client.clone(), handshake, inbox, to, own)
+        {
+            Service::new(self, tunnel).listen(messages).await;
+        }
+    }
+
+    /// Verifies a controller's handshake. Trust depends only on the key that Noise authenticates.
+    /// Returns the tunnel's ID, the handshake reply and the handshake state, or the reason for
+    /// rejection.
+    fn accept(&self, payload: &[u8]) -> Result<(String, Vec<u8>, HandshakeState), String> {
+        let hello: Hello = decode(payload).ok_or("it does not understand this controller")?;
+        if hello.protocol != PROTOCOL {
+            return Err(format!(
+                "it speaks version {PROTOCOL} of the protocol, this controller version {}: use the same `engine`",
+                hello.protocol
+            ));
+        }
+        if hello.id.len() != 32 || !hello.id.bytes().all(|b| b.is_ascii_hexdigit()) {
+            return Err("it does not understand this controller".into());
+        }
+        let refuse = |e: snow::Error| {
+            format!("it cannot open the greeting ({e}): has this controller its present key?")
+        };
+        let builder = snow::Builder::new(NOISE.parse().map_err(refuse)?);
+        let keyed = builder
+            .local_private_key(&self.key.private)
+            .and_then(|b| b.prologue(hello.id.as_bytes()));
+        let mut handshake = keyed.and_then(snow::Builder::build_responder).map_err(refuse)?;
+        let mut nothing = vec![0; hello.noise.len()];
+        handshake.read_message(&hello.noise, &mut nothing).map_err(refuse)?;
+        let key = handshake.get_remote_static().unwrap_or_default().to_vec();
+        // Reread the file each time, so that removing a key revokes it for new connections.
+        let trusted = self.folder.controllers().map_err(|e| e.summary.clone())?;
+        if !trusted.iter().any(|line: &KeyLine| line.key == key) {
+            return Err(format!(
+                "it does not trust this controller: {} is not in its file `controllers`",
+                BASE64.encode(&key)
+            ));
+        }
+        let mut noise = vec![0; 1024];
+        let length = handshake.write_message(&[], &mut noise).map_err(refuse)?;
+        noise.truncate(length);
+        Ok((hello.id, noise, handshake))
+    }
+
+    /// Connects to a host, if this worker serves it.
+    async fn connect(&self, connection: &Connection) -> Result<Transport> {
+        match (&self.reach, &connection.kind) {
+            (Reach::Site(_), ConnectionKind::Ssh(_) | ConnectionKind::SshClient(..)) => {
+                // The semaphore stays open for as long as the worker runs.
+                let _turn = self.connecting.acquire().await;
+                Transport::open(connection, &self.program).await
+            }
+            (Reach::ThisHost, ConnectionKind::Bus(_)) => Ok(Transport::Local),
+            _ => Err(Box::new(Diagnostic::new(
+                Kind::Unreachable,
+                format!("`{}` does not lead to {}", self.name, connection.host),
+            ))),
+        }
+    }
+}
+
+/// A worker's session with one controller.
+struct Service {
+    worker: Arc<Worker>,
+    tunnel: Arc<Tunnel>,
+    routes: Mutex<HashMap<u32, Arc<HostConnection>>>,
+    channels: Mutex<HashMap<u32, Program>>,
+}
+
+/// An open connection to a host.
+struct HostConnection {
+    connection: Connection,
+    transport: tokio::sync::Mutex<Transport>,
+}
+
+/// The controller's handles to a command running on a host.
+struct Program {
+    input: Option<mpsc::UnboundedSender<Vec<u8>>>,
+    /// The flow-control windows for stdout and stderr.
+    rooms: [Arc<Semaphore>; 2],
+}
+
+impl Service {
+    fn new(worker: Arc<Worker>, tunnel: Arc<Tunnel>) -> Arc<Service> {
+        Arc::new(Service { worker, tunnel, routes: Mutex::default(), channels: Mutex::default() })
+    }
+
+    /// Handles the controller's messages until it leaves or the tunnel closes.
+    async fn listen(self: Arc<Self>, mut messages: mpsc::UnboundedReceiver<Vec<u8>>) {
+        let mut received = Received::default();
+        while let Some(message) = messages.recv().await {
+            match decode(&message) {
+                Some(ToWorker::Connect { route, connection }) => {
+                    drop(tokio::spawn(self.clone().connect(route, *connection)))
+                }
+                Some(ToWorker::Start { route, channel, script }) => {
+                    // Input may arrive before the command has started.
+                    let (input, pieces) = mpsc::unbounded_channel();
+                    let rooms = [(); 2].map(|()| Arc::new(Semaphore::new(ROOM)));
+                    lock(&self.channels)
+                        .insert(channel, Program { input: Some(input), rooms: rooms.clone() });
+                    tokio::spawn(self.clone().start(route, channel, script, pieces, rooms));
+                }
+                Some(ToWorker::Input { channel, piece }) => {
+                    let Some(data) = received.bytes(piece) else { break };
+                    if let Some(input) = lock(&self.channels)
+                        .get(&channel)
+                        .and_then(|program| program.input.as_ref())
+                    {
+                        // The command may have exited.
+                        let _ = input.send(data);
+                    }
+                }
+                Some(ToWorker::InputEnd { channel }) => {
+                    lock(&self.channels)
+                        .get_mut(&channel)
+                        .into_iter()
+                        .for_each(|program| program.input = None);
+                }
+                Some(ToWorker::Room { channel, stream, bytes }) => {
+                    let channels = lock(&self.channels);
+                    channels.get(&channel).into_iter().for_each(|program| {
+                        program.rooms[stream as usize].add_permits(bytes as usize)
+                    });
+                }
+                Some(ToWorker::Shut { route }) => {
+                    if let Some(way) = lock(&self.routes).remove(&route) {
+                        tokio::spawn(async move { way.transport.lock().await.shut().await });
+                    }
+                }
+                Some(ToWorker::Leave) | None => break,
+            }
+        }
+        self.tunnel.close();
+        // Closing stdin is how commands on the hosts notice the end of the session.
+        lock(&self.channels).clear();
+    }
+
+    /// Sends a message to the controller. Returns false if the tunnel is closed.
+    async fn send_to_controller(&self, message: &FromWorker) -> bool {
+        self.tunnel.send(&encode(message)).await
+    }
+
+    /// Sends the controller the outcome of the `Connect` or `Start` request with this number.
+    async fn answer(&self, number: u32, result: Result<()>) {
+        let trouble = result.err().map(|error| Trouble::of(&error));
+        self.send_to_controller(&FromWorker::Answer { number, trouble }).await;
+    }
+
+    /// Connects to a host, stores the connection under `route`, and reports the outcome to the
+    /// controller.
+    async fn connect(self: Arc<Self>, route: u32, connection: Connection) {
+        let opened = self.worker.connect(&connection).await.map(|transport| {
+            lock(&self.routes).insert(
+                route,
+                Arc::new(HostConnection {
+                    connection,
+                    transport: tokio::sync::Mutex::new(transport),
+                }),
+            );
+        });
+        self.answer(route, opened).await;
+    }
+
+    /// Runs a script on the host of `route`, relays its streams to and from the controller, and
+    /// reports its exit code (255 if the connection is lost).
+    async fn start(
+        self: Arc<Self>,
+        route: u32,
+        channel: u32,
+        script: String,
+        pieces: mpsc::UnboundedReceiver<Vec<u8>>,
+        rooms: [Arc<Semaphore>; 2],
+    ) {
+        let way = lock(&self.routes).get(&route).cloned();
+        let begun = match way {
+            Some(way) => self.begin(&way, &script).await,
+            None => {
+                Err(Box::new(Diagnostic::new(Kind::Unreachable, "this host was not connected to")))
+            }
+        };
+        let (transport, program) = match begun {
+            Ok(begun) => begun,
+            Err(error) => {
+                lock(&self.channels).remove(&channel);
+                return self.answer(channel, Err(error)).await;
+            }
+        };
+        self.answer(channel, Ok(())).await;
+        let Channel { stdin, stdout, stderr, ending } = program;
+        let heard = Arc::new(Notify::new());
+        tokio::spawn(self.clone().write(channel, pieces, stdin));
+        let [output_room, errors_room] = rooms;
+        let output = tokio::spawn(self.clone().read(
+            channel,
+            Stream::Output,
+            stdout,
+            output_room,
+            heard.clone(),
+        ));
+        let errors = tokio::spawn(self.clone().read(
+            channel,
+            Stream::Errors,
+            stderr,
+            errors_room,
+            heard.clone(),
+        ));
+        let code = tokio::select! {
+            code = ending => code,
+            // A dead host produces no output at all.
+            () = async { tokio::select! { () = transport.silence() => {} () = heard.notified() => std::future::pending().await } } => 255,
+            () = self.tunnel.ended() => 255,
+        };
+        self.send_to_controller(&FromWorker::Ended { channel, code }).await;
+        if code == 255 {
+            output.abort();
+            errors.abort();
+            for stream in [Stream::Output, Stream::Errors] {
+                self.send_to_controller(&FromWorker::OutputEnd { channel, stream }).await;
+            }
+        }
+        // A background process that it left behind may still be writing.
+        let _ = (output.await, errors.await);
+        lock(&self.channels).remove(&channel);
+    }
+
+    /// Starts a command, reconnecting if the existing connection is dead.
+    async fn begin(&self, way: &HostConnection, script: &str) -> Result<(Transport, Channel)> {
+        let host = &way.connection.host;
+        let mut transport = way.transport.lock().await;
+        let started =
+            if transport.alive().await { transport.start(host, script).await.ok() } else { None };
+        if let Some(program) = started {
+            return Ok((transport.clone(), program));
+        }
+        if !transport.alive().await {
+            *transport = self.worker.connect(&way.connection).await?;
+        }
+        Ok((transport.clone(), transport.start(host, script).await?))
+    }
+
+    /// Writes the controller's input to a program's stdin, granting flow-control credit for each
+    /// piece, and closes it at the end.
+    async fn write(
+        self: Arc<Self>,
+        channel: u32,
+        mut pieces: mpsc::UnboundedReceiver<Vec<u8>>,
+        mut stdin: impl AsyncWrite + Unpin,
+    ) {
+        while let Some(piece) = pieces.recv().await {
+            // If the command has stopped reading, its exit status reports why.
+            let _ = stdin.write_all(&piece).await;
+            if pieces.is_empty() {
+                let _ = stdin.flush().await;
+            }
+            self.send_to_controller(&FromWorker::Room { channel, bytes: piece.len() as u32 }).await;
+        }
+        let _ = stdin.shutdown().await;
+    }
+
+    /// Forwards a program's stdout or stderr to the controller, as flow control allows, and
+    /// notifies `heard` of any output.
+    async fn read(
+        self: Arc<Self>,
+        channel: u32,
+        stream: Stream,
+        mut from: impl AsyncRead + Unpin,
+        room: Arc<Semaphore>,
+        heard: Arc<Notify>,
+    ) {
+        let mut buffer = vec![0; PIECE];
+        while let Ok(length @ 1..) = from.read(&mut buffer).await {
+            heard.notify_one();
+            let room = tokio::select! {
+                room = room.acquire_many(length as u32) => room,
+                () = self.tunnel.ended() => return,
+            };
+            room.into_iter().for_each(tokio::sync::SemaphorePermit::forget);
+            if !self
+                .send_to_controller(&FromWorker::Output {
+                    channel,
+                    stream,
+                    data: buffer[..length].to_vec(),
+                })
+                .await
+            {
+                return;
+            }
+        }
+        self.send_to_controller(&FromWorker::OutputEnd { channel, stream }).await;
+    }
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}

@@ -1,0 +1,176 @@
+//! A running command on a host: its standard streams and exit code.
+
+use futures::future::BoxFuture;
+use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
+use std::path::Path;
+use std::process::Stdio;
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite};
+use tokio::sync::watch;
+
+/// The number of trailing stderr bytes kept for error messages.
+pub const TAIL: usize = 16 << 10;
+
+/// The open files needed per host connection, and by the rest of this process.
+const OPEN_FILE_BUDGET: (u64, u64) = (8, 512);
+
+/// The original open file limit, which is restored for child processes.
+static ORIGINAL_FILE_LIMIT: OnceLock<Rlimit> = OnceLock::new();
+
+/// Raises this process's limit of open files to what connections to `hosts` hosts need, as far as
+/// the hard limit allows.
+pub fn make_room(hosts: usize) {
+    let (usual, needed) =
+        (getrlimit(Resource::Nofile), hosts as u64 * OPEN_FILE_BUDGET.0 + OPEN_FILE_BUDGET.1);
+    if usual.current.is_some_and(|current| current < needed) {
+        let current = Some(usual.maximum.map_or(needed, |most| most.min(needed)));
+        // If this fails, the connection that exceeds the limit reports the error.
+        let _ = setrlimit(Resource::Nofile, Rlimit { current, ..usual });
+        let _ = ORIGINAL_FILE_LIMIT.set(usual);
+    }
+}
+
+/// Sets another process's open file limit.
+#[cfg(target_os = "linux")]
+fn limit_files(process: u32, limit: Rlimit) {
+    let pid = i32::try_from(process).ok().and_then(rustix::process::Pid::from_raw);
+    // The process may have exited already.
+    let _ = pid.map(|pid| rustix::process::prlimit(Some(pid), Resource::Nofile, limit));
+}
+
+/// Does nothing: outside Linux, a process cannot set another's limit of open files, so children
+/// inherit this one's.
+#[cfg(not(target_os = "linux"))]
+fn limit_files(_process: u32, _limit: Rlimit) {}
+
+/// A process's exit code: 128 + the signal number if it was killed, or 255 if the connection was
+/// lost.
+pub type Ending = BoxFuture<'static, i32>;
+
+/// A running command on a host.
+pub struct Channel {
+    /// Its standard input.
+    pub stdin: Box<dyn AsyncWrite + Send + Unpin>,
+    /// Its standard output.
+    pub stdout: Box<dyn AsyncRead + Send + Unpin>,
+    /// Its standard error.
+    pub stderr: Box<dyn AsyncRead + Send + Unpin>,
+    /// Resolves to its exit code.
+    pub ending: Ending,
+}
+
+impl Channel {
+    /// Starts a local program with `name` as `argv[0]`, in its own process group so that Ctrl-C
+    /// reaches only `engine`.
+    pub fn local(program: &Path, name: &Path, args: &[&str]) -> std::io::Result<Channel> {
+        let mut command = tokio::process::Command::new(program);
+        command
+            .arg0(name)
+            .args(args)
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped())
+            .stderr(Stdio::piped())
+            .process_group(0);
+        let mut child = command.spawn()?;
+        if let (Some(usual), Some(id)) = (ORIGINAL_FILE_LIMIT.get(), child.id()) {
+            limit_files(id, *usual);
+        }
+        let missing = || std::io::Error::other("a pipe is missing");
+        Ok(Channel {
+            stdin: Box::new(child.stdin.take().ok_or_else(missing)?),
+            stdout: Box::new(child.stdout.take().ok_or_else(missing)?),
+            stderr: Box::new(child.stderr.take().ok_or_else(missing)?),
+            ending: Box::pin(async move { child.wait().await.map_or(255, code) }),
+        })
+    }
+}
+
+/// Converts an exit status to an exit code, as a shell does.
+fn code(status: std::process::ExitStatus) -> i32 {
+    use std::os::unix::process::ExitStatusExt;
+    status.code().or_else(|| status.signal().map(|signal| 128 + signal)).unwrap_or(255)
+}
+
+/// The tail of a stream, read in the background.
+#[derive(Debug, Clone)]
+pub struct Tail {
+    text: Arc<Mutex<Vec<u8>>>,
+    grown: watch::Receiver<u64>,
+}
+
+impl Tail {
+    /// Reads a stream to its end and keeps its last `limit` bytes.
+    pub fn follow(stream: impl AsyncRead + Send + Unpin + 'static, limit: usize) -> Tail {
+        Tail::follow_filtered(stream, limit, |_| {})
+    }
+
+    /// Like [`Tail::follow`], but calls `filter` after each read, which may remove text from what
+    /// is kept.
+    pub fn follow_filtered(
+        mut stream: impl AsyncRead + Send + Unpin + 'static,
+        limit: usize,
+        filter: impl Fn(&mut Vec<u8>) + Send + 'static,
+    ) -> Tail {
+        let text = Arc::new(Mutex::new(Vec::new()));
+        let (growth, grown) = watch::channel(0);
+        let kept = text.clone();
+        tokio::spawn(async move {
+            let mut piece = [0; 4096];
+            while let Ok(length @ 1..) = stream.read(&mut piece).await {
+                let mut kept = kept.lock().unwrap_or_else(PoisonError::into_inner);
+                kept.extend_from_slice(&piece[..length]);
+                filter(&mut kept);
+                let excess = kept.len().saturating_sub(limit);
+                kept.drain(..excess);
+                drop(kept);
+                growth.send_modify(|n| *n += 1);
+            }
+        });
+        Tail { text, grown }
+    }
+
+    /// Returns the buffered output as text.
+    pub fn text(&self) -> String {
+        String::from_utf8_lossy(&self.text.lock().unwrap_or_else(PoisonError::into_inner))
+            .into_owned()
+    }
+
+    /// Returns the last lines, for an error message.
+    pub fn last_lines(&self) -> Vec<String> {
+        last_lines(&self.text())
+    }
+
+    /// Waits until `needle` has appeared `times` times in the stream. Never returns if the stream
+    /// ends or outgrows `TAIL` first: prompts come early.
+    pub async fn said(&self, needle: &str, times: usize) {
+        let mut grown = self.grown.clone();
+        loop {
+            let text = self.text();
+            if text.matches(needle).count() >= times {
+                return;
+            }
+            if text.len() > TAIL || grown.changed().await.is_err() {
+                std::future::pending::<()>().await;
+            }
+        }
+    }
+
+    /// Returns the buffered output as raw bytes.
+    pub fn bytes(&self) -> Vec<u8> {
+        self.text.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
+    /// Waits for the stream to end, but only briefly, since a background process may hold it open.
+    pub async fn end(&self) {
+        let mut grown = self.grown.clone();
+        let ended = async { while grown.changed().await.is_ok() {} };
+        let _ = tokio::time::timeout(std::time::Duration::from_millis(500), ended).await;
+    }
+}
+
+/// Returns the last five non-empty lines of a text.
+pub fn last_lines(text: &str) -> Vec<String> {
+    let lines: Vec<&str> =
+        text.lines().map(str::trim_end).filter(|line| !line.is_empty()).collect();
+    lines[lines.len().saturating_sub(5)..].iter().map(|line| (*line).to_owned()).collect()
+}

@@ -1,0 +1,345 @@
+//! Transports to hosts: the system's `ssh`, local processes, containers, Unix sockets and a message
+//! bus.
+//!
+//! This is an internal crate with no stable interface. Other programs should use `engine`.
+
+// All output must go through `terminal::output`, which escapes control characters.
+#![warn(clippy::print_stdout, clippy::print_stderr)]
+
+pub mod askpass;
+pub mod bus;
+mod channel;
+mod ciphers;
+mod compat;
+pub mod container;
+mod jump;
+mod shell_words;
+mod ssh;
+mod ssh_errors;
+mod start_error;
+
+#[doc(hidden)]
+pub use crate::compat::*;
+
+pub use channel::Channel;
+pub use channel::Ending;
+pub use channel::TAIL;
+pub use channel::Tail;
+pub use channel::last_lines;
+pub use channel::make_room;
+pub use container::ContainerConnection;
+pub use shell_words::{quote, split_args};
+use ssh::Master;
+pub use ssh::lost;
+pub use ssh::remote_shell;
+pub use ssh_errors::REFUSED;
+pub use start_error::StartError;
+
+use language::diagnostic::{Diagnostic, Kind, Result};
+use serde::{Deserialize, Serialize};
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+/// A host's connection settings, from its variables, keywords and options.
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct Connection {
+    /// The host's inventory name.
+    pub host: String,
+    /// The connection type and its options.
+    pub kind: ConnectionKind,
+}
+
+impl Connection {
+    /// Returns a copy that gets its own ssh master instead of the shared one. Other kinds of
+    /// connection are unchanged.
+    #[must_use]
+    pub fn anew(&self) -> Connection {
+        self.further(1)
+    }
+
+    /// Returns a copy that uses a separate ssh master, identified by `number`. Other kinds of
+    /// connection are unchanged.
+    pub fn further(&self, number: usize) -> Connection {
+        let mut further = self.clone();
+        if let Some(ssh) = further.kind.ssh_mut() {
+            // Masters are identified by their arguments, and this option has almost no other
+            // effect.
+            ssh.args.extend(["-o".to_owned(), format!("ConnectionAttempts={number}")]);
+        }
+        further
+    }
+}
+
+/// The kinds of connection.
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub enum ConnectionKind {
+    /// Local processes.
+    Local,
+    /// The system's `ssh`.
+    Ssh(Ssh),
+    /// Another program that accepts ssh's options, from `ansible_ssh_executable`.
+    SshClient(String, Ssh),
+    /// A container, pod or chroot.
+    Inside(ContainerConnection),
+    /// An agent that listens on a Unix socket.
+    Socket(Listening),
+    /// A host that connects to the bus itself.
+    Bus(Outward),
+}
+
+impl ConnectionKind {
+    /// Returns the SSH options, or `None` if the connection is not over SSH.
+    pub fn ssh(&self) -> Option<&Ssh> {
+        match self {
+            ConnectionKind::Ssh(ssh) | ConnectionKind::SshClient(_, ssh) => Some(ssh),
+            _ => None,
+        }
+    }
+
+    /// Returns the SSH options mutably, or `None` if the connection is not over SSH.
+    pub fn ssh_mut(&mut self) -> Option<&mut Ssh> {
+        match self {
+            ConnectionKind::Ssh(ssh) | ConnectionKind::SshClient(_, ssh) => Some(ssh),
+            _ => None,
+        }
+    }
+
+    /// Returns the SSH client program.
+    pub fn ssh_program(&self) -> &str {
+        if let ConnectionKind::SshClient(program, _) = self { program } else { "ssh" }
+    }
+}
+
+/// A host on which `engine agent --bus` runs.
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct Outward {
+    /// The host's name on the bus: `ansible_host`, else the inventory name.
+    pub name: String,
+    /// The user that the agent runs as: `ansible_user`, by default `root`.
+    pub user: String,
+}
+
+/// A Unix socket on which systemd starts `engine agent` for each connection (`Accept=yes`).
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct Listening {
+    /// `ansible_host`.
+    pub path: PathBuf,
+    /// The user that the agent runs as: `ansible_user`, by default `root`.
+    pub user: String,
+}
+
+/// Options of an SSH connection.
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct Ssh {
+    /// `ansible_host`, else the inventory name.
+    pub address: String,
+    /// `ansible_port`.
+    pub port: Option<u16>,
+    /// `ansible_user`, `-u`.
+    pub user: Option<String>,
+    /// `ansible_ssh_private_key_file`, `--private-key`.
+    pub key_file: Option<String>,
+    /// `ansible_password`; given to ssh through its askpass protocol, never in argv.
+    pub password: Option<String>,
+    /// `ansible_ssh_common_args` and `ansible_ssh_extra_args`, split as a shell would.
+    pub args: Vec<String>,
+    /// `ansible_ssh_host_key_checking` / `host_key_checking`. False accepts any host key, which is
+    /// insecure.
+    pub host_key_checking: bool,
+    /// The connection timeout.
+    pub timeout: Duration,
+}
+
+/// Privilege escalation settings (`become`).
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
+pub struct Become {
+    /// `sudo`, `su` or `doas`.
+    pub method: String,
+    /// `become_user`, `root` unless set.
+    pub user: String,
+    /// `become_exe`.
+    pub exe: Option<String>,
+    /// `become_flags`; `-H -S -n` for sudo unless set.
+    pub flags: Option<String>,
+    /// `become_password`, `-K`.
+    pub password: Option<String>,
+}
+
+/// Checks that a name cannot be mistaken for an ssh option, or for shell syntax if ssh passes it to
+/// a proxy command.
+///
+/// # Errors
+/// Kind `Input` if the name is empty, starts with `-`, or contains whitespace, control characters
+/// or shell syntax.
+pub fn refuse_option_like(name: &str) -> Result<()> {
+    let odd = |c: char| c.is_whitespace() || c.is_control() || "'\"`$\\;&|<>(){}".contains(c);
+    let why = if name.is_empty() {
+        "it is empty".to_owned()
+    } else if name.starts_with('-') {
+        "ssh would read it as an option".to_owned()
+    } else if let Some(c) = name.chars().find(|c| odd(*c)) {
+        format!("it contains {c:?}")
+    } else {
+        return Ok(());
+    };
+    Err(Box::new(Diagnostic::input(format!(
+        "`{}` cannot be the name of a host or user: {why}",
+        name.escape_debug()
+    ))))
+}
+
+/// Checks that a user name is safe to pass to ssh and to programs like sudo. Unusual names such as
+/// `CORP\web`, `web@corp.example.org` and `Jane Doe` are allowed.
+///
+/// # Errors
+/// Kind `Input` if the name is empty, starts with `-`, or contains characters that ssh itself
+/// rejects in names that it passes to a shell.
+pub fn refuse_user(name: &str) -> Result<()> {
+    let odd = |c: char| c.is_control() || "'\"`;&<>|(){}".contains(c);
+    let why = if name.is_empty() {
+        "it is empty".to_owned()
+    } else if name.starts_with('-') {
+        "it would be read as an option".to_owned()
+    } else if name.ends_with('\\') {
+        "it ends with a backslash".to_owned()
+    } else if let Some(c) = name.chars().find(|c| odd(*c)) {
+        format!("it contains {c:?}")
+    } else {
+        return Ok(());
+    };
+    Err(Box::new(Diagnostic::input(format!(
+        "`{}` cannot be the name of a user: {why}",
+        name.escape_debug()
+    ))))
+}
+
+/// An open connection that can start commands on a host.
+#[derive(Debug, Clone)]
+pub enum Transport {
+    /// Local processes.
+    Local,
+    /// A running ssh master.
+    Ssh(Master),
+    /// The command prefix that enters a container.
+    Inside(Vec<String>),
+    /// The socket on which an agent listens.
+    Socket(PathBuf),
+    /// A worker that holds the connection.
+    Bus(bus::Route),
+}
+
+impl Transport {
+    /// Opens the connection, or reuses one from an earlier run.
+    pub async fn open(connection: &Connection, program: &Path) -> Result<Transport> {
+        match &connection.kind {
+            ConnectionKind::Local => Ok(Transport::Local),
+            ConnectionKind::Inside(inside) => Ok(Transport::Inside(inside.words.clone())),
+            ConnectionKind::Socket(listening) => Ok(Transport::Socket(listening.path.clone())),
+            ConnectionKind::Ssh(ssh) | ConnectionKind::SshClient(_, ssh) => {
+                Master::open(&connection.host, ssh, connection.kind.ssh_program(), program)
+                    .await
+                    .map(Transport::Ssh)
+            }
+            ConnectionKind::Bus(_) => {
+                let error = Diagnostic::input(format!(
+                    "{} is reached over a bus, and none was named",
+                    connection.host
+                ));
+                Err(Box::new(
+                    error.hint("`--bus nats://…` or the environment variable ENGINE_BUS names it"),
+                ))
+            }
+        }
+    }
+
+    /// Starts `sh -c SCRIPT` on the host.
+    pub async fn start(&self, host: &str, script: &str) -> Result<Channel, StartError> {
+        match self {
+            Transport::Local => {
+                Ok(Channel::local("/bin/sh".as_ref(), "sh".as_ref(), &["-c", script])
+                    .map_err(|e| cannot_start("/bin/sh", &e))?)
+            }
+            Transport::Ssh(master) => master.start(host, &format!("sh -c {}", quote(script))).await,
+            Transport::Bus(route) => route.start(host, script).await,
+            Transport::Inside(words) => {
+                let (program, args) = words
+                    .split_first()
+                    .map_or(("", words.as_slice()), |(program, args)| (program.as_str(), args));
+                let args: Vec<&str> =
+                    args.iter().map(String::as_str).chain(["sh", "-c", script]).collect();
+                Ok(Channel::local(program.as_ref(), program.as_ref(), &args)
+                    .map_err(|e| cannot_start(program, &e))?)
+            }
+            Transport::Socket(path) => {
+                let error = Diagnostic::new(
+                    Kind::Failed,
+                    format!("no command line can be started on {host} by itself"),
+                );
+                let error = error.note(format!("an agent answers at {}, no shell", path.display()));
+                Err(Box::new(error.hint(
+                    "use modules such as `command` and `shell`, as the user whom the agent runs as",
+                ))
+                .into())
+            }
+        }
+    }
+
+    /// Returns true if commands can still be started.
+    pub async fn alive(&self) -> bool {
+        match self {
+            Transport::Local | Transport::Inside(_) | Transport::Socket(_) => true,
+            Transport::Ssh(master) => master.alive().await,
+            Transport::Bus(route) => route.alive(),
+        }
+    }
+
+    /// Waits until the host stops responding for as long as the connection timeout. Never returns
+    /// for local, container and socket transports.
+    pub async fn silence(&self) {
+        match self {
+            Transport::Local | Transport::Inside(_) | Transport::Socket(_) => {
+                std::future::pending().await
+            }
+            Transport::Ssh(master) => master.silence().await,
+            Transport::Bus(route) => route.silence().await,
+        }
+    }
+
+    /// Closes the underlying connection.
+    pub async fn shut(&self) {
+        match self {
+            Transport::Ssh(master) => master.shut().await,
+            Transport::Bus(route) => route.shut().await,
+            Transport::Local | Transport::Inside(_) | Transport::Socket(_) => {}
+        }
+    }
+}
+
+/// Returns the error for a local program that fails to start.
+pub fn cannot_start(program: &str, error: &std::io::Error) -> Box<Diagnostic> {
+    Box::new(
+        Diagnostic::new(Kind::System, format!("cannot start `{program}`")).note(error.to_string()),
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn names_that_look_like_options_or_shell_are_refused() {
+        for good in ["web1", "10.0.0.1", "fe80::1%eth0", "deploy@web1", "höst", "_x", "a-b"] {
+            assert!(refuse_option_like(good).is_ok(), "{good}");
+        }
+        for good in ["CORP\\web", "web@corp.example.org", "Jane Doe", "host$"] {
+            assert!(refuse_user(good).is_ok(), "{good}");
+        }
+        for bad in ["", "-x", "a\nb", "$(id)", "a;b", "`id`", "web\\"] {
+            assert!(refuse_user(bad).is_err(), "{bad}");
+        }
+        for bad in ["", "-oProxyCommand=x", "a b", "a\nb", "$(id)", "a;b", "`id`", "a|b", "a\u{7f}"]
+        {
+            assert!(refuse_option_like(bad).is_err(), "{bad}");
+        }
+    }
+}

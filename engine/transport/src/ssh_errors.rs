@@ -1,0 +1,431 @@
+//! Translates ssh's connection errors into diagnostics with a cause and hints.
+
+use super::channel::last_lines;
+use super::{Ssh, quote};
+use host::accounts::parse_passwd;
+use language::diagnostic::{Diagnostic, Kind};
+use std::os::unix::fs::MetadataExt;
+
+/// Appears in the error summary if a host rejects a login.
+pub const REFUSED: &str = " refused the login";
+
+/// Each entry is an ssh error message, its summary and hints. `HOST`, `NAME` and `ADDRESS` (with
+/// the port) are placeholders. The first match wins.
+const CAUSES: &[(&str, &str, &[&str])] = &[
+    (
+        "REMOTE HOST IDENTIFICATION HAS CHANGED",
+        "the host key of HOST has changed",
+        &[
+            "if the host was rebuilt, forget its old key: `ssh-keygen -R ADDRESS`; otherwise someone may be listening",
+        ],
+    ),
+    (
+        "Host key verification failed",
+        "the host key of HOST is not known",
+        &[
+            "log in once by `ssh`, which shows the fingerprint of the key, or take it as it is: `ssh-keyscan ADDRESS >> KNOWN`",
+            "or set `ansible_host_key_checking: false` for hosts that come and go",
+        ],
+    ),
+    (
+        "Could not resolve hostname",
+        "the address of HOST is not known: `NAME` does not resolve",
+        &["set `ansible_host` to its address, or check the name in the inventory"],
+    ),
+    (
+        "Connection refused",
+        "HOST refused the connection at ADDRESS",
+        &["is sshd running there, and is `ansible_port` right?"],
+    ),
+    (
+        "timed out",
+        "HOST did not answer at ADDRESS",
+        &["is it up, and does a firewall let ssh through? `--timeout` gives it longer"],
+    ),
+    (
+        "No route to host",
+        "there is no route to HOST at ADDRESS",
+        &["is it up, and is `ansible_host` right?"],
+    ),
+    (
+        "Network is unreachable",
+        "the network of HOST cannot be reached",
+        &["check this machine's network and `ansible_host`"],
+    ),
+    (
+        "Too many authentication failures",
+        "HOST refused the login: too many keys were tried",
+        &[
+            "name the key in `ansible_ssh_private_key_file` and add `-o IdentitiesOnly=yes` to `ansible_ssh_common_args`",
+        ],
+    ),
+    (
+        "not accessible: No such file",
+        "HOST refused the login, and a private key named for it does not exist",
+        &["check `ansible_ssh_private_key_file`, `--private-key` and ~/.ssh/config"],
+    ),
+    (
+        "Permission denied",
+        "HOST refused the login",
+        &["check `ansible_user` and `ansible_ssh_private_key_file`, or set `ansible_password`"],
+    ),
+    (
+        "Bad owner or permissions",
+        "ssh refuses its own configuration",
+        &["`chmod 600 ~/.ssh/config`"],
+    ),
+    (
+        "Bad configuration option",
+        "ssh does not know an option given for HOST",
+        &["look at `ansible_ssh_common_args` and ~/.ssh/config"],
+    ),
+    (
+        "command-line",
+        "ssh does not understand an option given for HOST",
+        &["look at `ansible_ssh_common_args`"],
+    ),
+    (
+        // sshd's message to penalised addresses (sshd_config(5), `PerSourcePenalties`).
+        "Not allowed at this time",
+        "HOST turns this machine away for a while, as logins from here have failed",
+        &[
+            "wait a minute before the next try",
+            "PerSourcePenaltyExemptList in its sshd_config can name this machine's address",
+        ],
+    ),
+    (
+        "_exchange_identification",
+        "HOST closed the connection before a login",
+        &[
+            "too many connections at once, or failed logins before (PerSourcePenalties)? Its sshd's log tells; wait a minute and try again",
+        ],
+    ),
+    ("Connection closed by", "HOST closed the connection", &["look at the log of its sshd"]),
+    ("Connection reset by", "HOST closed the connection", &["look at the log of its sshd"]),
+];
+
+/// Builds the error for a failed connection from ssh's stderr, with the recognised cause as its
+/// summary and hints on what to do.
+pub(crate) fn unreachable(host: &str, ssh: &Ssh, said: &str) -> Diagnostic {
+    let address = match ssh.port {
+        Some(port) => format!("{} port {port}", ssh.address),
+        None => ssh.address.clone(),
+    };
+    let found = CAUSES.iter().find(|(words, ..)| said.contains(words));
+    let mut error = match found {
+        Some((_, summary, _)) => {
+            // Omit the address if it equals the host's name.
+            let summary = if address == host {
+                summary.replace(" at ADDRESS", "")
+            } else {
+                (*summary).to_owned()
+            };
+            Diagnostic::new(
+                Kind::Unreachable,
+                fill(&summary, &[("HOST", host), ("ADDRESS", &address), ("NAME", &ssh.address)]),
+            )
+        }
+        None => {
+            Diagnostic::new(Kind::Unreachable, format!("cannot connect to {host} at {address}"))
+        }
+    };
+    for line in last_lines(said) {
+        error = error.note(line);
+    }
+    let keyscan = match ssh.port {
+        Some(port) => format!("-p {port} {}", ssh.address),
+        None => ssh.address.clone(),
+    };
+    let bracketed =
+        ssh.port.map_or_else(|| ssh.address.clone(), |port| format!("'[{}]:{port}'", ssh.address));
+    for hint in found.map_or(&[][..], |(_, _, hints)| hints) {
+        let (scans, removes) = (format!("keyscan {keyscan}"), format!("-R {bracketed}"));
+        let known = known_hosts(ssh);
+        let hint = match hint.contains("KNOWN") && known == "/dev/null" {
+            true => "ssh is told to know no keys: take `UserKnownHostsFile=/dev/null` out of `ansible_ssh_common_args`".to_owned(),
+            false => fill(hint, &[("keyscan ADDRESS", &scans), ("-R ADDRESS", &removes), ("KNOWN", &known), ("HOST", host)]),
+        };
+        error = error.hint(hint);
+    }
+    if found.is_some_and(|(words, ..)| {
+        matches!(*words, "Permission denied" | "not accessible: No such file")
+    }) && let Some((why, hint)) =
+        reported_key_problem(said).or_else(|| unreported_key_problem(ssh))
+    {
+        error.summary = format!("{host}{REFUSED}, as {why}");
+        error.hints = vec![hint];
+        return error;
+    }
+    if found.is_some_and(|(words, ..)| *words == "Permission denied") {
+        if ssh.password.is_some() {
+            error.hints = vec![
+                "check `ansible_user` and `ansible_password`; sshd may also forbid passwords"
+                    .to_owned(),
+            ];
+        }
+        if let Some(user) = &ssh.user {
+            error.summary = format!("{host}{REFUSED} of `{user}`");
+        }
+    }
+    error
+}
+
+/// Replaces each placeholder in `text` with its value. Values are not rescanned, since a host may
+/// be named `NAMESERVER`.
+fn fill(text: &str, values: &[(&str, &str)]) -> String {
+    let Some(((placeholder, value), others)) = values.split_first() else { return text.to_owned() };
+    text.split(placeholder).map(|part| fill(part, others)).collect::<Vec<_>>().join(value)
+}
+
+/// Returns the path of ssh's known hosts file, quoted for a shell.
+fn known_hosts(ssh: &Ssh) -> String {
+    let option = |text: &str| {
+        let (name, value) = text.trim().split_once(['=', ' '])?;
+        name.eq_ignore_ascii_case("UserKnownHostsFile")
+            .then(|| value.trim().split(' ').next().unwrap_or_default().to_owned())
+    };
+    let given =
+        ssh.args.iter().enumerate().filter_map(|(at, word)| match word.strip_prefix("-o") {
+            Some("") => option(ssh.args.get(at + 1)?),
+            Some(rest) => option(rest),
+            None => None,
+        });
+    // The first value wins, as in ssh_config(5).
+    let named = given.into_iter().next().filter(|file| !file.is_empty());
+    named.map_or_else(
+        usual_known_hosts,
+        |file| if file.starts_with("~/") { file } else { quote(&file) },
+    )
+}
+
+/// Returns the path of the default `known_hosts`, quoted for a shell. ssh uses the account's home
+/// directory, regardless of `HOME`.
+fn usual_known_hosts() -> String {
+    let own = rustix::process::getuid().as_raw();
+    let users = std::fs::read_to_string("/etc/passwd").unwrap_or_default();
+    let account = parse_passwd(&users).into_iter().find(|user| user.uid == own);
+    let elsewhere =
+        account.filter(|user| std::env::var("HOME").is_ok_and(|home| home != user.home));
+    elsewhere.map_or_else(
+        || "~/.ssh/known_hosts".to_owned(),
+        |user| quote(&format!("{}/.ssh/known_hosts", user.home)),
+    )
+}
+
+/// Returns why ssh could not use a private key, and a hint, from the warnings that it prints before
+/// the login is rejected.
+fn reported_key_problem(said: &str) -> Option<(String, String)> {
+    let open = said.lines().find_map(|line| {
+        line.trim()
+            .strip_prefix("Permissions ")?
+            .strip_suffix(" are too open.")?
+            .split_once(" for ")
+    });
+    if let Some((_, file)) = open {
+        let file = file.trim_matches('\'');
+        return Some((
+            format!("ssh ignores the private key {file}: others may read it"),
+            format!("`chmod 600 {}`", quote(file)),
+        ));
+    }
+    let (file, why) = said
+        .lines()
+        .find_map(|line| line.trim().strip_prefix("Load key \"")?.split_once("\": "))?;
+    let shown = quote(file);
+    Some(match why {
+        why if why.contains("ermission denied") => (
+            format!("the private key {file} cannot be read"),
+            format!("see `ls -l {shown}`: it has to belong to who runs this program"),
+        ),
+        why if why.contains("passphrase") => (
+            format!(
+                "the private key {file} is protected by a passphrase, which nobody can type here"
+            ),
+            format!("`ssh-add {shown}` hands it to an agent"),
+        ),
+        why if why.contains("No such file") => (
+            format!("the private key {file} does not exist"),
+            "check `ansible_ssh_private_key_file`, `--private-key` and ~/.ssh/config".into(),
+        ),
+        why => (
+            format!("ssh cannot use the private key {file}: {why}"),
+            format!(
+                "is it a private key, whole and in a format of OpenSSH? `ssh-keygen -y -f {shown}` tells"
+            ),
+        ),
+    })
+}
+
+/// Inspects the private key for problems that ssh does not report (loose permissions, a passphrase
+/// without an agent), and returns the cause and a hint. If the public key is next to it, ssh may
+/// never read the private key, and it cannot prompt for a passphrase.
+fn unreported_key_problem(ssh: &Ssh) -> Option<(String, String)> {
+    let file = ssh.key_file.as_ref()?;
+    let path = match file.strip_prefix("~/") {
+        Some(rest) => std::path::Path::new(&std::env::var_os("HOME")?).join(rest),
+        None => file.into(),
+    };
+    let is = std::fs::metadata(&path).ok()?;
+    if is.mode() & 0o077 != 0 && is.uid() == rustix::process::geteuid().as_raw() {
+        return Some((
+            format!("ssh ignores the private key {file}: others may read it"),
+            format!("`chmod 600 {}`", quote(file)),
+        ));
+    }
+    // An ssh-agent may hold the decrypted key.
+    let asks = std::env::var_os("SSH_AUTH_SOCK").is_none()
+        && is_encrypted(&std::fs::read_to_string(path).ok()?);
+    asks.then(|| {
+        let why = format!(
+            "the private key {file} is protected by a passphrase, which nobody can type here"
+        );
+        (why, format!("`ssh-add {}` hands it to an agent", quote(file)))
+    })
+}
+
+/// Returns true if a private key is encrypted. Older formats state this; the OpenSSH format names a
+/// cipher after its magic string (PROTOCOL.key).
+fn is_encrypted(key: &str) -> bool {
+    let plain = "b3BlbnNzaC1rZXktdjEAAAAABG5vbmU";
+    let own = key.lines().skip_while(|line| *line != "-----BEGIN OPENSSH PRIVATE KEY-----").nth(1);
+    own.map_or_else(|| key.contains("ENCRYPTED"), |line| !line.starts_with(plain))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn names_of_hosts_stay_as_they_are() {
+        let ssh = Ssh {
+            address: "HOST-1".into(),
+            port: None,
+            user: None,
+            key_file: None,
+            password: None,
+            args: vec![],
+            host_key_checking: true,
+            timeout: std::time::Duration::from_secs(10),
+        };
+        assert_eq!(
+            unreachable("NAMESERVER", &ssh, "Connection refused").summary,
+            "NAMESERVER refused the connection at HOST-1"
+        );
+        assert!(
+            unreachable("web", &ssh, "Host key verification failed").hints[0]
+                .contains("ssh-keyscan HOST-1 >>")
+        );
+    }
+
+    #[test]
+    fn a_key_that_others_may_read_is_named() {
+        use std::os::unix::fs::PermissionsExt;
+        let folder = tempfile::tempdir().unwrap();
+        let key = folder.path().join("id");
+        std::fs::write(&key, "key").unwrap();
+        let told = |mode| {
+            std::fs::set_permissions(&key, std::fs::Permissions::from_mode(mode)).unwrap();
+            let ssh = Ssh {
+                address: "10.0.0.1".into(),
+                port: None,
+                user: None,
+                key_file: Some(key.display().to_string()),
+                password: None,
+                args: vec![],
+                host_key_checking: true,
+                timeout: std::time::Duration::from_secs(10),
+            };
+            unreachable("web", &ssh, "Permission denied (publickey).").hints.join(" ")
+        };
+        assert_eq!(told(0o644), format!("`chmod 600 {}`", key.display()));
+        assert!(told(0o600).contains("ansible_user"));
+    }
+
+    #[test]
+    fn keys_with_a_passphrase_are_known() {
+        let key = |first: &str| {
+            format!(
+                "-----BEGIN OPENSSH PRIVATE KEY-----\n{first}AAAA\n-----END OPENSSH PRIVATE KEY-----\n"
+            )
+        };
+        assert!(is_encrypted(&key("b3BlbnNzaC1rZXktdjEAAAAACmFlczI1Ni1jdHIAAAAGYmNyeXB0")));
+        assert!(!is_encrypted(&key("b3BlbnNzaC1rZXktdjEAAAAABG5vbmUAAAAEbm9uZQ")));
+        assert!(is_encrypted("-----BEGIN RSA PRIVATE KEY-----\nProc-Type: 4,ENCRYPTED\n"));
+        assert!(!is_encrypted("-----BEGIN RSA PRIVATE KEY-----\nMIIE\n"));
+    }
+
+    #[test]
+    fn causes_are_told() {
+        let ssh = Ssh {
+            address: "10.0.0.1".into(),
+            port: Some(2222),
+            user: Some("me".into()),
+            key_file: None,
+            password: None,
+            args: vec![],
+            host_key_checking: true,
+            timeout: std::time::Duration::from_secs(10),
+        };
+        let table = [
+            (
+                "ssh: Could not resolve hostname nix: Name or service not known\r\n",
+                "the address of web is not known: `10.0.0.1` does not resolve",
+            ),
+            (
+                "ssh: connect to host 10.0.0.1 port 2222: Connection refused\r\n",
+                "web refused the connection at 10.0.0.1 port 2222",
+            ),
+            (
+                "ssh: connect to host 10.0.0.1 port 22: Connection timed out",
+                "web did not answer at 10.0.0.1 port 2222",
+            ),
+            (
+                "No ED25519 host key is known\r\nHost key verification failed.\r\n",
+                "the host key of web is not known",
+            ),
+            (
+                "@ WARNING: REMOTE HOST IDENTIFICATION HAS CHANGED! @\nHost key verification failed.",
+                "the host key of web has changed",
+            ),
+            ("me@10.0.0.1: Permission denied (publickey).", "web refused the login of `me`"),
+            (
+                "kex_exchange_identification: banner line 0: Not allowed at this time\r\nkex_exchange_identification: Connection closed by remote host\r\n",
+                "web turns this machine away for a while, as logins from here have failed",
+            ),
+            (
+                "@ WARNING: UNPROTECTED PRIVATE KEY FILE! @\nPermissions 0644 for '/k/id' are too open.\nThis private key will be ignored.\n\
+                 Load key \"/k/id\": bad permissions\r\nme@10.0.0.1: Permission denied (publickey).\r\n",
+                "web refused the login, as ssh ignores the private key /k/id: others may read it",
+            ),
+            (
+                "Load key \"/k/id\": Permission denied\r\nme@10.0.0.1: Permission denied (publickey).\r\n",
+                "web refused the login, as the private key /k/id cannot be read",
+            ),
+            (
+                "Load key \"/k/id\": error in libcrypto\r\nme@10.0.0.1: Permission denied (publickey).\r\n",
+                "web refused the login, as ssh cannot use the private key /k/id: error in libcrypto",
+            ),
+            ("odd words", "cannot connect to web at 10.0.0.1 port 2222"),
+        ];
+        for (said, summary) in table {
+            let error = unreachable("web", &ssh, said);
+            assert_eq!(error.summary, summary);
+            assert_eq!(error.kind, Kind::Unreachable);
+            assert!(!error.notes.is_empty());
+        }
+        let open = "Permissions 0644 for '/k/id' are too open.\nPermission denied (publickey).";
+        assert_eq!(unreachable("web", &ssh, open).hints, ["`chmod 600 /k/id`"]);
+        let hints = unreachable("web", &ssh, "Host key verification failed.").hints;
+        assert!(
+            hints[0].contains("ssh-keyscan -p 2222 10.0.0.1 >> ~/.ssh/known_hosts"),
+            "{hints:?}"
+        );
+        let args =
+            ["-o", "LogLevel=ERROR", "-oUserKnownHostsFile=/a b"].map(str::to_owned).to_vec();
+        assert_eq!(known_hosts(&Ssh { args, ..ssh.clone() }), "/a");
+        let args = ["-o", "userknownhostsfile /k/h", "-oUserKnownHostsFile=/other"]
+            .map(str::to_owned)
+            .to_vec();
+        assert_eq!(known_hosts(&Ssh { args, ..ssh }), "/k/h");
+    }
+}

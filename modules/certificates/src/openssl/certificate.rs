@@ -1,0 +1,507 @@
+//! The `x509_certificate` module: manages certificates signed with a key on the host.
+
+use super::{Key, gone, in_order, needs, openssl, returned, settle};
+use crate::x509::certificate::{describe, moment};
+use contract::{arguments, module};
+use host::Host;
+use protocol::choices;
+use protocol::outcome::{Failure, ModuleError, Outcome};
+use std::path::PathBuf;
+use std::time::{SystemTime, UNIX_EPOCH};
+
+choices! { pub enum State { Present = "present", Absent = "absent" } }
+choices! { pub enum Provider { Acme = "acme", OwnCa = "ownca", SelfSigned = "selfsigned" } }
+choices! { pub enum KeyName { IfNotProvided = "create_if_not_provided", Always = "always_create", Never = "never_create" } }
+
+arguments! {
+    pub struct Args {
+        /// Path of the certificate.
+        path: PathBuf,
+        /// Whether the certificate should exist.
+        state: State = State::Present,
+        /// How to sign the certificate: with its own key (`selfsigned`) or with a CA on the host
+        /// (`ownca`).
+        provider: Option<Provider>,
+        /// Path of the certificate signing request (CSR).
+        csr_path: Option<PathBuf>,
+        /// Content of the CSR, instead of `csr_path`.
+        csr_content: Option<String>,
+        /// Path of the private key.
+        privatekey_path: Option<PathBuf>,
+        /// Content of the private key, instead of `privatekey_path`.
+        privatekey_content: Option<String>,
+        /// Passphrase of the private key.
+        privatekey_passphrase: Option<String>,
+        /// Digest algorithm for the signature, with `selfsigned`.
+        selfsigned_digest: String = "sha256".to_string(),
+        /// Start of the validity period: a relative time such as `-1d`, or a timestamp such as
+        /// `20300101000000Z`.
+        selfsigned_not_before ["selfsigned_notBefore"]: String = "+0s".to_string(),
+        /// End of the validity period: a relative time such as `+3650d`, or a timestamp such as
+        /// `20300101000000Z`.
+        selfsigned_not_after ["selfsigned_notAfter"]: String = "+3650d".to_string(),
+        /// X.509 version. Only 3 is supported.
+        selfsigned_version: i64 = 3,
+        /// When to create a subject key identifier, with `selfsigned`.
+        selfsigned_create_subject_key_identifier: KeyName = KeyName::IfNotProvided,
+        /// Path of the CA certificate.
+        ownca_path: Option<PathBuf>,
+        /// Content of the CA certificate, instead of `ownca_path`.
+        ownca_content: Option<String>,
+        /// Path of the CA's private key.
+        ownca_privatekey_path: Option<PathBuf>,
+        /// Content of the CA's private key, instead of `ownca_privatekey_path`.
+        ownca_privatekey_content: Option<String>,
+        /// Passphrase of the CA's private key.
+        ownca_privatekey_passphrase: Option<String>,
+        /// Digest algorithm for the signature, with `ownca`.
+        ownca_digest: String = "sha256".to_string(),
+        /// Start of the validity period: a relative time such as `-1d`, or a timestamp such as
+        /// `20300101000000Z`.
+        ownca_not_before: String = "+0s".to_string(),
+        /// End of the validity period: a relative time such as `+3650d`, or a timestamp such as
+        /// `20300101000000Z`.
+        ownca_not_after: String = "+3650d".to_string(),
+        /// X.509 version. Only 3 is supported.
+        ownca_version: i64 = 3,
+        /// When to create a subject key identifier, with `ownca`.
+        ownca_create_subject_key_identifier: KeyName = KeyName::IfNotProvided,
+        /// Add an authority key identifier that refers to the CA's key.
+        ownca_create_authority_key_identifier: bool = true,
+        /// Keep an existing certificate that differs only in its validity period.
+        ignore_timestamps: bool = true,
+        /// For the `acme` provider, which is not supported.
+        acme_accountkey_path: Option<PathBuf>,
+        /// For the `acme` provider, which is not supported.
+        acme_challenge_path: Option<PathBuf>,
+        /// For the `acme` provider, which is not supported.
+        acme_chain: bool = false,
+        /// For the `acme` provider, which is not supported.
+        acme_directory: String = "https://acme-v02.api.letsencrypt.org/directory".to_string(),
+        /// Regenerate the certificate on every run.
+        force: bool = false,
+        /// Back up the existing file before replacing or removing it.
+        backup: bool = false,
+        /// Return the certificate as `certificate`.
+        return_content: bool = false,
+        /// Ignored. The host's `openssl` is always used.
+        select_crypto_backend: String = "auto".to_string(),
+    } with file attributes
+}
+
+module! {
+    name: "x509_certificate", collection: "community.crypto", aliases: ["openssl_certificate"], effects: Local,
+    foresight: Declares,
+    doc: "Manages certificates that are self-signed or signed by a CA on the host. An existing \
+          certificate is kept if a new one would differ only in its serial number and validity \
+          period.",
+    examples: [r#"{"path": "/scratch/www.crt", "privatekey_path": "/scratch/none.pem", "csr_path": "/scratch/none.csr", "provider": "selfsigned"}"#],
+}
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    let path = host.resolve(&args.path)?;
+    if args.state == State::Absent {
+        return gone(
+            &path,
+            sources(args),
+            args.return_content.then_some("certificate"),
+            args.backup,
+            host,
+        );
+    }
+    let own = check(args)?;
+    let shown = path.display().to_string();
+    let outcome = sources(args).with("filename", shown);
+    let planned = host.is_to_be_made(&path);
+    let fresh = if planned { None } else { candidate(args, own, host)? };
+    let there = host.files().read(&path)?;
+    let same = match (&there, &fresh) {
+        _ if planned => true,
+        (Some(there), Some(fresh)) => says_the_same(args, there, fresh, host)?,
+        _ => false,
+    };
+    let make = |_: &mut Host| Ok(fresh.unwrap_or_default());
+    let outcome =
+        settle(&path, args.desired(), same && !args.force, args.backup, outcome, host, make)?;
+    let outcome = if args.return_content {
+        outcome.with("certificate", returned(&path, host)?)
+    } else {
+        outcome
+    };
+    Ok(told(&host.files().read(&path)?.unwrap_or_default(), outcome))
+}
+
+/// Validates the arguments, and returns true if the certificate is to be self-signed.
+pub(super) fn check(args: &Args) -> Result<bool, ModuleError> {
+    let Some(provider) = args.provider else {
+        return Err(ModuleError::failed(
+            "state is present but all of the following are missing: provider",
+        ));
+    };
+    if provider == Provider::Acme {
+        return Err(Failure::new("the provider acme is not supported")
+            .hint("run an ACME client of the host, e.g. certbot")
+            .into());
+    }
+    for (path, content, names) in [
+        (&args.csr_path, &args.csr_content, "csr_path|csr_content"),
+        (&args.ownca_path, &args.ownca_content, "ownca_path|ownca_content"),
+    ] {
+        if path.is_some() && content.is_some() {
+            return Err(ModuleError::failed(format!("parameters are mutually exclusive: {names}")));
+        }
+    }
+    let own = provider == Provider::SelfSigned;
+    let (name, version) = if own {
+        ("selfsigned_version", args.selfsigned_version)
+    } else {
+        ("ownca_version", args.ownca_version)
+    };
+    if version != 3 {
+        return Err(ModuleError::failed(format!(
+            "value of {name} must be one of: 3, got: {version}"
+        )));
+    }
+    Ok(own)
+}
+
+/// Returns true if the existing certificate has the same content as the new one and, with `ownca`,
+/// is signed by the same CA.
+pub(super) fn says_the_same(
+    args: &Args,
+    there: &[u8],
+    fresh: &[u8],
+    host: &mut Host,
+) -> Result<bool, ModuleError> {
+    let (is, wanted) = (
+        text(there.to_vec(), args.ignore_timestamps, host)?,
+        text(fresh.to_vec(), args.ignore_timestamps, host)?,
+    );
+    Ok(is.is_some()
+        && is == wanted
+        && (args.provider == Some(Provider::SelfSigned) || is_signed_by(args, there, host)?))
+}
+
+/// Returns an outcome with the paths of the CSR, the private key and, for `ownca`, the CA's
+/// certificate and key.
+pub(super) fn sources(args: &Args) -> Outcome {
+    let place = |path: &Option<PathBuf>| path.as_ref().map(|path| path.display().to_string());
+    let outcome = Outcome::new()
+        .with("csr", place(&args.csr_path))
+        .with("privatekey", place(&args.privatekey_path));
+    match args.provider {
+        Some(Provider::OwnCa) => outcome
+            .with("ca_cert", place(&args.ownca_path))
+            .with("ca_privatekey", place(&args.ownca_privatekey_path)),
+        _ => outcome,
+    }
+}
+
+/// Adds a certificate's `notBefore`, `notAfter` and `serial_number` to the return values; unknown
+/// if it cannot be parsed, as in a plan.
+pub(super) fn told(certificate: &[u8], outcome: Outcome) -> Outcome {
+    let names = [
+        ("not_before", "notBefore"),
+        ("not_after", "notAfter"),
+        ("serial_number", "serial_number"),
+    ];
+    let Ok(said) = describe(certificate) else {
+        // The plan has yet to create the certificate.
+        return names.iter().fold(outcome, |outcome, (_, name)| outcome.with_unknown(name));
+    };
+    let known = said
+        .into_iter()
+        .filter_map(|(name, value)| Some((names.iter().find(|(own, _)| *own == name)?.1, value)));
+    known.fold(outcome, |outcome, (name, value)| outcome.with(name, value))
+}
+
+/// Signs a certificate from the arguments without writing it, self-signed if `own`, and returns it
+/// as PEM. Returns `None` in a plan that has yet to create one of its input files.
+pub(super) fn candidate(
+    args: &Args,
+    own: bool,
+    host: &mut Host,
+) -> Result<Option<Vec<u8>>, ModuleError> {
+    for path in
+        [&args.csr_path, &args.privatekey_path, &args.ownca_path, &args.ownca_privatekey_path]
+            .into_iter()
+            .flatten()
+    {
+        if host.is_to_be_made(path) {
+            return Ok(None);
+        }
+    }
+    let key = if own {
+        Key {
+            path: args.privatekey_path.as_deref(),
+            content: args.privatekey_content.as_deref(),
+            passphrase: args.privatekey_passphrase.as_deref(),
+        }
+    } else {
+        Key {
+            path: args.ownca_privatekey_path.as_deref(),
+            content: args.ownca_privatekey_content.as_deref(),
+            passphrase: args.ownca_privatekey_passphrase.as_deref(),
+        }
+    };
+    let request = request(args, own, &key, host)?;
+    let names = if own {
+        args.selfsigned_create_subject_key_identifier
+    } else {
+        args.ownca_create_subject_key_identifier
+    };
+    let provided = super::csr::text(request.clone(), host)?
+        .unwrap_or_default()
+        .contains("Subject Key Identifier");
+    let mut extensions = Vec::new();
+    match names {
+        KeyName::Always => extensions.push("subjectKeyIdentifier=hash"),
+        KeyName::IfNotProvided if !provided => extensions.push("subjectKeyIdentifier=hash"),
+        KeyName::Never if !provided => {
+            extensions.extend(suppress_key_identifier("subjectKeyIdentifier=none", host)?)
+        }
+        KeyName::IfNotProvided | KeyName::Never => {}
+    }
+    if !own {
+        match args.ownca_create_authority_key_identifier {
+            true => extensions.push("authorityKeyIdentifier=keyid:always"),
+            false => {
+                extensions.extend(suppress_key_identifier("authorityKeyIdentifier=none", host)?)
+            }
+        }
+    }
+    let (digest, from, to) = match own {
+        true => (&args.selfsigned_digest, &args.selfsigned_not_before, &args.selfsigned_not_after),
+        false => (&args.ownca_digest, &args.ownca_not_before, &args.ownca_not_after),
+    };
+    let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs() as i64;
+    let (from, to) = (moment(from, now)?, moment(to, now)?);
+    key.with(host, |host, key_file, pass| {
+        with_ca_config(&extensions, host, |host, config| {
+            let mut words = vec![
+                "ca",
+                "-batch",
+                "-notext",
+                "-preserveDN",
+                "-config",
+                config,
+                "-in",
+                "/dev/stdin",
+            ];
+            words.extend([
+                "-md",
+                digest,
+                "-startdate",
+                &from,
+                "-enddate",
+                &to,
+                "-keyfile",
+                key_file,
+            ]);
+            words.extend(pass);
+            let run = |host: &mut Host, more: &[&str]| {
+                let words: Vec<&str> = words.iter().chain(more).copied().collect();
+                let output = host.query(&openssl(&words, key.passphrase, Some(request.clone())))?;
+                let certificate = output.require("openssl cannot make the certificate")?.stdout;
+                match certificate.is_empty() {
+                    // `openssl ca -selfsign` silently skips a CSR that belongs to another key.
+                    true => Err(Failure::new("the request is not one of this private key")
+                        .hint("make it with the same `privatekey_path`")
+                        .into()),
+                    false => Ok(certificate),
+                }
+            };
+            match own {
+                true => run(host, &["-selfsign"]),
+                false => authority(args, host, |host, authority| run(host, &["-cert", authority])),
+            }
+        })
+    })
+    .map(Some)
+}
+
+/// Returns `line`, an extension such as `subjectKeyIdentifier=none` that stops openssl from adding
+/// a key identifier. Returns `None` for OpenSSL 1, which adds no identifier and does not support
+/// `none`.
+fn suppress_key_identifier(
+    line: &'static str,
+    host: &mut Host,
+) -> Result<Option<&'static str>, ModuleError> {
+    let version = host.query(&openssl(&["version"], None, None))?.text();
+    Ok((!version.starts_with("OpenSSL 1.")).then_some(line))
+}
+
+/// Calls `work` with the configuration file of a temporary CA with an empty database. `openssl ca`
+/// is used because it can set any validity period in every OpenSSL version found on hosts.
+fn with_ca_config<T>(
+    extensions: &[&str],
+    host: &mut Host,
+    work: impl FnOnce(&mut Host, &str) -> Result<T, ModuleError>,
+) -> Result<T, ModuleError> {
+    host.with_private_file("index", b"", |host, index| {
+        let (index, folder) = (index.display(), index.parent().unwrap_or(index).display());
+        let config = format!(
+            "[ca]\ndefault_ca=own\n[own]\ndatabase={index}\nnew_certs_dir={folder}\nrand_serial=yes\nunique_subject=no\nemail_in_dn=yes\n\
+             policy=any\ncopy_extensions=copyall\nx509_extensions=ext\n[any]\n[ext]\n{}\n",
+            extensions.join("\n")
+        );
+        host.with_private_file("ca.cnf", config.as_bytes(), |host, config| work(host, &config.display().to_string()))
+    })
+}
+
+/// Returns the task's CSR. For a self-signed certificate (`own`) without one, generates a CSR with
+/// an empty subject.
+fn request(args: &Args, own: bool, key: &Key<'_>, host: &mut Host) -> Result<Vec<u8>, ModuleError> {
+    if let Some(content) = &args.csr_content {
+        return Ok(content.as_bytes().to_vec());
+    }
+    if let Some(path) = &args.csr_path {
+        needs(path, "request", host)?;
+        return Ok(host.files().read(path)?.unwrap_or_default());
+    }
+    if !own {
+        return Err(ModuleError::failed(
+            "csr_path or csr_content is required for the provider ownca",
+        ));
+    }
+    let config = "[req]\nprompt=no\ndistinguished_name=dn\n[dn]\n";
+    key.with(host, |host, file, pass| {
+        host.with_private_file("request.cnf", config.as_bytes(), |host, config| {
+            let config = config.display().to_string();
+            let words: Vec<&str> =
+                ["req", "-new", "-batch", "-key", file, "-config", &config, "-subj", "/"]
+                    .into_iter()
+                    .chain(pass.iter().copied())
+                    .collect();
+            Ok(host
+                .query(&openssl(&words, key.passphrase, None))?
+                .require("openssl cannot make the request")?
+                .stdout)
+        })
+    })
+}
+
+/// Calls `work` with the path of the CA's certificate, written to a temporary file if the task
+/// gives its content.
+fn authority<T>(
+    args: &Args,
+    host: &mut Host,
+    work: impl FnOnce(&mut Host, &str) -> Result<T, ModuleError>,
+) -> Result<T, ModuleError> {
+    match (&args.ownca_content, &args.ownca_path) {
+        (Some(content), _) => host.with_private_file("ca.pem", content.as_bytes(), |host, file| {
+            work(host, &file.display().to_string())
+        }),
+        (None, Some(path)) => {
+            needs(path, "authority's certificate", host)?;
+            work(host, &path.display().to_string())
+        }
+        (None, None) => Err(ModuleError::failed(
+            "provider is ownca but all of the following are missing: ownca_path, ownca_content",
+        )),
+    }
+}
+
+/// Returns true if the task's CA signed the certificate.
+fn is_signed_by(args: &Args, certificate: &[u8], host: &mut Host) -> Result<bool, ModuleError> {
+    authority(args, host, |host, authority| {
+        host.with_private_file("certificate.pem", certificate, |host, file| {
+            // Check only the signature: an expired certificate is still signed by the CA.
+            let words = [
+                "verify",
+                "-partial_chain",
+                "-no_check_time",
+                "-trusted",
+                authority,
+                &file.display().to_string(),
+            ];
+            let output = host.query(&openssl(&words, None, None))?;
+            let errors = output.errors();
+            let mut troubles = errors.lines().filter(|line| line.contains(" lookup:")).peekable();
+            // It also does not matter whether the signing certificate is marked as a CA.
+            let only_that = troubles.peek().is_some()
+                && troubles.all(|line| line.ends_with("invalid CA certificate"));
+            Ok(output.success() || only_that)
+        })
+    })
+}
+
+/// Returns the normalised text form of a certificate, without the serial number, the signature and,
+/// if `timeless`, the validity. Returns `None` if it cannot be parsed.
+fn text(
+    certificate: Vec<u8>,
+    timeless: bool,
+    host: &mut Host,
+) -> Result<Option<String>, ModuleError> {
+    let output = host.query(&openssl(
+        &["x509", "-noout", "-text", "-nameopt", "RFC2253,utf8"],
+        None,
+        Some(certificate),
+    ))?;
+    Ok(output.success().then(|| normalize(&in_order(&output.text()), timeless)))
+}
+
+/// Normalises the output of `openssl x509 -text` for comparing: drops the serial number, the
+/// signature and, if `timeless`, the validity, and sorts the extensions.
+fn normalize(text: &str, timeless: bool) -> String {
+    let mut out: Vec<String> = Vec::new();
+    // Index of the first extension. Each extension is a heading and its indented lines.
+    let mut extensions = None;
+    let mut lines = text.lines().peekable();
+    while let Some(line) = lines.next() {
+        let word = line.trim_start();
+        if word.starts_with("Serial Number:") {
+            // A long serial number is printed on the next line.
+            if !line.contains("(0x")
+                && lines
+                    .peek()
+                    .is_some_and(|next| next.contains(':') && next.starts_with("            "))
+            {
+                lines.next();
+            }
+        } else if line.starts_with("    Signature Algorithm:") && !line.starts_with("        ") {
+            break;
+        } else if timeless && (word.starts_with("Not Before") || word.starts_with("Not After")) {
+            continue;
+        } else if extensions.is_some() && line.starts_with("                ") {
+            // A continuation line of the previous extension.
+            let before = out.pop().unwrap_or_default();
+            out.push(before + "\n" + line);
+        } else {
+            out.push(line.to_string());
+            extensions = extensions.or((word == "X509v3 extensions:").then_some(out.len()));
+        }
+    }
+    // The order of extensions has no meaning and depends on the program that issued the
+    // certificate.
+    let from = extensions.unwrap_or(out.len());
+    out[from..].sort();
+    out.join("\n")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn what_is_compared() {
+        let text = "Certificate:\n    Data:\n        Serial Number:\n            4a:bb\n        Signature Algorithm: x\n            Not Before: a\n        Subject: CN=a\n    Signature Algorithm: x\n    Signature Value:\n        aa\n";
+        assert_eq!(
+            normalize(text, true),
+            "Certificate:\n    Data:\n        Signature Algorithm: x\n        Subject: CN=a"
+        );
+        assert!(normalize(text, false).contains("Not Before"));
+        let with = |extensions: &str| {
+            normalize(
+                &format!("        X509v3 extensions:\n{extensions}    Signature Algorithm: x\n"),
+                true,
+            )
+        };
+        let (one, other) = (
+            "            X509v3 Key Usage:\n                Signing\n",
+            "            X509v3 Names:\n                a\n",
+        );
+        assert_eq!(with(&format!("{one}{other}")), with(&format!("{other}{one}")));
+        assert_ne!(with(one), with(&one.replace("Signing", "None")));
+    }
+}

@@ -1,0 +1,304 @@
+//! Generates the openssl configuration file for a CSR; see config(5ssl) and x509v3_config(5ssl).
+
+use super::csr::Args;
+use crate::x509::asn1::decode::{SEQUENCE, colons};
+use crate::x509::asn1::encode::{
+    directory_name, element, general, general_names, hex, holding, natural, part,
+};
+use protocol::outcome::{Failure, ModuleError};
+use protocol::value::{Map, Value};
+
+/// Returns an `openssl req` configuration for a CSR with this `subject` and the alternative
+/// `names`.
+pub(super) fn request(
+    args: &Args,
+    subject: &[(String, String)],
+    names: &[String],
+) -> Result<String, ModuleError> {
+    let mut extensions: Vec<String> = Vec::new();
+    let critical = |on: bool| if on { "critical," } else { "" };
+    // Extensions that contain names are given as raw DER, since openssl's syntax cannot express
+    // every kind of name.
+    let written = |name: &str, on: bool, value: Vec<u8>| {
+        format!("{name}={}DER:{}", critical(on), colons(&value))
+    };
+    if !names.is_empty() {
+        extensions.push(written(
+            "subjectAltName",
+            args.subject_alt_name_critical,
+            general_names(SEQUENCE, names)?,
+        ));
+    }
+    if let Some(usage) = &args.key_usage {
+        let words: Vec<String> = usage.iter().map(|word| usage_word(word)).collect();
+        extensions.push(format!(
+            "keyUsage={}{}",
+            critical(args.key_usage_critical),
+            words.join(",")
+        ));
+    }
+    if let Some(usage) = &args.extended_key_usage {
+        let words: Vec<&str> = usage.iter().map(|word| extended_key_usage_name(word)).collect();
+        extensions.push(format!(
+            "extendedKeyUsage={}{}",
+            critical(args.extended_key_usage_critical),
+            words.join(",")
+        ));
+    }
+    if let Some(constraints) = &args.basic_constraints {
+        extensions.push(format!(
+            "basicConstraints={}{}",
+            critical(args.basic_constraints_critical),
+            constraints.join(",")
+        ));
+    }
+    if args.ocsp_must_staple {
+        extensions
+            .push(format!("tlsfeature={}status_request", critical(args.ocsp_must_staple_critical)));
+    }
+    match (&args.subject_key_identifier, args.create_subject_key_identifier) {
+        (Some(_), true) => {
+            return Err(ModuleError::failed(
+                "subject_key_identifier cannot be specified if create_subject_key_identifier is true",
+            ));
+        }
+        (Some(id), false) => extensions.push(format!("subjectKeyIdentifier={}", colons(&hex(id)?))),
+        (None, true) => extensions.push("subjectKeyIdentifier=hash".into()),
+        (None, false) => {}
+    }
+    extensions.extend(
+        constraints(args)?
+            .map(|value| written("nameConstraints", args.name_constraints_critical, value)),
+    );
+    extensions.extend(
+        authority_key_id_der(args)?.map(|value| written("authorityKeyIdentifier", false, value)),
+    );
+    if let Some(points) = &args.crl_distribution_points {
+        let points = points.iter().map(revocations).collect::<Result<Vec<_>, _>>()?;
+        extensions.push(written("crlDistributionPoints", false, holding(SEQUENCE, points)));
+    }
+    let mut text =
+        String::from("[req]\nprompt=no\nutf8=yes\nstring_mask=utf8only\ndistinguished_name=dn\n");
+    if !extensions.is_empty() {
+        text += &format!("req_extensions=ext\n[ext]\n{}\n", extensions.join("\n"));
+    }
+    Ok(text + &format!("[dn]\n{}\n", parts(subject)?.join("\n")))
+}
+
+/// Encodes the `nameConstraints` extension as DER (RFC 5280, section 4.2.1.10); `None` if the task
+/// gives no constraints.
+fn constraints(args: &Args) -> Result<Option<Vec<u8>>, ModuleError> {
+    let mut trees = Vec::new();
+    for (tag, names) in
+        [(0xa0, &args.name_constraints_permitted), (0xa1, &args.name_constraints_excluded)]
+    {
+        let each = names
+            .iter()
+            .flatten()
+            .map(|name| Ok(element(SEQUENCE, &general(name)?)))
+            .collect::<Result<Vec<_>, ModuleError>>()?;
+        trees.extend((!each.is_empty()).then(|| holding(tag, each)));
+    }
+    Ok((!trees.is_empty()).then(|| holding(SEQUENCE, trees)))
+}
+
+/// Encodes the `authorityKeyIdentifier` extension as DER (RFC 5280, section 4.2.1.1); `None` if the
+/// task gives none of its fields.
+fn authority_key_id_der(args: &Args) -> Result<Option<Vec<u8>>, ModuleError> {
+    let mut parts = Vec::new();
+    if let Some(id) = &args.authority_key_identifier {
+        parts.push(element(0x80, &hex(id)?));
+    }
+    match (&args.authority_cert_issuer, args.authority_cert_serial_number) {
+        (Some(issuer), Some(number)) => {
+            let number = u64::try_from(number).map_err(|_| {
+                ModuleError::failed("authority_cert_serial_number cannot be negative")
+            })?;
+            let mut number = natural(&number.to_be_bytes());
+            number[0] = 0x82;
+            parts.extend([general_names(0xa1, issuer)?, number]);
+        }
+        (None, None) => {}
+        _ => {
+            return Err(ModuleError::failed(
+                "parameters are required together: authority_cert_issuer, authority_cert_serial_number",
+            ));
+        }
+    }
+    Ok((!parts.is_empty()).then(|| holding(SEQUENCE, parts)))
+}
+
+/// Encodes one CRL distribution point as DER (RFC 5280, section 4.2.1.13).
+fn revocations(point: &Map) -> Result<Vec<u8>, ModuleError> {
+    if point.contains_key("full_name") && point.contains_key("relative_name") {
+        return Err(ModuleError::failed(
+            "crl_distribution_points: parameters are mutually exclusive: full_name|relative_name",
+        ));
+    }
+    let mut parts = Vec::new();
+    for (key, given) in point.iter().filter(|(_, given)| !matches!(given, Value::Null)) {
+        let all: Vec<String> = given
+            .as_list()
+            .unwrap_or(std::slice::from_ref(given))
+            .iter()
+            .map(ToString::to_string)
+            .collect();
+        parts.push(match key.as_str().unwrap_or_default() {
+            "full_name" => element(0xa0, &general_names(0xa0, &all)?),
+            "relative_name" => {
+                let mut relative = Vec::new();
+                for name in &all {
+                    relative.extend(
+                        directory_name(name, name)?
+                            .iter()
+                            .map(part)
+                            .collect::<Result<Vec<_>, _>>()?,
+                    );
+                }
+                relative.sort();
+                element(0xa0, &holding(0xa1, relative))
+            }
+            "reasons" => element(0x81, &reasons(&all)?),
+            "crl_issuer" => general_names(0xa2, &all)?,
+            other => {
+                let hint = "known are full_name, relative_name, crl_issuer, reasons";
+                return Err(Failure::new(format!(
+                    "crl_distribution_points: {other:?} is not known"
+                ))
+                .hint(hint)
+                .into());
+            }
+        });
+    }
+    // DER requires the fields in the order of their tags.
+    parts.sort_by_key(|part| part[0] & 0x1f);
+    Ok(holding(SEQUENCE, parts))
+}
+
+/// Formats a distinguished name as configuration lines.
+fn parts(name: &[(String, String)]) -> Result<Vec<String>, ModuleError> {
+    let line = |(n, (part, text)): (usize, &(String, String))| {
+        let part = if part == "E" { "emailAddress" } else { part.as_str() };
+        match part.contains(['=', '\n', ' ', '[']) {
+            true => {
+                Err(ModuleError::failed(format!("subject: {part:?} is not the name of a part")))
+            }
+            false => Ok(format!("{n}.{part}={}", value(text))),
+        }
+    };
+    name.iter().enumerate().map(line).collect()
+}
+
+/// Escapes a value for an openssl configuration file; line breaks become spaces.
+fn value(text: &str) -> String {
+    let mut out = String::new();
+    for c in text.chars() {
+        if matches!(c, '\\' | '$' | '#' | '"' | '\'' | '`') {
+            out.push('\\');
+        }
+        out.push(if matches!(c, '\n' | '\r') { ' ' } else { c });
+    }
+    out
+}
+
+/// Encodes revocation reasons as the content of a DER bit string, whose first byte is the number of
+/// unused bits.
+fn reasons(words: &[String]) -> Result<Vec<u8>, ModuleError> {
+    // Indexed by bit number. Bit 0 is unused.
+    const WORDS: [&str; 9] = [
+        "",
+        "key_compromise",
+        "ca_compromise",
+        "affiliation_changed",
+        "superseded",
+        "cessation_of_operation",
+        "certificate_hold",
+        "privilege_withdrawn",
+        "aa_compromise",
+    ];
+    let mut bits = 0u16;
+    for word in words {
+        let at =
+            WORDS.iter().position(|known| known == word && !word.is_empty()).ok_or_else(|| {
+                Failure::new(format!("reasons: {word:?} is not known"))
+                    .hint(format!("known are {}", WORDS[1..].join(", ")))
+            })?;
+        bits |= 0x8000 >> at;
+    }
+    let [first, second] = bits.to_be_bytes();
+    let unused = |byte: u8| byte.trailing_zeros().min(7) as u8;
+    Ok(if second == 0 { vec![unused(first), first] } else { vec![unused(second), first, second] })
+}
+
+/// Converts a key usage such as `Key Encipherment` to openssl's name for it, `keyEncipherment`.
+fn usage_word(word: &str) -> String {
+    if matches!(word, "Certificate Sign" | "certificateSign") {
+        return "keyCertSign".into();
+    }
+    let joined: String = word.split_whitespace().collect();
+    let mut chars = joined.chars();
+    chars.next().map_or(String::new(), |c| c.to_lowercase().chain(chars).collect())
+}
+
+/// Converts an extended key usage such as `TLS Web Server Authentication` to openssl's short name,
+/// `serverAuth`; other words stay as they are.
+fn extended_key_usage_name(word: &str) -> &str {
+    match word {
+        "TLS Web Server Authentication" => "serverAuth",
+        "TLS Web Client Authentication" => "clientAuth",
+        "Code Signing" => "codeSigning",
+        "E-mail Protection" => "emailProtection",
+        "Time Stamping" => "timeStamping",
+        "OCSP Signing" => "OCSPSigning",
+        "Any Extended Key Usage" => "anyExtendedKeyUsage",
+        "Biometric Info" => "biometricInfo",
+        "IPSec End System" => "ipsecEndSystem",
+        "IPSec Tunnel" => "ipsecTunnel",
+        "IPSec User" => "ipsecUser",
+        "dvcs" => "DVCS",
+        other => other,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use protocol::arguments::Arguments;
+    use serde_json::json;
+
+    fn of(
+        given: serde_json::Value,
+        subject: &[(&str, &str)],
+        names: &[&str],
+    ) -> Result<String, ()> {
+        let args = Args::parse("openssl_csr", Value::from_json(&given).as_map().unwrap()).unwrap();
+        let subject: Vec<(String, String)> =
+            subject.iter().map(|(part, text)| ((*part).into(), (*text).into())).collect();
+        request(&args, &subject, &names.iter().map(ToString::to_string).collect::<Vec<_>>())
+            .map_err(|_| ())
+    }
+
+    #[test]
+    fn sections_of_a_request() {
+        let given =
+            json!({"path": "/x", "key_usage": ["Key Encipherment"], "key_usage_critical": true});
+        let text = of(given, &[("O", "O"), ("CN", "a$b")], &["DNS:a"]).unwrap();
+        let wanted = "req_extensions=ext\n[ext]\nsubjectAltName=DER:30:03:82:01:61\nkeyUsage=critical,keyEncipherment\n[dn]\n0.O=O\n1.CN=a\\$b\n";
+        assert!(text.ends_with(wanted), "{text}");
+        assert_eq!(["CRL Sign", "Certificate Sign"].map(usage_word), ["cRLSign", "keyCertSign"]);
+        assert!(!of(json!({"path": "/x"}), &[("O", "o")], &[]).unwrap().contains("[ext]"));
+        assert!(of(json!({"path": "/x"}), &[], &["nothing"]).is_err());
+        assert!(of(json!({"path": "/x", "authority_cert_serial_number": 1}), &[], &[]).is_err());
+        assert!(of(json!({"path": "/x", "subject_key_identifier": "0:12"}), &[], &[]).is_err());
+    }
+
+    #[test]
+    fn reasons_as_bits() {
+        let bits = |words: &[&str]| {
+            reasons(&words.iter().map(ToString::to_string).collect::<Vec<_>>()).map_err(|_| ())
+        };
+        assert_eq!(bits(&["key_compromise", "ca_compromise"]), Ok(vec![5, 0x60]));
+        assert_eq!(bits(&["aa_compromise"]), Ok(vec![7, 0, 0x80]));
+        assert_eq!(bits(&["why"]), Err(()));
+    }
+}

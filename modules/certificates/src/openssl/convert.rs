@@ -1,0 +1,169 @@
+//! The `openssl_privatekey_convert` module: converts private keys between formats.
+
+use super::{Key, settle, with_mode};
+use crate::openssl::pipe::forms;
+use crate::openssl::pipe::forms::{Form, Seen, plain};
+use contract::{arguments, module};
+use host::Host;
+use protocol::choices;
+use protocol::outcome::{ModuleError, Outcome};
+use std::path::PathBuf;
+
+choices! { pub enum Format { Pkcs1 = "pkcs1", Pkcs8 = "pkcs8", Raw = "raw" } }
+
+arguments! {
+    pub struct Args {
+        /// Path of the converted key. Its mode defaults to 0600.
+        dest_path: PathBuf,
+        /// Output format. Not every key type supports every format.
+        format: Format,
+        /// Passphrase to encrypt the converted key with.
+        dest_passphrase: Option<String>,
+        /// Path of the private key to convert.
+        src_path: Option<PathBuf>,
+        /// Content of the private key, instead of `src_path`.
+        src_content: Option<String>,
+        /// Passphrase of the source key.
+        src_passphrase: Option<String>,
+        /// Back up the existing file before replacing it.
+        backup: bool = false,
+    } with file attributes
+}
+
+module! {
+    name: "openssl_privatekey_convert", collection: "community.crypto", aliases: [], effects: Local,
+    doc: "Writes a copy of a private key in another format or with another passphrase. An \
+          existing file is kept if it holds the same key in the requested format. Raw keys are \
+          identified by length: 32 bytes is Ed25519, 57 is Ed448 and 56 is X448. Keys never \
+          appear in output.",
+    examples: [r#"{"src_path": "/scratch/none.pem", "dest_path": "/scratch/key.pem", "format": "pkcs8"}"#],
+}
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    if !host.has_program("openssl") {
+        return Err(host.missing_program("openssl", "install the package `openssl`"));
+    }
+    match (&args.src_path, &args.src_content) {
+        (Some(_), Some(_)) => {
+            return Err(ModuleError::failed(
+                "parameters are mutually exclusive: src_path|src_content",
+            ));
+        }
+        (None, None) => {
+            return Err(ModuleError::failed(
+                "one of the following is required: src_path, src_content",
+            ));
+        }
+        _ => {}
+    }
+    let path = host.resolve(&args.dest_path)?;
+    let desired = with_mode(args.desired(), 0o600);
+    let source = Key {
+        path: args.src_path.as_deref(),
+        content: args.src_content.as_deref(),
+        passphrase: args.src_passphrase.as_deref(),
+    };
+    let fresh = match source.read(host) {
+        // The plan has yet to create the source key, so the converted key is unknown too.
+        Err(ModuleError::Unknown(_))
+            if args.src_path.as_ref().is_some_and(|path| host.is_to_be_made(path)) =>
+        {
+            None
+        }
+        key => Some(convert_key(args, &key?, host)?),
+    };
+    let there = host.files().read(&path)?;
+    let same = match (&there, &fresh) {
+        (Some(there), Some((form, key, _))) => contains_key(there, form, key, host)?,
+        _ => host.is_to_be_made(&path),
+    };
+    let make = |_: &mut Host| Ok(fresh.map(|(.., written)| written).unwrap_or_default());
+    settle(&path, desired, same, args.backup, Outcome::new(), host, make)
+}
+
+/// Converts a private key as the task asks. Returns the target form, the key as unencrypted PKCS
+/// #8, and the key in the target form.
+fn convert_key<'a>(
+    args: &'a Args,
+    key: &[u8],
+    host: &mut Host,
+) -> Result<(Form<'a>, Vec<u8>, Vec<u8>), ModuleError> {
+    let kind =
+        Seen::of(key, args.src_passphrase.as_deref(), None, host)?.and_then(|seen| seen.kind);
+    let kind = kind.ok_or_else(|| ModuleError::failed("the private key cannot be read"))?;
+    let format = match args.format {
+        Format::Pkcs1 => forms::Format::Pkcs1,
+        Format::Pkcs8 => forms::Format::Pkcs8,
+        Format::Raw => forms::Format::Raw,
+    };
+    let form = Form::new(kind, format, args.dest_passphrase.as_deref());
+    form.check()?;
+    let key = plain(kind, key, args.src_passphrase.as_deref(), host)?;
+    let written = form.write(key.clone(), host)?;
+    Ok((form, key, written))
+}
+
+/// Returns true if the existing file holds `key` in this form and with this passphrase.
+fn contains_key(
+    there: &[u8],
+    form: &Form<'_>,
+    key: &[u8],
+    host: &mut Host,
+) -> Result<bool, ModuleError> {
+    let is_locked = String::from_utf8_lossy(there).contains("ENCRYPTED");
+    if !form.fits(there) || is_locked != form.passphrase.is_some() {
+        return Ok(false);
+    }
+    Ok(plain(form.kind, there, form.passphrase, host).is_ok_and(|own| own == key))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use contract::test_support::{Bench, merged};
+    use serde_json::json;
+
+    #[test]
+    fn forms_and_passphrases() {
+        let mut bench = Bench::new();
+        bench.apply(
+            &crate::openssl::key::MODULE,
+            json!({"path": "/scratch/rsa", "size": 2048, "passphrase": "old"}),
+        );
+        bench
+            .apply(&crate::openssl::key::MODULE, json!({"path": "/scratch/ed", "type": "Ed25519"}));
+        let rsa = |more: serde_json::Value| {
+            merged(
+                json!({"src_path": "/scratch/rsa", "src_passphrase": "old", "dest_path": "/scratch/new", "format": "pkcs8"}),
+                &more,
+            )
+        };
+        for (more, head) in [
+            (json!({}), "-----BEGIN PRIVATE"),
+            (json!({"dest_passphrase": "new"}), "-----BEGIN ENCRYPTED"),
+            (json!({"dest_passphrase": "other"}), "-----BEGIN ENCRYPTED"),
+            (json!({"format": "pkcs1"}), "-----BEGIN RSA"),
+            (json!({"dest_passphrase": ""}), "-----BEGIN PRIVATE"),
+        ] {
+            assert_eq!(bench.law(&MODULE, rsa(more.clone())).1.len(), 1, "{more}");
+            assert!(bench.read("new").unwrap().starts_with(head), "{more}");
+        }
+        assert!(bench.failure(&MODULE, rsa(json!({"format": "raw"}))).contains("no raw form"));
+        assert!(
+            bench.failure(&MODULE, rsa(json!({"src_passphrase": "wrong"}))).contains("passphrase")
+        );
+        bench.law(
+            &MODULE,
+            json!({"src_path": "/scratch/ed", "dest_path": "/scratch/raw", "format": "raw"}),
+        );
+        assert_eq!(std::fs::read(bench.path("raw")).unwrap().len(), 32);
+        bench.law(
+            &MODULE,
+            json!({"src_path": "/scratch/raw", "dest_path": "/scratch/back", "format": "pkcs8"}),
+        );
+        assert_eq!(bench.read("back"), bench.read("ed"));
+        let pkcs1 =
+            json!({"src_path": "/scratch/ed", "dest_path": "/scratch/x", "format": "pkcs1"});
+        assert!(bench.failure(&MODULE, pkcs1).contains("pkcs1"));
+    }
+}

@@ -1,0 +1,638 @@
+//! The `x509_crl` module: manages certificate revocation lists (CRLs).
+
+use super::csr::parts_of;
+use super::signature::{has_signed, kind, sign};
+use super::{Key, gone, settle};
+use crate::x509::asn1::decode::{BITS, BYTES, Row, SEQUENCE, decoded, pem};
+use crate::x509::asn1::encode::{
+    distinguished, element, general_names, hex, holding, identifier, moment as time, natural,
+};
+use crate::x509::asn1::names::Encoding;
+use crate::x509::asn1::serials;
+use crate::x509::certificate;
+use crate::x509::certificate::moment;
+use crate::x509::crl::{REASONS, describe, entries};
+use crate::x509::{SIGNATURES, Unreadable};
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use contract::{arguments, module};
+use host::Host;
+use protocol::arguments::{Arguments, FromValue, Kind};
+use protocol::choices;
+use protocol::outcome::{Failure, ModuleError, Outcome};
+use protocol::value::{Map, Value};
+use std::path::PathBuf;
+use std::time::{SystemTime, UNIX_EPOCH};
+
+choices! { pub enum State { Present = "present", Absent = "absent" } }
+choices! { pub enum CrlMode { Generate = "generate", Update = "update" } }
+choices! { pub enum Format { Pem = "pem", Der = "der" } }
+choices! { pub enum Serials { Integer = "integer", HexOctets = "hex-octets" } }
+choices! {
+    pub enum Reason {
+        Unspecified = "unspecified", KeyCompromise = "key_compromise", CaCompromise = "ca_compromise",
+        AffiliationChanged = "affiliation_changed", Superseded = "superseded", CessationOfOperation = "cessation_of_operation",
+        CertificateHold = "certificate_hold", PrivilegeWithdrawn = "privilege_withdrawn", AaCompromise = "aa_compromise",
+        RemoveFromCrl = "remove_from_crl",
+    }
+}
+
+arguments! {
+    pub struct Args {
+        /// Path of the CRL.
+        path: PathBuf,
+        /// Whether the CRL should exist.
+        state: State = State::Present,
+        /// `generate` lists only the certificates in the task. `update` also keeps the existing
+        /// entries.
+        crl_mode: CrlMode = CrlMode::Generate,
+        /// Certificates to revoke, each identified by `path`, `content` or `serial_number`.
+        ///
+        /// An entry can also set `revocation_date`, `reason`, `invalidity_date` and `issuer`. The
+        /// last three each have a matching `_critical` option.
+        revoked_certificates: Option<Vec<Revoked>>,
+        /// Notation of `serial_number`: an integer, or hexadecimal octets such as `01:02:AF`.
+        serial_numbers: Serials = Serials::Integer,
+        /// Distinguished name of the CA, as a dictionary of attributes. Each value is a string or a
+        /// list of strings.
+        issuer: Option<Map>,
+        /// Like `issuer`, but ordered: a list of dictionaries with one attribute each.
+        issuer_ordered: Option<Vec<Map>>,
+        /// Path of the CA's private key.
+        privatekey_path: Option<PathBuf>,
+        /// Content of the CA's private key, instead of `privatekey_path`.
+        privatekey_content: Option<String>,
+        /// Passphrase of the private key.
+        privatekey_passphrase: Option<String>,
+        /// Digest algorithm for the signature.
+        digest: String = "sha256".to_string(),
+        /// Issue time of the CRL: a relative time such as `-1d`, or a timestamp such as
+        /// `20300101000000Z`.
+        last_update: String = "+0s".to_string(),
+        /// Time by which the next CRL will be issued, in the same notation as `last_update`.
+        next_update: Option<String>,
+        /// Keep an existing CRL that differs only in `last_update`, `next_update` and
+        /// `revocation_date`.
+        ignore_timestamps: bool = false,
+        /// File format: PEM (text) or DER (binary).
+        format: Format = Format::Pem,
+        /// How to return internationalised domain names: unchanged (`ignore`), as ASCII (`idna`) or
+        /// as Unicode (`unicode`).
+        name_encoding: Encoding = Encoding::Ignore,
+        /// Regenerate the CRL on every run.
+        force: bool = false,
+        /// Back up the existing file before replacing or removing it.
+        backup: bool = false,
+        /// Return the CRL as `crl`. DER is Base64-encoded.
+        return_content: bool = false,
+    } with file attributes
+}
+
+arguments! {
+    /// A revoked certificate.
+    #[derive(Default)]
+    pub struct Revoked {
+        /// Path of the certificate.
+        path: Option<PathBuf>,
+        /// Content of the certificate.
+        content: Option<String>,
+        /// Serial number of the certificate.
+        serial_number: Option<Value>,
+        /// Time of the revocation.
+        revocation_date: String = "+0s".to_string(),
+        /// Issuer of the certificate, if it is not the CRL's issuer, such as `DNS:ca.example.org`.
+        issuer: Option<Vec<String>>,
+        /// Mark the certificate issuer extension as critical.
+        issuer_critical: bool = false,
+        /// Reason for the revocation.
+        reason: Option<Reason>,
+        /// Mark the reason extension as critical.
+        reason_critical: bool = false,
+        /// Time from which the certificate must not be trusted.
+        invalidity_date: Option<String>,
+        /// Mark the invalidity date extension as critical.
+        invalidity_date_critical: bool = false,
+    }
+}
+
+impl FromValue for Revoked {
+    const KIND: Kind = Kind::of("dictionary").with(Revoked::DECLARED);
+    fn from_value(value: &Value) -> Result<Revoked, String> {
+        let given = value.as_map().ok_or_else(|| format!("must be dictionaries, not {value}"))?;
+        Revoked::parse("revoked_certificates", given).map_err(|error| {
+            let hint = error.hint.map(|hint| format!(" ({hint})")).unwrap_or_default();
+            format!("cannot be read: {}{hint}", error.message)
+        })
+    }
+    fn blank() -> Revoked {
+        Revoked::default()
+    }
+}
+
+module! {
+    name: "x509_crl", collection: "community.crypto", aliases: [], effects: Local,
+    doc: "Manages certificate revocation lists (CRLs), signed with the CA's key by the host's \
+          `openssl`. With `ignore_timestamps`, a certificate keeps the date on which it was first \
+          listed. Each certificate is listed once: with `crl_mode: update`, the task's entry \
+          replaces the existing one.",
+    examples: [r#"{"path": "/scratch/ca.crl", "state": "absent"}"#],
+}
+
+/// A CRL entry, both parsed and as DER.
+#[derive(Debug, Clone, PartialEq)]
+struct Entry {
+    said: Value,
+    der: Vec<u8>,
+}
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    let path = host.resolve(&args.path)?;
+    let place = args.privatekey_path.as_ref().map(|path| path.display().to_string());
+    let outcome =
+        Outcome::new().with("filename", path.display().to_string()).with("privatekey", place);
+    if args.state == State::Absent {
+        return gone(&path, outcome, args.return_content.then_some("crl"), args.backup, host);
+    }
+    let issuer = check(args)?;
+    let key = Key {
+        path: args.privatekey_path.as_deref(),
+        content: args.privatekey_content.as_deref(),
+        passphrase: args.privatekey_passphrase.as_deref(),
+    };
+    let public = match key.public(host) {
+        // The plan has yet to create the key, so the CRL is unknown too.
+        Err(ModuleError::Unknown(_))
+            if args.privatekey_path.as_ref().is_some_and(|path| host.is_to_be_made(path)) =>
+        {
+            None
+        }
+        public => Some(public?),
+    };
+    let planned = host.is_to_be_made(&path);
+    let there = if planned { None } else { host.files().read(&path)? };
+    let old = there
+        .as_deref()
+        .and_then(|there| decoded(there, &["X509 CRL"]))
+        .filter(|der| describe(der, false).is_ok());
+    if there.is_some() && old.is_none() && args.crl_mode == CrlMode::Update && !args.force {
+        let failure = Failure::new(format!(
+            "The list {} cannot be read: its revocations would be lost",
+            path.display()
+        ));
+        return Err(failure
+            .hint("put it back from a copy; with `crl_mode: generate` or `force` it is made anew")
+            .into());
+    }
+    let Some(public) = public else {
+        let outcome =
+            settle(&path, args.desired(), false, args.backup, outcome, host, |_| Ok(Vec::new()))?;
+        return Ok(with_unknown_crl(args, outcome));
+    };
+    let list = build_unsigned(args, &issuer, old.as_deref(), &public, host)?;
+    let stays = match &old {
+        _ if planned => true,
+        Some(old) => {
+            !args.force
+                && has_same_content(args, old, &list)?
+                && is_signed(args, old, &public, host)?
+        }
+        None => false,
+    };
+    let form = |der: Vec<u8>| {
+        if args.format == Format::Pem { pem("X509 CRL", &der).into_bytes() } else { der }
+    };
+    let is_text = there.as_deref().is_some_and(|there| there.starts_with(b"-----BEGIN"));
+    let make = |host: &mut Host| match old.filter(|_| stays) {
+        Some(old) => Ok(form(old)),
+        None => {
+            let signature = host.with_private_file("list", &list.signed, |host, file| {
+                sign(&key, &args.digest, file, host)
+            })?;
+            Ok(form(list.whole(&signature)))
+        }
+    };
+    let is_settled = planned || stays && is_text == (args.format == Format::Pem);
+    let outcome = settle(&path, args.desired(), is_settled, args.backup, outcome, host, make)?;
+    if host.is_to_be_made(&path) {
+        return Ok(with_unknown_crl(args, outcome));
+    }
+    let content = host.files().read(&path)?.unwrap_or_default();
+    let said = describe(&content, true)?;
+    let outcome = said.into_iter().fold(outcome, |outcome, (name, value)| {
+        outcome.with(name, args.name_encoding.apply(value))
+    });
+    Ok(match (args.return_content, args.format) {
+        (false, _) => outcome,
+        (true, Format::Pem) => outcome.with("crl", String::from_utf8_lossy(&content).into_owned()),
+        (true, Format::Der) => outcome.with("crl", STANDARD.encode(content)),
+    })
+}
+
+/// Adds the return values for a CRL that the plan has not generated: its format, and the rest as
+/// unknown.
+fn with_unknown_crl(args: &Args, outcome: Outcome) -> Outcome {
+    let names = [
+        "digest",
+        "issuer",
+        "issuer_ordered",
+        "last_update",
+        "next_update",
+        "revoked_certificates",
+    ];
+    let outcome = names.iter().fold(outcome.with("format", args.format.word()), |outcome, name| {
+        outcome.with_unknown(name)
+    });
+    if args.return_content { outcome.with_unknown("crl") } else { outcome }
+}
+
+/// Validates the required and mutually exclusive arguments, and returns the attributes of the
+/// issuer's name.
+fn check(args: &Args) -> Result<Vec<(String, String)>, ModuleError> {
+    let missing = [
+        (args.revoked_certificates.is_none(), "revoked_certificates"),
+        (args.next_update.is_none(), "next_update"),
+    ];
+    if let Some((_, name)) = missing.iter().find(|(is_missing, _)| *is_missing) {
+        return Err(ModuleError::failed(format!(
+            "state is present but all of the following are missing: {name}"
+        )));
+    }
+    match (&args.issuer, &args.issuer_ordered) {
+        (Some(_), Some(_)) => {
+            Err(ModuleError::failed("parameters are mutually exclusive: issuer|issuer_ordered"))
+        }
+        (None, None) => Err(ModuleError::failed(
+            "state is present but any of the following are missing: issuer, issuer_ordered",
+        )),
+        (issuer, ordered) => Ok(parts_of(issuer.iter().chain(ordered.iter().flatten()))),
+    }
+}
+
+/// An unsigned CRL.
+struct List {
+    /// The bytes to sign (`TBSCertList`).
+    signed: Vec<u8>,
+    algorithm: Vec<u8>,
+    entries: Vec<Entry>,
+}
+
+impl List {
+    /// Returns the complete CRL as DER, with this signature.
+    fn whole(&self, signature: &[u8]) -> Vec<u8> {
+        let signature = element(BITS, &[&[0], signature].concat());
+        holding(SEQUENCE, [self.signed.clone(), self.algorithm.clone(), signature])
+    }
+}
+
+/// Builds the unsigned CRL that the task asks for. `old` is the existing CRL as DER, whose entries
+/// are kept with `crl_mode: update`; `public` is the signing key's public key.
+fn build_unsigned(
+    args: &Args,
+    issuer: &[(String, String)],
+    old: Option<&[u8]>,
+    public: &[u8],
+    host: &mut Host,
+) -> Result<List, ModuleError> {
+    let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs() as i64;
+    let old: Vec<Entry> = old
+        .map(entries)
+        .unwrap_or_default()
+        .into_iter()
+        .map(|(said, der)| Entry { said, der })
+        .collect();
+    let mut listed = if args.crl_mode == CrlMode::Update { old.clone() } else { Vec::new() };
+    for (at, revoked) in args.revoked_certificates.iter().flatten().enumerate() {
+        let mut entry = entry(args, revoked, at, now, host)?;
+        if args.ignore_timestamps {
+            // Keep the original revocation date.
+            let same = old.iter().find(|own| {
+                without_revocation_date(&own.said) == without_revocation_date(&entry.said)
+            });
+            entry = same.cloned().unwrap_or(entry);
+        }
+        let whose =
+            |entry: &Entry| ["serial_number", "issuer"].map(|name| entry.said.get(name).cloned());
+        match listed.iter_mut().find(|own| whose(own) == whose(&entry)) {
+            Some(own) => *own = entry,
+            None => listed.push(entry),
+        }
+    }
+    let algorithm = algorithm(&kind(public)?, &args.digest)?;
+    let mut parts = vec![
+        // Version 2 is encoded as 1.
+        natural(&[1]),
+        algorithm.clone(),
+        distinguished(issuer)?,
+        time(&moment(&args.last_update, now)?),
+        time(&moment(args.next_update.as_deref().unwrap_or_default(), now)?),
+    ];
+    if !listed.is_empty() {
+        parts.push(holding(SEQUENCE, listed.iter().map(|entry| entry.der.clone())));
+    }
+    Ok(List { signed: holding(SEQUENCE, parts), algorithm, entries: listed })
+}
+
+/// Returns the fields of a CRL entry without `revocation_date`.
+fn without_revocation_date(said: &Value) -> Vec<(String, Value)> {
+    let all = said
+        .as_map()
+        .into_iter()
+        .flatten()
+        .filter(|(name, _)| name.as_str() != Some("revocation_date"));
+    all.map(|(name, value)| (name.to_string(), value.clone())).collect()
+}
+
+/// Encodes the signature algorithm identifier for a key type and digest as DER (RFC 3279, 4055,
+/// 5758 and 8410).
+fn algorithm(kind: &str, digest: &str) -> Result<Vec<u8>, ModuleError> {
+    let name = match kind {
+        "RSA" => format!("{digest}WithRSAEncryption"),
+        "ECC" => format!("ecdsa-with-{}", digest.to_uppercase()),
+        "DSA" => format!("dsa_with_{}", digest.to_uppercase()),
+        other => other.to_uppercase(),
+    };
+    let known =
+        SIGNATURES.iter().find(|(_, known)| *known == name).and_then(|(oid, _)| identifier(oid));
+    let oid = known.ok_or_else(|| {
+        Failure::new(format!("The digest \"{digest}\" is not supported"))
+            .hint(format!("a key of {kind} signs with sha256, sha384 or sha512"))
+    })?;
+    let nothing = if kind == "RSA" { element(0x05, &[]) } else { Vec::new() };
+    Ok(holding(SEQUENCE, [oid, nothing]))
+}
+
+/// Builds the CRL entry for one revoked certificate (RFC 5280, section 5.3). `at` is its index, for
+/// messages; relative dates count from `now`.
+fn entry(
+    args: &Args,
+    revoked: &Revoked,
+    at: usize,
+    now: i64,
+    host: &mut Host,
+) -> Result<Entry, ModuleError> {
+    let mut extensions = Vec::new();
+    let mut extend = |oid: &str, is_critical: bool, value: Vec<u8>| {
+        let critical = if is_critical { element(0x01, &[0xff]) } else { Vec::new() };
+        extensions.push(holding(
+            SEQUENCE,
+            [identifier(oid).unwrap_or_default(), critical, element(BYTES, &value)],
+        ));
+    };
+    if let Some(issuer) = &revoked.issuer {
+        extend("2.5.29.29", revoked.issuer_critical, general_names(SEQUENCE, issuer)?);
+    }
+    if let Some(reason) = revoked.reason {
+        let number = REASONS.iter().position(|known| *known == reason.word()).unwrap_or_default();
+        extend("2.5.29.21", revoked.reason_critical, element(0x0a, &[number as u8]));
+    }
+    if let Some(since) = &revoked.invalidity_date {
+        extend(
+            "2.5.29.24",
+            revoked.invalidity_date_critical,
+            element(0x18, moment(since, now)?.as_bytes()),
+        );
+    }
+    let mut parts = vec![
+        natural(&serial(args, revoked, at, host)?),
+        time(&moment(&revoked.revocation_date, now)?),
+    ];
+    parts.extend((!extensions.is_empty()).then(|| holding(SEQUENCE, extensions)));
+    let der = holding(SEQUENCE, parts);
+    let said =
+        Row(&der).next().and_then(|entry| crate::x509::crl::revocation(&entry)).unwrap_or_default();
+    Ok(Entry { said, der })
+}
+
+/// Returns the serial number of a revoked certificate as bytes, from its `path`, `content` or
+/// `serial_number`.
+fn serial(
+    args: &Args,
+    revoked: &Revoked,
+    at: usize,
+    host: &mut Host,
+) -> Result<Vec<u8>, ModuleError> {
+    let wrong = |what: &str| ModuleError::failed(format!("revoked_certificates[{at}]: {what}"));
+    let of_certificate = |content: &[u8]| -> Result<Value, ModuleError> {
+        let said = certificate::describe(content)?;
+        Ok(said
+            .into_iter()
+            .find(|(name, _)| *name == "serial_number")
+            .map(|(_, number)| number)
+            .unwrap_or_default())
+    };
+    let (number, is_hex) = match (&revoked.path, &revoked.content, &revoked.serial_number) {
+        (Some(path), None, None) => {
+            (of_certificate(&super::content(path, "certificate", host)?)?, false)
+        }
+        (None, Some(content), None) => (of_certificate(content.as_bytes())?, false),
+        (None, None, Some(number)) => {
+            (number.clone(), args.serial_numbers == Serials::HexOctets && number.as_int().is_none())
+        }
+        (None, None, None) => {
+            return Err(wrong("one of the following is required: path, content, serial_number"));
+        }
+        _ => return Err(wrong("parameters are mutually exclusive: path|content|serial_number")),
+    };
+    let text = number.to_string();
+    let written = if is_hex { Some(text.clone()) } else { serials::written(&text) };
+    written
+        .and_then(|text| hex(&text).ok())
+        .ok_or_else(|| wrong(&format!("serial_number: {text:?} is no number")))
+}
+
+/// Returns true if the existing CRL has the same content as the new one.
+fn has_same_content(args: &Args, old: &[u8], new: &List) -> Result<bool, Unreadable> {
+    let (is, wanted) = (describe(old, false)?, describe(&new.whole(&[]), false)?);
+    let ignored =
+        |name: &str| name == "issuer" || args.ignore_timestamps && name.ends_with("_update");
+    let sorted = |name: &str, value: &Value| match value {
+        // The order of attributes matters only with `issuer_ordered`.
+        Value::List(parts) if name == "issuer_ordered" && args.issuer.is_some() => {
+            let mut parts: Vec<String> = parts.iter().map(ToString::to_string).collect();
+            parts.sort();
+            Value::from(parts)
+        }
+        _ => value.clone(),
+    };
+    let same = is
+        .iter()
+        .zip(&wanted)
+        .all(|((name, own), (_, other))| ignored(name) || sorted(name, own) == sorted(name, other));
+    let all = |entries: Vec<Vec<u8>>| std::collections::BTreeSet::from_iter(entries);
+    Ok(same
+        && all(entries(old).into_iter().map(|(_, der)| der).collect())
+            == all(new.entries.iter().map(|entry| entry.der.clone()).collect()))
+}
+
+/// Returns true if the CRL's signature verifies with the key `public`.
+fn is_signed(
+    args: &Args,
+    list: &[u8],
+    public: &[u8],
+    host: &mut Host,
+) -> Result<bool, ModuleError> {
+    let parts = Row(list).next().map(|all| all.row().collect::<Vec<_>>()).unwrap_or_default();
+    let [signed, _, signature] = &parts[..] else { return Ok(false) };
+    // Older versions of openssl can only read the data from a file.
+    host.with_private_file("list", signed.whole, |host, file| {
+        has_signed(public, &args.digest, file, signature.bits(), host)
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use contract::test_support::{Bench, merged, returned};
+    use serde_json::{Value as Json, json};
+
+    fn bench() -> Bench {
+        let mut bench = Bench::new();
+        for (name, kind) in [
+            ("ca", json!({"type": "ECC", "curve": "secp256r1"})),
+            ("other", json!({"type": "RSA", "size": 2048})),
+        ] {
+            bench.apply(
+                &crate::openssl::key::MODULE,
+                merged(kind, &json!({"path": format!("/scratch/{name}.key")})),
+            );
+        }
+        let own = json!({"path": "/scratch/crt", "provider": "selfsigned", "privatekey_path": "/scratch/ca.key"});
+        bench.apply(&crate::openssl::certificate::MODULE, own);
+        bench
+    }
+
+    fn list(more: Json) -> Json {
+        let base = json!({"path": "/scratch/crl", "privatekey_path": "/scratch/ca.key", "issuer": {"CN": "CA", "O": "x"},
+            "last_update": "20200101000000Z", "next_update": "20600101000000Z", "revoked_certificates": []});
+        merged(base, &more)
+    }
+
+    #[test]
+    fn what_a_list_says_openssl_reads() {
+        let mut bench = bench();
+        let day = "20190331202428Z";
+        let all = json!([
+            {"serial_number": 1234, "revocation_date": day, "issuer": ["DNS:a.example"], "issuer_critical": true},
+            {"serial_number": "12345678901234567890123", "revocation_date": day, "reason": "superseded", "invalidity_date": day},
+            {"path": "/scratch/crt", "revocation_date": day},
+        ]);
+        for (more, changes) in [
+            (json!({"revoked_certificates": all}), 1),
+            (json!({"revoked_certificates": all, "issuer": {"O": "x", "CN": "CA"}}), 0),
+            (
+                json!({"revoked_certificates": all, "issuer": null, "issuer_ordered": [{"O": "x"}, {"CN": "CA"}]}),
+                1,
+            ),
+            (json!({"revoked_certificates": all, "digest": "sha512"}), 1),
+            (json!({"revoked_certificates": all, "privatekey_path": "/scratch/other.key"}), 1),
+            (
+                json!({"revoked_certificates": all, "privatekey_path": "/scratch/other.key", "format": "der"}),
+                1,
+            ),
+        ] {
+            assert_eq!(bench.law(&MODULE, list(more.clone())).1.len(), changes, "{more}");
+        }
+        let command = ["crl", "-inform", "DER", "-noout", "-text", "-in"].map(String::from);
+        let output = std::process::Command::new("openssl")
+            .args(command)
+            .arg(bench.path("crl"))
+            .output()
+            .unwrap();
+        let text = String::from_utf8(output.stdout).unwrap();
+        for part in [
+            "Version 2",
+            "CN = CA, O = x",
+            "Serial Number: 04D2",
+            "029D42B64E76714244CB",
+            "Certificate Issuer: critical",
+            "Superseded",
+        ] {
+            assert!(text.contains(part), "{part}: {text}");
+        }
+        assert!(
+            text.contains("Jan  1 00:00:00 2060") && text.matches("Serial Number").count() == 3,
+            "{text}"
+        );
+    }
+
+    #[test]
+    fn lists_grow_and_keep_their_dates() {
+        let mut bench = bench();
+        let dated = |all: Json, mode: &str| {
+            list(
+                json!({"revoked_certificates": all, "crl_mode": mode, "ignore_timestamps": true, "last_update": "+0s", "next_update": "+7d"}),
+            )
+        };
+        let mut revoked = |all: Json, mode: &str| {
+            let (outcome, changes) = bench.law(&MODULE, dated(all, mode));
+            let numbers = |one: &Value| {
+                format!("{}:{}", one.get("serial_number").unwrap(), one.get("reason").unwrap())
+            };
+            let told = outcome
+                .returns
+                .get("revoked_certificates")
+                .unwrap()
+                .as_list()
+                .unwrap()
+                .iter()
+                .map(numbers)
+                .collect::<Vec<_>>();
+            (told.join(" "), changes.len())
+        };
+        assert_eq!(
+            revoked(
+                json!([{"serial_number": 5, "revocation_date": "20190101000000Z"}]),
+                "generate"
+            ),
+            ("5:None".into(), 1)
+        );
+        assert_eq!(revoked(json!([{"serial_number": 5}]), "generate"), ("5:None".into(), 0));
+        assert_eq!(revoked(json!([{"serial_number": 6}]), "update"), ("5:None 6:None".into(), 1));
+        assert_eq!(
+            revoked(json!([{"serial_number": 6, "reason": "superseded"}]), "update"),
+            ("5:None 6:superseded".into(), 1)
+        );
+        let (outcome, _) = bench.apply(&MODULE, dated(json!([{"serial_number": 5}]), "generate"));
+        assert!(
+            returned(&outcome, "revoked_certificates").contains("20190101000000Z"),
+            "it was revoked on that day"
+        );
+        // An unreadable CRL may contain further revocations.
+        std::fs::write(bench.path("crl"), "-----BEGIN X509 CRL-----\ncut").unwrap();
+        assert!(
+            bench
+                .failure(&MODULE, dated(json!([{"serial_number": 6}]), "update"))
+                .contains("would be lost")
+        );
+        bench.law(&MODULE, dated(json!([{"serial_number": 6}]), "generate"));
+    }
+
+    #[test]
+    fn what_is_no_list() {
+        let mut bench = bench();
+        for (more, why) in [
+            (json!({"next_update": null}), "missing: next_update"),
+            (json!({"issuer": null}), "missing: issuer, issuer_ordered"),
+            (json!({"issuer": {"nonsense": "x"}}), "Cannot find OID for \"nonsense\""),
+            (json!({"digest": "nonsense"}), "The digest \"nonsense\""),
+            (json!({"next_update": "soon"}), "is not a time"),
+            (
+                json!({"revoked_certificates": [{"reason": "superseded"}]}),
+                "revoked_certificates[0]: one of",
+            ),
+            (json!({"revoked_certificates": [{"serial_number": "01:02"}]}), "is no number"),
+            (json!({"revoked_certificates": [{"number": 1}]}), "has no option `number`"),
+            (json!({"revoked_certificates": [{"path": "/scratch/ca.key"}]}), "not a certificate"),
+        ] {
+            let said = bench.failure(&MODULE, list(more.clone()));
+            assert!(said.contains(why), "{more}: {said}");
+        }
+        bench.law(
+            &MODULE,
+            list(
+                json!({"revoked_certificates": [{"serial_number": "01:02:AF"}], "serial_numbers": "hex-octets", "ignore_timestamps": true}),
+            ),
+        );
+        bench.law(&MODULE, list(json!({"state": "absent"})));
+    }
+}

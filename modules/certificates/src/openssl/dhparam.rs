@@ -1,0 +1,82 @@
+//! The `openssl_dhparam` module: manages Diffie-Hellman parameters.
+
+use super::{gone, openssl, returned, settle};
+use contract::{arguments, module};
+use host::Host;
+use protocol::choices;
+use protocol::outcome::{ModuleError, Outcome};
+use std::path::PathBuf;
+
+choices! { pub enum State { Present = "present", Absent = "absent" } }
+
+arguments! {
+    pub struct Args {
+        /// Path of the parameter file.
+        path: PathBuf,
+        /// Whether the file should exist.
+        state: State = State::Present,
+        /// Size of the parameters in bits.
+        size: i64 = 4096,
+        /// Regenerate the parameters on every run.
+        force: bool = false,
+        /// Back up the existing file before replacing or removing it.
+        backup: bool = false,
+        /// Return the parameters as `dhparams`.
+        return_content: bool = false,
+        /// Ignored. The host's `openssl` is always used.
+        select_crypto_backend: String = "auto".to_string(),
+    } with file attributes
+}
+
+module! {
+    name: "openssl_dhparam", collection: "community.crypto", aliases: [], effects: Local,
+    foresight: Declares,
+    doc: "Generates Diffie-Hellman parameters with the host's `openssl`. This can take several \
+          minutes.",
+    examples: [r#"{"path": "/etc/ssl/dh.pem", "size": 2048, "mode": "0644"}"#],
+}
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    if !host.has_program("openssl") {
+        return Err(host.missing_program("openssl", "install the package `openssl`"));
+    }
+    let path = host.resolve(&args.path)?;
+    if args.state == State::Absent {
+        return gone(
+            &path,
+            Outcome::new().with("size", args.size),
+            args.return_content.then_some("dhparams"),
+            args.backup,
+            host,
+        );
+    }
+    let outcome =
+        Outcome::new().with("filename", path.display().to_string()).with("size", args.size);
+    let fits = host.is_to_be_made(&path) || has_requested_size(args, &path, host)?;
+    let size = args.size.to_string();
+    let make = |host: &mut Host| {
+        Ok(host
+            .perform(&openssl(&["dhparam", &size], None, None))?
+            .unwrap_or_default()
+            .require("openssl cannot make them")?
+            .stdout)
+    };
+    let outcome =
+        settle(&path, args.desired(), fits && !args.force, args.backup, outcome, host, make)?;
+    Ok(if args.return_content { outcome.with("dhparams", returned(&path, host)?) } else { outcome })
+}
+
+/// Returns true if the file holds parameters of the requested size.
+fn has_requested_size(
+    args: &Args,
+    path: &std::path::Path,
+    host: &mut Host,
+) -> Result<bool, ModuleError> {
+    let Some(content) = host.files().read(path)? else { return Ok(false) };
+    let output = host.query(&openssl(&["dhparam", "-noout", "-text"], None, Some(content)))?;
+    let bits = output
+        .text()
+        .split_once('(')
+        .and_then(|(_, rest)| rest.split_whitespace().next()?.parse::<i64>().ok());
+    Ok(output.success() && bits == Some(args.size))
+}

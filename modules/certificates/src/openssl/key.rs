@@ -1,0 +1,277 @@
+//! The `openssl_privatekey` module: manages private keys.
+
+use super::{gone, openssl, returned, settle, with_mode};
+use crate::openssl::pipe::forms::{Form, Format, Kind, Seen, from_raw, plain};
+use crate::x509::asn1::keys;
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use contract::{arguments, module};
+use host::Host;
+use protocol::choices;
+use protocol::outcome::{Failure, ModuleError, Outcome};
+use protocol::value::Value;
+use std::path::PathBuf;
+
+choices! { pub enum State { Present = "present", Absent = "absent" } }
+choices! { pub enum Mismatch { Regenerate = "regenerate", Convert = "convert" } }
+choices! { pub enum Cipher { Auto = "auto" } }
+choices! {
+    pub enum Regenerate {
+        Never = "never", Fail = "fail", Partial = "partial_idempotence", Full = "full_idempotence", Always = "always",
+    }
+}
+choices! {
+    pub enum Curve {
+        Secp224r1 = "secp224r1", Secp256k1 = "secp256k1", Secp256r1 = "secp256r1", Secp384r1 = "secp384r1", Secp521r1 = "secp521r1",
+        Secp192r1 = "secp192r1", BrainpoolP256r1 = "brainpoolP256r1", BrainpoolP384r1 = "brainpoolP384r1",
+        BrainpoolP512r1 = "brainpoolP512r1", Sect163k1 = "sect163k1", Sect163r2 = "sect163r2", Sect233k1 = "sect233k1",
+        Sect233r1 = "sect233r1", Sect283k1 = "sect283k1", Sect283r1 = "sect283r1", Sect409k1 = "sect409k1", Sect409r1 = "sect409r1",
+        Sect571k1 = "sect571k1", Sect571r1 = "sect571r1",
+    }
+}
+
+arguments! {
+    pub struct Args {
+        /// Path of the private key. Its mode defaults to 0600.
+        path: PathBuf,
+        /// Whether the key should exist.
+        state: State = State::Present,
+        /// Key algorithm.
+        kind as "type": Kind = Kind::Rsa,
+        /// Size in bits of an RSA or DSA key.
+        size: i64 = 4096,
+        /// Curve of an ECC key.
+        curve: Option<Curve>,
+        /// Passphrase to encrypt the key with.
+        passphrase: Option<String>,
+        /// Cipher to encrypt the key with. Only `auto` is supported.
+        cipher: Cipher = Cipher::Auto,
+        /// File format of the key.
+        format: Format = Format::AutoIgnore,
+        /// Whether an existing key in another format is regenerated or converted.
+        format_mismatch: Mismatch = Mismatch::Regenerate,
+        /// When to replace an existing key. The default replaces a key that does not match the task
+        /// or cannot be read.
+        regenerate: Regenerate = Regenerate::Full,
+        /// Regenerate the key on every run. The existing key is lost unless `backup` is set.
+        force: bool = false,
+        /// Back up the existing file before replacing or removing it.
+        backup: bool = false,
+        /// Return the key as `privatekey`. A raw key is Base64-encoded.
+        return_content: bool = false,
+        /// Ignored. The host's `openssl` is always used.
+        select_crypto_backend: String = "auto".to_string(),
+    } with file attributes
+}
+
+module! {
+    name: "openssl_privatekey", collection: "community.crypto", aliases: [], effects: Local,
+    foresight: Declares,
+    doc: "Manages private keys with the host's `openssl`. An existing key is kept if it has the \
+          requested type, size, curve, format and passphrase. Keys do not appear in plans or \
+          results unless `return_content` is set.",
+    examples: [r#"{"path": "/scratch/key.pem", "type": "ECC", "curve": "secp256r1"}"#],
+}
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    if !host.has_program("openssl") {
+        return Err(host.missing_program("openssl", "install the package `openssl`"));
+    }
+    let path = host.resolve(&args.path)?;
+    if args.state == State::Absent {
+        return gone(
+            &path,
+            told(args),
+            args.return_content.then_some("privatekey"),
+            args.backup,
+            host,
+        );
+    }
+    check(args)?;
+    let desired = with_mode(args.desired(), 0o600);
+    let shown = path.display().to_string();
+    if host.is_to_be_made(&path) {
+        host.files().converge(&path, &desired)?;
+        return Ok(told(args).with("filename", shown).with_unknown("fingerprint"));
+    }
+    let there = host.files().read(&path)?;
+    let step = step(args, there.as_deref(), host)?;
+    let (stays, old) = (matches!(step, Step::Stay), there.unwrap_or_default());
+    let outcome = told(args).with("filename", shown);
+    let mut outcome = settle(&path, desired, stays, args.backup, outcome, host, |host| {
+        step.key(args, &old, host)
+    })?;
+    if args.return_content {
+        let planned = host.is_to_be_made(&path);
+        let raw = if planned {
+            None
+        } else {
+            host.files().read(&path)?.filter(|key| !key.starts_with(b"-----"))
+        };
+        let key =
+            raw.map_or_else(|| returned(&path, host), |key| Ok(STANDARD.encode(key).into()))?;
+        outcome = outcome.with("privatekey", key.into_secret());
+    }
+    if host.is_to_be_made(&path) {
+        return Ok(outcome.with_unknown("fingerprint"));
+    }
+    let content = host.files().read(&path)?.unwrap_or_default();
+    Ok(outcome.with("fingerprint", fingerprints(args, content, host)?))
+}
+
+/// Fails if an ECC key has no `curve`, or if the format does not suit the key type or passphrase.
+pub(super) fn check(args: &Args) -> Result<(), ModuleError> {
+    if args.kind == Kind::Ecc && args.curve.is_none() {
+        return Err(ModuleError::failed("type is ECC but all of the following are missing: curve"));
+    }
+    args.form().check()
+}
+
+impl Args {
+    fn form(&self) -> Form<'_> {
+        Form::new(self.kind, self.format, self.passphrase.as_deref())
+    }
+}
+
+/// Returns an outcome with the task's `type`, `size` and, for ECC, `curve`.
+pub(super) fn told(args: &Args) -> Outcome {
+    let outcome = Outcome::new().with("type", args.kind.word()).with("size", args.size);
+    match args.curve.filter(|_| args.kind == Kind::Ecc) {
+        Some(curve) => outcome.with("curve", curve.word()),
+        None => outcome,
+    }
+}
+
+/// The action that a key needs.
+pub(super) enum Step {
+    Stay,
+    Convert,
+    Make,
+}
+
+impl Step {
+    /// Carries out the step and returns the resulting private key: `old` unchanged, `old`
+    /// converted, or a new one.
+    pub(super) fn key(
+        &self,
+        args: &Args,
+        old: &[u8],
+        host: &mut Host,
+    ) -> Result<Vec<u8>, ModuleError> {
+        let key = match self {
+            Step::Stay => return Ok(old.to_vec()),
+            Step::Convert => plain(args.kind, old, args.passphrase.as_deref(), host)?,
+            Step::Make => generate_key(args, host)?,
+        };
+        args.form().write(key, host)
+    }
+}
+
+/// Decides whether the existing key `there` is kept, converted or regenerated. Fails if it is
+/// unreadable or does not match and `regenerate` forbids replacing it.
+pub(super) fn step(
+    args: &Args,
+    there: Option<&[u8]>,
+    host: &mut Host,
+) -> Result<Step, ModuleError> {
+    let Some(content) = there else { return Ok(Step::Make) };
+    if args.force || args.regenerate == Regenerate::Always {
+        return Ok(Step::Make);
+    }
+    let text = String::from_utf8_lossy(content);
+    let locked = text.contains("ENCRYPTED");
+    let seen = Seen::of(content, args.passphrase.as_deref(), Some(args.kind), host)?;
+    let Some(seen) = seen.filter(|_| locked == args.form().passphrase.is_some()) else {
+        let message = "Unable to read the key. The key is protected with a another passphrase / no passphrase or broken. Will not proceed.";
+        return match args.regenerate {
+            Regenerate::Full => Ok(Step::Make),
+            _ => Err(Failure::new(message)
+                .hint("`regenerate: full_idempotence` makes it anew")
+                .into()),
+        };
+    };
+    let wrong = if args.regenerate == Regenerate::Never {
+        None
+    } else if seen.kind != Some(args.kind) {
+        Some("type")
+    } else if args.kind == Kind::Ecc {
+        (seen.curve.as_deref() != args.curve.map(|c| openssl_curve(c.word()))).then_some("curve")
+    } else {
+        (matches!(args.kind, Kind::Rsa | Kind::Dsa) && seen.size != args.size).then_some("size")
+    };
+    if let Some(wrong) = wrong {
+        return match args.regenerate {
+            Regenerate::Fail => {
+                let failure = Failure::new(format!(
+                    "Key has wrong type and/or size. Will not proceed. Its {wrong} is another one."
+                ));
+                Err(failure.hint("`regenerate: partial_idempotence` makes it anew").into())
+            }
+            _ => Ok(Step::Make),
+        };
+    }
+    Ok(match (args.form().fits(content), args.format_mismatch) {
+        (true, _) => Step::Stay,
+        (false, Mismatch::Regenerate) if args.regenerate == Regenerate::Never => Step::Stay,
+        (false, Mismatch::Convert) => Step::Convert,
+        (false, Mismatch::Regenerate) if args.regenerate == Regenerate::Fail => {
+            return Err(ModuleError::failed("Key has wrong format. Will not proceed."));
+        }
+        (false, Mismatch::Regenerate) => Step::Make,
+    })
+}
+
+fn openssl_curve(name: &str) -> &str {
+    match name {
+        "secp256r1" => "prime256v1",
+        "secp192r1" => "prime192v1",
+        other => other,
+    }
+}
+
+/// Generates a private key.
+fn generate_key(args: &Args, host: &mut Host) -> Result<Vec<u8>, ModuleError> {
+    let size = args.size.to_string();
+    let command = match args.kind {
+        Kind::Rsa => openssl(
+            &["genpkey", "-algorithm", "RSA", "-pkeyopt", &format!("rsa_keygen_bits:{size}")],
+            None,
+            None,
+        ),
+        Kind::Ecc => {
+            let curve =
+                format!("ec_paramgen_curve:{}", openssl_curve(args.curve.map_or("", Curve::word)));
+            openssl(
+                &[
+                    "genpkey",
+                    "-algorithm",
+                    "EC",
+                    "-pkeyopt",
+                    &curve,
+                    "-pkeyopt",
+                    "ec_param_enc:named_curve",
+                ],
+                None,
+                None,
+            )
+        }
+        Kind::Dsa => openssl(&["dsaparam", "-genkey", "-noout", &size], None, None),
+        other => openssl(&["genpkey", "-algorithm", &other.word().to_uppercase()], None, None),
+    };
+    Ok(host.query(&command)?.require("openssl cannot make the key")?.stdout)
+}
+
+/// Returns the fingerprints of the public key, by hash algorithm.
+pub(super) fn fingerprints(
+    args: &Args,
+    key: Vec<u8>,
+    host: &mut Host,
+) -> Result<Value, ModuleError> {
+    let words = ["pkey", "-pubout", "-outform", "DER", "-passin", "env:ENGINE_PASSPHRASE"];
+    let output = host.query(&openssl(
+        &words,
+        Some(args.passphrase.as_deref().unwrap_or_default()),
+        Some(from_raw(args.kind, &key)),
+    ))?;
+    Ok(if output.success() { keys::fingerprints(&output.stdout) } else { Value::Null })
+}

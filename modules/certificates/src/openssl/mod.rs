@@ -1,0 +1,436 @@
+//! Modules that manage keys, CSRs and certificates with the host's `openssl`.
+
+pub mod certificate;
+mod config;
+pub mod convert;
+pub mod crl;
+pub mod csr;
+pub mod dhparam;
+pub mod key;
+pub mod pipe;
+pub mod pkcs12;
+pub mod publickey;
+pub mod signature;
+
+#[doc(hidden)]
+pub use crate::compat::openssl::*;
+
+use host::files::{Desired, Entry, Mode};
+use host::overlay::makers::HostObject;
+use host::{Command, Host};
+use protocol::outcome::{ModuleError, Outcome};
+use protocol::value::Value;
+use std::collections::BTreeSet;
+use std::path::Path;
+
+/// The environment variable that passes a passphrase to openssl.
+const PASSPHRASE: &str = "ENGINE_PASSPHRASE";
+
+/// Builds an `openssl` command. The passphrase goes in the environment variable
+/// `ENGINE_PASSPHRASE`, to keep it off the command line.
+pub(crate) fn openssl(args: &[&str], passphrase: Option<&str>, stdin: Option<Vec<u8>>) -> Command {
+    let argv = std::iter::once("openssl").chain(args.iter().copied());
+    let environment =
+        passphrase.map(|p| (PASSPHRASE.to_string(), p.to_string())).into_iter().collect();
+    Command { environment, stdin: Some(stdin.unwrap_or_default()), ..Command::new(argv) }
+}
+
+/// The source of a private key: a file or inline content.
+#[derive(Debug, Clone, Copy)]
+struct Key<'a> {
+    path: Option<&'a Path>,
+    content: Option<&'a str>,
+    passphrase: Option<&'a str>,
+}
+
+impl Key<'_> {
+    /// Returns the private key from its file or inline content, still encrypted if it is, after
+    /// checking the passphrase.
+    fn read(&self, host: &mut Host) -> Result<Vec<u8>, ModuleError> {
+        let key = match (self.path, self.content) {
+            (Some(_), Some(_)) => {
+                return Err(ModuleError::failed(
+                    "parameters are mutually exclusive: privatekey_path|privatekey_content",
+                ));
+            }
+            (None, None) => {
+                return Err(ModuleError::failed(
+                    "one of the following is required: privatekey_path, privatekey_content",
+                ));
+            }
+            (None, Some(content)) => content.as_bytes().to_vec(),
+            (Some(path), None) => content(path, "private key", host)?,
+        };
+        self.check_passphrase(&key, host)?;
+        Ok(key)
+    }
+
+    /// Calls `work` with the path of the key file and the openssl arguments that supply its
+    /// passphrase.
+    fn with<T>(
+        &self,
+        host: &mut Host,
+        work: impl FnOnce(&mut Host, &str, &[&str]) -> Result<T, ModuleError>,
+    ) -> Result<T, ModuleError> {
+        let pass: &[&str] =
+            if self.passphrase.is_some() { &["-passin", "env:ENGINE_PASSPHRASE"] } else { &[] };
+        let key = self.read(host)?;
+        match self.path {
+            Some(path) => work(host, &path.display().to_string(), pass),
+            None => host.with_private_file("key.pem", &key, |host, file| {
+                work(host, &file.display().to_string(), pass)
+            }),
+        }
+    }
+
+    /// Returns the public key as PEM.
+    fn public(&self, host: &mut Host) -> Result<Vec<u8>, ModuleError> {
+        let key = self.read(host)?;
+        let words: &[&str] = &["pkey", "-pubout", "-passin", "env:ENGINE_PASSPHRASE"];
+        let output =
+            host.query(&openssl(words, Some(self.passphrase.unwrap_or_default()), Some(key)))?;
+        Ok(output.require("openssl cannot read the private key")?.stdout)
+    }
+
+    /// Fails unless the passphrase decrypts the key. An unencrypted key must be given no
+    /// passphrase.
+    fn check_passphrase(&self, key: &[u8], host: &mut Host) -> Result<(), ModuleError> {
+        let text = String::from_utf8_lossy(key);
+        // OpenSSH's format has no visible marker for encryption.
+        let (is_known, is_locked) =
+            (text.contains("-----BEGIN") && !text.contains("OPENSSH"), text.contains("ENCRYPTED"));
+        let passphrase = self.passphrase.filter(|passphrase| !passphrase.is_empty());
+        match passphrase {
+            Some(_) if is_known && !is_locked => Err(ModuleError::failed(
+                "a passphrase is given, but the private key is not encrypted",
+            )),
+            None if is_locked => {
+                Err(ModuleError::failed("the private key is encrypted, but no passphrase is given"))
+            }
+            Some(_) if is_locked => {
+                let words = ["pkey", "-noout", "-passin", "env:ENGINE_PASSPHRASE"];
+                match host.query(&openssl(&words, passphrase, Some(key.to_vec())))?.success() {
+                    true => Ok(()),
+                    false => {
+                        Err(ModuleError::failed("the passphrase does not open the private key"))
+                    }
+                }
+            }
+            _ => Ok(()),
+        }
+    }
+}
+
+/// Sorts and deduplicates the extended key usages and alternative names in openssl's text of a
+/// certificate, since their order has no meaning.
+fn in_order(text: &str) -> String {
+    let mut lists = false;
+    let mut lines = Vec::new();
+    for line in text.lines() {
+        // Directory names contain commas themselves.
+        let listed =
+            (lists && !line.contains("DirName:") && !line.contains("othername:")).then(|| {
+                let all: BTreeSet<&str> = line.trim().split(", ").collect();
+                all.into_iter().collect::<Vec<_>>().join(", ")
+            });
+        lines.push(listed.unwrap_or_else(|| line.to_string()));
+        lists = line.contains("Extended Key Usage:") || line.contains("Subject Alternative Name:");
+    }
+    lines.join("\n")
+}
+
+/// Fails unless the input file exists. The error is `Unknown` if the plan will or may create it.
+/// `what` names the file in messages.
+fn needs(path: &Path, what: &str, host: &mut Host) -> Result<(), ModuleError> {
+    if host.is_to_be_made(path) {
+        return Err(ModuleError::Unknown(format!("the {what} {}", path.display())));
+    }
+    if host.files().stat_followed(path)?.is_some() {
+        return Ok(());
+    }
+    Err(match host.may_still_come(HostObject::Path(path)) {
+        Some(why) => ModuleError::Unknown(format!("the {what} {} ({why})", path.display())),
+        None => ModuleError::failed(format!("The {what} {} does not exist", path.display())),
+    })
+}
+
+/// Reads an input file. Fails like `needs` if it does not exist.
+fn content(path: &Path, what: &str, host: &mut Host) -> Result<Vec<u8>, ModuleError> {
+    needs(path, what, host)?;
+    Ok(host.files().read(path)?.unwrap_or_default())
+}
+
+/// Writes what `make` generates to a file without showing the content; if the file `stays`, only
+/// sets its attributes. Returns `told` with the backup's name added, if one was made.
+fn settle(
+    path: &Path,
+    desired: Desired,
+    stays: bool,
+    backup: bool,
+    told: Outcome,
+    host: &mut Host,
+    make: impl FnOnce(&mut Host) -> Result<Vec<u8>, ModuleError>,
+) -> Result<Outcome, ModuleError> {
+    let kept = match stays {
+        true => host.files().converge(path, &desired).map(|_| None)?,
+        false => host.edit_made(path, desired, backup, "openssl", make)?,
+    };
+    Ok(host.with_copy(told, kept))
+}
+
+/// Removes a file for `state: absent`, after a backup if asked. Returns `told` with `filename` and
+/// the backup's name added, and with the return value that `content` names set to null.
+fn gone(
+    path: &Path,
+    told: Outcome,
+    content: Option<&str>,
+    backup: bool,
+    host: &mut Host,
+) -> Result<Outcome, ModuleError> {
+    let kept = if backup && host.files().stat(path)?.is_some() {
+        Some(host.files().backup(path)?)
+    } else {
+        None
+    };
+    host.files().converge(path, &Desired { entry: Some(Entry::Absent), ..Desired::default() })?;
+    let told = host.with_copy(told, kept).with("filename", path.display().to_string());
+    Ok(content.into_iter().fold(told, |told, name| told.with(name, Value::Null)))
+}
+
+/// Returns the file attributes with `mode` as the default if the task sets none.
+fn with_mode(mut desired: Desired, mode: u32) -> Desired {
+    desired.mode = Some(desired.mode.unwrap_or(Mode::Bits(mode)));
+    desired
+}
+
+/// Returns the file's content as a return value, which is unknown if the plan has yet to write the
+/// file.
+fn returned(path: &Path, host: &mut Host) -> Result<Value, ModuleError> {
+    if host.is_to_be_made(path) {
+        return Ok(Value::unknown(path.display().to_string()));
+    }
+    Ok(host.files().read(path)?.map(|bytes| String::from_utf8_lossy(&bytes).into_owned()).into())
+}
+
+#[cfg(test)]
+mod tests {
+    use contract::test_support::{Bench, merged, returned};
+    use serde_json::json;
+
+    #[test]
+    fn keys_requests_and_certificates() {
+        let mut bench = Bench::new();
+        let key = json!({"path": "/scratch/key.pem", "type": "ECC", "curve": "secp256r1"});
+        let (outcome, changes) = bench.law(&super::key::MODULE, key);
+        assert_eq!((returned(&outcome, "type").as_str(), changes.len()), ("ECC", 1));
+        assert!(!format!("{changes:?}").contains("PRIVATE KEY"), "a key is shown nowhere");
+        assert!(
+            bench
+                .tree()
+                .iter()
+                .any(|line| line.starts_with("key.pem 600 -----BEGIN EC PRIVATE KEY")),
+            "{:?}",
+            bench.tree()
+        );
+        let csr = json!({"path": "/scratch/a.csr", "privatekey_path": "/scratch/key.pem", "common_name": "a.example.org", "country_name": "DE",
+            "subject_alt_name": ["DNS:a.example.org", "IP:10.0.0.1"], "key_usage": ["digitalSignature", "Key Encipherment"],
+            "extended_key_usage": ["serverAuth"], "basic_constraints": ["CA:FALSE"], "basic_constraints_critical": true});
+        bench.law(&super::csr::MODULE, csr.clone());
+        let mut other = csr.clone();
+        other["subject_alt_name"] = json!(["DNS:b.example.org"]);
+        bench.law(&super::csr::MODULE, other);
+        let own = json!({"path": "/scratch/a.crt", "privatekey_path": "/scratch/key.pem", "csr_path": "/scratch/a.csr", "provider": "selfsigned"});
+        bench.law(&super::certificate::MODULE, own.clone());
+        // A changed CSR regenerates the certificate.
+        bench.law(&super::csr::MODULE, csr);
+        assert_eq!(bench.law(&super::certificate::MODULE, own).1.len(), 1);
+        // A private CA.
+        bench.law(
+            &super::key::MODULE,
+            json!({"path": "/scratch/ca.key", "type": "Ed25519", "passphrase": "it's secret"}),
+        );
+        bench.law(
+            &super::csr::MODULE,
+            json!({"path": "/scratch/ca.csr", "privatekey_path": "/scratch/ca.key", "privatekey_passphrase": "it's secret",
+            "common_name": "CA", "basic_constraints": ["CA:TRUE"], "use_common_name_for_san": false}),
+        );
+        bench.law(
+            &super::certificate::MODULE,
+            json!({"path": "/scratch/ca.crt", "privatekey_path": "/scratch/ca.key",
+            "privatekey_passphrase": "it's secret", "csr_path": "/scratch/ca.csr", "provider": "selfsigned"}),
+        );
+        let signed = json!({"path": "/scratch/b.crt", "csr_path": "/scratch/a.csr", "provider": "ownca", "ownca_path": "/scratch/ca.crt",
+            "ownca_privatekey_path": "/scratch/ca.key", "ownca_privatekey_passphrase": "it's secret", "ownca_not_after": "+90d"});
+        bench.law(&super::certificate::MODULE, signed);
+        bench.law(
+            &super::publickey::MODULE,
+            json!({"path": "/scratch/key.pub", "privatekey_path": "/scratch/key.pem"}),
+        );
+        bench.law(&super::dhparam::MODULE, json!({"path": "/scratch/dh.pem", "size": 512}));
+        assert!(bench.read("dh.pem").unwrap().contains("BEGIN DH PARAMETERS"));
+        bench.law(&super::dhparam::MODULE, json!({"path": "/scratch/dh.pem", "state": "absent"}));
+    }
+
+    #[test]
+    fn what_files_hold_can_be_given_itself() {
+        let mut bench = Bench::new();
+        let mut text = |module, args: serde_json::Value, what: &str| {
+            let mut args = args;
+            args["return_content"] = json!(true);
+            bench.law(module, args).0.returns.get(what).expect("returned").reveal().to_string()
+        };
+        let key = |name: &str| json!({"path": format!("/scratch/{name}.key"), "type": "ECC", "curve": "secp256r1"});
+        let (own, authority) = (
+            text(&super::key::MODULE, key("own"), "privatekey"),
+            text(&super::key::MODULE, key("ca"), "privatekey"),
+        );
+        let public = text(
+            &super::publickey::MODULE,
+            json!({"path": "/scratch/own.pub", "privatekey_content": own}),
+            "publickey",
+        );
+        assert!(public.starts_with("-----BEGIN PUBLIC KEY"), "{public}");
+        let request = json!({"path": "/scratch/own.csr", "privatekey_content": own, "common_name": "own.example"});
+        let csr = text(&super::csr::MODULE, request, "csr");
+        let piped =
+            json!({"privatekey_content": own, "common_name": "own.example", "content": csr});
+        let request = json!({"path": "/scratch/ca.csr", "privatekey_content": authority, "common_name": "CA", "basic_constraints": ["CA:TRUE"]});
+        let request = text(&super::csr::MODULE, request, "csr");
+        let signed = json!({"path": "/scratch/ca.crt", "provider": "selfsigned", "privatekey_content": authority, "csr_content": request});
+        let ca = text(&super::certificate::MODULE, signed, "certificate");
+        let signed = json!({"path": "/scratch/own.crt", "provider": "ownca", "csr_content": csr, "ownca_content": ca, "ownca_privatekey_content": authority});
+        text(&super::certificate::MODULE, signed, "certificate");
+        assert!(
+            text(
+                &super::dhparam::MODULE,
+                json!({"path": "/scratch/dh.pem", "size": 512}),
+                "dhparams"
+            )
+            .contains("BEGIN DH PARAMETERS")
+        );
+        assert_eq!(bench.law(&super::pipe::csr::MODULE, piped).1, [], "the request says the same");
+        let info =
+            bench.law(&crate::x509::certificate::MODULE, json!({"path": "/scratch/own.crt"})).0;
+        assert_eq!(returned(&info, "public_key"), public);
+    }
+
+    #[test]
+    fn the_order_of_purposes_says_nothing() {
+        let text = |purposes: &str| {
+            super::in_order(&format!(
+                "Subject: CN=b, CN=a\n  X509v3 Extended Key Usage: \n    {purposes}\n"
+            ))
+        };
+        assert_eq!(text("B, A, B"), text("A, B"));
+        assert!(text("A").starts_with("Subject: CN=b, CN=a"));
+    }
+
+    #[test]
+    fn keys_in_the_forms_of_others() {
+        let mut bench = Bench::new();
+        let run = |command: &str| {
+            String::from_utf8(
+                std::process::Command::new("sh").args(["-c", command]).output().unwrap().stdout,
+            )
+            .unwrap()
+        };
+        for (kind, more) in [
+            ("RSA", json!({"size": 2048})),
+            ("Ed25519", json!({})),
+            ("ECC", json!({"curve": "secp256r1"})),
+        ] {
+            let key = merged(json!({"path": "/scratch/key", "type": kind, "force": true}), &more);
+            bench.apply(&super::key::MODULE, key);
+            let public = json!({"path": "/scratch/key.pub", "privatekey_path": "/scratch/key", "format": "OpenSSH"});
+            bench.law(&super::publickey::MODULE, public);
+            let own = bench.read("key.pub").unwrap();
+            // OpenSSH cannot read an Ed25519 private key in openssl's format, but it can validate
+            // the public key.
+            let file = |name: &str| bench.path(name).display().to_string();
+            let said = run(&format!(
+                "ssh-keygen -y -f {}; ssh-keygen -lf {}",
+                file("key"),
+                file("key.pub")
+            ));
+            assert!(
+                if kind == "Ed25519" { said.contains("(ED25519)") } else { said.starts_with(&own) },
+                "{kind}: {own} {said}"
+            );
+        }
+        let raw = |more: serde_json::Value| {
+            merged(json!({"path": "/scratch/raw", "type": "X25519", "format": "raw"}), &more)
+        };
+        assert!(
+            bench
+                .failure(&super::key::MODULE, raw(json!({"passphrase": "x"})))
+                .contains("cannot be encrypted")
+        );
+        bench.law(&super::key::MODULE, raw(json!({})));
+        assert_eq!(std::fs::read(bench.path("raw")).unwrap().len(), 32);
+        bench.law(
+            &super::key::MODULE,
+            raw(json!({"format": "pkcs8", "format_mismatch": "convert"})),
+        );
+        assert!(bench.read("raw").unwrap().starts_with("-----BEGIN PRIVATE KEY"));
+    }
+
+    #[test]
+    fn certificates_are_valid_when_the_task_says() {
+        let mut bench = Bench::new();
+        bench.apply(
+            &super::key::MODULE,
+            json!({"path": "/scratch/key", "type": "ECC", "curve": "secp256r1"}),
+        );
+        let certificate = |not_after: &str| {
+            json!({
+                "path": "/scratch/crt", "provider": "selfsigned", "privatekey_path": "/scratch/key", "ignore_timestamps": false,
+                "selfsigned_not_before": "20200101000000Z", "selfsigned_not_after": not_after
+            })
+        };
+        let (outcome, _) = bench.law(&super::certificate::MODULE, certificate("20400101000000Z"));
+        assert_eq!(
+            (returned(&outcome, "notBefore").as_str(), returned(&outcome, "notAfter").as_str()),
+            ("20200101000000Z", "20400101000000Z")
+        );
+        assert_eq!(
+            bench.law(&super::certificate::MODULE, certificate("20410101000000Z")).1.len(),
+            1
+        );
+    }
+
+    #[test]
+    fn keys_that_are_other_ones() {
+        let mut bench = Bench::new();
+        let key = |more: serde_json::Value| {
+            merged(json!({"path": "/scratch/k", "type": "ECC", "curve": "secp256r1"}), &more)
+        };
+        bench.law(&super::key::MODULE, key(json!({})));
+        let first = bench.read("k");
+        bench.law(&super::key::MODULE, key(json!({"curve": "secp384r1", "regenerate": "never"})));
+        assert_eq!(bench.read("k"), first);
+        assert!(
+            bench
+                .failure(
+                    &super::key::MODULE,
+                    key(json!({"curve": "secp384r1", "regenerate": "fail"}))
+                )
+                .contains("curve")
+        );
+        bench.law(&super::key::MODULE, key(json!({"curve": "secp384r1", "backup": true})));
+        assert_ne!(bench.read("k"), first);
+        bench.law(
+            &super::key::MODULE,
+            key(json!({"curve": "secp384r1", "format": "pkcs8", "format_mismatch": "convert"})),
+        );
+        assert!(bench.read("k").unwrap().starts_with("-----BEGIN PRIVATE KEY"));
+        let open = key(json!({"curve": "secp384r1", "passphrase": ""}));
+        assert_eq!(bench.law(&super::key::MODULE, open).1, [], "an empty passphrase is none");
+        bench.law(&super::key::MODULE, key(json!({"curve": "secp384r1", "passphrase": "x"})));
+        assert!(bench.read("k").unwrap().contains("ENCRYPTED"));
+        assert!(
+            bench
+                .failure(&super::key::MODULE, key(json!({"curve": "secp384r1", "passphrase": "y", "regenerate": "partial_idempotence"})))
+                .contains("passphrase")
+        );
+    }
+}

@@ -1,0 +1,85 @@
+//! The `x509_certificate_pipe` module: returns a certificate instead of writing a file.
+
+use super::super::certificate::{self, candidate, check, says_the_same, sources, told};
+use super::piped;
+use contract::{arguments, module};
+use host::Host;
+use protocol::change::{Action, Change};
+use protocol::choices;
+use protocol::outcome::{ModuleError, Outcome};
+
+choices! { pub enum Provider { OwnCa = "ownca", SelfSigned = "selfsigned" } }
+
+arguments! {
+    /// Arguments that `x509_certificate` lacks or defines differently.
+    pub struct Own {
+        /// How to sign the certificate: with its own key (`selfsigned`) or with a CA on the host
+        /// (`ownca`).
+        provider: Provider,
+        /// The existing certificate. It is returned unchanged if it matches the task.
+        content: Option<String>,
+        /// Generate a new certificate even if `content` matches.
+        force: bool = false,
+    }
+}
+piped! { certificate::Args, Own }
+
+module! {
+    name: "x509_certificate_pipe", collection: "community.crypto", aliases: [], effects: Local,
+    doc: "Generates a certificate that is self-signed or signed by a CA on the host, and returns \
+          it as `certificate`. The task reports a change unless `content` holds a certificate \
+          that differs from a new one only in its serial number and validity period.",
+    examples: [r#"{"provider": "selfsigned", "privatekey_path": "/scratch/none.pem"}"#],
+}
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    let own = check(&args.made)?;
+    let fresh = candidate(&args.made, own, host)?;
+    let answer = |certificate: &str| {
+        told(certificate.as_bytes(), sources(&args.made)).with("certificate", certificate)
+    };
+    if let (Some(content), Some(fresh), false) = (&args.own.content, &fresh, args.own.force)
+        && says_the_same(&args.made, content.as_bytes(), fresh, host)?
+    {
+        return Ok(answer(content));
+    }
+    let action = if args.own.content.is_some() { Action::Update } else { Action::Create };
+    host.record(Change::new(action, "certificate", args.own.provider.word()));
+    match fresh {
+        Some(fresh) if host.is_live() => Ok(answer(&String::from_utf8_lossy(&fresh))),
+        _ => Ok(sources(&args.made).with_unknown("certificate")),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use contract::test_support::{Bench, returned};
+    use serde_json::json;
+
+    #[test]
+    fn a_certificate_that_says_the_same_comes_back() {
+        let mut bench = Bench::new();
+        bench.apply(
+            &crate::openssl::key::MODULE,
+            json!({"path": "/scratch/key.pem", "type": "ECC", "curve": "secp256r1"}),
+        );
+        let mut certificate = |provider: &str, content: Option<&str>, force: bool| {
+            let args = json!({"provider": provider, "privatekey_path": "/scratch/key.pem", "content": content, "force": force});
+            bench.run(true, &MODULE, args)
+        };
+        let first = certificate("selfsigned", None, false);
+        let text = returned(&first.result.unwrap(), "certificate");
+        assert!(text.starts_with("-----BEGIN CERTIFICATE") && first.changes.len() == 1, "{text}");
+        let again = certificate("selfsigned", Some(&text), false);
+        assert_eq!(
+            (returned(&again.result.unwrap(), "certificate"), again.changes.len()),
+            (text.clone(), 0)
+        );
+        assert_eq!(certificate("selfsigned", Some(&text), true).changes.len(), 1);
+        assert!(
+            certificate("acme", None, false).result.is_err()
+                && certificate("ownca", None, false).result.is_err()
+        );
+    }
+}

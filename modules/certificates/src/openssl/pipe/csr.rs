@@ -1,0 +1,72 @@
+//! The `openssl_csr_pipe` module: returns a certificate signing request instead of writing a file.
+
+use super::super::csr::{self, described, fresh, says_the_same};
+use super::piped;
+use contract::{arguments, module};
+use host::Host;
+use protocol::change::{Action, Change};
+use protocol::outcome::{ModuleError, Outcome};
+
+arguments! {
+    /// Arguments that `openssl_csr` lacks.
+    pub struct Own {
+        /// The existing CSR. It is returned unchanged if it matches the task.
+        content: Option<String>,
+    }
+}
+piped! { csr::Args, Own }
+
+module! {
+    name: "openssl_csr_pipe", collection: "community.crypto", aliases: [], effects: Local,
+    doc: "Generates a certificate signing request with the host's `openssl` and returns it as \
+          `csr`. The task reports a change unless `content` holds a matching CSR.",
+    examples: [r#"{"privatekey_path": "/scratch/none.pem", "common_name": "www.example.org"}"#],
+}
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    let outcome = described(&args.made)?;
+    let fresh = fresh(&args.made, host)?;
+    if let (Some(content), Some(fresh)) = (&args.own.content, &fresh)
+        && says_the_same(&args.made, content.as_bytes(), fresh, host)?
+    {
+        return Ok(outcome.with("csr", content.as_str()));
+    }
+    let name = args.made.common_name.clone().unwrap_or_default();
+    host.record(Change::new(
+        if args.own.content.is_some() { Action::Update } else { Action::Create },
+        "request for a certificate",
+        name,
+    ));
+    match fresh {
+        Some(fresh) if host.is_live() => {
+            Ok(outcome.with("csr", String::from_utf8_lossy(&fresh).into_owned()))
+        }
+        _ => Ok(outcome.with_unknown("csr")),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use contract::test_support::{Bench, returned};
+    use serde_json::json;
+
+    #[test]
+    fn a_request_that_says_the_same_comes_back() {
+        let mut bench = Bench::new();
+        bench.apply(
+            &crate::openssl::key::MODULE,
+            json!({"path": "/scratch/key.pem", "type": "ECC", "curve": "secp256r1"}),
+        );
+        let args = |name: &str, content: Option<&str>| json!({"privatekey_path": "/scratch/key.pem", "common_name": name, "content": content});
+        let mut csr = |name: &str, content: Option<&str>| {
+            let (outcome, changes) = bench.apply(&MODULE, args(name, content));
+            (returned(&outcome, "csr"), changes.len())
+        };
+        let (first, changes) = csr("a.example.org", None);
+        assert!(first.starts_with("-----BEGIN CERTIFICATE REQUEST") && changes == 1, "{first}");
+        assert_eq!(csr("a.example.org", Some(&first)), (first.clone(), 0));
+        let (other, changes) = csr("b.example.org", Some(&first));
+        assert!(other != first && changes == 1);
+    }
+}

@@ -1,0 +1,447 @@
+//! The `openssl_pkcs12` module: bundles a private key and its certificates in a PKCS #12 archive.
+
+use super::{Key, content, gone, openssl, settle, with_mode};
+use crate::openssl::pipe::forms::{Form, Format, Kind, Seen};
+use crate::x509::asn1::serials;
+use crate::x509::certificate::describe;
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use contract::{arguments, module};
+use host::Host;
+use protocol::choices;
+use protocol::outcome::{Failure, ModuleError, Outcome};
+use protocol::value::Value;
+use std::collections::BTreeSet;
+use std::path::PathBuf;
+
+choices! { pub enum State { Present = "present", Absent = "absent" } }
+choices! { pub enum Action { Export = "export", Parse = "parse" } }
+choices! { pub enum Level { Auto = "auto", Compatibility2022 = "compatibility2022" } }
+
+arguments! {
+    pub struct Args {
+        /// Path of the file to write. Its mode defaults to 0400.
+        path: PathBuf,
+        /// Whether the file should exist.
+        state: State = State::Present,
+        /// `export` bundles a key and certificates into an archive. `parse` extracts them from
+        /// `src` as PEM.
+        action: Action = Action::Export,
+        /// Path of the archive to extract.
+        src: Option<PathBuf>,
+        /// Passphrase of the archive.
+        passphrase: Option<String>,
+        /// Name of the key and its certificate in the archive.
+        friendly_name ["name"]: Option<String>,
+        /// Path of the private key.
+        privatekey_path: Option<PathBuf>,
+        /// Content of the private key, instead of `privatekey_path`.
+        privatekey_content: Option<String>,
+        /// Passphrase of the private key.
+        privatekey_passphrase: Option<String>,
+        /// Path of the key's certificate.
+        certificate_path: Option<PathBuf>,
+        /// Content of the key's certificate, instead of `certificate_path`.
+        certificate_content: Option<String>,
+        /// Paths of further certificates, such as the CA's. By default only the first certificate
+        /// in each file is used.
+        other_certificates ["ca_certificates"]: Option<Vec<PathBuf>>,
+        /// Content of further certificates. By default only the first certificate in each string is
+        /// used.
+        other_certificates_content: Option<Vec<String>>,
+        /// Use every certificate in each entry of `other_certificates` or
+        /// `other_certificates_content`.
+        other_certificates_parse_all: bool = false,
+        /// Encryption of a new archive: `auto` uses AES-256, and `compatibility2022` uses the
+        /// weaker 3DES and SHA-1 for older software.
+        encryption_level: Level = Level::Auto,
+        /// Iteration count for a new archive with `compatibility2022`. Defaults to 50000.
+        iter_size: Option<i64>,
+        /// Ignored.
+        maciter_size: Option<i64>,
+        /// Regenerate the file on every run.
+        force: bool = false,
+        /// Back up the existing file before replacing or removing it.
+        backup: bool = false,
+        /// Return the file as `pkcs12`, Base64-encoded. It is redacted in all output.
+        return_content: bool = false,
+        /// Ignored. The host's `openssl` is always used.
+        select_crypto_backend: String = "auto".to_string(),
+    } with file attributes
+}
+
+module! {
+    name: "openssl_pkcs12", collection: "community.crypto", aliases: [], effects: Local,
+    foresight: Declares,
+    doc: "Bundles a private key and its certificates in a PKCS #12 archive, as used by browsers, \
+          Java and Windows, or extracts such an archive as PEM. An existing archive is kept if \
+          the passphrase opens it and it has the same content and friendly name.",
+    examples: [r#"{"path": "/scratch/www.p12", "friendly_name": "www", "certificate_path": "/scratch/none.pem"}"#],
+}
+
+/// The contents of an archive, each part as PEM.
+#[derive(Debug, Default)]
+struct Packed {
+    /// The friendly name as openssl prints it: the low byte of each UTF-16 code unit.
+    name: Option<String>,
+    key: Option<String>,
+    certificate: Option<String>,
+    others: Vec<String>,
+}
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    if !host.has_program("openssl") {
+        return Err(host.missing_program("openssl", "install the package `openssl`"));
+    }
+    let path = host.resolve(&args.path)?;
+    if args.state == State::Absent {
+        return gone(
+            &path,
+            Outcome::new(),
+            args.return_content.then_some("pkcs12"),
+            args.backup,
+            host,
+        );
+    }
+    let wanted = match wanted_contents(args, host) {
+        // The plan has yet to create an input file, so the output is unknown too.
+        Err(ModuleError::Unknown(_)) if sources(args).any(|path| host.is_to_be_made(path)) => None,
+        wanted => Some(wanted?),
+    };
+    let there = host.files().read(&path)?;
+    let same = match (&there, &wanted) {
+        (Some(there), Some(wanted)) if args.action == Action::Parse => {
+            *there == wanted.text().into_bytes()
+        }
+        (Some(there), Some(wanted)) => {
+            unpack(there, args.passphrase.as_deref(), host)?.is_some_and(|own| own.is_same(wanted))
+        }
+        _ => host.is_to_be_made(&path),
+    };
+    let desired = with_mode(args.desired(), 0o400);
+    let mut outcome = Outcome::new().with("filename", path.display().to_string());
+    if let Some(key) = &args.privatekey_path {
+        outcome = outcome.with("privatekey_path", key.display().to_string());
+    }
+    let wanted = wanted.unwrap_or_default();
+    let make = |host: &mut Host| {
+        if args.action == Action::Parse {
+            Ok(wanted.text().into_bytes())
+        } else {
+            pack(args, &wanted, host)
+        }
+    };
+    outcome = settle(&path, desired, same && !args.force, args.backup, outcome, host, make)?;
+    if let Some(stat) = host.files().stat_followed(&path)? {
+        outcome = outcome.with("mode", format!("{:04o}", stat.mode));
+    }
+    Ok(match args.return_content {
+        true if host.is_to_be_made(&path) => outcome.with_unknown("pkcs12"),
+        true => outcome.with(
+            "pkcs12",
+            Value::from(STANDARD.encode(host.files().read(&path)?.unwrap_or_default()))
+                .into_secret(),
+        ),
+        false => outcome,
+    })
+}
+
+/// Returns the paths of the task's input files.
+fn sources(args: &Args) -> impl Iterator<Item = &PathBuf> {
+    [&args.src, &args.privatekey_path, &args.certificate_path]
+        .into_iter()
+        .flatten()
+        .chain(args.other_certificates.iter().flatten())
+}
+
+/// Collects the name, key and certificates that the output file is to hold: from `src` for
+/// `action: parse`, otherwise from the arguments.
+fn wanted_contents(args: &Args, host: &mut Host) -> Result<Packed, ModuleError> {
+    if args.action == Action::Parse {
+        let source = args.src.as_ref().ok_or_else(|| {
+            ModuleError::failed("action is parse but all of the following are missing: src")
+        })?;
+        let packed = unpack(&content(source, "file", host)?, args.passphrase.as_deref(), host)?;
+        let mut packed = packed.ok_or_else(|| {
+            Failure::new("Invalid password or PKCS12 data")
+                .hint("`passphrase` has to be the file's")
+        })?;
+        if let Some(key) = packed.key.take() {
+            // Use the same format as `openssl_privatekey`.
+            let kind = Seen::of(key.as_bytes(), None, None, host)?
+                .and_then(|seen| seen.kind)
+                .unwrap_or(Kind::Ecc);
+            let written = Form::new(kind, Format::Auto, None).write(key.into_bytes(), host)?;
+            packed.key = Some(String::from_utf8_lossy(&written).into_owned());
+        }
+        return Ok(packed);
+    }
+    let exclusive = [
+        (
+            args.privatekey_path.is_some() && args.privatekey_content.is_some(),
+            "privatekey_path|privatekey_content",
+        ),
+        (
+            args.certificate_path.is_some() && args.certificate_content.is_some(),
+            "certificate_path|certificate_content",
+        ),
+        (
+            args.other_certificates.is_some() && args.other_certificates_content.is_some(),
+            "other_certificates|other_certificates_content",
+        ),
+    ];
+    if let Some((_, names)) = exclusive.iter().find(|(both, _)| *both) {
+        return Err(ModuleError::failed(format!("parameters are mutually exclusive: {names}")));
+    }
+    let name = args
+        .friendly_name
+        .as_ref()
+        .ok_or_else(|| ModuleError::failed("Friendly_name is required"))?;
+    let key = match args.privatekey_path.is_some() || args.privatekey_content.is_some() {
+        true => Some(key(args, host)?),
+        false => None,
+    };
+    let certificate = match (&args.certificate_path, &args.certificate_content) {
+        (Some(path), _) => {
+            certificates(&content(path, "certificate", host)?, false)?.into_iter().next()
+        }
+        (None, Some(text)) => certificates(text.as_bytes(), false)?.into_iter().next(),
+        (None, None) => None,
+    };
+    let mut others = Vec::new();
+    for path in args.other_certificates.iter().flatten() {
+        others.extend(certificates(
+            &content(path, "certificate", host)?,
+            args.other_certificates_parse_all,
+        )?);
+    }
+    for text in args.other_certificates_content.iter().flatten() {
+        others.extend(certificates(text.as_bytes(), args.other_certificates_parse_all)?);
+    }
+    if key.is_none() && certificate.is_none() && others.is_empty() {
+        return Err(ModuleError::failed(
+            "there is nothing to pack: give a private key, its certificate or other ones",
+        ));
+    }
+    // Without a key or certificate there is nothing to name.
+    let name = (key.is_some() || certificate.is_some())
+        .then(|| name.encode_utf16().map(|unit| char::from(unit as u8)).collect());
+    Ok(Packed { name, key, certificate, others })
+}
+
+/// Returns the task's private key as unencrypted PEM.
+fn key(args: &Args, host: &mut Host) -> Result<String, ModuleError> {
+    let key = Key {
+        path: args.privatekey_path.as_deref(),
+        content: args.privatekey_content.as_deref(),
+        passphrase: args.privatekey_passphrase.as_deref(),
+    };
+    let words = ["pkey", "-passin", "env:ENGINE_PASSPHRASE"];
+    let command = openssl(&words, Some(key.passphrase.unwrap_or_default()), Some(key.read(host)?));
+    Ok(host.query(&command)?.require("openssl cannot read the private key")?.text())
+}
+
+/// Returns the first certificate in PEM text, or every certificate if `all` is set.
+fn certificates(text: &[u8], all: bool) -> Result<Vec<String>, ModuleError> {
+    let is_certificate = |part: &String| {
+        ["CERTIFICATE", "X509 CERTIFICATE"]
+            .iter()
+            .any(|l| part.starts_with(&format!("-----BEGIN {l}-----")))
+    };
+    let parts = serials::parts(&String::from_utf8_lossy(text)).into_iter().filter(is_certificate);
+    if all {
+        return Ok(parts.map(|part| part.replace(" X509 CERTIFICATE", " CERTIFICATE")).collect());
+    }
+    let first = parts
+        .take(1)
+        .map(|part| part.replace(" X509 CERTIFICATE", " CERTIFICATE"))
+        .collect::<Vec<_>>();
+    describe(first.first().map(String::as_bytes).unwrap_or_default())?;
+    Ok(first)
+}
+
+impl Packed {
+    /// Returns true if both have the same name, key and certificates, whatever the order of the
+    /// other certificates.
+    fn is_same(&self, other: &Packed) -> bool {
+        let all = |packed: &Packed| packed.others.iter().cloned().collect::<BTreeSet<_>>();
+        (&self.name, &self.key, &self.certificate) == (&other.name, &other.key, &other.certificate)
+            && all(self) == all(other)
+    }
+
+    /// Returns the key and all certificates as concatenated PEM.
+    fn text(&self) -> String {
+        self.key.iter().chain(&self.certificate).chain(&self.others).map(String::as_str).collect()
+    }
+}
+
+/// Builds the PKCS #12 file from `wanted` with openssl, and returns its bytes.
+fn pack(args: &Args, wanted: &Packed, host: &mut Host) -> Result<Vec<u8>, ModuleError> {
+    let name = args.friendly_name.as_deref().unwrap_or_default();
+    let mut words = vec!["pkcs12", "-export", "-passout", "env:ENGINE_PASSPHRASE"];
+    // An empty passphrase means no encryption.
+    let passphrase = args.passphrase.as_deref().filter(|passphrase| !passphrase.is_empty());
+    let iterations = args.iter_size.unwrap_or(50_000).to_string();
+    words.extend(match (passphrase, args.encryption_level) {
+        (None, _) => ["-keypbe", "NONE", "-certpbe", "NONE", "-macalg", "sha256"],
+        (_, Level::Auto) => {
+            ["-keypbe", "AES-256-CBC", "-certpbe", "AES-256-CBC", "-macalg", "sha256"]
+        }
+        (_, Level::Compatibility2022) => {
+            ["-keypbe", "PBE-SHA1-3DES", "-certpbe", "PBE-SHA1-3DES", "-macalg", "sha1"]
+        }
+    });
+    let knows_iterations =
+        !host.query(&openssl(&["version"], None, None))?.text().starts_with("OpenSSL 1.");
+    if args.encryption_level == Level::Compatibility2022 && passphrase.is_some() && knows_iterations
+    {
+        words.extend(["-iter", &iterations]);
+    }
+    // `-name` applies only to a key and its certificate. Other certificates are named with
+    // `-caname`.
+    words.extend(match (&wanted.key, &wanted.certificate) {
+        (Some(_), Some(_)) => vec!["-name", name],
+        (Some(_), None) => vec!["-name", name, "-nocerts"],
+        (None, Some(_)) => vec!["-nokeys", "-caname", name],
+        (None, None) => vec!["-nokeys"],
+    });
+    let output = host.query(&openssl(
+        &words,
+        Some(passphrase.unwrap_or_default()),
+        Some(wanted.text().into_bytes()),
+    ))?;
+    Ok(output.require("openssl cannot pack the private key and the certificates")?.stdout)
+}
+
+/// Extracts an archive. Returns `None` if the passphrase does not open it.
+fn unpack(
+    file: &[u8],
+    passphrase: Option<&str>,
+    host: &mut Host,
+) -> Result<Option<Packed>, ModuleError> {
+    // Archives from old software use ciphers that openssl enables only with `-legacy`.
+    for more in [&[][..], &["-legacy"]] {
+        let words: Vec<&str> = ["pkcs12", "-nodes", "-passin", "env:ENGINE_PASSPHRASE"]
+            .iter()
+            .chain(more)
+            .copied()
+            .collect();
+        let output = host.query(&openssl(
+            &words,
+            Some(passphrase.unwrap_or_default()),
+            Some(file.to_vec()),
+        ))?;
+        if output.success() {
+            // The output need not be UTF-8, so decode it as Latin-1.
+            let text: String = output.stdout.iter().map(|byte| char::from(*byte)).collect();
+            return Ok(Some(Packed::read(&text)));
+        }
+    }
+    Ok(None)
+}
+
+impl Packed {
+    /// Parses the output of `openssl pkcs12`, in which each PEM block follows its attributes.
+    fn read(text: &str) -> Packed {
+        let mut packed = Packed::default();
+        let mut certificates = Vec::new();
+        let mut rest = text;
+        while let Some((attributes, after)) = rest.split_once("-----BEGIN ") {
+            let (body, after) = after.split_once("-----END ").unwrap_or((after, ""));
+            rest = after;
+            let label = body.split("-----").next().unwrap_or_default();
+            let part = format!("-----BEGIN {body}-----END {label}-----\n");
+            let name = attributes
+                .lines()
+                .find_map(|line| line.trim_start().strip_prefix("friendlyName: "))
+                .map(str::to_string);
+            if label == "CERTIFICATE" {
+                certificates.push((part, name, attributes.contains("localKeyID:")));
+            } else {
+                (packed.key, packed.name) = (Some(part), name);
+            }
+        }
+        // The key's certificate has a `localKeyID`. Without a key, use the certificate that has a
+        // friendly name.
+        let is_own = |(_, name, is_numbered): &(String, Option<String>, bool)| {
+            *is_numbered || packed.key.is_none() && name.is_some()
+        };
+        if let Some(at) = certificates.iter().position(is_own) {
+            let (certificate, name, _) = certificates.remove(at);
+            packed.certificate = Some(certificate);
+            packed.name = packed.name.or(name);
+        }
+        packed.others = certificates.into_iter().map(|(certificate, ..)| certificate).collect();
+        packed
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use contract::test_support::{Bench, merged, returned};
+    use serde_json::json;
+
+    #[test]
+    fn keys_and_certificates_are_packed_and_unpacked() {
+        let mut bench = Bench::new();
+        for (name, curve) in [("own", "secp256r1"), ("ca", "secp384r1")] {
+            let key = json!({"path": format!("/scratch/{name}.key"), "type": "ECC", "curve": curve, "passphrase": "word"});
+            bench.apply(&crate::openssl::key::MODULE, key);
+            let certificate = json!({"path": format!("/scratch/{name}.crt"), "provider": "selfsigned",
+                "privatekey_path": format!("/scratch/{name}.key"), "privatekey_passphrase": "word"});
+            bench.apply(&crate::openssl::certificate::MODULE, certificate);
+        }
+        let base = json!({"path": "/scratch/own.p12", "friendly_name": "mü", "certificate_path": "/scratch/own.crt", "passphrase": "secret"});
+        let key = json!({"privatekey_path": "/scratch/own.key", "privatekey_passphrase": "word"});
+        let file = |more: serde_json::Value| merged(merged(base.clone(), &key), &more);
+        for more in [
+            json!({}),
+            json!({"friendly_name": "other"}),
+            json!({"other_certificates": ["/scratch/ca.crt"]}),
+            json!({"other_certificates": ["/scratch/ca.crt"], "passphrase": "changed"}),
+            json!({"other_certificates": ["/scratch/ca.crt"], "passphrase": null}),
+            json!({"encryption_level": "compatibility2022", "iter_size": 1000}),
+        ] {
+            assert_eq!(bench.law(&MODULE, file(more.clone())).1.len(), 1, "{more}");
+        }
+        assert!(bench.tree().iter().any(|line| line.starts_with("own.p12 400 ")));
+        let parse = json!({"path": "/scratch/all.pem", "action": "parse", "src": "/scratch/own.p12", "passphrase": "secret"});
+        let changes = bench.law(&MODULE, parse.clone()).1;
+        assert!(
+            changes.len() == 1 && !format!("{changes:?}").contains("PRIVATE KEY"),
+            "a key is shown nowhere"
+        );
+        let text = bench.read("all.pem").unwrap();
+        assert!(
+            text.starts_with("-----BEGIN EC PRIVATE KEY")
+                && text.ends_with(&bench.read("own.crt").unwrap()),
+            "{text}"
+        );
+        assert!(
+            bench
+                .failure(&MODULE, merged(parse, &json!({"passphrase": "wrong"})))
+                .contains("Invalid password")
+        );
+        // Without a key, the archive is a certificate bundle.
+        bench.law(
+            &MODULE,
+            merged(
+                base.clone(),
+                &json!({"other_certificates": ["/scratch/ca.crt"], "return_content": true}),
+            ),
+        );
+        let wrong = file(json!({"certificate_path": "/scratch/ca.crt"}));
+        assert!(bench.failure(&MODULE, wrong).contains("No cert"));
+        assert!(
+            bench
+                .failure(&MODULE, json!({"path": "/scratch/x", "friendly_name": "x"}))
+                .contains("nothing to pack")
+        );
+        let (outcome, _) = bench.law(
+            &MODULE,
+            json!({"path": "/scratch/own.p12", "state": "absent", "return_content": true}),
+        );
+        assert_eq!(returned(&outcome, "pkcs12"), "None");
+    }
+}

@@ -1,0 +1,176 @@
+//! The `openssl_signature` module, and the signing functions that other modules share.
+
+pub mod info;
+
+use super::{Key, needs, openssl};
+use crate::x509::public_key::describe;
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use contract::{arguments, module};
+use host::Host;
+use protocol::outcome::{ModuleError, Outcome};
+use std::path::{Path, PathBuf};
+
+arguments! {
+    pub struct Args {
+        /// Path of the file to sign.
+        path: PathBuf,
+        /// Path of the private key.
+        privatekey_path: Option<PathBuf>,
+        /// Content of the private key, instead of `privatekey_path`.
+        privatekey_content: Option<String>,
+        /// Passphrase of the private key.
+        privatekey_passphrase: Option<String>,
+        /// Ignored. The host's `openssl` is always used.
+        select_crypto_backend: String = "auto".to_string(),
+    }
+}
+
+module! {
+    name: "openssl_signature", collection: "community.crypto", aliases: [], effects: Local, foresight: Reads,
+    doc: "Signs a file with a private key on the host and returns the Base64-encoded signature as \
+          `signature`. The signature covers the file's SHA-256 digest, except with EdDSA keys, \
+          which sign the file itself and require OpenSSL 3. To verify it, use \
+          `openssl_signature_info`.",
+    examples: [r#"{"path": "/etc/hosts", "privatekey_path": "/scratch/none.pem"}"#],
+}
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    let path = host.resolve(&args.path)?;
+    needs(&path, "file", host)?;
+    let key = Key {
+        path: args.privatekey_path.as_deref(),
+        content: args.privatekey_content.as_deref(),
+        passphrase: args.privatekey_passphrase.as_deref(),
+    };
+    let signature = sign(&key, "sha256", &path, host)?;
+    Ok(Outcome::new().with("signature", STANDARD.encode(signature)))
+}
+
+/// Returns the type of a public key, such as `RSA`.
+pub(super) fn kind(public: &[u8]) -> Result<String, ModuleError> {
+    let said = describe(public)?;
+    Ok(said
+        .into_iter()
+        .find(|(name, _)| *name == "type")
+        .map(|(_, kind)| kind.to_string())
+        .unwrap_or_default())
+}
+
+/// Returns true for EdDSA key types, which sign the message itself rather than a digest of it.
+pub(super) fn signs_itself(kind: &str) -> bool {
+    kind.starts_with("Ed")
+}
+
+/// Signs a file.
+pub(super) fn sign(
+    key: &Key<'_>,
+    digest: &str,
+    file: &Path,
+    host: &mut Host,
+) -> Result<Vec<u8>, ModuleError> {
+    let kind = kind(&key.public(host)?)?;
+    let (digest, file) = (format!("-{digest}"), file.display().to_string());
+    key.with(host, |host, key_file, pass| {
+        let words = match signs_itself(&kind) {
+            true => vec!["pkeyutl", "-sign", "-rawin", "-inkey", key_file, "-in", &file],
+            false => vec!["dgst", &digest, "-sign", key_file],
+        };
+        let words: Vec<&str> = words
+            .into_iter()
+            .chain(pass.iter().copied())
+            .chain((!signs_itself(&kind)).then_some(&*file))
+            .collect();
+        Ok(host
+            .query(&openssl(&words, key.passphrase, None))?
+            .require("openssl cannot sign")?
+            .stdout)
+    })
+}
+
+/// Returns true if `signature` is a valid signature of the file under the key `public`.
+pub(super) fn has_signed(
+    public: &[u8],
+    digest: &str,
+    file: &Path,
+    signature: &[u8],
+    host: &mut Host,
+) -> Result<bool, ModuleError> {
+    let kind = kind(public)?;
+    let (digest, file) = (format!("-{digest}"), file.display().to_string());
+    host.with_private_file("public.pem", public, |host, public| {
+        host.with_private_file("signature", signature, |host, signature| {
+            let (public, signature) =
+                (public.display().to_string(), signature.display().to_string());
+            let words: &[&str] = match signs_itself(&kind) {
+                true => &[
+                    "pkeyutl", "-verify", "-rawin", "-pubin", "-inkey", &public, "-sigfile",
+                    &signature, "-in", &file,
+                ],
+                false => &["dgst", &digest, "-verify", &public, "-signature", &signature, &file],
+            };
+            Ok(host.query(&openssl(words, None, None))?.success())
+        })
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::openssl::signature::info;
+    use contract::test_support::{Bench, merged, returned};
+    use serde_json::json;
+
+    #[test]
+    fn what_a_key_signs_its_certificate_confirms() {
+        let mut bench = Bench::new();
+        bench.write("file", "content");
+        bench.write("other", "else");
+        for (kind, more) in [
+            ("RSA", json!({"size": 2048})),
+            ("ECC", json!({"curve": "secp521r1"})),
+            ("Ed25519", json!({})),
+        ] {
+            let key =
+                merged(json!({"path": "/scratch/key", "type": kind, "passphrase": "word"}), &more);
+            bench.apply(&crate::openssl::key::MODULE, key);
+            let with_key = |more: serde_json::Value| {
+                merged(
+                    json!({"privatekey_path": "/scratch/key", "privatekey_passphrase": "word"}),
+                    &more,
+                )
+            };
+            let own =
+                with_key(json!({"path": "/scratch/crt", "provider": "selfsigned", "force": true}));
+            bench.apply(&crate::openssl::certificate::MODULE, own);
+            let signature = returned(
+                &bench.apply(&MODULE, with_key(json!({"path": "/scratch/file"}))).0,
+                "signature",
+            );
+            for (file, valid) in [("file", "True"), ("other", "False")] {
+                let args = json!({"path": format!("/scratch/{file}"), "certificate_path": "/scratch/crt", "signature": signature});
+                assert_eq!(
+                    returned(&bench.law(&info::MODULE, args).0, "valid"),
+                    valid,
+                    "{kind} {file}"
+                );
+            }
+        }
+        assert!(
+            bench
+                .failure(
+                    &MODULE,
+                    json!({"path": "/scratch/none", "privatekey_path": "/scratch/key"})
+                )
+                .contains("does not exist")
+        );
+        assert!(
+            bench
+                .failure(
+                    &MODULE,
+                    json!({"path": "/scratch/file", "privatekey_path": "/scratch/key"})
+                )
+                .contains("passphrase")
+        );
+    }
+}

@@ -1,0 +1,209 @@
+//! Decodes DER (ITU-T X.690), the binary encoding of keys and certificates, and its text form PEM.
+
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use protocol::value::Value;
+
+pub(crate) const INTEGER: u8 = 0x02;
+pub(crate) const BITS: u8 = 0x03;
+pub(crate) const BYTES: u8 = 0x04;
+pub(crate) const OID: u8 = 0x06;
+pub(crate) const SEQUENCE: u8 = 0x30;
+
+/// A DER element: its tag, its content, and the whole encoding including tag and length.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Element<'a> {
+    pub tag: u8,
+    pub content: &'a [u8],
+    pub whole: &'a [u8],
+}
+
+impl<'a> Element<'a> {
+    /// Returns an iterator over the DER elements nested in this one.
+    pub(crate) fn row(&self) -> Row<'a> {
+        Row(self.content)
+    }
+
+    /// Decodes the content as an object identifier in dotted form, e.g. `2.5.4.3`.
+    pub(crate) fn oid(&self) -> String {
+        let mut numbers: Vec<u64> = Vec::new();
+        let mut number = 0u64;
+        for byte in self.content {
+            number = number << 7 | u64::from(byte & 0x7f);
+            if byte & 0x80 == 0 {
+                // The first two arcs are encoded as one number.
+                if numbers.is_empty() {
+                    let first = (number / 40).min(2);
+                    numbers.extend([first, number - first * 40]);
+                } else {
+                    numbers.push(number);
+                }
+                number = 0;
+            }
+        }
+        numbers.iter().map(u64::to_string).collect::<Vec<_>>().join(".")
+    }
+
+    /// Returns the bytes of a BIT STRING without its leading count of unused bits; keys and
+    /// signatures fill whole bytes.
+    pub(crate) fn bits(&self) -> &'a [u8] {
+        self.content.get(1..).unwrap_or_default()
+    }
+}
+
+/// An iterator over consecutive DER elements. It stops at the first malformed one.
+#[derive(Debug, Clone)]
+pub(crate) struct Row<'a>(pub &'a [u8]);
+
+impl<'a> Iterator for Row<'a> {
+    type Item = Element<'a>;
+
+    fn next(&mut self) -> Option<Element<'a>> {
+        let (&[tag, first], rest) = self.0.split_first_chunk::<2>()?;
+        let (length, head) = if first < 0x80 {
+            (usize::from(first), 2)
+        } else {
+            let more = rest
+                .get(..usize::from(first & 0x7f))
+                .filter(|bytes| (1..=4).contains(&bytes.len()))?;
+            (more.iter().fold(0, |all, byte| all << 8 | usize::from(*byte)), 2 + more.len())
+        };
+        let end = head.checked_add(length)?;
+        let element = Element { tag, content: self.0.get(head..end)?, whole: &self.0[..end] };
+        self.0 = &self.0[end..];
+        Some(element)
+    }
+}
+
+impl<'a> Row<'a> {
+    /// Consumes and returns the next element if it has this tag; otherwise consumes nothing.
+    pub(crate) fn take_if(&mut self, tag: u8) -> Option<Element<'a>> {
+        let mut ahead = self.clone();
+        let element = ahead.next().filter(|element| element.tag == tag)?;
+        *self = ahead;
+        Some(element)
+    }
+}
+
+/// Returns the DER of the first PEM block with one of these labels, or the input itself if it is
+/// DER. Either may also be wrapped in Base64.
+pub fn decoded(given: &[u8], labels: &[&str]) -> Option<Vec<u8>> {
+    let packed = || {
+        STANDARD
+            .decode(
+                given
+                    .iter()
+                    .copied()
+                    .filter(|byte| !byte.is_ascii_whitespace())
+                    .collect::<Vec<u8>>(),
+            )
+            .ok()
+    };
+    der_of_pem_or_der(given, labels).or_else(|| der_of_pem_or_der(&packed()?, labels))
+}
+
+/// Returns the DER of the first PEM block with one of these labels, or the input itself if it is
+/// exactly one DER SEQUENCE.
+fn der_of_pem_or_der(given: &[u8], labels: &[&str]) -> Option<Vec<u8>> {
+    let text = String::from_utf8_lossy(given);
+    for part in text.split("-----BEGIN ").skip(1) {
+        let (label, rest) = part.split_once("-----")?;
+        if labels.contains(&label) {
+            let body = rest.split("-----END ").next().unwrap_or_default();
+            return STANDARD.decode(body.split_whitespace().collect::<String>()).ok();
+        }
+    }
+    let is_der = |bytes: &[u8]| {
+        Row(bytes).next().is_some_and(|all| all.tag == SEQUENCE && all.whole.len() == bytes.len())
+    };
+    is_der(given).then(|| given.to_vec())
+}
+
+/// Encodes DER as a PEM block with this label, in lines of 64 characters (RFC 7468).
+pub(crate) fn pem(label: &str, der: &[u8]) -> String {
+    let text = STANDARD.encode(der);
+    let lines: String = text
+        .as_bytes()
+        .chunks(64)
+        .map(|line| String::from_utf8_lossy(line).into_owned() + "\n")
+        .collect();
+    format!("-----BEGIN {label}-----\n{lines}-----END {label}-----\n")
+}
+
+/// Converts an unsigned big-endian integer to a value: an integer if it fits `i64`, otherwise a
+/// string of its decimal digits.
+pub(crate) fn number(bytes: &[u8]) -> Value {
+    // Extract nine digits at a time: a remainder that small fits in a `u64` together with a 32-bit
+    // word.
+    const NINE: u64 = 1_000_000_000;
+    let mut left: Vec<u64> = bytes
+        .rchunks(4)
+        .rev()
+        .map(|word| word.iter().fold(0, |all, byte| all << 8 | u64::from(*byte)))
+        .collect();
+    let mut parts = Vec::new();
+    while let Some(first) = left.iter().position(|word| *word != 0) {
+        let mut rest = 0;
+        for word in &mut left[first..] {
+            let all = rest << 32 | *word;
+            (*word, rest) = (all / NINE, all % NINE);
+        }
+        parts.push(rest);
+    }
+    let mut text = parts.pop().unwrap_or_default().to_string();
+    text.extend(parts.iter().rev().map(|part| format!("{part:09}")));
+    text.parse().map_or_else(|_| Value::from(text), Value::Int)
+}
+
+/// Returns the bit length of an unsigned big-endian integer.
+pub(super) fn size(number: &[u8]) -> i64 {
+    let first = number.iter().position(|byte| *byte != 0).unwrap_or(number.len());
+    let bits = number.get(first).map_or(0, |byte| 8 - byte.leading_zeros() as usize);
+    (bits + 8 * number.len().saturating_sub(first + 1)) as i64
+}
+
+/// Formats bytes as colon-separated lower-case hex, e.g. `00:ff`.
+pub(crate) fn colons(bytes: &[u8]) -> String {
+    bytes.iter().map(|byte| format!("{byte:02x}")).collect::<Vec<_>>().join(":")
+}
+
+/// Returns a UTCTime or GeneralizedTime as `20300101000000Z`, expanding the former's two-digit year
+/// (RFC 5280, section 4.1.2.5).
+pub(crate) fn time(element: &Element<'_>) -> String {
+    let text = String::from_utf8_lossy(element.content).into_owned();
+    match element.tag {
+        0x17 if text.as_str() < "50" => format!("20{text}"),
+        0x17 => format!("19{text}"),
+        _ => text,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn numbers_and_names() {
+        assert_eq!(number(&[0, 0x30, 0x39]), Value::Int(12345));
+        assert_eq!(number(&[]), Value::Int(0));
+        assert_eq!(number(&[1, 0, 0, 0, 0, 0, 0, 0, 0]), Value::str("18446744073709551616"));
+        assert_eq!(
+            number(&[0x36, 0x35, 0xc9, 0xad, 0xc5, 0xde, 0xa0, 0, 0]),
+            Value::str("1000000000000000000000")
+        );
+        assert_eq!((size(&[0, 1, 0]), size(&[0]), size(&[0x80])), (9, 0, 8));
+        let oid = |content| Element { tag: OID, content, whole: &[] }.oid();
+        assert_eq!(
+            (oid(&[0x2a, 0x86, 0x48]), oid(&[0x55, 4, 3]), oid(&[0x88, 0x37])),
+            ("1.2.840".into(), "2.5.4.3".into(), "2.999".into())
+        );
+    }
+
+    #[test]
+    fn what_is_cut_short_ends_the_row() {
+        assert!(Row(&[0x30, 5, 1]).next().is_none());
+        assert!(Row(&[0x30, 0x85, 1, 1, 1, 1, 1]).next().is_none());
+        assert!(Row(&[0x30]).next().is_none());
+        assert_eq!(Row(&[2, 1, 7, 2, 1]).count(), 1);
+    }
+}

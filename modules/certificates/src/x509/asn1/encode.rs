@@ -1,0 +1,311 @@
+//! Encodes DER, including names in task notation such as `DNS:www.example.org` (RFC 5280).
+
+use super::names::{Encoding, PARTS};
+use crate::x509::asn1::decode::{INTEGER, OID, Row, SEQUENCE};
+use protocol::outcome::{Failure, ModuleError};
+use protocol::value::Value;
+use std::net::IpAddr;
+
+const PRINTABLE: u8 = 0x13;
+const ASCII: u8 = 0x16;
+const UTF8: u8 = 0x0c;
+const SET: u8 = 0x31;
+
+/// Encodes a DER element: tag, length and content.
+pub(crate) fn element(tag: u8, content: &[u8]) -> Vec<u8> {
+    let length = content.len();
+    let bytes = length.to_be_bytes();
+    let long = &bytes[bytes.iter().position(|byte| *byte != 0).unwrap_or(bytes.len())..];
+    let head = if length < 0x80 {
+        vec![tag, length as u8]
+    } else {
+        [&[tag, 0x80 | long.len() as u8], long].concat()
+    };
+    [&head, content].concat()
+}
+
+/// Encodes a DER element whose content is these encoded elements, concatenated.
+pub(crate) fn holding(tag: u8, parts: impl IntoIterator<Item = Vec<u8>>) -> Vec<u8> {
+    element(tag, &parts.into_iter().collect::<Vec<_>>().concat())
+}
+
+/// Encodes an unsigned big-endian number as a DER INTEGER.
+pub(crate) fn natural(bytes: &[u8]) -> Vec<u8> {
+    let first = bytes.iter().position(|byte| *byte != 0).unwrap_or(bytes.len());
+    let bytes = &bytes[first..];
+    // Prepend a zero byte if the high bit is set, which would make the number negative.
+    let zero: &[u8] = if bytes.first().is_none_or(|byte| byte & 0x80 != 0) { &[0] } else { &[] };
+    element(INTEGER, &[zero, bytes].concat())
+}
+
+/// Encodes a dotted object identifier such as `2.5.4.3` as DER. Returns `None` if the text is not a
+/// valid one.
+pub(crate) fn identifier(text: &str) -> Option<Vec<u8>> {
+    let numbers =
+        text.split('.').map(|number| number.parse::<u64>().ok()).collect::<Option<Vec<_>>>()?;
+    let [first @ 0..=2, second, rest @ ..] = &numbers[..] else { return None };
+    let both = (*first == 2 || *second < 40).then(|| second.checked_add(first * 40)).flatten()?;
+    let mut content = Vec::new();
+    for number in std::iter::once(both).chain(rest.iter().copied()) {
+        let groups = (u64::BITS - number.leading_zeros()).div_ceil(7).max(1);
+        content.extend(
+            (0..groups)
+                .rev()
+                .map(|at| (number >> (7 * at)) as u8 & 0x7f | if at > 0 { 0x80 } else { 0 }),
+        );
+    }
+    Some(element(OID, &content))
+}
+
+/// Encodes a time such as `20300101000000Z` as DER: UTCTime for the years 1950 to 2049, otherwise
+/// GeneralizedTime.
+pub(crate) fn moment(text: &str) -> Vec<u8> {
+    match text.get(..4).and_then(|year| year.parse::<u16>().ok()) {
+        Some(1950..=2049) => element(0x17, &text.as_bytes()[2..]),
+        _ => element(0x18, text.as_bytes()),
+    }
+}
+
+/// Encodes pairs of attribute (e.g. `O`, `CN`) and value as a distinguished name in DER.
+pub(crate) fn distinguished(parts: &[(String, String)]) -> Result<Vec<u8>, ModuleError> {
+    let sets = parts
+        .iter()
+        .map(|pair| Ok(element(SET, &part(pair)?)))
+        .collect::<Result<Vec<_>, ModuleError>>()?;
+    Ok(holding(SEQUENCE, sets))
+}
+
+/// Encodes one attribute of a distinguished name, given by name or OID, and its value as a DER
+/// SEQUENCE.
+pub(crate) fn part((name, text): &(String, String)) -> Result<Vec<u8>, ModuleError> {
+    let aliases = [
+        ("E", "emailAddress"),
+        ("S", "ST"),
+        ("T", "title"),
+        ("SERIALNUMBER", "serialNumber"),
+        ("STREET", "street"),
+    ];
+    let name =
+        aliases.iter().find(|(alias, _)| alias == name).map_or(name.as_str(), |(_, known)| known);
+    let known = PARTS
+        .iter()
+        .find(|(_, long, short)| *long == name || *short == name)
+        .map_or(name, |known| known.0);
+    let oid = identifier(known)
+        .ok_or_else(|| ModuleError::failed(format!("Cannot find OID for \"{name}\"")))?;
+    let tag = match known {
+        "2.5.4.5" | "2.5.4.6" | "2.5.4.46" | "1.3.6.1.4.1.311.60.2.1.3" => PRINTABLE,
+        "1.2.840.113549.1.9.1" | "0.9.2342.19200300.100.1.25" => ASCII,
+        _ => UTF8,
+    };
+    Ok(holding(SEQUENCE, [oid, element(tag, text.as_bytes())]))
+}
+
+/// Encodes names such as `DNS:www.example.org` as GeneralNames in a DER element with this tag.
+pub(crate) fn general_names(tag: u8, names: &[String]) -> Result<Vec<u8>, ModuleError> {
+    Ok(holding(tag, names.iter().map(|name| general(name)).collect::<Result<Vec<_>, _>>()?))
+}
+
+/// Encodes a name such as `DNS:www.example.org` as a GeneralName in DER.
+pub(crate) fn general(name: &str) -> Result<Vec<u8>, ModuleError> {
+    let (kind, text) = name.split_once(':').ok_or_else(|| {
+        Failure::new(format!("Cannot parse Subject Alternative Name \"{name}\" (potentially unsupported by cryptography backend)"))
+    })?;
+    Ok(match kind {
+        "email" | "URI" if !text.is_ascii() => {
+            return general(&Encoding::Idna.apply(Value::str(name)).to_string());
+        }
+        "email" => element(0x81, text.as_bytes()),
+        "DNS" => element(0x82, punycode_domain(text)?.as_bytes()),
+        "URI" => element(0x86, text.as_bytes()),
+        "IP" => element(
+            0x87,
+            &network(text)
+                .ok_or_else(|| ModuleError::failed(format!("{text:?} is no address of IP")))?,
+        ),
+        "RID" => {
+            let mut oid = identifier(text).ok_or_else(|| {
+                ModuleError::failed(format!("{text:?} is not an identifier such as 1.2.3"))
+            })?;
+            oid[0] = 0x88;
+            oid
+        }
+        "dirName" => element(0xa4, &distinguished(&directory_name(name, text)?)?),
+        "otherName" => other_name(text)?,
+        other => {
+            let hint = "known are DNS, IP, URI, RID, email, dirName, otherName";
+            return Err(Failure::new(format!("names of the kind {other:?} are not known"))
+                .hint(hint)
+                .into());
+        }
+    })
+}
+
+/// Converts a domain name to Punycode: `bücher.example` becomes `xn--bcher-kva.example` (RFC 3492).
+fn punycode_domain(text: &str) -> Result<String, ModuleError> {
+    let label = |label: &str| match label.is_ascii() {
+        true => Ok(label.to_string()),
+        false => punycode::encode(&label.to_lowercase()).map(|label| format!("xn--{label}")),
+    };
+    let labels: Result<Vec<String>, ()> = text.split('.').map(label).collect();
+    labels
+        .map(|labels| labels.join("."))
+        .map_err(|()| ModuleError::failed(format!("{text:?} cannot be the name of a domain")))
+}
+
+/// Parses an IP address into its bytes, or a network (`10.0.0.0/8` or `10.0.0.0/255.0.0.0`) into
+/// those of address and mask.
+fn network(text: &str) -> Option<Vec<u8>> {
+    let bytes = |address: &str| {
+        Some(match address.parse().ok()? {
+            IpAddr::V4(address) => address.octets().to_vec(),
+            IpAddr::V6(address) => address.octets().to_vec(),
+        })
+    };
+    let Some((address, mask)) = text.split_once('/') else { return bytes(text) };
+    let address = bytes(address)?;
+    let mask = match mask.parse::<u32>() {
+        Ok(bits) => {
+            let width = address.len() as u32 * 8;
+            let mask = u128::MAX.checked_shl(width - bits.min(width)).unwrap_or(0).to_be_bytes();
+            mask[16 - address.len()..].to_vec()
+        }
+        Err(_) => bytes(mask).filter(|mask| mask.len() == address.len())?,
+    };
+    Some([address, mask].concat())
+}
+
+/// Encodes an `otherName` as DER, from `1.2.3;UTF8:text` or from the element itself in hex:
+/// `1.2.3;0c:04:74:65:78:74`.
+fn other_name(text: &str) -> Result<Vec<u8>, ModuleError> {
+    let read = || {
+        let (kind, value) = text.split_once(';')?;
+        let texts = [
+            ("UTF8:", UTF8),
+            ("UTF8String:", UTF8),
+            ("IA5:", ASCII),
+            ("IA5STRING:", ASCII),
+            ("PRINTABLESTRING:", PRINTABLE),
+        ];
+        let known = texts
+            .iter()
+            .find_map(|(prefix, tag)| Some(element(*tag, value.strip_prefix(prefix)?.as_bytes())));
+        let is_element =
+            |bytes: &Vec<u8>| Row(bytes).next().is_some_and(|all| all.whole.len() == bytes.len());
+        let value = known.or_else(|| hex(value).ok().filter(is_element))?;
+        Some(holding(0xa0, [identifier(kind)?, element(0xa0, &value)]))
+    };
+    let failure = || Failure::new(format!("otherName: {text:?} cannot be read"));
+    read().ok_or_else(|| {
+        failure()
+            .hint(
+                "give a text, as in 1.2.3;UTF8:text, or an element in hex, as in 1.2.3;0c:02:68:69",
+            )
+            .into()
+    })
+}
+
+/// Parses `CN=a, O=b` or `/CN=a/O=b` into pairs of attribute and value, in reverse order (RFC
+/// 4514), as Ansible reads both. `name` is only for the error message.
+pub(crate) fn directory_name(name: &str, text: &str) -> Result<Vec<(String, String)>, ModuleError> {
+    let parts = text
+        .split(if text.starts_with('/') { '/' } else { ',' })
+        .filter(|part| !part.trim().is_empty());
+    let pair = |part: &str| match part.split_once('=') {
+        Some((key, text)) => Ok((key.trim().to_string(), text.trim().to_string())),
+        None => {
+            Err(ModuleError::from(Failure::new(format!("{name:?} is not a name such as CN=a"))))
+        }
+    };
+    parts.rev().map(pair).collect()
+}
+
+/// Parses hex such as `00:11:22` into bytes; the colons are optional.
+pub(crate) fn hex(text: &str) -> Result<Vec<u8>, ModuleError> {
+    let digits = text.replace(':', "");
+    let byte = |pair: &[u8]| u8::from_str_radix(std::str::from_utf8(pair).ok()?, 16).ok();
+    let is_hex = !digits.is_empty()
+        && digits.len().is_multiple_of(2)
+        && digits.bytes().all(|digit| digit.is_ascii_hexdigit());
+    let bytes = is_hex
+        .then(|| digits.as_bytes().chunks(2).map(byte).collect::<Option<Vec<u8>>>())
+        .flatten();
+    bytes.ok_or_else(|| {
+        Failure::new(format!("{text:?} is no row of bytes"))
+            .hint("write them in hex, such as 00:11:22")
+            .into()
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::names;
+    use super::*;
+
+    /// Encodes a name and decodes it again.
+    fn round_trip(name: &str) -> Option<String> {
+        let bytes = general(name).ok()?;
+        let element = Row(&bytes).next().filter(|element| element.whole.len() == bytes.len());
+        element.map(|element| names::one(&element))
+    }
+
+    #[test]
+    fn names_come_back() {
+        for name in [
+            "DNS:*.example.org",
+            "IP:10.0.0.1",
+            "IP:fe80::1",
+            "IP:10.0.0.0/8",
+            "IP:fe80::/10",
+            "URI:https://a/",
+            "RID:1.2.840.3",
+            "email:a@b",
+            "dirName:CN=me,O=x",
+        ] {
+            assert_eq!(round_trip(name).as_deref(), Some(name));
+        }
+        assert_eq!(
+            round_trip("DNS:*.Bücher.example").as_deref(),
+            Some("DNS:*.xn--bcher-kva.example")
+        );
+        assert_eq!(round_trip("IP:10.0.0.0/255.0.0.0").as_deref(), Some("IP:10.0.0.0/8"));
+        assert_eq!(
+            round_trip("email:me@bücher.example").as_deref(),
+            Some("email:me@xn--bcher-kva.example")
+        );
+        assert_eq!(round_trip("dirName:/CN=me/O = x").as_deref(), Some("dirName:CN=me,O=x"));
+        assert_eq!(
+            round_trip("otherName:1.2.3;UTF8:hi"),
+            round_trip("otherName:1.2.3;0c:02:68:69")
+        );
+        for wrong in [
+            "nothing",
+            "Dns:a",
+            "IP:a",
+            "IP:1.2.3.4/x",
+            "RID:5",
+            "dirName:me",
+            "dirName:/x=me",
+            "otherName:1.2.3",
+            "otherName:1.2.3;0c:05:68",
+        ] {
+            assert_eq!(round_trip(wrong), None, "{wrong}");
+        }
+    }
+
+    #[test]
+    fn elements() {
+        assert_eq!(element(4, &[7; 200])[..4], [4, 0x81, 200, 7]);
+        assert_eq!(element(4, &[7; 300])[..5], [4, 0x82, 1, 44, 7]);
+        assert_eq!(
+            (natural(&[0, 0x80]), natural(&[]), natural(&[5])),
+            (vec![2, 2, 0, 0x80], vec![2, 1, 0], vec![2, 1, 5])
+        );
+        assert_eq!(
+            (identifier("2.999"), identifier("1.40"), identifier("3.1")),
+            (Some(vec![6, 2, 0x88, 0x37]), None, None)
+        );
+        assert_eq!((moment("20491231235959Z")[0], moment("20500101000000Z")[0]), (0x17, 0x18));
+        assert!(hex("0:12").is_err() && hex("").is_err());
+    }
+}

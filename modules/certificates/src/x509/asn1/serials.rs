@@ -1,0 +1,79 @@
+//! Converts serial numbers between notations, and splits PEM bundles.
+
+use crate::x509::asn1::decode::{colons, number};
+use protocol::value::Value;
+
+/// Converts a decimal serial number to colon-separated hex: `12345` becomes `30:39`. Returns `None`
+/// unless it is all digits.
+pub fn written(digits: &str) -> Option<String> {
+    if digits.is_empty() || !digits.bytes().all(|digit| digit.is_ascii_digit()) {
+        return None;
+    }
+    let mut bytes: Vec<u8> = Vec::new();
+    for digit in digits.bytes() {
+        // `bytes` is little-endian until it is reversed below.
+        let mut carry = u32::from(digit - b'0');
+        for byte in &mut bytes {
+            let all = u32::from(*byte) * 10 + carry;
+            (*byte, carry) = (all as u8, all >> 8);
+        }
+        bytes.extend((carry > 0).then_some(carry as u8));
+    }
+    bytes.reverse();
+    Some(if bytes.is_empty() { "00".into() } else { colons(&bytes) })
+}
+
+/// Parses a serial number in colon-separated hex, such as `30:39`, into a number.
+pub fn read(text: &str) -> Option<Value> {
+    let byte = |part: &str| {
+        (1..=2).contains(&part.len()).then(|| u8::from_str_radix(part, 16).ok()).flatten()
+    };
+    text.split(':').map(byte).collect::<Option<Vec<u8>>>().map(|bytes| number(&bytes))
+}
+
+/// Splits PEM text into its blocks, each with its BEGIN and END lines.
+pub fn parts(text: &str) -> Vec<String> {
+    let mut out: Vec<String> = Vec::new();
+    let mut is_within = false;
+    for line in text.lines() {
+        if line.starts_with("-----BEGIN ") {
+            is_within = true;
+            out.push(String::new());
+        }
+        if let Some(part) = out.last_mut().filter(|_| is_within) {
+            *part += line;
+            part.push('\n');
+        }
+        is_within &= !line.starts_with("-----END ");
+    }
+    out
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn serials_and_parts() {
+        for (digits, text) in [
+            ("0", "00"),
+            ("12345", "30:39"),
+            ("18446744073709551616", "01:00:00:00:00:00:00:00:00"),
+        ] {
+            assert_eq!(written(digits).as_deref(), Some(text));
+            assert_eq!(read(text).unwrap().to_string(), digits);
+        }
+        assert!(
+            written("-1").is_none()
+                && written("").is_none()
+                && read("1:g").is_none()
+                && read("111").is_none()
+        );
+        let text =
+            "x\n-----BEGIN A-----\n1\n-----END A-----\ny\n-----BEGIN B-----\n-----END B-----\n";
+        assert_eq!(
+            parts(text),
+            ["-----BEGIN A-----\n1\n-----END A-----\n", "-----BEGIN B-----\n-----END B-----\n"]
+        );
+    }
+}

@@ -1,0 +1,153 @@
+//! The `x509_certificate_info` module: returns the fields of a certificate.
+
+use super::{Description, Unreadable, given, signature_algorithm};
+use crate::x509::asn1::decode::{INTEGER, Row, SEQUENCE, decoded, number, time};
+use crate::x509::asn1::extensions::Extensions;
+use crate::x509::asn1::keys::{PublicKey, fingerprints};
+use crate::x509::asn1::names;
+use crate::x509::asn1::names::Encoding;
+use contract::{arguments, module};
+use host::Host;
+use host::processes::environment::civil;
+use protocol::outcome::{ModuleError, Outcome};
+use protocol::value::{Map, Value};
+use std::path::PathBuf;
+use std::time::{SystemTime, UNIX_EPOCH};
+
+arguments! {
+    pub struct Args {
+        /// Path of the certificate.
+        path: Option<PathBuf>,
+        /// Content of the certificate, instead of `path`.
+        content: Option<String>,
+        /// Times at which to check validity, under names of your choice, such as
+        /// `{"soon": "+3d12h", "then": "20300101000000Z"}`.
+        valid_at: Map = Map::default(),
+        /// How to return internationalised domain names: unchanged (`ignore`), as ASCII (`idna`) or
+        /// as Unicode (`unicode`).
+        name_encoding: Encoding = Encoding::Ignore,
+        /// Ignored. The built-in parser is always used.
+        select_crypto_backend: String = "auto".to_string(),
+    }
+}
+
+module! {
+    name: "x509_certificate_info", collection: "community.crypto", aliases: ["openssl_certificate_info"], effects: Local, foresight: Reads,
+    doc: "Returns the fields of a certificate, including its subject, validity period, public key \
+          and key usage. Numbers larger than 64 bits are returned as decimal strings.",
+    examples: [r#"{"path": "/etc/ssl/www.crt", "valid_at": {"next_week": "+1w"}}"#],
+}
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    let bytes = given(args.path.as_deref(), args.content.as_deref(), host)?;
+    let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs() as i64;
+    let said = describe(&bytes)?;
+    let end = |name: &str| {
+        said.iter()
+            .find(|(key, _)| *key == name)
+            .and_then(|(_, time)| time.as_str())
+            .unwrap_or_default()
+    };
+    let (from, to) = (end("not_before").to_string(), end("not_after").to_string());
+    let mut valid = Vec::new();
+    for (name, when) in &args.valid_at {
+        let moment = moment(&when.to_string(), now)?;
+        valid.push((name.to_string(), Value::Bool(from <= moment && moment <= to)));
+    }
+    let outcome = said.into_iter().fold(Outcome::new(), |outcome, (name, value)| {
+        outcome.with(name, args.name_encoding.apply(value))
+    });
+    Ok(outcome.with("expired", to < format_timestamp(now)).with("valid_at", Value::map(valid)))
+}
+
+/// Parses a certificate in PEM or DER into the return values of `x509_certificate_info`.
+///
+/// # Errors
+/// [`Unreadable::Other`], if the input is not a certificate.
+pub fn describe(given: &[u8]) -> Result<Description, Unreadable> {
+    let der = decoded(given, &["CERTIFICATE", "X509 CERTIFICATE", "TRUSTED CERTIFICATE"]);
+    der.as_deref().and_then(read).ok_or(Unreadable::Other("a certificate"))
+}
+
+/// Parses a certificate in DER into return values. Returns `None` if it is malformed.
+fn read(der: &[u8]) -> Option<Description> {
+    let whole = Row(der).next()?;
+    let mut row = whole.row().take_if(SEQUENCE)?.row();
+    let version = row.take_if(0xa0).and_then(|version| Some(number(version.row().next()?.content)));
+    let serial = row.take_if(INTEGER)?;
+    let algorithm = row.take_if(SEQUENCE)?;
+    let (issuer, validity, subject) =
+        (row.take_if(SEQUENCE)?, row.take_if(SEQUENCE)?, row.take_if(SEQUENCE)?);
+    let key = PublicKey::of(&row.take_if(SEQUENCE)?)?;
+    let extensions =
+        Extensions::of(row.find(|part| part.tag == 0xa3).and_then(|all| all.row().next()));
+    let ((issuer, issuer_ordered), (subject, subject_ordered)) =
+        (names::distinguished(&issuer), names::distinguished(&subject));
+    let mut times = validity.row();
+    let mut out = vec![
+        // The version is zero-based, and omitted if it is 0.
+        ("version", Value::Int(version.and_then(|version| version.as_int()).unwrap_or(0) + 1)),
+        ("serial_number", number(serial.content)),
+        ("signature_algorithm", signature_algorithm(&algorithm).into()),
+        ("issuer", issuer),
+        ("issuer_ordered", issuer_ordered),
+        ("subject", subject),
+        ("subject_ordered", subject_ordered),
+        ("not_before", time(&times.next()?).into()),
+        ("not_after", time(&times.next()?).into()),
+        ("public_key", key.pem().into()),
+        ("public_key_type", key.kind().into()),
+        ("public_key_data", key.numbers()),
+        ("public_key_fingerprints", key.fingerprints()),
+        ("fingerprints", fingerprints(whole.whole)),
+        ("ocsp_uri", extensions.authority_address("1.3.6.1.5.5.7.48.1")),
+        ("issuer_uri", extensions.authority_address("1.3.6.1.5.5.7.48.2")),
+    ];
+    out.extend(extensions.described());
+    Some(out)
+}
+
+/// Formats seconds since 1970 as a certificate's timestamp in UTC, e.g. `20300101000000Z`.
+fn format_timestamp(seconds: i64) -> String {
+    let ((year, month, day), rest) =
+        (civil(seconds.div_euclid(86_400)), seconds.rem_euclid(86_400));
+    format!("{year:04}{month:02}{day:02}{:02}{:02}{:02}Z", rest / 3600, rest / 60 % 60, rest % 60)
+}
+
+/// Resolves an absolute time (`20300101000000Z`) or one relative to `now` (`+3d12h`) to the
+/// absolute form. `now` is in seconds since 1970.
+///
+/// # Errors
+/// [`Unreadable::Time`], if the text has neither form.
+pub(crate) fn moment(text: &str, now: i64) -> Result<String, Unreadable> {
+    let wrong = || Unreadable::Time(text.to_string());
+    let Some((sign, rest)) = text
+        .strip_prefix('+')
+        .map(|rest| (1, rest))
+        .or(text.strip_prefix('-').map(|rest| (-1, rest)))
+    else {
+        let is_moment = text.len() == 15
+            && text.ends_with('Z')
+            && text[..14].bytes().all(|byte| byte.is_ascii_digit());
+        return if is_moment { Ok(text.to_string()) } else { Err(wrong()) };
+    };
+    let (mut seconds, mut rest) = (0, rest);
+    while !rest.is_empty() {
+        let digits = rest.find(|c: char| !c.is_ascii_digit()).ok_or_else(wrong)?;
+        let unit = match rest.as_bytes()[digits] {
+            b'w' => 604_800,
+            b'd' => 86_400,
+            b'h' => 3600,
+            b'm' => 60,
+            b's' => 1,
+            _ => return Err(wrong()),
+        };
+        seconds += rest[..digits]
+            .parse::<i64>()
+            .ok()
+            .and_then(|count| count.checked_mul(unit))
+            .ok_or_else(wrong)?;
+        rest = &rest[digits + 1..];
+    }
+    Ok(format_timestamp(now + sign * seconds))
+}

@@ -1,0 +1,141 @@
+//! The `x509_crl_info` module: returns the contents of a certificate revocation list (CRL).
+
+use super::{Description, Unreadable, given, signature_algorithm};
+use crate::x509::asn1::decode::{Element, INTEGER, Row, SEQUENCE, decoded, number, time};
+use crate::x509::asn1::extensions::Extensions;
+use crate::x509::asn1::names;
+use crate::x509::asn1::names::Encoding;
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use contract::{arguments, module};
+use host::Host;
+use protocol::outcome::{ModuleError, Outcome};
+use protocol::value::Value;
+use std::path::PathBuf;
+
+arguments! {
+    pub struct Args {
+        /// Path of the CRL.
+        path: Option<PathBuf>,
+        /// Content of the CRL, instead of `path`: PEM, or Base64-encoded PEM or DER.
+        content: Option<String>,
+        /// Return every entry as `revoked_certificates`.
+        list_revoked_certificates: bool = true,
+        /// How to return internationalised domain names: unchanged (`ignore`), as ASCII (`idna`) or
+        /// as Unicode (`unicode`).
+        name_encoding: Encoding = Encoding::Ignore,
+    }
+}
+
+module! {
+    name: "x509_crl_info", collection: "community.crypto", aliases: [], effects: Local, foresight: Reads,
+    doc: "Returns the contents of a certificate revocation list: which certificates were revoked, \
+          when and why. Numbers larger than 64 bits are returned as decimal strings.",
+    examples: [r#"{"path": "/etc/ssl/revoked.crl", "list_revoked_certificates": false}"#],
+}
+
+/// Revocation reasons, indexed by reason code (RFC 5280, section 5.3.1).
+pub(crate) const REASONS: [&str; 11] = [
+    "unspecified",
+    "key_compromise",
+    "ca_compromise",
+    "affiliation_changed",
+    "superseded",
+    "cessation_of_operation",
+    "certificate_hold",
+    "",
+    "remove_from_crl",
+    "privilege_withdrawn",
+    "aa_compromise",
+];
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    let said = describe(
+        &given(args.path.as_deref(), args.content.as_deref(), host)?,
+        args.list_revoked_certificates,
+    )?;
+    Ok(said.into_iter().fold(Outcome::new(), |outcome, (name, value)| {
+        outcome.with(name, args.name_encoding.apply(value))
+    }))
+}
+
+/// Parses a certificate revocation list into return values; `entries` adds `revoked_certificates`.
+///
+/// # Errors
+/// [`Unreadable::Other`], if the input is not a CRL.
+pub fn describe(given: &[u8], entries: bool) -> Result<Description, Unreadable> {
+    let packed = STANDARD.decode(
+        given.iter().copied().filter(|byte| !byte.is_ascii_whitespace()).collect::<Vec<u8>>(),
+    );
+    let is_pem = packed.as_deref().unwrap_or(given).windows(11).any(|part| part == b"-----BEGIN ");
+    let der = decoded(given, &["X509 CRL"]);
+    let said = der
+        .as_deref()
+        .and_then(|der| describe_der(der, entries))
+        .ok_or(Unreadable::Other("a list of revoked certificates"))?;
+    Ok([("format", Value::str(if is_pem { "pem" } else { "der" }))]
+        .into_iter()
+        .chain(said)
+        .collect())
+}
+
+/// Parses a CRL in DER into return values; `entries` adds `revoked_certificates`. Returns `None` if
+/// it is malformed.
+fn describe_der(der: &[u8], entries: bool) -> Option<Description> {
+    let mut row = Row(der).next()?.row().take_if(SEQUENCE)?.row();
+    row.take_if(INTEGER);
+    let algorithm = row.take_if(SEQUENCE)?;
+    let (issuer, issuer_ordered) = names::distinguished(&row.take_if(SEQUENCE)?);
+    let last = time(&row.next()?);
+    let next = row.take_if(0x17).or_else(|| row.take_if(0x18)).map(|next| time(&next));
+    let mut out = vec![
+        ("digest", signature_algorithm(&algorithm).into()),
+        ("issuer", issuer),
+        ("issuer_ordered", issuer_ordered),
+        ("last_update", last.into()),
+        ("next_update", next.into()),
+    ];
+    if entries {
+        out.push((
+            "revoked_certificates",
+            Value::list(self::entries(der).into_iter().map(|(said, _)| said)),
+        ));
+    }
+    Some(out)
+}
+
+/// Returns each revoked certificate's entry in a CRL in DER, both parsed and as raw DER.
+pub(crate) fn entries(der: &[u8]) -> Vec<(Value, Vec<u8>)> {
+    let revoked = Row(der).next().and_then(|all| all.row().take_if(SEQUENCE)).and_then(|signed| {
+        let mut row = signed.row();
+        row.take_if(INTEGER);
+        // Skip the algorithm, the issuer, `thisUpdate` and the optional `nextUpdate`.
+        row.find(|part| matches!(part.tag, 0x17 | 0x18))?;
+        row.take_if(0x17).or_else(|| row.take_if(0x18));
+        row.take_if(SEQUENCE)
+    });
+    let each = revoked.into_iter().flat_map(|all| all.row());
+    each.filter_map(|entry| Some((revocation(&entry)?, entry.whole.to_vec()))).collect()
+}
+
+/// Parses one CRL entry into a map of serial number, revocation date, reason, invalidity date and
+/// issuer.
+pub(crate) fn revocation(entry: &Element<'_>) -> Option<Value> {
+    let mut row = entry.row();
+    let (serial, when) = (row.take_if(INTEGER)?, row.next()?);
+    let extensions = Extensions::of(row.next());
+    let ((reason, reason_critical), (since, since_critical)) =
+        (extensions.value("2.5.29.21"), extensions.value("2.5.29.24"));
+    let (issuer, issuer_critical) = extensions.value("2.5.29.29");
+    let reason = reason.and_then(|reason| REASONS.get(usize::from(*reason.content.first()?)));
+    Some(Value::map([
+        ("serial_number", number(serial.content)),
+        ("revocation_date", time(&when).into()),
+        ("reason", reason.map_or(Value::Null, Value::str)),
+        ("reason_critical", Value::Bool(reason_critical)),
+        ("invalidity_date", since.map(|since| time(&since)).into()),
+        ("invalidity_date_critical", Value::Bool(since_critical)),
+        ("issuer", issuer.map_or(Value::Null, |issuer| names::general(issuer.row()))),
+        ("issuer_critical", Value::Bool(issuer_critical)),
+    ]))
+}

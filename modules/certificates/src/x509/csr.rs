@@ -1,0 +1,92 @@
+//! The `openssl_csr_info` module: returns the fields of a certificate signing request (CSR).
+
+use super::{Description, Unreadable, given, signature_algorithm};
+use crate::x509::asn1::decode::{BITS, INTEGER, OID, Row, SEQUENCE, decoded};
+use crate::x509::asn1::extensions::Extensions;
+use crate::x509::asn1::keys::PublicKey;
+use crate::x509::asn1::names;
+use crate::x509::asn1::names::Encoding;
+use contract::{arguments, module};
+use host::Host;
+use protocol::outcome::{Failure, ModuleError, Outcome};
+use protocol::value::Value;
+use std::path::PathBuf;
+
+arguments! {
+    pub struct Args {
+        /// Path of the CSR.
+        path: Option<PathBuf>,
+        /// Content of the CSR, instead of `path`.
+        content: Option<String>,
+        /// How to return internationalised domain names: unchanged (`ignore`), as ASCII (`idna`) or
+        /// as Unicode (`unicode`).
+        name_encoding: Encoding = Encoding::Ignore,
+        /// Ignored. The built-in parser is always used.
+        select_crypto_backend: String = "auto".to_string(),
+    }
+}
+
+module! {
+    name: "openssl_csr_info", collection: "community.crypto", aliases: [], effects: Local, foresight: Reads,
+    doc: "Returns the fields of a certificate signing request, and fails if its signature is \
+          invalid. `signature_valid` is null if the signature cannot be checked, as with DSA keys \
+          and the curve P-521. Numbers larger than 64 bits are returned as decimal strings.",
+    examples: [r#"{"path": "/etc/ssl/www.csr"}"#],
+}
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    let said = describe(&given(args.path.as_deref(), args.content.as_deref(), host)?)?;
+    let said: Description =
+        said.into_iter().map(|(name, value)| (name, args.name_encoding.apply(value))).collect();
+    if said.contains(&("signature_valid", Value::Bool(false))) {
+        let failure = Failure::new("CSR signature is invalid!");
+        return Err(said
+            .into_iter()
+            .fold(failure, |failure, (name, value)| failure.with(name, value))
+            .into());
+    }
+    Ok(said.into_iter().fold(Outcome::new(), |outcome, (name, value)| outcome.with(name, value)))
+}
+
+/// Parses a certificate signing request in PEM or DER into the return values of `openssl_csr_info`.
+///
+/// # Errors
+/// [`Unreadable::Other`], if the input is not a CSR.
+pub fn describe(given: &[u8]) -> Result<Description, Unreadable> {
+    let der = decoded(given, &["CERTIFICATE REQUEST", "NEW CERTIFICATE REQUEST"]);
+    der.as_deref().and_then(read).ok_or(Unreadable::Other("a request for a certificate"))
+}
+
+/// Parses a CSR in DER into return values, verifying its signature for `signature_valid`. Returns
+/// `None` if it is malformed.
+fn read(der: &[u8]) -> Option<Description> {
+    let mut outer = Row(der).next()?.row();
+    let (signed, algorithm, signature) =
+        (outer.take_if(SEQUENCE)?, outer.take_if(SEQUENCE)?, outer.take_if(BITS)?);
+    let mut row = signed.row();
+    row.take_if(INTEGER)?;
+    let (subject, subject_ordered) = names::distinguished(&row.take_if(SEQUENCE)?);
+    let key = PublicKey::of(&row.take_if(SEQUENCE)?)?;
+    // The requested extensions are in the `extensionRequest` attribute (RFC 2985, section 5.4.2).
+    let attributes = row.take_if(0xa0).into_iter().flat_map(|all| all.row());
+    let wanted = attributes.filter_map(|attribute| {
+        let mut row = attribute.row();
+        (row.take_if(OID)?.oid() == "1.2.840.113549.1.9.14")
+            .then(|| row.next()?.row().next())
+            .flatten()
+    });
+    let extensions = Extensions::of({ wanted }.next());
+    let is_valid = key.has_signed(&signature_algorithm(&algorithm), signed.whole, signature.bits());
+    let mut out = vec![
+        ("signature_valid", is_valid.map_or(Value::Null, Value::Bool)),
+        ("subject", subject),
+        ("subject_ordered", subject_ordered),
+        ("public_key", key.pem().into()),
+        ("public_key_type", key.kind().into()),
+        ("public_key_data", key.numbers()),
+        ("public_key_fingerprints", key.fingerprints()),
+    ];
+    out.extend(extensions.constraints());
+    out.extend(extensions.described());
+    Some(out)
+}

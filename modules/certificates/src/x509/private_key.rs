@@ -1,0 +1,87 @@
+//! The `openssl_privatekey_info` module: inspects a private key with the host's `openssl`.
+
+use super::{Description, given, public_key};
+use crate::openssl::openssl;
+use crate::x509::asn1::decode::decoded;
+use crate::x509::asn1::keys::private_numbers;
+use contract::{arguments, module};
+use host::Host;
+use protocol::outcome::{Failure, ModuleError, Outcome};
+use protocol::value::Value;
+use std::path::PathBuf;
+
+arguments! {
+    pub struct Args {
+        /// Path of the private key.
+        path: Option<PathBuf>,
+        /// Content of the private key, instead of `path`.
+        content: Option<String>,
+        /// Passphrase of the private key.
+        passphrase: Option<String>,
+        /// Also return the secret parameters as `private_data`. They are redacted in all output.
+        return_private_key_data: bool = false,
+        /// Fail if the key's parameters are inconsistent.
+        check_consistency: bool = false,
+        /// Ignored. The host's `openssl` is always used.
+        select_crypto_backend: String = "auto".to_string(),
+    }
+}
+
+module! {
+    name: "openssl_privatekey_info", collection: "community.crypto", aliases: [], effects: Local, foresight: Reads,
+    doc: "Returns the type and parameters of a private key. Numbers larger than 64 bits are \
+          returned as decimal strings.",
+    examples: [r#"{"path": "/etc/ssl/www.key"}"#],
+}
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    let key = given(args.path.as_deref(), args.content.as_deref(), host)?;
+    let state = Outcome::new().with("can_load_key", true).with("can_parse_key", true);
+    let said = describe(args, key, host)?;
+    Ok(said.into_iter().fold(state, |outcome, (name, value)| outcome.with(name, value)))
+}
+
+/// Inspects a private key with the host's `openssl` and returns the module's return values. Fails
+/// if the key cannot be read or, with `check_consistency`, is inconsistent.
+fn describe(args: &Args, key: Vec<u8>, host: &mut Host) -> Result<Description, ModuleError> {
+    let passphrase = args.passphrase.as_deref().unwrap_or_default();
+    let mut ask = |words: &[&str]| {
+        let words: Vec<&str> =
+            ["pkey", "-passin", "env:ENGINE_PASSPHRASE"].iter().chain(words).copied().collect();
+        host.query(&openssl(&words, Some(passphrase), Some(key.clone())))
+    };
+    let public = ask(&["-pubout"])?;
+    if !public.success() {
+        let failure = Failure::new(format!(
+            "the private key cannot be read, or its passphrase is another one: {}",
+            public.errors().trim()
+        ));
+        return Err(failure.with("can_load_key", true).with("can_parse_key", false).into());
+    }
+    let mut said = vec![("public_key", Value::from(public.text()))];
+    for (name, value) in public_key::describe(&public.stdout)? {
+        said.push((if name == "fingerprints" { "public_key_fingerprints" } else { name }, value));
+    }
+    if args.return_private_key_data {
+        // Request PEM: for DER, openssl writes a traditional format that differs for each key type.
+        let private =
+            decoded(&ask(&[])?.require("openssl cannot write the key")?.stdout, &["PRIVATE KEY"]);
+        said.push((
+            "private_data",
+            private.as_deref().and_then(private_numbers).unwrap_or_default().into_secret(),
+        ));
+    }
+    if args.check_consistency {
+        let fits = ask(&["-noout", "-check"])?.success();
+        if !fits {
+            let failure = Failure::new("the parts of the private key do not fit each other");
+            return Err(said
+                .into_iter()
+                .fold(failure, |failure, (name, value)| failure.with(name, value))
+                .with("key_is_consistent", false)
+                .into());
+        }
+        said.push(("key_is_consistent", Value::Bool(true)));
+    }
+    Ok(said)
+}

@@ -1,0 +1,50 @@
+//! The `openssl_publickey_info` module: inspects a public key.
+
+use super::{Description, Unreadable, given};
+use crate::x509::asn1::decode::{Row, decoded};
+use crate::x509::asn1::keys::PublicKey;
+use contract::{arguments, module};
+use host::Host;
+use protocol::outcome::{ModuleError, Outcome};
+use std::path::PathBuf;
+
+arguments! {
+    pub struct Args {
+        /// Path of the public key.
+        path: Option<PathBuf>,
+        /// Content of the public key, instead of `path`.
+        content: Option<String>,
+        /// Ignored. The built-in parser is always used.
+        select_crypto_backend: String = "auto".to_string(),
+    }
+}
+
+module! {
+    name: "openssl_publickey_info", collection: "community.crypto", aliases: [], effects: Local, foresight: Reads,
+    doc: "Returns the type and parameters of a public key. Numbers larger than 64 bits are \
+          returned as decimal strings.",
+    examples: [r#"{"path": "/etc/ssl/www.pub"}"#],
+}
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    let said = describe(&given(args.path.as_deref(), args.content.as_deref(), host)?)?;
+    Ok(said.into_iter().fold(Outcome::new(), |outcome, (name, value)| outcome.with(name, value)))
+}
+
+/// Parses a public key in PEM or DER into the return values `type`, `public_data` and
+/// `fingerprints`.
+///
+/// # Errors
+/// [`Unreadable::Other`], if the input is not a public key.
+pub fn describe(given: &[u8]) -> Result<Description, Unreadable> {
+    let der = decoded(given, &["PUBLIC KEY"]);
+    let key = der
+        .as_deref()
+        .and_then(|der| PublicKey::of(&Row(der).next()?))
+        .ok_or(Unreadable::Other("a public key"))?;
+    Ok(vec![
+        ("type", key.kind().into()),
+        ("public_data", key.numbers()),
+        ("fingerprints", key.fingerprints()),
+    ])
+}

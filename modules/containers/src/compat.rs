@@ -1,0 +1,12 @@
+//! Deprecated paths that released versions exported. They exist only so that other programs keep
+//! compiling: do not use them here.
+//!
+//! Each submodule is re-exported by the module that it is named after.
+
+pub(crate) mod docker {
+    pub use crate::docker::image::{build, pull, remove, tag};
+}
+
+pub(crate) mod docker_swarm {
+    pub use crate::docker::swarm::secrets_and_configs as kept;
+}

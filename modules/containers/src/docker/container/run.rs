@@ -1,0 +1,487 @@
+//! Converges a container to the state that its task requests.
+
+use super::super::compare::{Shape, Strictness};
+use super::super::{at, image_name, image_parts, is_image_id, short_id, value};
+use super::acts::Making;
+use super::comparisons::Comparisons;
+use super::kept::Kept;
+use super::networks::{self, Steps};
+use super::options::{Ground, Wish, wishes};
+use super::others::{self, Namespace, Other, own_name};
+use super::replace::name_of_old;
+use super::status::Status;
+use super::{
+    Args, DefaultBehavior, ImageComparison, LabelMismatch, NameMismatch, Pull, PullForesight,
+    State, put,
+};
+use crate::docker::image::pull;
+use crate::docker::image::pull::Policy;
+use host::Host;
+use host::clients::docker::{Engine, escaped};
+use protocol::change::{Action, Change};
+use protocol::outcome::{Failure, ModuleError, Outcome};
+use protocol::value::Value;
+use serde_json::{Value as Json, json};
+
+/// A `docker_container` task with its Docker connection and comparison modes.
+pub(super) struct Job<'a> {
+    pub(super) args: &'a Args,
+    pub(super) engine: Engine,
+    pub(super) comparisons: Comparisons,
+}
+
+pub(super) fn converge(given: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    let mut args = given.clone();
+    if args.container_default_behavior == DefaultBehavior::Compatibility {
+        for flag in [
+            &mut args.auto_remove,
+            &mut args.init,
+            &mut args.interactive,
+            &mut args.paused,
+            &mut args.privileged,
+            &mut args.read_only,
+            &mut args.tty,
+        ] {
+            flag.get_or_insert(false);
+        }
+        args.detach.get_or_insert(true);
+        args.memory.get_or_insert("0".into());
+    }
+    if args.name.is_empty() || args.name.starts_with(['-', '/', '.']) {
+        return Err(ModuleError::failed(format!(
+            "`{}` cannot be the name of a container",
+            args.name
+        )));
+    }
+    if args.restart_retries.is_some() && args.restart_policy.is_none() {
+        return Err(ModuleError::failed("Use of restart_retries requires restart_policy"));
+    }
+    let mut job =
+        Job { args: &args, engine: args.engine(host)?, comparisons: Comparisons::read(&args)? };
+    let container = job.inspect(host)?;
+    // The task may identify the container by its ID or an ID prefix.
+    let own =
+        Some(own_name(&container)).filter(|own| !own.is_empty() && *own != name_of_old(&args.name));
+    let named = Args { name: own.unwrap_or(&args.name).to_string(), ..args.clone() };
+    job.args = &named;
+    host.declare("container", named.name.as_str(), args.state == State::Absent);
+    if args.state == State::Absent {
+        job.remove_for_good(&container, host)?;
+        return Ok(Outcome::new().with("container", Value::Null));
+    }
+    job.present(container, host)
+}
+
+impl Job<'_> {
+    /// Returns the container's inspection data, as it is or as this plan would have left it; null
+    /// if there is none. Also finds one that a killed replacement left renamed.
+    pub(super) fn inspect(&self, host: &mut Host) -> Result<Json, ModuleError> {
+        let name = &self.args.name;
+        let there = match others::find(name, &self.engine, host)? {
+            Other::There(there) | Other::ToCome(there) => there,
+            Other::Missing => Json::Null,
+        };
+        if host.remembered("container", name).is_none()
+            && matches!(Status::of(&there), Status::Missing | Status::Made)
+        {
+            // An interrupted replacement leaves the old container under another name.
+            let aside = host.ask_engine(
+                &self.engine,
+                &format!("/containers/{}/json", escaped(&name_of_old(name))),
+            )?;
+            return Ok(aside.unwrap_or(there));
+        }
+        Ok(there)
+    }
+
+    /// Handles every state but `absent`: creates, recreates or updates the container as needed, and
+    /// brings it to the wanted status.
+    fn present(&self, container: Json, host: &mut Host) -> Result<Outcome, ModuleError> {
+        let args = self.args;
+        let image = self.image(&container, host)?;
+        let wanted = networks::wanted(args)?;
+        let inherited = match (args.image_comparison, &container) {
+            (ImageComparison::Current, there) if !there.is_null() => {
+                pull::find(there["Image"].as_str().unwrap_or_default(), &self.engine, host)?
+                    .unwrap_or_default()
+            }
+            _ => image.clone().unwrap_or_default(),
+        };
+        let shared = |mode: &Option<String>, host: &mut Host| {
+            mode.as_ref().map(|mode| Namespace::find(mode, &self.engine, host)).transpose()
+        };
+        let ground = Ground {
+            container: &container,
+            image: &inherited,
+            engine: &self.engine,
+            default_ip: networks::default_ip(args, &wanted, &self.engine, host)?,
+            network_mode: shared(&networks::mode(args), host)?,
+            ipc_mode: shared(&args.ipc_mode, host)?,
+            pid_mode: shared(&args.pid_mode, host)?,
+        };
+        self.refuse_labels(&inherited)?;
+        let wishes = wishes(args, &ground, host)?;
+        let differing: Vec<&Wish> =
+            wishes.iter().filter(|wish| !wish.is_met(&self.comparisons)).collect();
+        let other_image = self.other_image(&container, image.as_ref(), host)?;
+        let new = container.is_null();
+        let anew = !new
+            && (args.recreate
+                || other_image.is_some()
+                || differing.iter().any(|wish| !wish.in_place));
+        let basis = if new || anew { Json::Null } else { container.clone() };
+        let steps = if basis.is_null() {
+            Steps::default()
+        } else {
+            Steps::between(args, &wanted, &basis, &self.comparisons)
+        };
+        let status = Status::of(&container);
+        let after = self.status_after(&basis, status);
+        let mode = ground.network_mode.as_ref().map(|mode| mode.mode.as_str());
+        let old = if anew { &container } else { &Json::Null };
+        let kept = Kept::of(args, old, &wanted, mode, &self.comparisons, &self.engine, host)?;
+        let mut change = Change::new(
+            if new { Action::Create } else { Action::Update },
+            "container",
+            args.name.as_str(),
+        );
+        if new {
+            change = change.field("image", Value::Null, args.image.clone());
+        } else if let Some((before, after)) = other_image {
+            change = change.field("image", before, after);
+        }
+        for wish in &differing {
+            // For a new container, omit values inherited from the image from the diff.
+            let told = if new && matches!(wish.option, "env" | "labels") {
+                &wish.sent
+            } else {
+                &wish.wanted
+            };
+            let told = wish.to_come.as_ref().map_or_else(
+                || value(told),
+                |name| Value::unknown(format!("the container {name}")),
+            );
+            change =
+                change.field(wish.option, if new { Value::Null } else { value(&wish.there) }, told);
+        }
+        if !kept.left.is_empty() {
+            // The data is not deleted, but the new container cannot access it.
+            change = change.field("mounts left behind", kept.left.clone(), Value::Null);
+        }
+        let aside = name_of_old(&args.name);
+        let misnamed = own_name(&container) == aside;
+        if misnamed {
+            change = change.field("name", aside, args.name.as_str());
+        }
+        if new && !wanted.is_empty() {
+            change = change.field(
+                "networks",
+                Value::Null,
+                wanted.iter().map(|w| w.name.clone()).collect::<Vec<_>>(),
+            );
+        }
+        if !steps.is_empty() {
+            change = change.field("networks", steps.shown.0.clone(), steps.shown.1.clone());
+        }
+        if status != after {
+            change = change.field(
+                "state",
+                if new { Value::Null } else { Value::str(status.word()) },
+                after.word(),
+            );
+        }
+        if anew {
+            change = change.field("recreated", false, true);
+        }
+        let restart = args.restart && !new && change.fields.is_empty() && status.runs();
+        if restart {
+            change = change.field("restarted", false, true);
+        }
+        let mut ended = None;
+        if !change.fields.is_empty() {
+            let making = Making {
+                wishes: &wishes,
+                kept: &kept,
+                mode,
+                image: image.as_ref(),
+                old: &container,
+            };
+            let planned = foresee(&basis, &making, &ground, self, after);
+            host.make_so(change, Value::from_json(&planned), |host| {
+                let (id, started) = if new {
+                    let id = self.create(&args.name, &making, host)?;
+                    let started = self.run(&id, status, after, false, host)?;
+                    (id, started)
+                } else if anew {
+                    self.replace(&container, &making, after, host)?
+                } else {
+                    let id = container["Id"].as_str().unwrap_or_default().to_string();
+                    if misnamed {
+                        self.call_back(&id, host)?;
+                    }
+                    self.update(&id, &differing, &container, host)?;
+                    steps.take(&id, &self.engine, host)?;
+                    let started = self.run(&id, status, after, restart, host)?;
+                    (id, started)
+                };
+                if started && args.detach == Some(false) {
+                    ended = Some(self.wait(&id, host)?);
+                }
+                Ok(())
+            })?;
+        }
+        self.finish(ended, host)
+    }
+
+    /// Waits for the container to become healthy if `state: healthy`, then builds the return
+    /// values. `ended` is the exit code and output of a container that was waited for; a non-zero
+    /// code fails the task.
+    fn finish(
+        &self,
+        ended: Option<(i64, String)>,
+        host: &mut Host,
+    ) -> Result<Outcome, ModuleError> {
+        if self.args.state == State::Healthy && host.is_live() {
+            self.wait_until_healthy(host)?;
+        }
+        if host.remembered("container", &self.args.name).is_some() {
+            return Ok(Outcome::new().with_unknown("container"));
+        }
+        let mut container = self.inspect(host)?;
+        let mut outcome = Outcome::new();
+        if let Some((status, output)) = ended {
+            container["Output"] = json!(output);
+            if status != 0 {
+                let failure = Failure::new(if output.is_empty() {
+                    format!("the container ended with status {status}")
+                } else {
+                    output
+                });
+                return Err(failure
+                    .with("status", status)
+                    .with("container", value(&container))
+                    .into());
+            }
+            outcome = outcome.with("status", status);
+        }
+        Ok(outcome.with("container", value(&container)))
+    }
+
+    /// Returns the inspection data of the image that the container should have, pulling it
+    /// according to `pull`. Returns `None` if the image is missing, as when a plan would pull it.
+    fn image(&self, container: &Json, host: &mut Host) -> Result<Option<Json>, ModuleError> {
+        let Some(name) = &self.args.image else {
+            if container.is_null() {
+                return Err(ModuleError::failed(
+                    "Cannot create container when image is not specified!",
+                ));
+            }
+            return pull::find(container["Image"].as_str().unwrap_or_default(), &self.engine, host);
+        };
+        if !container.is_null()
+            && self.comparisons.of("image", Shape::Value) == Strictness::Ignore
+            && !self.args.recreate
+        {
+            // The container may keep its image, so skip the registry. Recreating it still needs a
+            // local image.
+            return Ok(
+                pull::find(&full_name(name), &self.engine, host)?.filter(|image| !image.is_null())
+            );
+        }
+        let policy = match self.args.pull {
+            Pull::Never => Policy::Never,
+            Pull::Missing => Policy::Missing,
+            Pull::Always => Policy::Always {
+                foresee: self.args.pull_check_mode_behavior == PullForesight::Always,
+            },
+        };
+        pull::ensure(&full_name(name), self.args.platform.as_deref(), policy, &self.engine, host)
+    }
+
+    /// Returns the old and new image, for the diff, if the container's image has to change;
+    /// otherwise `None`.
+    fn other_image(
+        &self,
+        container: &Json,
+        image: Option<&Json>,
+        host: &mut Host,
+    ) -> Result<Option<(Value, Value)>, ModuleError> {
+        let Some(name) = self.args.image.as_ref().filter(|_| !container.is_null()) else {
+            return Ok(None);
+        };
+        if self.comparisons.of("image", Shape::Value) == Strictness::Ignore {
+            return Ok(None);
+        }
+        let there = at(container, "Config.Image").as_str().unwrap_or_default();
+        let full = full_name(name);
+        let same_name = there == full || full_name(there) == full;
+        let Some(image) = image else {
+            // The image would be pulled. Treat it as different, unless this plan already created
+            // the container from it.
+            let to_come = if same_name {
+                Value::unknown(format!("the image {full}"))
+            } else {
+                Value::from(full)
+            };
+            return Ok(container.get("Planned").is_none().then(|| (Value::str(there), to_come)));
+        };
+        let is_same = uses_image(container, image);
+        if is_same
+            && (same_name
+                || is_image_id(name)
+                || self.args.image_name_mismatch == NameMismatch::Ignore)
+        {
+            return Ok(None);
+        }
+        // Show images by name, and add their IDs if the names are the same.
+        let old_id = container["Image"].as_str().unwrap_or_default();
+        let old = if is_image_id(there) { self.name_of(old_id, host)? } else { there.to_string() };
+        let new = if is_image_id(name) { tag_of(image).unwrap_or(name).to_string() } else { full };
+        if is_same || full_name(&old) != full_name(&new) {
+            return Ok(Some((Value::from(old), Value::from(new))));
+        }
+        let numbered = |name: &str, id: &str| Value::from(format!("{name} ({})", short_id(id)));
+        Ok(Some((numbered(&old, old_id), numbered(&new, image["Id"].as_str().unwrap_or_default()))))
+    }
+
+    /// Returns the first tag of the image with this ID, or the ID if it has none.
+    fn name_of(&self, id: &str, host: &mut Host) -> Result<String, ModuleError> {
+        let image = pull::find(id, &self.engine, host)?.unwrap_or_default();
+        Ok(tag_of(&image).unwrap_or(id).to_string())
+    }
+
+    /// Fails if the image has labels that the task lacks, given `image_label_mismatch: fail` and
+    /// strict comparison of labels.
+    fn refuse_labels(&self, image: &Json) -> Result<(), ModuleError> {
+        let strict = self.comparisons.of("labels", Shape::Dict) == Strictness::Strict;
+        let Some(labels) = self
+            .args
+            .labels
+            .as_ref()
+            .filter(|_| strict && self.args.image_label_mismatch == LabelMismatch::Fail)
+        else {
+            return Ok(());
+        };
+        let own = at(image, "Config.Labels").as_object().cloned().unwrap_or_default();
+        let extra: Vec<String> =
+            own.keys().filter(|key| labels.get(key.as_str()).is_none()).cloned().collect();
+        if extra.is_empty() {
+            return Ok(());
+        }
+        Err(ModuleError::failed(format!(
+            "Some labels should be removed but are present in the base image. You can set image_label_mismatch to 'ignore' to ignore this error. Labels: {}",
+            extra.join(", ")
+        )))
+    }
+
+    /// Returns the status that the container should have after the task. `basis` is the container,
+    /// or null if it is created or recreated; `status` is its status before the task.
+    fn status_after(&self, basis: &Json, status: Status) -> Status {
+        let now = Status::of(basis);
+        match self.args.state {
+            State::Started | State::Healthy if self.args.paused == Some(true) => Status::Paused,
+            State::Started | State::Healthy
+                if now == Status::Paused && self.args.paused.is_none() =>
+            {
+                Status::Paused
+            }
+            State::Started | State::Healthy => Status::Running,
+            State::Stopped if now.runs() => Status::Stopped,
+            // Create without starting. A container that never ran is equivalent to one that has
+            // exited.
+            _ if basis.is_null() && !status.runs() && status != Status::Missing => status,
+            _ if basis.is_null() => Status::Made,
+            _ => now,
+        }
+    }
+}
+
+/// Returns true if the container was created from the image. With the containerd image store,
+/// Docker may report the platform-specific manifest instead of the multi-platform index.
+fn uses_image(container: &Json, image: &Json) -> bool {
+    let one = at(container, "ImageManifestDescriptor.digest");
+    container["Image"] == image["Id"] || !one.is_null() && *one == image["Id"]
+}
+
+fn tag_of(image: &Json) -> Option<&str> {
+    image["RepoTags"]
+        .as_array()?
+        .iter()
+        .filter_map(Json::as_str)
+        .find(|tag| !tag.starts_with("<none>"))
+}
+
+/// Adds the tag `latest` to an image name that has none; IDs stay as they are.
+pub(super) fn full_name(name: &str) -> String {
+    let (repository, tag) = image_parts(name);
+    if is_image_id(name) {
+        name.to_string()
+    } else {
+        image_name(repository, tag.unwrap_or("latest"))
+    }
+}
+
+/// Predicts the container's inspection data after this task, for later tasks of the plan. A new
+/// container has no ID yet.
+fn foresee(
+    basis: &Json,
+    making: &Making<'_>,
+    ground: &Ground<'_>,
+    job: &Job<'_>,
+    after: Status,
+) -> Json {
+    let mut container = if basis.is_null() { json!({}) } else { basis.clone() };
+    let mut planned = container["Planned"].take();
+    for wish in making.wishes {
+        if !planned.is_object() {
+            planned = json!({});
+        }
+        let kept = wish.is_met(&job.comparisons) && !basis.is_null();
+        planned[wish.path] = if kept { wish.there.clone() } else { wish.wanted.clone() };
+    }
+    container["Planned"] = if planned.is_null() { json!({}) } else { planned };
+    if let Some(image) = making.image {
+        container["Image"] = image["Id"].clone();
+    }
+    if let Some(name) = &job.args.image {
+        put(&mut container, "Config.Image", json!(name));
+    }
+    if basis.is_null() {
+        container["Mounts"] = predict_mounts(making, ground.image);
+    } else if own_name(basis) != job.args.name {
+        container["Name"] = json!(format!("/{}", job.args.name));
+    }
+    let mode = making.mode.or(making.kept.mode.as_deref());
+    let wanted = &making.kept.networks;
+    let mut networks =
+        networks::foreseen(wanted, mode.filter(|_| !wanted.is_empty() || mode.is_some())).to_json();
+    if let (Json::Object(own), Json::Object(all)) =
+        (at(basis, "NetworkSettings.Networks"), &mut networks)
+    {
+        all.retain(|name, _| own.contains_key(name) || wanted.iter().any(|w| w.name == *name));
+        all.extend(
+            own.iter()
+                .filter(|(name, _)| !wanted.iter().any(|w| w.name == **name))
+                .map(|(k, v)| (k.clone(), v.clone())),
+        );
+    }
+    put(&mut container, "NetworkSettings.Networks", networks);
+    container["State"] =
+        json!({"Status": after.word(), "Running": after.runs(), "Paused": after == Status::Paused});
+    container
+}
+
+/// Predicts the `Mounts` of a container yet to be created, for those that share its volumes. New
+/// volumes have no name yet.
+fn predict_mounts(making: &Making<'_>, image: &Json) -> Json {
+    let kept = making
+        .kept
+        .mounts
+        .iter()
+        .map(|m| json!({"Type": m["Type"], "Name": m["Source"], "Destination": m["Target"]}));
+    let of_image =
+        at(image, "Config.Volumes").as_object().into_iter().flatten().map(|(place, _)| place);
+    let fresh = of_image.filter(|place| !making.kept.mounts.iter().any(|m| m["Target"] == **place));
+    kept.chain(fresh.map(|place| json!({"Type": "volume", "Name": null, "Destination": place})))
+        .collect()
+}

@@ -1,0 +1,692 @@
+//! The `docker_image` module: pulls, builds, loads and removes Docker images.
+
+pub mod build;
+pub mod pull;
+pub mod remove;
+pub mod tag;
+
+use super::{bytes, image_name, image_parts, is_image_id, part, text, texts, value};
+use crate::arguments;
+use contract::module;
+use host::Host;
+use host::clients::docker::{Call, Engine, escaped};
+use protocol::arguments::FromValue;
+use protocol::change::{Action, Change};
+use protocol::choices;
+use protocol::outcome::{Failure, ModuleError, Outcome};
+use protocol::value::{Map, Value};
+use pull::{Policy, all_credentials, credentials, ensure, find, said};
+use serde_json::{Value as Json, json};
+use std::path::PathBuf;
+use std::time::Duration;
+
+choices! { pub enum Source { Build = "build", Load = "load", Pull = "pull", Local = "local" } }
+choices! { pub enum State { Present = "present", Absent = "absent" } }
+
+arguments! {
+    pub struct Args {
+        /// Name of the image, with or without a tag. An ID is allowed for removal and with the
+        /// sources `load` and `local`.
+        name: String,
+        /// Tag to use if `name` has none.
+        tag: String = "latest".to_string(),
+        /// Whether the image should exist.
+        state: State = State::Present,
+        /// How to obtain the image. Required for `state: present`.
+        source: Option<Source>,
+        /// Pull, build or load the image even if it already exists.
+        force_source: bool = false,
+        /// Force removal of the image with all its tags.
+        force_absent: bool = false,
+        /// Apply the tag in `repository` even if it belongs to another image.
+        force_tag: bool = false,
+        /// Additional name to tag the image with.
+        repository: Option<String>,
+        /// Push the image to its registry.
+        push: bool = false,
+        /// Path of a tar archive to save the image to.
+        archive_path: Option<PathBuf>,
+        /// Path of the tar archive to load, with `source: load`.
+        load_path: Option<PathBuf>,
+        /// Build settings for `source: build`, such as `path`, `dockerfile`, `args` and `target`.
+        build: Option<Map> {
+            /// Directory of the build context.
+            path: std::path::PathBuf,
+            /// Path of the Dockerfile, relative to `path`.
+            dockerfile: Option<String>,
+            /// Build arguments.
+            args: Option<Map>,
+            /// Images to use as cache sources.
+            cache_from: Option<Vec<String>>,
+            /// Resource limits for the build containers.
+            container_limits: Option<Map> {
+                /// Memory limit.
+                memory: Option<Value>,
+                /// Limit for memory plus swap. -1 means no limit.
+                memswap: Option<Value>,
+                /// Relative CPU weight.
+                cpushares: Option<Value>,
+                /// CPUs that the build may run on.
+                cpusetcpus: Option<String>,
+            },
+            /// Additional `/etc/hosts` entries for the build, as a dictionary from hostname to
+            /// address.
+            etc_hosts: Option<Map>,
+            /// Timeout for the build request, in seconds. Defaults to 1800.
+            http_timeout: Option<i64>,
+            /// Labels of the image.
+            labels: Option<Map>,
+            /// Network for the build containers.
+            network: Option<String>,
+            /// Build without the cache.
+            nocache: Option<bool>,
+            /// Target operating system and architecture.
+            platform: Option<String>,
+            /// Pull newer versions of the base images.
+            pull: Option<bool>,
+            /// Remove intermediate containers after the build.
+            rm: Option<bool>,
+            /// Size of `/dev/shm` in the build containers.
+            shm_size: Option<String>,
+            /// Build stage to stop at.
+            target: Option<String>,
+            /// Ignored. The Docker client's proxy settings are not passed to the build.
+            use_config_proxy: Option<bool>,
+        },
+        /// Pull settings for `source: pull`.
+        pull: Option<Map> {
+            /// Operating system and architecture, such as `linux/arm64`.
+            platform: Option<String>,
+        },
+    } with docker connection
+}
+
+module! {
+    name: "docker_image", collection: "community.docker", aliases: [], effects: World,
+    doc: "Manages Docker images. An image can be pulled, built from a directory on the host, \
+          loaded from an archive or required to exist locally. The module can also tag, push, \
+          save and remove it.",
+    examples: [
+        r#"{"name": "nginx:1.27", "source": "pull"}"#,
+        r#"{"name": "app", "tag": "2", "source": "build", "build": {"path": "/srv/app", "args": {"RELEASE": "2"}}}"#,
+        r#"{"name": "old", "state": "absent", "force_absent": true}"#,
+    ],
+}
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    let engine = args.engine(host)?;
+    let (repository, tag) = image_parts(&args.name);
+    let name = if is_image_id(&args.name) {
+        args.name.clone()
+    } else {
+        image_name(repository, tag.unwrap_or(&args.tag))
+    };
+    if args.state == State::Absent {
+        return remove(&name, args.force_absent, true, &engine, host)
+            .map(|gone| Outcome::new().with("image", gone.image).with("actions", gone.actions));
+    }
+    let Some(source) = args.source else {
+        return Err(ModuleError::failed(
+            "state is present but all of the following are missing: source",
+        ));
+    };
+    let mut output = None;
+    let mut image = match source {
+        Source::Local => {
+            ensure(&name, None, Policy::Never, &engine, host).map_err(|halt| match halt {
+                ModuleError::Failed(_) => {
+                    ModuleError::failed(format!("Cannot find the image {name} locally."))
+                }
+                unknown => unknown,
+            })?
+        }
+        Source::Pull => {
+            let platform = args.pull.as_ref().and_then(|map| part(map, "platform")).map(text);
+            let policy =
+                if args.force_source { Policy::Always { foresee: true } } else { Policy::Missing };
+            ensure(&name, platform.as_deref(), policy, &engine, host)?
+        }
+        Source::Load => {
+            let path = args.load_path.as_ref().ok_or_else(|| {
+                Failure::new("source is load but all of the following are missing: load_path")
+            })?;
+            obtain(&name, args.force_source, &engine, host, |host| {
+                load(path, &name, &engine, host)
+            })?
+        }
+        Source::Build => {
+            let build = args.build.as_ref().ok_or_else(|| {
+                Failure::new("source is build but all of the following are missing: build")
+            })?;
+            let (image, said) = self::build(&name, build, args.force_source, &engine, host)?;
+            output = said;
+            image
+        }
+    };
+    if let Some(path) = &args.archive_path {
+        archive(&name, path, image.as_ref(), &engine, host)?;
+    }
+    let mut pushed = name.clone();
+    if let Some(repository) = &args.repository {
+        let (base, tag) = image_parts(repository);
+        pushed = image_name(base, tag.unwrap_or(&args.tag));
+        tag_as(&name, image.as_ref(), &pushed, args.force_tag, &engine, host)?;
+    }
+    if args.push {
+        push(&pushed, &engine, host)?;
+    }
+    // Inspect the image again: it may be new, or have gained a tag or digest.
+    if (image.is_none() || args.repository.is_some() || args.push)
+        && host.is_settled("image", &name)
+    {
+        image = find(&name, &engine, host)?;
+    }
+    let outcome = Outcome::new().with("actions", Value::list([]));
+    let outcome = match output {
+        Some(text) => outcome.with("stdout", text),
+        None => outcome,
+    };
+    Ok(match image {
+        Some(image) => outcome.with("image", value(&image)),
+        None => outcome.with_unknown("image"),
+    })
+}
+
+/// Builds an image, unless it exists and `again` is false. Returns its inspection data, if known
+/// yet, and the build's log, if one ran.
+pub fn build(
+    name: &str,
+    build: &Map,
+    again: bool,
+    engine: &Engine,
+    host: &mut Host,
+) -> Result<(Option<Json>, Option<String>), ModuleError> {
+    let path = part(build, "path")
+        .ok_or_else(|| Failure::new("missing required arguments: path found in build"))?;
+    let folder = PathBuf::from_value(path)
+        .map_err(|why| ModuleError::failed(format!("build.path {why}")))?;
+    let query = query(build, name)?;
+    let mut output = None;
+    let image = obtain(name, again, engine, host, |host| {
+        output = Some(run_build(&folder, &query, build, engine, host)?);
+        Ok(())
+    })?;
+    Ok((image, output))
+}
+
+/// Runs `work` to build or load an image if it is missing or `again` is set, and records any
+/// change. Returns its inspection data, or `None` if that is known only after apply.
+fn obtain(
+    name: &str,
+    again: bool,
+    engine: &Engine,
+    host: &mut Host,
+    work: impl FnOnce(&mut Host) -> Result<(), ModuleError>,
+) -> Result<Option<Json>, ModuleError> {
+    let there = find(name, engine, host)?;
+    if let Some(image) = there.as_ref().filter(|image| !again || image.is_null()) {
+        return Ok(Some(image.clone()).filter(|image| !image.is_null()));
+    }
+    let before = there.map(|image| image["Id"].clone()).unwrap_or_default();
+    if !before.is_null() && host.is_settled("image", name) {
+        // A rebuild or reload may produce the same image.
+        if host.attempt(work)? {
+            let after = find(name, engine, host)?.unwrap_or_default();
+            if after["Id"] != before {
+                host.record(Change::new(Action::Update, "image", name).field(
+                    "id",
+                    value(&before),
+                    value(&after["Id"]),
+                ));
+            }
+            return Ok(Some(after));
+        }
+        host.unpredicted(Change::new(
+            Action::Run,
+            "command",
+            format!("make the image {name} again"),
+        ));
+        return Ok(None);
+    }
+    let unknown = Value::unknown(format!("the image {name}"));
+    let change =
+        Change::new(Action::Create, "image", name).field("id", value(&before), unknown.clone());
+    host.make_so(change, unknown, work)?;
+    Ok(if host.is_settled("image", name) { find(name, engine, host)? } else { None })
+}
+
+/// Loads a tar archive on the host into Docker. Fails if the image `name` does not exist
+/// afterwards.
+fn load(
+    path: &std::path::Path,
+    name: &str,
+    engine: &Engine,
+    host: &mut Host,
+) -> Result<(), ModuleError> {
+    let content = host.files().read(path)?.ok_or_else(|| {
+        Failure::new(format!(
+            "Error opening image archive {}: there is no such file",
+            path.display()
+        ))
+    })?;
+    let call = Call {
+        body: Some((content, "application/x-tar")),
+        patience: Some(Duration::from_secs(600)),
+        ..Call::new("POST", "/images/load?quiet=1")
+    };
+    let doing = format!("Error loading image {name}");
+    let answer = host.tell_engine(engine, &call)?.unwrap_or_default().require(&doing)?;
+    let lines = said(&answer.body, &doing)?;
+    let words: String = lines.iter().filter_map(|line| line["stream"].as_str()).collect();
+    if host.ask_engine(engine, &format!("/images/{}/json", path_of(name)))?.is_none() {
+        return Err(Failure::new(format!(
+            "The archive did not contain image '{name}'. Instead, found: {}",
+            words.trim()
+        ))
+        .with("stdout", words)
+        .into());
+    }
+    Ok(())
+}
+
+/// Percent-encodes an image name for a URL path of the API, keeping its slashes.
+pub(crate) fn path_of(name: &str) -> String {
+    name.split('/').map(escaped).collect::<Vec<_>>().join("/")
+}
+
+/// Builds the URL query string of `POST /build` from the option `build` and the image's name.
+fn query(build: &Map, name: &str) -> Result<String, ModuleError> {
+    let truth = |key: &str, default: bool| {
+        part(build, key)
+            .map_or(Ok(default), bool::from_value)
+            .map_err(|why| ModuleError::failed(format!("build.{key} {why}")))
+    };
+    let mut query = vec![("t".to_string(), name.to_string())];
+    query.push(("rm".into(), truth("rm", true)?.to_string()));
+    query.push(("nocache".into(), truth("nocache", false)?.to_string()));
+    if truth("pull", false)? {
+        query.push(("pull".into(), "1".into()));
+    }
+    for (key, name) in [
+        ("dockerfile", "dockerfile"),
+        ("network", "networkmode"),
+        ("target", "target"),
+        ("platform", "platform"),
+    ] {
+        query.extend(part(build, key).map(|given| (name.to_string(), text(given))));
+    }
+    for (key, name) in [("args", "buildargs"), ("labels", "labels")] {
+        query.extend(
+            part(build, key)
+                .and_then(Value::as_map)
+                .map(|map| (name.to_string(), texts(map).to_string())),
+        );
+    }
+    if let Some(from) = part(build, "cache_from").and_then(Value::as_list) {
+        query.push((
+            "cachefrom".into(),
+            json!(from.iter().map(text).collect::<Vec<_>>()).to_string(),
+        ));
+    }
+    if let Some(hosts) = part(build, "etc_hosts").and_then(Value::as_map) {
+        query.extend(
+            hosts.iter().map(|(name, ip)| ("extrahosts".into(), format!("{name}:{}", text(ip)))),
+        );
+    }
+    if let Some(size) = part(build, "shm_size") {
+        query.push(("shmsize".into(), bytes("shm_size", &text(size))?.to_string()));
+    }
+    if let Some(limits) = part(build, "container_limits").and_then(Value::as_map) {
+        for (key, value) in limits.iter().filter(|(_, v)| !matches!(v, Value::Null)) {
+            let (key, words) = (key.to_string(), text(value));
+            let words = match key.as_str() {
+                "memswap" if matches!(words.as_str(), "unlimited" | "-1") => "-1".into(),
+                "memory" | "memswap" => bytes(&key, &words)?.to_string(),
+                _ => words,
+            };
+            query.push((key, words));
+        }
+    }
+    Ok(query
+        .iter()
+        .map(|(key, value)| format!("{key}={}", escaped(value)))
+        .collect::<Vec<_>>()
+        .join("&"))
+}
+
+/// Sends `folder` to Docker as the build context and builds the image. Returns the build's log.
+fn run_build(
+    folder: &std::path::Path,
+    query: &str,
+    build: &Map,
+    engine: &Engine,
+    host: &mut Host,
+) -> Result<String, ModuleError> {
+    let dockerfile = part(build, "dockerfile").map_or_else(|| "Dockerfile".to_string(), text);
+    let context = host.build_context(folder, &dockerfile)?;
+    let patience = part(build, "http_timeout")
+        .and_then(Value::as_int)
+        .and_then(|s| u64::try_from(s).ok())
+        .map(Duration::from_secs);
+    let patience = Some(patience.unwrap_or(Duration::from_secs(1800)));
+    let headers =
+        all_credentials(host)?.map(|logins| ("X-Registry-Config", logins)).into_iter().collect();
+    let call = Call {
+        body: Some((context, "application/x-tar")),
+        patience,
+        headers,
+        ..Call::new("POST", format!("/build?{query}"))
+    };
+    let answer = host.tell_engine(engine, &call)?.unwrap_or_default();
+    let doing = "Error building the image";
+    let answer = answer.require(doing)?;
+    let lines = said(&answer.body, doing)?;
+    Ok(lines.iter().filter_map(|line| line["stream"].as_str()).collect())
+}
+
+/// Saves an image as a tar archive that Docker can load, unless the file already holds this image
+/// under this name.
+fn archive(
+    name: &str,
+    path: &std::path::Path,
+    image: Option<&Json>,
+    engine: &Engine,
+    host: &mut Host,
+) -> Result<(), ModuleError> {
+    let shown = path.display().to_string();
+    let id = image.and_then(|i| i["Id"].as_str()).map(str::to_string);
+    if let (Some(id), Some(kept)) = (&id, host.files().read(path)?) {
+        let (ids, names) = archive_contents(&kept);
+        if ids.iter().any(|other| other == id.trim_start_matches("sha256:"))
+            && names.iter().any(|other| other == name)
+        {
+            return Ok(());
+        }
+    }
+    let change = Change::new(Action::Update, "file", shown.as_str()).field(
+        "image",
+        Value::Null,
+        Value::from(name),
+    );
+    host.make_so(change, Value::Null, |host| {
+        let call = Call {
+            patience: Some(Duration::from_secs(600)),
+            ..Call::new("GET", format!("/images/{}/get", path_of(name)))
+        };
+        let content = host
+            .question_engine(engine, &call)?
+            .require(&format!("Error getting image {name}"))?
+            .body;
+        host.files().place(path, &content)
+    })
+}
+
+/// Returns the IDs (without `sha256:`) and the tags of the images in a tar archive. With
+/// containerd's image store the IDs are the digests in the index; otherwise those of the
+/// configurations.
+fn archive_contents(content: &[u8]) -> (Vec<String>, Vec<String>) {
+    let mut archive = tar::Archive::new(content);
+    let (mut ids, mut names) = (Vec::new(), Vec::new());
+    for mut entry in archive.entries().into_iter().flatten().flatten() {
+        let Some(name) = entry.path().ok().and_then(|path| path.to_str().map(str::to_string))
+        else {
+            continue;
+        };
+        if name != "manifest.json" && name != "index.json" {
+            continue;
+        }
+        let mut text = String::new();
+        if std::io::Read::read_to_string(&mut entry, &mut text).is_err() {
+            break;
+        }
+        let described: Json = serde_json::from_str(&text).unwrap_or_default();
+        let list = |json: &Json| json.as_array().cloned().unwrap_or_default();
+        let plain = |id: &str| {
+            id.trim_end_matches(".json").rsplit(['/', ':']).next().unwrap_or_default().to_string()
+        };
+        ids.extend(
+            list(&described["manifests"])
+                .iter()
+                .filter_map(|one| Some(plain(one["digest"].as_str()?))),
+        );
+        for image in list(&described) {
+            ids.extend(image["Config"].as_str().map(plain));
+            names.extend(
+                list(&image["RepoTags"]).iter().filter_map(|tag| tag.as_str().map(str::to_string)),
+            );
+        }
+    }
+    (ids, names)
+}
+
+/// Tags the image `name` as `other`. If that tag belongs to another image, it is moved only with
+/// `force`.
+fn tag_as(
+    name: &str,
+    image: Option<&Json>,
+    other: &str,
+    force: bool,
+    engine: &Engine,
+    host: &mut Host,
+) -> Result<(), ModuleError> {
+    let there = find(other, engine, host)?;
+    let same = match (&there, image) {
+        (Some(there), Some(image)) => there["Id"] == image["Id"],
+        (Some(there), None) => there.is_null(),
+        (None, _) => false,
+    };
+    if same || there.is_some() && !force {
+        return Ok(());
+    }
+    let before = there.map(|t| t["Id"].clone()).unwrap_or_default();
+    let after =
+        image.map_or_else(|| Value::unknown(format!("the image {name}")), |i| value(&i["Id"]));
+    let becomes = image.map_or_else(|| after.clone(), value);
+    let change =
+        Change::new(if before.is_null() { Action::Create } else { Action::Update }, "image", other)
+            .field("id", value(&before), after);
+    let (base, tag) = image_parts(other);
+    let call = Call::new(
+        "POST",
+        format!(
+            "/images/{}/tag?repo={}&tag={}&force=1",
+            path_of(name),
+            escaped(base),
+            escaped(tag.unwrap_or("latest"))
+        ),
+    );
+    host.make_so(change, becomes, |host| {
+        let answer = host.tell_engine(engine, &call)?;
+        answer
+            .map(|a| a.require(&format!("Error: failed to tag image {other}")))
+            .transpose()
+            .map(|_| ())
+    })
+}
+
+/// Pushes an image to its registry, recording a change if a layer was uploaded. A plan cannot
+/// predict that, so it always shows the push.
+fn push(name: &str, engine: &Engine, host: &mut Host) -> Result<(), ModuleError> {
+    let (base, tag) = image_parts(name);
+    let auth = credentials(base, host)?.unwrap_or_else(|| "e30=".into());
+    let call = Call {
+        headers: vec![("X-Registry-Auth", auth)],
+        patience: Some(Duration::from_secs(600)),
+        ..Call::new(
+            "POST",
+            format!("/images/{}/push?tag={}", path_of(base), escaped(tag.unwrap_or("latest"))),
+        )
+    };
+    let change = Change::new(Action::Run, "command", format!("push the image {name}"));
+    let Some(answer) = host.tell_engine(engine, &call)? else {
+        host.unpredicted(change);
+        return Ok(());
+    };
+    let doing = format!("Error pushing image {name}");
+    let lines = said(&answer.require(&doing)?.body, &doing)?;
+    if lines.iter().any(|line| line["status"] == "Pushed") {
+        host.unpredicted(change);
+    }
+    Ok(())
+}
+
+/// The result of removing an image.
+pub struct Gone {
+    pub(super) image: Value,
+    pub(super) actions: Value,
+    pub(super) untagged: Vec<String>,
+    pub(super) deleted: Vec<String>,
+}
+
+/// Removes an image by name or ID, if it exists; `prune` removes its untagged parents too. Returns
+/// what was, or in a plan would be, untagged and deleted.
+pub fn remove(
+    name: &str,
+    force: bool,
+    prune: bool,
+    engine: &Engine,
+    host: &mut Host,
+) -> Result<Gone, ModuleError> {
+    let mut gone = Gone {
+        image: Value::map::<&str>([]),
+        actions: Value::list([]),
+        untagged: Vec::new(),
+        deleted: Vec::new(),
+    };
+    let Some(image) = find(name, engine, host)? else { return Ok(gone) };
+    gone.image = value(&image);
+    gone.actions = Value::list([Value::from(format!("Removed image {name}"))]);
+    let names = |key: &str| {
+        image[key]
+            .as_array()
+            .into_iter()
+            .flatten()
+            .filter_map(Json::as_str)
+            .map(str::to_string)
+            .collect::<Vec<_>>()
+    };
+    if !host.is_live() && !force && names("RepoTags").len() <= 1 {
+        require_unused(name, &image, engine, host)?;
+    }
+    let change =
+        Change::new(Action::Delete, "image", name).field("id", value(&image["Id"]), Value::Null);
+    let path = format!("/images/{}?force={force}&noprune={}", path_of(name), !prune);
+    let mut answer = None;
+    host.make_so(change, Value::Null, |host| {
+        let call = Call::new("DELETE", path);
+        answer = host
+            .tell_engine(engine, &call)?
+            .map(|a| a.require(&format!("Error removing image {name}")))
+            .transpose()?;
+        Ok(())
+    })?;
+    match answer {
+        Some(answer) => {
+            let said = answer.json();
+            let all = |key: &str| {
+                said.as_array()
+                    .into_iter()
+                    .flatten()
+                    .filter_map(|l| Some(l[key].as_str()?.to_string()))
+                    .collect()
+            };
+            (gone.untagged, gone.deleted) = (all("Untagged"), all("Deleted"));
+        }
+        None if force || names("RepoTags").len() <= 1 => {
+            gone.untagged = names("RepoTags");
+            gone.deleted = image["Id"].as_str().map(str::to_string).into_iter().collect();
+        }
+        None => gone.untagged = vec![name.to_string()],
+    }
+    Ok(gone)
+}
+
+/// Fails a plan, as Docker would fail the apply, if a container that the plan has not touched uses
+/// the image whose last tag is to be removed.
+fn require_unused(
+    name: &str,
+    image: &Json,
+    engine: &Engine,
+    host: &mut Host,
+) -> Result<(), ModuleError> {
+    let planned = host.foreseen("container");
+    let listed = host.ask_engine(engine, "/containers/json?all=1")?.unwrap_or_default();
+    let using = listed
+        .as_array()
+        .into_iter()
+        .flatten()
+        .filter(|container| container["ImageID"] == image["Id"]);
+    let names = using
+        .filter_map(|container| container["Names"][0].as_str())
+        .map(|name| name.trim_start_matches('/'));
+    match names.into_iter().find(|name| !planned.iter().any(|(other, _)| other == name)) {
+        Some(container) => {
+            let failure = Failure::new(format!(
+                "Error removing image {name}: the container {container} has it"
+            ));
+            Err(host.premature(failure.hint("remove the container first")))
+        }
+        None => Ok(()),
+    }
+}
+
+/// Gives a local image further tags, for `docker_image_tag`. Returns the image and the tags that
+/// changed.
+pub(super) fn tag_all(
+    name: &str,
+    others: &[String],
+    force: bool,
+    engine: &Engine,
+    host: &mut Host,
+) -> Result<(Option<Json>, Vec<String>), ModuleError> {
+    let image = ensure(name, None, Policy::Never, engine, host).map_err(|halt| match halt {
+        ModuleError::Failed(_) => ModuleError::failed(format!("Cannot find image {name}")),
+        unknown => unknown,
+    })?;
+    let mut tagged = Vec::new();
+    for other in others {
+        let count = host.changes().len();
+        tag_as(name, image.as_ref(), other, force, engine, host)?;
+        tagged.extend((host.changes().len() > count).then(|| other.clone()));
+    }
+    Ok((image, tagged))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn builds_as_the_engine_takes_them() {
+        let of =
+            |json: Json| query(Value::from_json(&json).as_map().unwrap(), "app:1").map_err(|_| ());
+        assert_eq!(of(json!({"path": "/x"})).unwrap(), "t=app%3A1&rm=true&nocache=false");
+        assert_eq!(
+            of(json!({"path": "/x", "args": {"A": 1}, "container_limits": {"memory": "1M"}, "pull": "yes"})).unwrap(),
+            "t=app%3A1&rm=true&nocache=false&pull=1&buildargs=%7B%22A%22%3A%221%22%7D&memory=1048576"
+        );
+        let hosts =
+            of(json!({"path": "/x", "etc_hosts": {"one": "10.0.0.1", "two": "10.0.0.2"}})).unwrap();
+        assert!(hosts.ends_with("&extrahosts=one%3A10.0.0.1&extrahosts=two%3A10.0.0.2"), "{hosts}");
+    }
+
+    #[test]
+    fn what_an_archive_holds() {
+        let manifest = r#"[{"Config":"blobs/sha256/abc","RepoTags":["app:1"]},{"Config":"def.json","RepoTags":null}]"#;
+        let tar = contract::test_support::tarball(&[
+            ("other", "x", 0o644),
+            ("manifest.json", manifest, 0o644),
+        ]);
+        assert_eq!(
+            archive_contents(&tar),
+            (vec!["abc".into(), "def".into()], vec!["app:1".into()])
+        );
+        let index = r#"{"schemaVersion":2,"manifests":[{"digest":"sha256:123"}]}"#;
+        let tar = contract::test_support::tarball(&[
+            ("index.json", index, 0o644),
+            ("manifest.json", manifest, 0o644),
+        ]);
+        assert_eq!(archive_contents(&tar).0, ["123", "abc", "def"]);
+        assert_eq!(archive_contents(b"no archive"), (vec![], vec![]));
+    }
+}

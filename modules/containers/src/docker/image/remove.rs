@@ -1,0 +1,42 @@
+//! The `docker_image_remove` module: removes Docker images.
+
+use crate::arguments;
+use crate::docker::{image, image_name, image_parts, is_image_id};
+use contract::module;
+use host::Host;
+use protocol::outcome::{ModuleError, Outcome};
+
+arguments! {
+    pub struct Args {
+        /// Name or ID of the image.
+        name: String,
+        /// Tag to use if `name` has none.
+        tag: String = "latest".to_string(),
+        /// Force removal of the image with all its tags.
+        force: bool = false,
+        /// Also remove untagged parent images.
+        prune: bool = true,
+    } with docker connection
+}
+
+module! {
+    name: "docker_image_remove", collection: "community.docker", aliases: [], effects: World,
+    doc: "Removes an image or one of its tags.",
+    examples: [r#"{"name": "app:1"}"#],
+}
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    let engine = args.engine(host)?;
+    let (repository, tag) = image_parts(&args.name);
+    let name = if is_image_id(&args.name) {
+        args.name.clone()
+    } else {
+        image_name(repository, tag.unwrap_or(&args.tag))
+    };
+    let gone = image::remove(&name, args.force, args.prune, &engine, host)?;
+    Ok(Outcome::new()
+        .with("image", gone.image)
+        .with("actions", gone.actions)
+        .with("untagged", gone.untagged)
+        .with("deleted", gone.deleted))
+}

@@ -1,0 +1,51 @@
+//! The `docker_image_tag` module: adds tags to a Docker image.
+
+use crate::arguments;
+use crate::docker::{image, image_name, image_parts, is_image_id, value};
+use contract::module;
+use host::Host;
+use protocol::choices;
+use protocol::outcome::{ModuleError, Outcome};
+
+choices! { pub enum Existing { Overwrite = "overwrite", Keep = "keep" } }
+
+arguments! {
+    pub struct Args {
+        /// Name or ID of the image.
+        name: String,
+        /// Tag to use if `name` has none.
+        tag: String = "latest".to_string(),
+        /// Names to add. Those without a tag use `tag`.
+        repository: Vec<String>,
+        /// What to do if one of the names already belongs to another image.
+        existing_images: Existing = Existing::Overwrite,
+    } with docker connection
+}
+
+module! {
+    name: "docker_image_tag", collection: "community.docker", aliases: [], effects: World,
+    doc: "Tags an existing image with additional names.",
+    examples: [r#"{"name": "app:2", "repository": ["registry.example.org/app:2", "app:stable"]}"#],
+}
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    let engine = args.engine(host)?;
+    let (repository, tag) = image_parts(&args.name);
+    let name = if is_image_id(&args.name) {
+        args.name.clone()
+    } else {
+        image_name(repository, tag.unwrap_or(&args.tag))
+    };
+    let full = |other: &String| {
+        let (base, tag) = image_parts(other);
+        image_name(base, tag.unwrap_or(&args.tag))
+    };
+    let others: Vec<String> = args.repository.iter().map(full).collect();
+    let (image, tagged) =
+        image::tag_all(&name, &others, args.existing_images == Existing::Overwrite, &engine, host)?;
+    let outcome = Outcome::new().with("tagged_images", tagged);
+    Ok(match image {
+        Some(image) => outcome.with("image", value(&image)),
+        None => outcome.with_unknown("image"),
+    })
+}

@@ -1,0 +1,229 @@
+//! The `docker_login` module: manages registry credentials in the same place as the Docker CLI.
+
+use crate::arguments;
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use contract::module;
+use host::clients::docker::Call;
+use host::files::{Content, Desired, Entry, Mode};
+use host::{Command, Host};
+use protocol::change::{Action, Change};
+use protocol::choices;
+use protocol::outcome::{Failure, ModuleError, Outcome};
+use protocol::value::Value;
+use serde_json::{Value as Json, json};
+use std::path::{Path, PathBuf};
+
+choices! { pub enum State { Present = "present", Absent = "absent" } }
+
+arguments! {
+    pub struct Args {
+        /// URL of the registry.
+        registry_url ["registry", "url"]: String = "https://index.docker.io/v1/".to_string(),
+        /// User name for the registry.
+        username: Option<String>,
+        /// Password or access token.
+        password: Option<String>,
+        /// Log in again even if the same credentials are already stored.
+        reauthorize ["reauth"]: bool = false,
+        /// Path of the Docker client configuration file.
+        config_path ["dockercfg_path"]: Option<String>,
+        /// Whether the user should be logged in.
+        state: State = State::Present,
+    } with docker connection
+}
+
+module! {
+    name: "docker_login", collection: "community.docker", aliases: [], effects: World,
+    doc: "Logs in to a registry. The credentials are stored in the Docker client configuration, \
+          readable only by its owner, or in the credential helper that it names. Credentials that \
+          are already stored are not verified again unless `reauthorize` is set.",
+    examples: [
+        r#"{"registry_url": "registry.example.org", "username": "ci", "password": "secret"}"#,
+        r#"{"registry_url": "registry.example.org", "state": "absent"}"#,
+    ],
+}
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    let file = config_file(host, args.config_path.as_deref());
+    let content = host.files().read(&file)?;
+    let config: Json = match &content {
+        Some(bytes) if !bytes.iter().all(u8::is_ascii_whitespace) => serde_json::from_slice(bytes)
+            .map_err(|e| Failure::new(format!("{} is not JSON: {e}", file.display())))?,
+        _ => json!({}),
+    };
+    let registry = args.registry_url.as_str();
+    let helper = config["credHelpers"][registry]
+        .as_str()
+        .or(config["credsStore"].as_str())
+        .map(str::to_string);
+    let known = match &helper {
+        Some(helper) => ask_helper(helper, registry, host)?,
+        None => stored(&config, registry),
+    };
+    if args.state == State::Absent {
+        if known.is_some() {
+            store_or_erase_login(None, registry, helper.as_deref(), &config, &file, host)?;
+        }
+        return Ok(Outcome::new().with("login_result", Value::map::<&str>([])));
+    }
+    let (Some(user), Some(password)) = (&args.username, &args.password) else {
+        return Err(ModuleError::failed(
+            "state is present but all of the following are missing: username, password",
+        ));
+    };
+    let login = (user.clone(), password.clone());
+    if known.as_ref() == Some(&login) && !args.reauthorize {
+        let result = Value::map([
+            ("username", Value::str(user)),
+            ("serveraddress", Value::str(registry)),
+            ("email", Value::Null),
+        ]);
+        return Ok(Outcome::new().with("login_result", result));
+    }
+    let engine = args.engine(host)?;
+    let body =
+        json!({"username": user, "password": password, "serveraddress": registry, "email": ""});
+    let answer = host.tell_engine(&engine, &Call::post("/auth", &body))?;
+    let result = answer
+        .map(|a| a.require(&format!("Logging into {registry} for user {user} failed")))
+        .transpose()?;
+    if known.as_ref() != Some(&login) {
+        store_or_erase_login(Some(&login), registry, helper.as_deref(), &config, &file, host)?;
+    }
+    let outcome = Outcome::new();
+    Ok(match result {
+        Some(answer) => outcome.with("login_result", super::value(&answer.json())),
+        None => outcome.with_unknown("login_result"),
+    })
+}
+
+/// Stores a registry login, or erases it if `login` is `None`: through the credential helper if
+/// there is one, otherwise in the configuration file.
+fn store_or_erase_login(
+    login: Option<&(String, String)>,
+    registry: &str,
+    helper: Option<&str>,
+    config: &Json,
+    file: &Path,
+    host: &mut Host,
+) -> Result<(), ModuleError> {
+    if let Some(helper) = helper {
+        let (verb, stdin) = match login {
+            Some((user, password)) => (
+                "store",
+                json!({"ServerURL": registry, "Username": user, "Secret": password}).to_string(),
+            ),
+            None => ("erase", registry.to_string()),
+        };
+        let action = if login.is_some() { Action::Update } else { Action::Delete };
+        let change = Change::new(action, "login", registry).field(
+            "user",
+            Value::Null,
+            login.map(|(user, _)| user.clone()),
+        );
+        let command = Command {
+            stdin: Some(stdin.into_bytes()),
+            ..Command::new([format!("docker-credential-{helper}"), verb.to_string()])
+        };
+        return host.make_so(change, Value::Null, |host| host.carry_out_quietly(&[command]));
+    }
+    let mut after = config.clone();
+    if !after["auths"].is_object() {
+        after["auths"] = json!({});
+    }
+    match (login, after["auths"].as_object_mut()) {
+        (Some((user, password)), Some(auths)) => {
+            auths.insert(
+                registry.to_string(),
+                json!({"auth": STANDARD.encode(format!("{user}:{password}"))}),
+            );
+        }
+        (None, Some(auths)) => {
+            auths.shift_remove(registry);
+        }
+        _ => {}
+    }
+    if let Some(folder) = file.parent() {
+        let desired = Desired {
+            entry: Some(Entry::Directory),
+            mode: Some(Mode::Bits(0o700)),
+            ..Desired::default()
+        };
+        if host.files().stat_followed(folder)?.is_none() {
+            host.files().converge(folder, &desired)?;
+        }
+    }
+    let text = serde_json::to_string_pretty(&after).unwrap_or_default() + "\n";
+    let entry = Some(Entry::File(Content::of(text.into_bytes())));
+    host.files()
+        .converge(file, &Desired { entry, mode: Some(Mode::Bits(0o600)), ..Desired::default() })?;
+    Ok(())
+}
+
+/// Returns the path of Docker's client configuration: `given`, else `$DOCKER_CONFIG/config.json`,
+/// else `~/.docker/config.json`.
+pub(crate) fn config_file(host: &Host, given: Option<&str>) -> PathBuf {
+    let own = || {
+        host.variable("DOCKER_CONFIG")
+            .filter(|v| !v.is_empty())
+            .map(|folder| Path::new(&folder).join("config.json"))
+    };
+    match given {
+        Some(path) => host.expand_home(path),
+        None => own().unwrap_or_else(|| host.expand_home("~/.docker/config.json")),
+    }
+}
+
+/// Returns the user name and password stored for a registry under `auths` in Docker's
+/// configuration.
+pub(crate) fn stored(config: &Json, registry: &str) -> Option<(String, String)> {
+    let plain = |name: &str| {
+        name.trim_start_matches("https://")
+            .trim_start_matches("http://")
+            .trim_end_matches('/')
+            .to_string()
+    };
+    let all = config["auths"].as_object()?;
+    let found = all.get(registry).or_else(|| {
+        all.iter().find(|(name, _)| plain(name) == plain(registry)).map(|(_, entry)| entry)
+    })?;
+    let decoded = STANDARD.decode(found["auth"].as_str()?).ok()?;
+    let text = String::from_utf8(decoded).ok()?;
+    text.split_once(':').map(|(user, password)| (user.to_string(), password.to_string()))
+}
+
+/// Returns the user name and password that a credential helper has for a registry.
+pub(crate) fn ask_helper(
+    helper: &str,
+    registry: &str,
+    host: &mut Host,
+) -> Result<Option<(String, String)>, ModuleError> {
+    let program = format!("docker-credential-{helper}");
+    if helper.contains('/') || !host.has_program(&program) {
+        return Ok(None);
+    }
+    let command = Command {
+        stdin: Some(registry.as_bytes().to_vec()),
+        ..Command::new([program.as_str(), "get"])
+    };
+    let output = host.query(&command)?;
+    let said: Json = serde_json::from_slice(&output.stdout).unwrap_or_default();
+    let part = |key: &str| said[key].as_str().map(str::to_string);
+    Ok(part("Username").zip(part("Secret")).filter(|_| output.success()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn logins_that_are_kept() {
+        let config = json!({"auths": {"https://index.docker.io/v1/": {"auth": STANDARD.encode("me:pass:word")}, "ghcr.io": {}}});
+        let me = Some(("me".to_string(), "pass:word".to_string()));
+        assert_eq!(stored(&config, "https://index.docker.io/v1/"), me);
+        assert_eq!(stored(&config, "index.docker.io/v1"), me);
+        assert_eq!(stored(&config, "ghcr.io"), None);
+        assert_eq!(stored(&json!({}), "ghcr.io"), None);
+    }
+}

@@ -1,0 +1,425 @@
+//! The `docker_network` module: manages Docker networks and the containers connected to them.
+
+use super::compare::{Shape, Strictness, satisfies};
+use super::{api_minor, at, part, text, texts, value};
+use crate::arguments;
+use contract::module;
+use host::Host;
+use host::clients::docker::{Call, Engine, escaped};
+use protocol::change::{Action, Change};
+use protocol::choices;
+use protocol::outcome::{ModuleError, Outcome};
+use protocol::value::{Map, Value};
+use serde_json::{Value as Json, json};
+use std::net::IpAddr;
+
+mod anew;
+
+use anew::{connect, disconnect, keep, make, members, replace};
+
+choices! { pub enum Scope { Local = "local", Global = "global", Swarm = "swarm" } }
+choices! { pub enum State { Present = "present", Absent = "absent" } }
+
+arguments! {
+    pub struct Args {
+        /// Name of the network.
+        name ["network_name"]: String,
+        /// Whether the network should exist.
+        state: State = State::Present,
+        /// Network driver.
+        driver: String = "bridge".to_string(),
+        /// Options for the network driver.
+        driver_options: Map = Map::default(),
+        /// IP address management (IPAM) driver.
+        ipam_driver: Option<String>,
+        /// Options for the IPAM driver.
+        ipam_driver_options: Option<Map>,
+        /// Address pools, each with `subnet`, `iprange`, `gateway` and `aux_addresses`.
+        ipam_config: Option<Vec<Map>> {
+            /// Subnet in CIDR notation, such as `172.30.0.0/24`.
+            subnet: Option<String>,
+            /// Range within the subnet from which containers are assigned addresses.
+            iprange: Option<String>,
+            /// Address of the gateway.
+            gateway: Option<String>,
+            /// Reserved addresses that are not assigned to containers, as a dictionary from name to
+            /// address.
+            aux_addresses: Option<Map>,
+        },
+        /// Enable IPv4.
+        enable_ipv4: Option<bool>,
+        /// Enable IPv6.
+        enable_ipv6: Option<bool>,
+        /// Isolate the network from external networks.
+        internal: Option<bool>,
+        /// Scope of the network.
+        scope: Option<Scope>,
+        /// Allow standalone containers to connect to a swarm network.
+        attachable: Option<bool>,
+        /// Use the network for the swarm's routing mesh.
+        ingress: Option<bool>,
+        /// Create a network that only holds configuration for other networks.
+        config_only: Option<bool>,
+        /// Network to take the configuration from.
+        config_from: Option<String>,
+        /// Labels of the network.
+        labels: Map = Map::default(),
+        /// Names or IDs of the containers to connect. Missing containers cause a warning. If the
+        /// list is empty, existing connections are left unchanged.
+        connected ["containers"]: Vec<String> = Vec::new(),
+        /// Keep containers that are not listed in `connected`, instead of disconnecting them.
+        appends ["incremental"]: bool = false,
+        /// Recreate the network on every run.
+        force: bool = false,
+    } with docker connection
+}
+
+module! {
+    name: "docker_network", collection: "community.docker", aliases: [], effects: World,
+    doc: "Manages Docker networks. A network whose settings differ is recreated, and its \
+          containers are reconnected. If the task lists containers, all others are disconnected \
+          unless `appends` is set.",
+    examples: [
+        r#"{"name": "back", "ipam_config": [{"subnet": "172.30.0.0/24", "gateway": "172.30.0.1"}], "labels": {"tier": "back"}}"#,
+        r#"{"name": "back", "connected": ["db"], "appends": true}"#,
+        r#"{"name": "old", "state": "absent"}"#,
+    ],
+}
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    let engine = args.engine(host)?;
+    let path = format!("/networks/{}", escaped(&args.name));
+    host.declare("network", args.name.as_str(), args.state == State::Absent);
+    let there = match host.remembered("network", &args.name) {
+        Some(known) => known.to_json(),
+        None => host.ask_engine(&engine, &path)?.unwrap_or_default(),
+    };
+    let old = running_containers(&there);
+    let is = |(id, name): &(String, String), wanted: &str| {
+        name == wanted || id == wanted || wanted.len() >= 12 && id.starts_with(wanted)
+    };
+    let leave = |host: &mut Host, who: &str| disconnect(&args.name, who, &engine, host);
+    let remove = |host: &mut Host| {
+        for (_, name) in &old {
+            leave(host, name)?;
+        }
+        let answer = host.tell_engine(&engine, &Call::new("DELETE", path.as_str()))?;
+        answer
+            .map(|a| a.require(&format!("cannot remove the network {}", args.name)))
+            .transpose()
+            .map(|_| ())
+    };
+    if args.state == State::Absent {
+        if !there.is_null() {
+            let change = Change::new(Action::Delete, "network", args.name.as_str()).field(
+                "driver",
+                value(&there["Driver"]),
+                Value::Null,
+            );
+            host.make_so(change, Value::Null, remove)?;
+        }
+        return Ok(Outcome::new().with("network", Value::map::<&str>([])));
+    }
+    let mut body = body(args)?;
+    args.enable_ipv4.map(|_| require_ipv4_option(&engine, host)).transpose()?;
+    let differing = if there.is_null() { Vec::new() } else { differing(args, &body, &there) };
+    let anew = !there.is_null() && (args.force || !differing.is_empty());
+    let members = if anew { members(&there, &engine, host)? } else { Vec::new() };
+    // Include stopped containers, which could no longer start after the network is recreated.
+    let old: Vec<(String, String)> = if anew {
+        members.iter().map(|m| (m.id.clone(), m.name.clone())).collect()
+    } else {
+        old.clone()
+    };
+    if anew {
+        keep(args, &mut body, &there);
+    }
+    let staying: Vec<&(String, String)> =
+        if anew || there.is_null() { Vec::new() } else { old.iter().collect() };
+    let mut joining = Vec::new();
+    for name in args.connected.iter().filter(|name| !staying.iter().any(|m| is(m, name))) {
+        if container_exists(name, &engine, host)? {
+            joining.push(name);
+        } else {
+            host.warn(format!(
+                "there is no container {name} that could join the network {}",
+                args.name
+            ));
+        }
+    }
+    // Reconnect the containers of a recreated network, unless the task lists its members
+    // exhaustively.
+    let kept = |m: &&(String, String)| {
+        anew && (args.connected.is_empty() || args.appends)
+            && !joining.iter().any(|name| is(m, name))
+    };
+    let rejoining: Vec<&String> = old.iter().filter(kept).map(|(_, name)| name).collect();
+    joining.extend(rejoining);
+    let leaving: Vec<&String> = staying
+        .iter()
+        .filter(|m| {
+            !args.appends
+                && !args.connected.is_empty()
+                && !args.connected.iter().any(|name| is(m, name))
+        })
+        .map(|(_, name)| name)
+        .collect();
+    let mut change = Change::new(
+        if there.is_null() { Action::Create } else { Action::Update },
+        "network",
+        args.name.as_str(),
+    );
+    if there.is_null() {
+        change = change.field("driver", Value::Null, args.driver.as_str());
+        for (name, given) in [("driver_options", &args.driver_options), ("labels", &args.labels)] {
+            if !given.is_empty() {
+                change = change.field(name, Value::Null, given.clone());
+            }
+        }
+        if let Some(config) = &args.ipam_config {
+            change = change.field("ipam_config", Value::Null, config.clone());
+        }
+    }
+    for (option, before, after) in &differing {
+        change = change.field(option, value(before), value(after));
+    }
+    let moved: Vec<String> = members.iter().flat_map(|member| member.misfits(&body)).collect();
+    if !moved.is_empty() {
+        change = change.field("addresses", moved, Value::Null);
+    }
+    if anew {
+        change = change.field("recreated", false, true);
+    }
+    if !joining.is_empty() || !leaving.is_empty() {
+        let names: Vec<String> = old.iter().map(|(_, name)| name.clone()).collect();
+        let mut after: Vec<String> = staying
+            .iter()
+            .map(|(_, name)| name.clone())
+            .filter(|name| !leaving.contains(&name))
+            .collect();
+        after.extend(joining.iter().map(|name| name.to_string()));
+        change = change.field("connected", names, after);
+    }
+    if !change.fields.is_empty() {
+        let planned = planned(&body, &there, &joining, &leaving, anew);
+        host.make_so(change, Value::from_json(&planned), |host| {
+            if anew {
+                let joining: Vec<(&str, Json)> = joining
+                    .iter()
+                    .map(|name| {
+                        let member = members
+                            .iter()
+                            .find(|member| is(&(member.id.clone(), member.name.clone()), name));
+                        (
+                            name.as_str(),
+                            member.map_or_else(|| json!({}), |member| member.fitting(&body)),
+                        )
+                    })
+                    .collect();
+                return replace(&there, &members, &body, &joining, &engine, host);
+            }
+            if there.is_null() {
+                make(&body, &engine, host)?;
+            }
+            for name in leaving.iter().chain(&[]) {
+                leave(host, name)?;
+            }
+            joining.iter().try_for_each(|name| connect(&args.name, name, &json!({}), &engine, host))
+        })?;
+    }
+    if host.remembered("network", &args.name).is_some() {
+        return Ok(Outcome::new().with_unknown("network"));
+    }
+    let network = host.ask_engine(&engine, &path)?.unwrap_or_default();
+    Ok(Outcome::new().with("network", value(&network)))
+}
+
+/// Returns the ID and name of each running container in an inspected network.
+fn running_containers(network: &Json) -> Vec<(String, String)> {
+    let all = network["Containers"].as_object().into_iter().flatten();
+    all.map(|(id, c)| (id.clone(), c["Name"].as_str().unwrap_or_default().to_string())).collect()
+}
+
+/// Returns true if the container exists or the plan creates it.
+fn container_exists(name: &str, engine: &Engine, host: &mut Host) -> Result<bool, ModuleError> {
+    match host.remembered("container", name) {
+        Some(known) => Ok(known != Value::Null),
+        None => {
+            Ok(host.ask_engine(engine, &format!("/containers/{}/json", escaped(name)))?.is_some())
+        }
+    }
+}
+
+/// Fails if the Docker API is older than 1.47, which would silently ignore `enable_ipv4`.
+fn require_ipv4_option(engine: &Engine, host: &mut Host) -> Result<(), ModuleError> {
+    match api_minor(engine, host)? {
+        minor @ 1..47 => Err(ModuleError::failed(format!(
+            "Docker API version is 1.{minor}. Minimum version required is 1.47 to set enable_ipv4 option."
+        ))),
+        _ => Ok(()),
+    }
+}
+
+/// Builds the body of the request that creates the network.
+fn body(args: &Args) -> Result<Json, ModuleError> {
+    let mut body = json!({"Name": args.name, "Driver": args.driver, "Options": texts(&args.driver_options), "CheckDuplicate": true});
+    let mut ipam = json!({});
+    if let Some(driver) = &args.ipam_driver {
+        ipam["Driver"] = json!(driver);
+    }
+    if let Some(options) = &args.ipam_driver_options {
+        ipam["Options"] = texts(options);
+    }
+    if let Some(config) = &args.ipam_config {
+        let blocks = config.iter().map(block).collect::<Result<Vec<_>, _>>()?;
+        ipam["Config"] = json!(blocks);
+    }
+    if ipam != json!({}) {
+        body["IPAM"] = ipam;
+    }
+    for (key, flag) in [
+        ("EnableIPv4", args.enable_ipv4),
+        ("EnableIPv6", args.enable_ipv6),
+        ("Internal", args.internal),
+        ("Attachable", args.attachable),
+        ("Ingress", args.ingress),
+        ("ConfigOnly", args.config_only),
+    ] {
+        if let Some(flag) = flag {
+            body[key] = json!(flag);
+        }
+    }
+    if let Some(scope) = args.scope {
+        body["Scope"] = json!(scope.word());
+    }
+    if let Some(from) = &args.config_from {
+        body["ConfigFrom"] = json!({"Network": from});
+    }
+    if !args.labels.is_empty() {
+        body["Labels"] = texts(&args.labels);
+    }
+    Ok(body)
+}
+
+/// Converts one entry of `ipam_config` to the form of Docker's API, validating its subnet.
+fn block(given: &Map) -> Result<Json, ModuleError> {
+    let mut out = json!({});
+    for (name, key) in [("subnet", "Subnet"), ("iprange", "IPRange"), ("gateway", "Gateway")] {
+        if let Some(given) = part(given, name) {
+            out[key] = json!(text(given));
+        }
+    }
+    if let Some(subnet) = out["Subnet"].as_str().filter(|subnet| !is_cidr(subnet)) {
+        return Err(ModuleError::failed(format!("\"{subnet}\" is not a valid CIDR")));
+    }
+    if let Some(others) = part(given, "aux_addresses").and_then(Value::as_map) {
+        out["AuxiliaryAddresses"] = texts(others);
+    }
+    Ok(out)
+}
+
+/// Returns true if the string is valid CIDR notation, such as `10.0.0.0/24`.
+fn is_cidr(text: &str) -> bool {
+    let Some((address, bits)) = text.split_once('/') else { return false };
+    let most = match address.parse() {
+        Ok(IpAddr::V4(_)) => 32,
+        Ok(IpAddr::V6(_)) => 128,
+        Err(_) => return false,
+    };
+    bits.parse::<u8>().is_ok_and(|bits| bits <= most)
+}
+
+/// Returns the options in which the network differs from the task, as tuples of name, current and
+/// wanted value.
+fn differing(args: &Args, body: &Json, there: &Json) -> Vec<(&'static str, Json, Json)> {
+    let mut out = Vec::new();
+    let mut look = |option, path: &str, shape| {
+        let (wanted, is) = (at(body, path), at(there, path));
+        if !wanted.is_null() && !satisfies(shape, shape_strictness(shape), wanted, is) {
+            out.push((option, is.clone(), wanted.clone()));
+        }
+    };
+    // A `config_from` network takes its settings from the other network, and a `config_only`
+    // network has no driver.
+    if args.config_from.is_none() && args.config_only != Some(true) {
+        look("driver", "Driver", Shape::Value);
+    }
+    look("driver_options", "Options", Shape::Dict);
+    look("ipam_driver", "IPAM.Driver", Shape::Value);
+    look("ipam_driver_options", "IPAM.Options", Shape::Dict);
+    look("ipam_config", "IPAM.Config", Shape::Set);
+    look("enable_ipv4", "EnableIPv4", Shape::Value);
+    look("enable_ipv6", "EnableIPv6", Shape::Value);
+    look("internal", "Internal", Shape::Value);
+    look("attachable", "Attachable", Shape::Value);
+    look("ingress", "Ingress", Shape::Value);
+    look("config_only", "ConfigOnly", Shape::Value);
+    look("scope", "Scope", Shape::Value);
+    look("config_from", "ConfigFrom.Network", Shape::Value);
+    look("labels", "Labels", Shape::Dict);
+    out
+}
+
+fn shape_strictness(shape: Shape) -> Strictness {
+    shape.usual()
+}
+
+/// Predicts the network's inspection data after this task, for later tasks of a plan. `anew` is
+/// true if it is recreated.
+fn planned(
+    body: &Json,
+    there: &Json,
+    joining: &[&String],
+    leaving: &[&String],
+    anew: bool,
+) -> Json {
+    let mut planned = if there.is_null() || anew { body.clone() } else { there.clone() };
+    let mut members = if anew {
+        serde_json::Map::new()
+    } else {
+        planned["Containers"].as_object().cloned().unwrap_or_default()
+    };
+    members.retain(|_, c| !leaving.iter().any(|name| c["Name"] == **name));
+    for name in joining {
+        members.insert(name.to_string(), json!({"Name": name}));
+    }
+    planned["Containers"] = Json::Object(members);
+    planned
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use protocol::arguments::Arguments;
+
+    fn args(json: Json) -> Args {
+        Args::parse("docker_network", Value::from_json(&json).as_map().unwrap()).unwrap()
+    }
+
+    #[test]
+    fn what_differs() {
+        let there = json!({"Driver": "bridge", "Options": {"a": "1", "b": "2"}, "Internal": false, "EnableIPv6": false, "Labels": {},
+            "IPAM": {"Driver": "default", "Config": [{"Subnet": "10.0.0.0/24", "Gateway": "10.0.0.1"}]}});
+        let of = |json: Json| {
+            let args = args(json);
+            differing(&args, &body(&args).unwrap(), &there).iter().map(|d| d.0).collect::<Vec<_>>()
+        };
+        assert_eq!(of(json!({"name": "n"})), [""; 0]);
+        assert_eq!(of(json!({"name": "n", "driver_options": {"a": 1}})), [""; 0]);
+        assert_eq!(
+            of(json!({"name": "n", "driver_options": {"a": 2}, "internal": true})),
+            ["driver_options", "internal"]
+        );
+        assert_eq!(of(json!({"name": "n", "ipam_config": [{"subnet": "10.0.0.0/24"}]})), [""; 0]);
+        assert_eq!(
+            of(json!({"name": "n", "ipam_config": [{"subnet": "10.1.0.0/24"}]})),
+            ["ipam_config"]
+        );
+        assert_eq!(
+            of(json!({"name": "n", "driver": "overlay", "labels": {"x": true}})),
+            ["driver", "labels"]
+        );
+        let given = json!({"name": "n", "ipam_config": [{"subnett": "x"}]});
+        assert!(Args::parse("docker_network", Value::from_json(&given).as_map().unwrap()).is_err());
+    }
+}

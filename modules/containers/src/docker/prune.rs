@@ -1,0 +1,251 @@
+//! The `docker_prune` module: removes unused Docker objects.
+
+mod filters;
+mod unused;
+
+use super::{api_minor, bytes, size, value};
+use crate::arguments;
+use contract::module;
+use filters::Filters;
+pub(super) use filters::filtered;
+use host::Host;
+use host::clients::docker::{Call, Engine, escaped};
+use protocol::change::{Action, Change};
+use protocol::outcome::{ModuleError, Outcome};
+use protocol::value::{Map, Value};
+use serde_json::Value as Json;
+use std::time::Duration;
+use unused::{Containers, Sizes, Spare};
+
+arguments! {
+    pub struct Args {
+        /// Remove containers that are not running.
+        containers: bool = false,
+        /// Filters that select the containers to remove.
+        containers_filters: Option<Map>,
+        /// Remove untagged images that no container uses. The filter `dangling: false` includes
+        /// tagged images.
+        images: bool = false,
+        /// Filters that select the images to remove.
+        images_filters: Option<Map>,
+        /// Remove networks that no container is connected to.
+        networks: bool = false,
+        /// Filters that select the networks to remove.
+        networks_filters: Option<Map>,
+        /// Remove volumes that no container uses. Their data is lost.
+        volumes: bool = false,
+        /// Filters that select the volumes to remove.
+        volumes_filters: Option<Map>,
+        /// Remove the build cache.
+        builder_cache: bool = false,
+        /// Remove all types of build cache, not only dangling entries.
+        builder_cache_all: bool = false,
+        /// Filters that select the build cache entries to remove.
+        builder_cache_filters: Option<Map>,
+        /// Amount of build cache to keep.
+        builder_cache_keep_storage: Option<String>,
+    } with docker connection
+}
+
+module! {
+    name: "docker_prune", collection: "community.docker", aliases: [], effects: World,
+    doc: "Removes unused containers, images, networks, volumes and build cache. A plan lists each \
+          object with its size, including objects that become unused only through this task, and \
+          only those are removed.",
+    examples: [r#"{"containers": true, "images": true, "images_filters": {"dangling": false}}"#],
+}
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    let engine = args.engine(host)?;
+    let minor = api_minor(&engine, host)?;
+    let (east, _) = host.time_zone();
+    let read = |option: &str, given: &Option<Map>, known: &[&str]| {
+        Filters::read(option, given.as_ref(), known, east)
+    };
+    let of_containers =
+        read("containers_filters", &args.containers_filters, &["until", "label", "label!"])?;
+    let of_images =
+        read("images_filters", &args.images_filters, &["dangling", "until", "label", "label!"])?;
+    let of_networks =
+        read("networks_filters", &args.networks_filters, &["until", "label", "label!"])?;
+    let of_volumes = read("volumes_filters", &args.volumes_filters, &["all", "label", "label!"])?;
+    let sizes = Sizes::ask(minor, &engine, host)?;
+    let mut outcome = Outcome::new();
+    // Order matters: removing a container can leave its image, networks and volumes unused.
+    if args.containers {
+        let spare = Containers::list(&engine, host)?.spare(&of_containers, &sizes);
+        outcome = remove("container", spare, &engine, host)?.tell(outcome, true);
+    }
+    if args.images {
+        let spare =
+            unused::images(&Containers::list(&engine, host)?, &of_images, &sizes, &engine, host)?;
+        outcome = remove("image", spare, &engine, host)?.tell(outcome, true);
+    }
+    if args.networks {
+        let spare =
+            unused::networks(&Containers::list(&engine, host)?, &of_networks, &engine, host)?;
+        outcome = remove("network", spare, &engine, host)?.tell(outcome, false);
+    }
+    if args.volumes {
+        let spare = unused::volumes(
+            &Containers::list(&engine, host)?,
+            &of_volumes,
+            &sizes,
+            minor,
+            &engine,
+            host,
+        )?;
+        outcome = remove("volume", spare, &engine, host)?.tell(outcome, true);
+    }
+    if args.builder_cache {
+        outcome = builder_cache(args, sizes.cache(), minor, &engine, host, outcome)?;
+    }
+    Ok(outcome)
+}
+
+/// The removed objects of one kind.
+struct Removed {
+    kind: &'static str,
+    shown: Vec<Json>,
+    size: i64,
+}
+
+impl Removed {
+    /// Adds the removed objects to the return values and, if `sized`, the space reclaimed.
+    fn tell(self, outcome: Outcome, sized: bool) -> Outcome {
+        let kind = format!("{}s", self.kind);
+        let outcome = outcome.with(&kind, Value::list(self.shown.iter().map(value)));
+        if sized { outcome.with(&format!("{kind}_space_reclaimed"), self.size) } else { outcome }
+    }
+}
+
+/// Deletes these unused objects, recording a change for each, and returns what was removed. An
+/// object that has since come into use is skipped with a warning.
+fn remove(
+    kind: &'static str,
+    spare: Vec<Spare>,
+    engine: &Engine,
+    host: &mut Host,
+) -> Result<Removed, ModuleError> {
+    let mut gone = Removed { kind, shown: Vec::new(), size: 0 };
+    for one in spare {
+        let room = one.size.map_or(Value::str("present"), |bytes| Value::from(size(bytes)));
+        let field = if one.size.is_some() { "size" } else { "state" };
+        let change =
+            Change::new(Action::Delete, kind, one.name.as_str()).field(field, room, Value::Null);
+        let mut taken = None;
+        host.make_so(change, Value::Null, |host| {
+            for path in &one.paths {
+                let answer = host
+                    .tell_engine(engine, &Call::new("DELETE", path.as_str()))?
+                    .unwrap_or_default();
+                if answer.status == 409 {
+                    taken = Some(answer.message());
+                    return Ok(());
+                }
+                // Another client may already have removed it.
+                if answer.status != 404 {
+                    answer.require(&format!("cannot remove the {kind} {}", one.name))?;
+                }
+            }
+            Ok(())
+        })?;
+        if let Some(why) = taken {
+            // The object has come into use since it was listed.
+            host.take_back();
+            host.warn(format!("the {kind} {} stays: {why}", one.name));
+            continue;
+        }
+        gone.size += one.size.unwrap_or(0);
+        gone.shown.extend(one.shown);
+    }
+    Ok(gone)
+}
+
+/// Prunes the build cache and adds the return values to `outcome`. The change shows only its size,
+/// `unused` bytes, as its many records have no names.
+fn builder_cache(
+    args: &Args,
+    unused: i64,
+    minor: u32,
+    engine: &Engine,
+    host: &mut Host,
+    outcome: Outcome,
+) -> Result<Outcome, ModuleError> {
+    let mut path = format!(
+        "/build/prune?filters={}",
+        escaped(&filtered(args.builder_cache_filters.as_ref()).to_string())
+    );
+    if args.builder_cache_all {
+        path += "&all=true";
+    }
+    if let Some(keep) = &args.builder_cache_keep_storage {
+        let name = if minor >= 48 { "reserved-space" } else { "keep-storage" };
+        path += &format!("&{name}={}", bytes("builder_cache_keep_storage", keep)?);
+    }
+    let call = Call {
+        patience: Some(engine.timeout.max(Duration::from_secs(600))),
+        ..Call::new("POST", path)
+    };
+    let partly = args.builder_cache_filters.is_some() || args.builder_cache_keep_storage.is_some();
+    let room = format!("{}{}", if partly { "up to " } else { "" }, size(unused));
+    let change =
+        Change::new(Action::Run, "command", "prune build cache").field("size", room, Value::Null);
+    let Some(answer) = host.tell_engine(engine, &call)? else {
+        if unused > 0 || args.builder_cache_all {
+            host.record(change);
+        }
+        return Ok(outcome.with_unknown("builder_cache_space_reclaimed"));
+    };
+    let said = answer.require("cannot prune build cache")?.json();
+    let list = |json: &Json| if json.is_null() { Value::list([]) } else { value(json) };
+    if said["CachesDeleted"].as_array().is_some_and(|l| !l.is_empty())
+        || said["SpaceReclaimed"].as_i64().unwrap_or(0) > 0
+    {
+        host.record(change);
+    }
+    Ok(outcome
+        .with("builder_cache_space_reclaimed", value(&said["SpaceReclaimed"]))
+        .with("builder_cache_caches_deleted", list(&said["CachesDeleted"])))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use contract::test_support::{Bench, Server};
+    use serde_json::json;
+
+    #[test]
+    fn what_only_a_spare_container_has_goes_with_it() {
+        let containers = r#"[{"Id": "c1", "Names": ["/nightly"], "State": "exited", "ImageID": "i1", "Image": "box:1", "Mounts": [{"Name": "sales"}]},
+            {"Id": "c2", "Names": ["/web"], "State": "running", "ImageID": "i2", "Image": "box:2", "Mounts": [{"Name": "pages"}]}]"#;
+        let usage = r#"{"Volumes": [{"Name": "sales", "UsageData": {"Size": 2500000}}]}"#;
+        let server = Server::start(&[
+            ("/version", "200 OK", r#"{"ApiVersion": "1.41"}"#),
+            ("/containers/json?all=1", "200 OK", containers),
+            ("/system/df", "200 OK", usage),
+            ("/volumes", "200 OK", r#"{"Volumes": [{"Name": "sales"}, {"Name": "pages"}]}"#),
+            (
+                "/images/json",
+                "200 OK",
+                r#"[{"Id": "i1", "RepoTags": ["box:1"]}, {"Id": "i2", "RepoTags": ["box:2"]}]"#,
+            ),
+        ]);
+        let mut bench = Bench::new();
+        let args = json!({"containers": true, "volumes": true, "images": true, "images_filters": {"dangling": false}, "docker_host": server.url});
+        let plan = bench.run(false, &MODULE, args);
+        let told: Vec<String> = plan
+            .changes
+            .iter()
+            .map(|change| format!("{} {} {}", change.kind, change.name, change.fields[0].before))
+            .collect();
+        assert_eq!(
+            told,
+            ["container nightly present", "image box:1 present", "volume sales 2.5 MB"]
+        );
+        assert!(
+            server.seen().iter().all(|request| request.starts_with("GET ")),
+            "a plan only asks"
+        );
+    }
+}

@@ -1,0 +1,176 @@
+//! The `docker_swarm_info` and `docker_node_info` modules: inspect a swarm and its nodes.
+
+/// The `docker_node_info` module: inspects swarm nodes.
+pub mod nodes {
+    use super::super::node::named;
+    use crate::arguments;
+    use crate::docker::{at, value};
+    use contract::module;
+    use host::Host;
+    use protocol::outcome::{ModuleError, Outcome};
+    use protocol::value::Value;
+
+    arguments! {
+        pub struct Args {
+            /// Names or IDs of the nodes. Defaults to all nodes.
+            name: Option<Vec<String>>,
+            /// Return only the node that the task runs on.
+            own as "self": bool = false,
+        } with docker connection
+    }
+
+    module! {
+        name: "docker_node_info", collection: "community.docker", aliases: [], effects: World,
+        foresight: Reads,
+        doc: "Returns the Docker inspection data of swarm nodes. Run it on a manager.",
+        examples: [r#"{"self": true}"#],
+    }
+
+    fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+        let engine = args.engine(host)?;
+        let all = host.ask_engine(&engine, "/nodes")?.unwrap_or_default();
+        let all = all.as_array().cloned().unwrap_or_default();
+        let found = match (&args.name, args.own) {
+            (_, true) => {
+                let info = host.ask_engine(&engine, "/info")?.unwrap_or_default();
+                named(at(&info, "Swarm.NodeID").as_str().unwrap_or_default(), &all)
+            }
+            (Some(names), false) => names.iter().flat_map(|name| named(name, &all)).collect(),
+            (None, false) => all,
+        };
+        Ok(Outcome::new().with("nodes", Value::list(found.iter().map(value))))
+    }
+}
+
+use super::cluster::SECRETS;
+use crate::arguments;
+use crate::docker::prune::filtered;
+use crate::docker::{at, value, veiled};
+use contract::module;
+use host::Host;
+use host::clients::docker::{Call, escaped};
+use protocol::outcome::{Failure, ModuleError, Outcome};
+use protocol::value::{Map, Value};
+use serde_json::{Value as Json, json};
+
+arguments! {
+    pub struct Args {
+        /// List nodes.
+        nodes: bool = false,
+        /// Filters for the node list.
+        nodes_filters: Option<Map>,
+        /// List services.
+        services: bool = false,
+        /// Filters for the service list.
+        services_filters: Option<Map>,
+        /// List tasks.
+        tasks: bool = false,
+        /// Filters for the task list.
+        tasks_filters: Option<Map>,
+        /// Return the key that unlocks locked managers.
+        unlock_key: bool = false,
+        /// Return all fields of each object instead of a summary.
+        verbose_output: bool = false,
+    } with docker connection
+}
+
+module! {
+    name: "docker_swarm_info", collection: "community.docker", aliases: [], effects: World,
+    foresight: Reads,
+    doc: "Returns information about a swarm. Run it on a manager.",
+    examples: [r#"{"nodes": true}"#],
+}
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    let engine = args.engine(host)?;
+    let facts = ["can_talk_to_docker", "docker_swarm_active", "docker_swarm_manager"];
+    let refused =
+        |halt: ModuleError| facts.into_iter().fold(halt, |halt, fact| halt.telling(fact, false));
+    let info = host.ask_engine(&engine, "/info").map_err(refused)?.unwrap_or_default();
+    let active = at(&info, "Swarm.LocalNodeState") == "active";
+    let manager = active && at(&info, "Swarm.ControlAvailable") == true;
+    let told = [
+        ("can_talk_to_docker", true),
+        ("docker_swarm_active", active),
+        ("docker_swarm_manager", manager),
+    ];
+    if !manager {
+        let failure =
+            Failure::new("Error running docker swarm module: must run on swarm manager node");
+        let failure =
+            told.iter().fold(failure, |failure, (name, truth)| failure.with(name, *truth));
+        return Err(host.premature(failure));
+    }
+    let swarm = host.ask_engine(&engine, "/swarm")?.unwrap_or_default();
+    let mut outcome = told
+        .iter()
+        .fold(Outcome::new(), |outcome, (name, truth)| outcome.with(name, *truth))
+        .with("swarm_facts", veiled(&swarm, &SECRETS));
+    for (what, wanted, filters) in [
+        ("nodes", args.nodes, &args.nodes_filters),
+        ("services", args.services, &args.services_filters),
+        ("tasks", args.tasks, &args.tasks_filters),
+    ] {
+        if wanted {
+            let path =
+                format!("/{what}?filters={}", escaped(&filtered(filters.as_ref()).to_string()));
+            let list = host.ask_engine(&engine, &path)?.unwrap_or_default();
+            let hosts = if args.verbose_output || what == "nodes" {
+                Json::Null
+            } else {
+                host.ask_engine(&engine, "/nodes")?.unwrap_or_default()
+            };
+            let shown = |item: &Json| {
+                if args.verbose_output {
+                    value(item)
+                } else {
+                    value(&summarize(what, item, &hosts))
+                }
+            };
+            outcome =
+                outcome.with(what, Value::list(list.as_array().into_iter().flatten().map(shown)));
+        }
+    }
+    if args.unlock_key {
+        let key = host.question_engine(&engine, &Call::new("GET", "/swarm/unlockkey"))?.json();
+        outcome = outcome.with("swarm_unlock_key", value(&key["UnlockKey"]).into_secret());
+    }
+    Ok(outcome)
+}
+
+/// Summarises a node, service or task in the columns that Docker's CLI lists. `what` is `nodes`,
+/// `services` or `tasks`.
+fn summarize(what: &str, item: &Json, nodes: &Json) -> Json {
+    let nodes = nodes.as_array().map_or(&[][..], Vec::as_slice);
+    match what {
+        "nodes" => json!({
+            "ID": item["ID"],
+            "Hostname": at(item, "Description.Hostname"),
+            "Status": at(item, "Status.State"),
+            "Availability": at(item, "Spec.Availability"),
+            "ManagerStatus": if at(item, "ManagerStatus.Leader") == true { "Leader".into() } else { at(item, "ManagerStatus.Reachability").clone() },
+            "EngineVersion": at(item, "Description.Engine.EngineVersion"),
+        }),
+        "services" => {
+            let mode = at(item, "Spec.Mode").as_object().and_then(|mode| mode.keys().next());
+            let replicas = at(item, "Spec.Mode.Replicated.Replicas");
+            json!({
+                "ID": item["ID"],
+                "Name": at(item, "Spec.Name"),
+                "Mode": mode,
+                "Replicas": if mode.is_some_and(|mode| mode == "Global") { nodes.len().into() } else { replicas.clone() },
+                "Image": at(item, "Spec.TaskTemplate.ContainerSpec.Image"),
+                "Ports": at(item, "Endpoint.Ports").as_array().map_or(&[][..], Vec::as_slice),
+            })
+        }
+        _ => json!({
+            "ID": item["ID"],
+            "ContainerID": at(item, "Status.ContainerStatus.ContainerID").as_str().unwrap_or_default(),
+            "Image": at(item, "Spec.ContainerSpec.Image"),
+            "Node": nodes.iter().find(|node| node["ID"] == item["NodeID"]).map(|node| at(node, "Description.Hostname")),
+            "DesiredState": item["DesiredState"],
+            "CurrentState": at(item, "Status.State"),
+            "Error": at(item, "Status.Err"),
+        }),
+    }
+}

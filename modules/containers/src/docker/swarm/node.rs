@@ -1,0 +1,111 @@
+//! The `docker_node` module: manages swarm nodes.
+
+use crate::arguments;
+use crate::docker::{at, texts, value};
+use contract::module;
+use host::Host;
+use host::clients::docker::{Call, escaped};
+use protocol::change::{Action, Change};
+use protocol::choices;
+use protocol::outcome::{Failure, ModuleError, Outcome};
+use protocol::value::{Map, Value};
+use serde_json::{Value as Json, json};
+
+choices! { pub enum Availability { Active = "active", Pause = "pause", Drain = "drain" } }
+choices! { pub enum Role { Manager = "manager", Worker = "worker" } }
+choices! { pub enum Labels { Merge = "merge", Replace = "replace" } }
+
+arguments! {
+    pub struct Args {
+        /// Hostname or ID of the node.
+        hostname: String,
+        /// Availability of the node for scheduling tasks.
+        availability: Option<Availability>,
+        /// Role of the node in the swarm.
+        role: Option<Role>,
+        /// Labels of the node.
+        labels: Option<Map>,
+        /// Whether `labels` is merged with the existing labels or replaces them.
+        labels_state: Labels = Labels::Merge,
+        /// Labels to remove.
+        labels_to_remove: Option<Vec<String>>,
+    } with docker connection
+}
+
+module! {
+    name: "docker_node", collection: "community.docker", aliases: [], effects: World,
+    doc: "Manages the availability, role and labels of a swarm node. Run it on a manager.",
+    examples: [r#"{"hostname": "node-1", "availability": "drain", "labels": {"disk": "ssd"}}"#],
+}
+
+/// Returns the nodes with this hostname or ID.
+pub(super) fn named(hostname: &str, nodes: &[Json]) -> Vec<Json> {
+    let is = |node: &&Json| node["ID"] == hostname || at(node, "Description.Hostname") == hostname;
+    nodes.iter().filter(is).cloned().collect()
+}
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    let engine = args.engine(host)?;
+    let key = args.hostname.as_str();
+    if matches!(host.remembered("swarm", "swarm"), Some(Value::Str(state)) if state.as_ref() == "active")
+    {
+        return Err(ModuleError::Unknown(format!("the node {key}: the swarm comes first")));
+    }
+    let nodes = host.ask_engine(&engine, "/nodes")?.unwrap_or_default();
+    let found = named(key, nodes.as_array().map_or(&[], Vec::as_slice));
+    let [node] = found.as_slice() else {
+        let message = if found.is_empty() {
+            format!("Node {key} not found")
+        } else {
+            format!("several nodes are called {key}: give the ID")
+        };
+        return Err(host.premature(Failure::new(message)));
+    };
+    let before = match host.remembered("swarm node", key) {
+        Some(known) => known.to_json(),
+        None => node["Spec"].clone(),
+    };
+    let mut after = before.clone();
+    let mut change = Change::new(Action::Update, "swarm node", key);
+    for (field, path, wanted) in [
+        ("availability", "Availability", args.availability.map(|a| a.word())),
+        ("role", "Role", args.role.map(|r| r.word())),
+    ] {
+        if let Some(wanted) = wanted.filter(|wanted| before[path] != *wanted) {
+            change = change.field(field, value(&before[path]), wanted);
+            after[path] = json!(wanted);
+        }
+    }
+    let old = before["Labels"].as_object().cloned().unwrap_or_default();
+    let mut labels = old.clone();
+    let given = args.labels.as_ref().map(texts).and_then(|l| l.as_object().cloned());
+    if args.labels_state == Labels::Replace {
+        labels.clear();
+    } else {
+        labels.retain(|name, _| !args.labels_to_remove.iter().flatten().any(|gone| gone == name));
+    }
+    labels.extend(given.unwrap_or_default());
+    if labels != old {
+        change =
+            change.field("labels", value(&Json::Object(old)), value(&Json::Object(labels.clone())));
+        after["Labels"] = Json::Object(labels);
+    }
+    let id = node["ID"].as_str().unwrap_or_default();
+    if !change.fields.is_empty() {
+        let call = Call::post(
+            format!("/nodes/{}/update?version={}", escaped(id), at(node, "Version.Index")),
+            &after,
+        );
+        host.make_so(change, Value::from_json(&after), |host| {
+            host.tell_engine(&engine, &call)?
+                .map(|a| a.require(&format!("Failed to update node {key}")))
+                .transpose()
+                .map(|_| ())
+        })?;
+    }
+    if host.remembered("swarm node", key).is_some() {
+        return Ok(Outcome::new().with_unknown("node"));
+    }
+    let node = host.ask_engine(&engine, &format!("/nodes/{}", escaped(id)))?.unwrap_or_default();
+    Ok(Outcome::new().with("node", value(&node)))
+}

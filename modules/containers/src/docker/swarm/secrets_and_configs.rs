@@ -1,0 +1,302 @@
+//! Shared implementation for swarm secrets and configs, whose content is immutable.
+
+use crate::docker::{at, texts, value};
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use host::Host;
+use host::clients::docker::{Call, Engine, escaped};
+use protocol::byte_text;
+use protocol::change::{Action, Change};
+use protocol::outcome::{Failure, ModuleError, Outcome};
+use protocol::value::{Map, Value};
+use serde_json::{Value as Json, json};
+use sha2::{Digest, Sha224};
+use std::path::PathBuf;
+
+/// The secret or config that a task requests.
+pub(super) struct Wanted<'a> {
+    /// `secret` or `config`.
+    pub(super) kind: &'static str,
+    pub(super) name: &'a str,
+    pub(super) present: bool,
+    pub(super) data: Option<&'a str>,
+    pub(super) data_is_b64: bool,
+    pub(super) data_src: Option<&'a PathBuf>,
+    pub(super) labels: Option<&'a Map>,
+    pub(super) force: bool,
+    pub(super) rolling: bool,
+    pub(super) keep: i64,
+    pub(super) template: Option<&'a str>,
+}
+
+/// An existing secret or config.
+#[derive(Default)]
+struct Existing {
+    id: String,
+    name: String,
+    version: i64,
+    labels: serde_json::Map<String, Json>,
+    data: Option<String>,
+}
+
+/// The label that holds the content's digest, since the swarm never returns a secret's content.
+const DIGEST_LABEL: &str = "ansible_key";
+const VERSION_LABEL: &str = "ansible_version";
+
+pub(super) fn converge(
+    wanted: &Wanted<'_>,
+    engine: &Engine,
+    host: &mut Host,
+) -> Result<Outcome, ModuleError> {
+    let Wanted { kind, name, .. } = wanted;
+    let memory = format!("swarm {kind}");
+    if let Some(known) = host.remembered(&memory, name) {
+        // An earlier task in the plan handled it, so only different content is a change.
+        let digest = content(wanted, host)?.map(|c| digest(&c));
+        let settled = if wanted.present {
+            known.to_string() == digest.clone().unwrap_or_default()
+        } else {
+            matches!(known, Value::Null)
+        };
+        if !settled {
+            let change = Change::new(
+                if wanted.present { Action::Update } else { Action::Delete },
+                &memory,
+                *name,
+            );
+            host.make_so(change.field("content", "(other)", "(new)"), digest.into(), |_| Ok(()))?;
+        }
+        return Ok(if wanted.present {
+            Outcome::new().with_unknown(&format!("{kind}_id"))
+        } else {
+            Outcome::new()
+        });
+    }
+    let mut there = list(wanted, engine, host)?;
+    let remove = |one: &Existing, host: &mut Host| {
+        let answer = host
+            .tell_engine(engine, &Call::new("DELETE", format!("/{kind}s/{}", escaped(&one.id))))?;
+        answer
+            .map(|a| a.require(&format!("Error removing {kind} {}", one.name)))
+            .transpose()
+            .map(|_| ())
+    };
+    if !wanted.present {
+        if !there.is_empty() {
+            let change =
+                Change::new(Action::Delete, &memory, *name).field("state", "present", Value::Null);
+            host.make_so(change, Value::Null, |host| {
+                there.iter().try_for_each(|one| remove(one, host))
+            })?;
+        }
+        return Ok(Outcome::new());
+    }
+    let Some(content) = content(wanted, host)? else {
+        return Err(ModuleError::failed(
+            "state is present but any of the following are missing: data, data_src",
+        ));
+    };
+    let digest = digest(&content);
+    let given = wanted.labels.map(texts).and_then(|l| l.as_object().cloned()).unwrap_or_default();
+    let newest = there.last();
+    let same = newest.is_some_and(|one| {
+        let labelled = one.labels.get(DIGEST_LABEL).and_then(Json::as_str);
+        labelled.is_none_or(|known| known == digest)
+            && given.iter().all(|(k, v)| one.labels.get(k) == Some(v))
+            && !wanted.force
+    });
+    let outcome = |id: &str, full: &str| {
+        Outcome::new().with(&format!("{kind}_id"), id).with(&format!("{kind}_name"), full)
+    };
+    if let Some(one) = newest.filter(|_| same) {
+        if !one.labels.contains_key(DIGEST_LABEL) && one.data != Some(STANDARD.encode(&content)) {
+            let name = &one.name;
+            host.warn(format!(
+                "the {kind} {name} was not made by this module: it stays, though its content may be another one; `force` replaces it"
+            ));
+        }
+        return Ok(outcome(&one.id, &one.name));
+    }
+    let version = there.iter().map(|one| one.version).max().unwrap_or(0) + 1;
+    let full = if wanted.rolling { format!("{name}_v{version}") } else { name.to_string() };
+    let mut labels = given;
+    labels.insert(DIGEST_LABEL.into(), json!(digest));
+    if wanted.rolling {
+        labels.insert(VERSION_LABEL.into(), json!(version.to_string()));
+    }
+    let mut body = json!({"Name": full, "Data": STANDARD.encode(&content), "Labels": labels});
+    if let Some(driver) = wanted.template {
+        body["Templating"] = json!({"Name": driver});
+    }
+    let before = newest.and_then(|one| one.labels.get(DIGEST_LABEL)).map_or(Value::Null, value);
+    let change =
+        Change::new(if newest.is_some() { Action::Update } else { Action::Create }, &memory, *name)
+            .field("sha224", before, digest.as_str());
+    let mut id = String::new();
+    host.make_so(change, Value::str(&digest), |host| {
+        let old = if wanted.rolling { Vec::new() } else { std::mem::take(&mut there) };
+        if !old.is_empty() {
+            // The old object must be deleted to free its name, and a secret cannot be restored. So
+            // first check under a temporary name that the new one can be created.
+            let trial = Existing {
+                id: create(kind, &with_name(&body, &trial_name(&full)), engine, host)?,
+                name: trial_name(&full),
+                ..Existing::default()
+            };
+            remove(&trial, host)?;
+        }
+        old.iter().try_for_each(|one| remove(one, host))?;
+        id = create(kind, &body, engine, host)
+            .map_err(|why| restore_old(why, kind, &old, engine, host))?;
+        // Versions that a service still uses cannot be deleted and are kept.
+        let spare =
+            there.len().saturating_sub(usize::try_from(wanted.keep.max(1) - 1).unwrap_or(0));
+        if wanted.rolling && wanted.keep >= 0 {
+            for one in there.iter().take(spare) {
+                host.tell_engine(
+                    engine,
+                    &Call::new("DELETE", format!("/{kind}s/{}", escaped(&one.id))),
+                )?;
+            }
+        }
+        Ok(())
+    })?;
+    Ok(if id.is_empty() {
+        Outcome::new().with_unknown(&format!("{kind}_id")).with(&format!("{kind}_name"), full)
+    } else {
+        outcome(&id, &full)
+    })
+}
+
+/// Creates a secret or config and returns its ID.
+fn create(
+    kind: &str,
+    body: &Json,
+    engine: &Engine,
+    host: &mut Host,
+) -> Result<String, ModuleError> {
+    let answer = host
+        .tell_engine(engine, &Call::post(format!("/{kind}s/create"), body))?
+        .unwrap_or_default();
+    let made = answer
+        .require(&format!("Error creating {kind} {}", body["Name"].as_str().unwrap_or_default()))?
+        .json();
+    Ok(made["ID"].as_str().unwrap_or_default().to_string())
+}
+
+/// Returns a copy of the request body with another `Name`.
+fn with_name(body: &Json, name: &str) -> Json {
+    let mut body = body.clone();
+    body["Name"] = json!(name);
+    body
+}
+
+/// Returns the temporary name for a trial creation of a secret or config, within the swarm's limit
+/// of 64 characters.
+fn trial_name(name: &str) -> String {
+    format!("{}.successor", name.chars().take(54).collect::<String>())
+}
+
+/// Recreates the deleted old configs after a failed replacement; secrets cannot be, as their
+/// content is unreadable. Returns `why` with a note on each.
+fn restore_old(
+    why: ModuleError,
+    kind: &str,
+    old: &[Existing],
+    engine: &Engine,
+    host: &mut Host,
+) -> ModuleError {
+    let ModuleError::Failed(mut failure) = why else { return why };
+    for one in old {
+        let body = one
+            .data
+            .as_ref()
+            .map(|data| json!({"Name": one.name, "Data": data, "Labels": one.labels}));
+        let back = body.is_some_and(|body| create(kind, &body, engine, host).is_ok());
+        failure.message += &format!(
+            "; the {kind} {} {}",
+            one.name,
+            if back { "is as it was before" } else { "is gone" }
+        );
+    }
+    ModuleError::Failed(failure)
+}
+
+/// Returns the SHA-224 of the content, in hex.
+fn digest(content: &[u8]) -> String {
+    Sha224::digest(content).iter().map(|b| format!("{b:02x}")).collect()
+}
+
+/// Returns the bytes given by `data`, Base64-decoded if asked, or read from `data_src`; `None` if
+/// neither is set.
+fn content(wanted: &Wanted<'_>, host: &mut Host) -> Result<Option<Vec<u8>>, ModuleError> {
+    match (wanted.data, wanted.data_src) {
+        (Some(_), Some(_)) => {
+            Err(ModuleError::failed("parameters are mutually exclusive: data|data_src"))
+        }
+        (Some(text), None) if wanted.data_is_b64 => {
+            let bytes = STANDARD.decode(text.split_whitespace().collect::<String>());
+            bytes.map(Some).map_err(|e| ModuleError::failed(format!("data is not Base64: {e}")))
+        }
+        (Some(text), None) => Ok(Some(byte_text::restored(text))),
+        (None, Some(path)) => {
+            let read = host.files().read(path)?;
+            read.map(Some).ok_or_else(|| {
+                Failure::new(format!(
+                    "Error while reading {}: there is no such file",
+                    path.display()
+                ))
+                .into()
+            })
+        }
+        (None, None) => Ok(None),
+    }
+}
+
+/// Returns the swarm's secrets or configs with this name, or its `NAME_vN` versions if rolling, the
+/// newest last.
+fn list(
+    wanted: &Wanted<'_>,
+    engine: &Engine,
+    host: &mut Host,
+) -> Result<Vec<Existing>, ModuleError> {
+    let filter = json!({"name": [wanted.name]}).to_string();
+    let answer = host.question_engine(
+        engine,
+        &Call::new("GET", format!("/{}s?filters={}", wanted.kind, escaped(&filter))),
+    )?;
+    if answer.status == 503 {
+        // The node is not a swarm manager. In a plan, an earlier task may make it one.
+        return Err(host.premature(Failure::new(format!(
+            "Error accessing {}s: {}",
+            wanted.kind,
+            answer.message()
+        ))));
+    }
+    let found = answer.require(&format!("Error accessing {}s", wanted.kind))?.json();
+    let mut all: Vec<Existing> = found
+        .as_array()
+        .into_iter()
+        .flatten()
+        .map(|one| Existing {
+            id: one["ID"].as_str().unwrap_or_default().to_string(),
+            name: at(one, "Spec.Name").as_str().unwrap_or_default().to_string(),
+            version: at(one, "Spec.Labels.ansible_version")
+                .as_str()
+                .and_then(|v| v.parse().ok())
+                .unwrap_or(0),
+            labels: at(one, "Spec.Labels").as_object().cloned().unwrap_or_default(),
+            data: at(one, "Spec.Data").as_str().map(str::to_string),
+        })
+        .filter(|one| match wanted.rolling {
+            true => one
+                .name
+                .strip_prefix(wanted.name)
+                .and_then(|rest| rest.strip_prefix("_v"))
+                .is_some_and(|v| v.parse::<i64>().is_ok()),
+            false => one.name == wanted.name,
+        })
+        .collect();
+    all.sort_by_key(|one| one.version);
+    Ok(all)
+}

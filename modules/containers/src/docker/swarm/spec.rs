@@ -1,0 +1,546 @@
+//! Builds a service's spec from a task's options.
+
+use super::service::{Args, Mode};
+use crate::docker::compare::{Shape, Strictness};
+use crate::docker::swarm::service_info::{ROLLBACK, place};
+use crate::docker::{at, bytes, environment, nanoseconds, part, text, texts};
+use host::Host;
+use host::clients::docker::{Call, Engine, escaped};
+use protocol::arguments::FromValue;
+use protocol::outcome::{Failure, ModuleError};
+use protocol::value::{Map, Value};
+use serde_json::{Value as Json, json};
+
+/// One service option that the task sets.
+pub(super) struct Part {
+    /// The option's name in `service_info::PARTS`.
+    pub(super) name: &'static str,
+    /// The path in the service's spec.
+    pub(super) path: &'static str,
+    /// The requested value.
+    pub(super) wanted: Json,
+    /// The data shape, which determines how the option is compared.
+    pub(super) shape: Shape,
+}
+
+impl Part {
+    /// Returns this option's current value in a service's spec. The image's digest is dropped
+    /// unless the wanted image has one.
+    pub(super) fn read(&self, spec: &Json) -> Json {
+        let there = at(spec, self.path);
+        match (self.name, there.as_str()) {
+            // Docker appends the resolved digest to the image name.
+            ("image", Some(name)) if !self.wanted.as_str().unwrap_or_default().contains('@') => {
+                json!(name.split('@').next())
+            }
+            _ => there.clone(),
+        }
+    }
+    /// Returns how this option is compared: strictly, except that `healthcheck` and
+    /// `rollback_config` may have further keys.
+    pub(super) fn strictness(&self) -> Strictness {
+        match self.name {
+            "healthcheck" | "rollback_config" => Strictness::AllowMorePresent,
+            _ => Strictness::Strict,
+        }
+    }
+}
+
+/// Sets the value at a dotted path, creating intermediate objects as needed.
+pub(super) fn put(json: &mut Json, path: &str, value: Json) {
+    let mut here = json;
+    for name in path.split('.') {
+        if !here.is_object() {
+            *here = json!({});
+        }
+        here = &mut here[name];
+    }
+    *here = value;
+}
+
+struct Parts(Vec<Part>);
+
+impl Parts {
+    /// Adds the option `name` with its wanted value, if the task gives one.
+    fn add(&mut self, name: &'static str, wanted: Option<Json>) {
+        if let Some(wanted) = wanted {
+            let (path, shape) = place(name);
+            self.0.push(Part { name, path, wanted, shape });
+        }
+    }
+}
+
+/// Converts every option that the task gives to its wanted value in the service's spec.
+pub(super) fn parts(
+    args: &Args,
+    engine: &Engine,
+    host: &mut Host,
+) -> Result<Vec<Part>, ModuleError> {
+    let mut parts = Parts(Vec::new());
+    let text_of = |given: &Option<String>| given.as_ref().map(|t| json!(t));
+    let list_of = |given: &Option<Vec<String>>| given.as_ref().map(|t| json!(t));
+    let image = args
+        .image
+        .as_ref()
+        .map(|name| image(name, args.resolve_image, engine, host))
+        .transpose()?;
+    parts.add("image", image.map(|i| json!(i)));
+    let command = match args.command.as_ref().map(Value::reveal) {
+        None | Some(Value::Null) => None,
+        Some(Value::List(words)) => Some(words.iter().map(text).collect::<Vec<_>>()),
+        Some(line) => Some(
+            host::processes::command::words(&text(line))
+                .map_err(|why| ModuleError::failed(format!("command: {why}")))?,
+        ),
+    };
+    parts.add("command", command.map(|c| json!(c)));
+    parts.add("args", list_of(&args.args));
+    parts.add("env", merged_env(args, host)?);
+    parts.add("working_dir", text_of(&args.working_dir));
+    parts.add("user", text_of(&args.user));
+    parts.add("groups", list_of(&args.groups));
+    parts.add("hostname", text_of(&args.hostname));
+    let hosts = args
+        .hosts
+        .as_ref()
+        .map(|map| map.iter().map(|(name, ip)| format!("{} {name}", text(ip))).collect::<Vec<_>>());
+    parts.add("hosts", hosts.map(|h| json!(h)));
+    parts.add("dns", list_of(&args.dns));
+    parts.add("dns_options", list_of(&args.dns_options));
+    parts.add("dns_search", list_of(&args.dns_search));
+    for (name, given) in [("tty", args.tty), ("read_only", args.read_only), ("init", args.init)] {
+        parts.add(name, given.map(|g| json!(g)));
+    }
+    let capabilities = |given: &Option<Vec<String>>| {
+        let full = |name: &String| match name.to_uppercase() {
+            all if all == "ALL" || all.starts_with("CAP_") => all,
+            name => format!("CAP_{name}"),
+        };
+        given.as_ref().map(|list| json!(list.iter().map(full).collect::<Vec<_>>()))
+    };
+    parts.add("cap_add", capabilities(&args.cap_add));
+    parts.add("cap_drop", capabilities(&args.cap_drop));
+    parts.add("sysctls", args.sysctls.as_ref().map(texts));
+    parts.add("stop_signal", text_of(&args.stop_signal));
+    let grace =
+        args.stop_grace_period.as_ref().map(|t| nanoseconds("stop_grace_period", t)).transpose()?;
+    parts.add("stop_grace_period", grace.map(|g| json!(g)));
+    parts.add("healthcheck", args.healthcheck.as_ref().map(healthcheck).transpose()?);
+    parts.add("labels", args.labels.as_ref().map(texts));
+    parts.add("container_labels", args.container_labels.as_ref().map(texts));
+    if args.replicas >= 0 && args.mode == Mode::Replicated {
+        parts.add("replicas", Some(json!(args.replicas)));
+    }
+    parts.add("endpoint_mode", args.endpoint_mode.map(|m| json!(m.word())));
+    parts.add("publish", convert_each(&args.publish, published)?);
+    let networks = args
+        .networks
+        .as_ref()
+        .map(|list| list.iter().map(|n| network(n, engine, host)).collect::<Result<Vec<_>, _>>())
+        .transpose()?;
+    parts.add("networks", networks.map(Json::Array));
+    parts.add("mounts", convert_each(&args.mounts, mount)?);
+    for (name, kind, given) in
+        [("configs", "config", &args.configs), ("secrets", "secret", &args.secrets)]
+    {
+        let all = given
+            .as_ref()
+            .map(|list| {
+                list.iter()
+                    .map(|map| secret_or_config_ref(kind, map, engine, host))
+                    .collect::<Result<Vec<_>, _>>()
+            })
+            .transpose()?;
+        parts.add(name, all.map(Json::Array));
+    }
+    for (option, cpus, memory, given) in [
+        ("limits", "limit_cpu", "limit_memory", &args.limits),
+        ("reservations", "reserve_cpu", "reserve_memory", &args.reservations),
+    ] {
+        let Some(given) = given else { continue };
+        let share = part(given, "cpus")
+            .map(f64::from_value)
+            .transpose()
+            .map_err(|why| ModuleError::failed(format!("{option}.cpus {why}")))?;
+        parts.add(cpus, share.map(|s| json!((s * 1e9).round() as i64)));
+        let size = part(given, "memory").map(|m| bytes(memory, &text(m))).transpose()?;
+        parts.add(memory, size.map(|s| json!(s)));
+    }
+    if let Some(given) = &args.logging {
+        parts.add("log_driver", part(given, "driver").map(|d| json!(text(d))));
+        parts.add("log_driver_options", part(given, "options").and_then(Value::as_map).map(texts));
+    }
+    if let Some(given) = &args.placement {
+        placement(given, &mut parts)?;
+    }
+    let restart = [
+        ("condition", "restart_policy"),
+        ("delay", "restart_policy_delay"),
+        ("max_attempts", "restart_policy_attempts"),
+        ("window", "restart_policy_window"),
+    ];
+    let update = [
+        ("parallelism", "update_parallelism"),
+        ("delay", "update_delay"),
+        ("failure_action", "update_failure_action"),
+        ("monitor", "update_monitor"),
+        ("max_failure_ratio", "update_max_failure_ratio"),
+        ("order", "update_order"),
+    ];
+    for (option, given, names) in [
+        ("restart_config", &args.restart_config, restart.as_slice()),
+        ("update_config", &args.update_config, &update),
+    ] {
+        let Some(given) = given else { continue };
+        for (key, name) in names {
+            parts.add(name, setting(option, key, given)?);
+        }
+    }
+    parts.add("rollback_config", args.rollback_config.as_ref().map(rollback).transpose()?);
+    Ok(parts.0)
+}
+
+/// Returns the image reference for the spec; with `resolve`, pinned to the digest that the registry
+/// has.
+fn image(
+    name: &str,
+    resolve: bool,
+    engine: &Engine,
+    host: &mut Host,
+) -> Result<String, ModuleError> {
+    let (repository, tag) = crate::docker::image_parts(name);
+    let full = crate::docker::image_name(repository, tag.unwrap_or("latest"));
+    if !resolve {
+        return Ok(if tag.is_some() { full } else { name.to_string() });
+    }
+    let path = format!(
+        "/distribution/{}/json",
+        full.split('/').map(escaped).collect::<Vec<_>>().join("/")
+    );
+    let answer = host.question_engine(engine, &Call::new("GET", path))?;
+    if answer.status >= 400 {
+        // In a plan, an earlier task may push the image.
+        return Err(host.premature(Failure::new(format!(
+            "Error looking for an image named {name}: {}",
+            answer.message()
+        ))));
+    }
+    let digest = answer.json()["Descriptor"]["digest"].as_str().map(str::to_string);
+    Ok(digest.map_or(full.clone(), |digest| format!("{full}@{digest}")))
+}
+
+/// Merges `env_files` and `env` into a sorted list of `NAME=value`, later ones winning; `None` if
+/// neither is given.
+fn merged_env(args: &Args, host: &mut Host) -> Result<Option<Json>, ModuleError> {
+    if args.env.is_none() && args.env_files.is_none() {
+        return Ok(None);
+    }
+    let mut all: Vec<(String, String)> = Vec::new();
+    let mut set = |name: &str, value: &str| {
+        all.retain(|(other, _)| other != name);
+        all.push((name.to_string(), value.to_string()));
+    };
+    for file in args.env_files.iter().flatten() {
+        let content = host.files().read(file)?.ok_or_else(|| {
+            Failure::new(format!("the env_file {} does not exist", file.display()))
+        })?;
+        let content = String::from_utf8_lossy(&content).into_owned();
+        content
+            .lines()
+            .map(str::trim)
+            .filter(|l| !l.starts_with('#'))
+            .filter_map(|l| l.split_once('='))
+            .for_each(|(k, v)| set(k, v));
+    }
+    match args.env.as_ref().map(Value::reveal) {
+        None | Some(Value::Null) => {}
+        Some(Value::Map(map)) => environment(map)?.iter().for_each(|(k, v)| set(k, v)),
+        Some(other) => {
+            let lines = Vec::<String>::from_value(other)
+                .map_err(|why| ModuleError::failed(format!("env {why}")))?;
+            for line in &lines {
+                let (name, value) = line.split_once('=').ok_or_else(|| {
+                    Failure::new(format!("Invalid environment variable found in list, needs to be in format KEY=VALUE: {line}"))
+                })?;
+                set(name, value);
+            }
+        }
+    }
+    all.sort();
+    Ok(Some(json!(all.iter().map(|(k, v)| format!("{k}={v}")).collect::<Vec<_>>())))
+}
+
+/// Converts the option `healthcheck` to the form of Docker's API.
+fn healthcheck(given: &Map) -> Result<Json, ModuleError> {
+    let mut out = json!({});
+    match part(given, "test").map(Value::reveal) {
+        None => return Ok(json!({"Test": ["NONE"]})),
+        Some(Value::List(words)) => out["Test"] = json!(words.iter().map(text).collect::<Vec<_>>()),
+        Some(line) => out["Test"] = json!(["CMD-SHELL", text(line)]),
+    }
+    for (name, key) in
+        [("interval", "Interval"), ("timeout", "Timeout"), ("start_period", "StartPeriod")]
+    {
+        if let Some(time) = part(given, name) {
+            out[key] = json!(nanoseconds(name, &text(time))?);
+        }
+    }
+    if let Some(retries) = part(given, "retries") {
+        out["Retries"] = json!(
+            i64::from_value(retries)
+                .map_err(|why| ModuleError::failed(format!("healthcheck.retries {why}")))?
+        );
+    }
+    Ok(out)
+}
+
+/// Converts each entry of a list option with `one` into a JSON array; `None` if the option is not
+/// given.
+fn convert_each(
+    given: &Option<Vec<Map>>,
+    one: impl Fn(&Map) -> Result<Json, ModuleError>,
+) -> Result<Option<Json>, ModuleError> {
+    given
+        .as_ref()
+        .map(|list| list.iter().map(one).collect::<Result<Vec<_>, _>>().map(Json::Array))
+        .transpose()
+}
+
+/// Converts one entry of `publish` to a port of the service's spec.
+fn published(map: &Map) -> Result<Json, ModuleError> {
+    let port = |name: &str| {
+        part(map, name)
+            .map(u16::from_value)
+            .transpose()
+            .map_err(|why| ModuleError::failed(format!("publish: {name} {why}")))
+    };
+    let target = port("target_port")?
+        .ok_or_else(|| Failure::new("missing required arguments: target_port found in publish"))?;
+    let mut out =
+        json!({"TargetPort": target, "Protocol": part(map, "protocol").map_or("tcp".into(), text)});
+    if let Some(port) = port("published_port")? {
+        out["PublishedPort"] = json!(port);
+    }
+    if let Some(mode) = part(map, "mode") {
+        out["PublishMode"] = json!(text(mode));
+    }
+    Ok(out)
+}
+
+/// Converts one entry of `networks` to a network attachment, looking up its ID, as services show no
+/// names.
+fn network(given: &Value, engine: &Engine, host: &mut Host) -> Result<Json, ModuleError> {
+    let (name, map) = match given.as_map() {
+        Some(map) => (
+            part(map, "name").map(text).ok_or_else(|| {
+                Failure::new("\"name\" is required when networks are passed as dictionaries.")
+            })?,
+            Some(map),
+        ),
+        None => (text(given), None),
+    };
+    let there = host.ask_engine(engine, &format!("/networks/{}", escaped(&name)))?;
+    let id = match there.as_ref().and_then(|n| n["Id"].as_str()) {
+        Some(id) => id.to_string(),
+        None if host.remembered("network", &name).is_some() => name,
+        None => {
+            return Err(
+                host.premature(Failure::new(format!("Could not find a network named: {name}.")))
+            );
+        }
+    };
+    let mut out = json!({"Target": id});
+    if let Some(aliases) = map.and_then(|m| part(m, "aliases")) {
+        out["Aliases"] = json!(
+            Vec::<String>::from_value(aliases)
+                .map_err(|why| ModuleError::failed(format!("networks: aliases {why}")))?
+        );
+    }
+    if let Some(options) = map.and_then(|m| part(m, "options")).and_then(Value::as_map) {
+        out["DriverOpts"] = texts(options);
+    }
+    Ok(out)
+}
+
+/// Converts one entry of `mounts` to a mount of the service's spec.
+fn mount(map: &Map) -> Result<Json, ModuleError> {
+    let target = part(map, "target")
+        .map(text)
+        .ok_or_else(|| Failure::new("missing required arguments: target found in mounts"))?;
+    let kind = part(map, "type").map_or("bind".to_string(), text);
+    let mut out = json!({"Type": kind, "Target": target});
+    let truth = |name: &str| {
+        part(map, name)
+            .map(bool::from_value)
+            .transpose()
+            .map_err(|why| ModuleError::failed(format!("mounts: {name} {why}")))
+    };
+    if let Some(source) = part(map, "source") {
+        out["Source"] = json!(text(source));
+    } else if kind != "tmpfs" {
+        return Err(Failure::new("mounts: `source` must be given if the type is not tmpfs").into());
+    }
+    if let Some(on) = truth("readonly")? {
+        out["ReadOnly"] = json!(on);
+    }
+    if let Some(propagation) = part(map, "propagation") {
+        put(&mut out, "BindOptions.Propagation", json!(text(propagation)));
+    }
+    if let Some(on) = truth("no_copy")? {
+        put(&mut out, "VolumeOptions.NoCopy", json!(on));
+    }
+    if let Some(labels) = part(map, "labels").and_then(Value::as_map) {
+        put(&mut out, "VolumeOptions.Labels", texts(labels));
+    }
+    if let Some(driver) = part(map, "driver_config").and_then(Value::as_map) {
+        if let Some(name) = part(driver, "name") {
+            put(&mut out, "VolumeOptions.DriverConfig.Name", json!(text(name)));
+        }
+        if let Some(options) = part(driver, "options").and_then(Value::as_map) {
+            put(&mut out, "VolumeOptions.DriverConfig.Options", texts(options));
+        }
+    }
+    if let Some(size) = part(map, "tmpfs_size") {
+        put(&mut out, "TmpfsOptions.SizeBytes", json!(bytes("mounts: tmpfs_size", &text(size))?));
+    }
+    if let Some(mode) = part(map, "tmpfs_mode") {
+        put(
+            &mut out,
+            "TmpfsOptions.Mode",
+            json!(
+                i64::from_value(mode)
+                    .map_err(|why| ModuleError::failed(format!("mounts: tmpfs_mode {why}")))?
+            ),
+        );
+    }
+    Ok(out)
+}
+
+/// Converts one entry of `secrets` or `configs` to a reference in the service's spec, looking up
+/// its ID unless given.
+fn secret_or_config_ref(
+    kind: &str,
+    map: &Map,
+    engine: &Engine,
+    host: &mut Host,
+) -> Result<Json, ModuleError> {
+    let (id_key, name_key) = (format!("{kind}_id"), format!("{kind}_name"));
+    let name = part(map, &name_key).map(text).ok_or_else(|| {
+        Failure::new(format!("missing required arguments: {name_key} found in {kind}s"))
+    })?;
+    let id = match part(map, &id_key) {
+        Some(id) => text(id),
+        None => {
+            let filter = json!({"name": [name]}).to_string();
+            let found = host
+                .ask_engine(engine, &format!("/{kind}s?filters={}", escaped(&filter)))?
+                .unwrap_or_default();
+            let one = found
+                .as_array()
+                .into_iter()
+                .flatten()
+                .find(|one| at(one, "Spec.Name") == name.as_str());
+            match one.and_then(|one| one["ID"].as_str()) {
+                Some(id) => id.to_string(),
+                None if host.remembered(&format!("swarm {kind}"), &name).is_some() => name.clone(),
+                None => {
+                    return Err(host.premature(Failure::new(format!(
+                        "Could not find a {kind} named \"{name}\""
+                    ))));
+                }
+            }
+        }
+    };
+    let word = |key: &str, default: &str| part(map, key).map_or(default.to_string(), text);
+    let mode = part(map, "mode")
+        .map(i64::from_value)
+        .transpose()
+        .map_err(|why| ModuleError::failed(format!("{kind}s: mode {why}")))?;
+    let file = json!({"Name": word("filename", &name), "UID": word("uid", "0"), "GID": word("gid", "0"), "Mode": mode.unwrap_or(0o444)});
+    let title = if kind == "secret" { "Secret" } else { "Config" };
+    Ok(json!({format!("{title}ID"): id, format!("{title}Name"): name, "File": file}))
+}
+
+/// Adds the suboptions of `placement` to `parts`.
+fn placement(given: &Map, parts: &mut Parts) -> Result<(), ModuleError> {
+    if let Some(list) = part(given, "constraints") {
+        let list = Vec::<String>::from_value(list)
+            .map_err(|why| ModuleError::failed(format!("placement.constraints {why}")))?;
+        parts.add("constraints", Some(json!(list)));
+    }
+    if let Some(list) = part(given, "preferences").and_then(Value::as_list) {
+        let pairs = list.iter().filter_map(Value::as_map).flatten();
+        let spread: Vec<Json> = pairs
+            .map(
+                |(kind, by)| json!({capitalize(&kind.to_string()): {"SpreadDescriptor": text(by)}}),
+            )
+            .collect();
+        parts.add("placement_preferences", Some(Json::Array(spread)));
+    }
+    if let Some(most) = part(given, "replicas_max_per_node") {
+        let most = i64::from_value(most)
+            .map_err(|why| ModuleError::failed(format!("placement.replicas_max_per_node {why}")))?;
+        parts.add("replicas_max_per_node", Some(json!(most)));
+    }
+    Ok(())
+}
+
+fn capitalize(word: &str) -> String {
+    let mut chars = word.chars();
+    chars.next().map_or(String::new(), |c| c.to_uppercase().chain(chars).collect())
+}
+
+/// Converts the option `rollback_config` to the form of Docker's API.
+fn rollback(given: &Map) -> Result<Json, ModuleError> {
+    let mut out = json!({});
+    for (name, key) in ROLLBACK {
+        if let Some(setting) = setting("rollback_config", name, given)? {
+            out[key] = setting;
+        }
+    }
+    Ok(out)
+}
+
+/// Converts one suboption of `restart_config`, `update_config` or `rollback_config`, if given;
+/// durations become nanoseconds.
+fn setting(option: &str, name: &str, given: &Map) -> Result<Option<Json>, ModuleError> {
+    let Some(given) = part(given, name) else { return Ok(None) };
+    let wrong = |why: String| ModuleError::failed(format!("{option}.{name} {why}"));
+    Ok(Some(match name {
+        "delay" | "window" | "monitor" => json!(nanoseconds(name, &text(given))?),
+        "parallelism" | "max_attempts" => json!(i64::from_value(given).map_err(wrong)?),
+        "max_failure_ratio" => json!(f64::from_value(given).map_err(wrong)?),
+        _ => json!(text(given)),
+    }))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn map(json: Json) -> Map {
+        Value::from_json(&json).as_map().unwrap().clone()
+    }
+
+    #[test]
+    fn parts_of_services() {
+        assert_eq!(
+            published(&map(json!({"target_port": "80", "published_port": 8080, "mode": "host"})))
+                .ok(),
+            Some(
+                json!({"TargetPort": 80, "Protocol": "tcp", "PublishedPort": 8080, "PublishMode": "host"})
+            )
+        );
+        assert!(published(&map(json!({"published_port": 8080}))).is_err());
+        assert_eq!(
+            rollback(&map(json!({"order": "start-first", "delay": "5s"}))).ok(),
+            Some(json!({"Order": "start-first", "Delay": 5_000_000_000i64}))
+        );
+        assert_eq!(
+            mount(&map(json!({"source": "/a", "target": "/b", "readonly": "yes"}))).ok(),
+            Some(json!({"Type": "bind", "Target": "/b", "Source": "/a", "ReadOnly": true}))
+        );
+        let image = Part { name: "image", path: "I", wanted: json!("web:1"), shape: Shape::Value };
+        assert_eq!(image.read(&json!({"I": "web:1@sha256:12"})), json!("web:1"));
+    }
+}

@@ -1,0 +1,391 @@
+//! The `docker_stack` module: deploys swarm stacks with the Docker CLI.
+
+use super::difference::Stack;
+use crate::arguments;
+use crate::docker::{at, veiled};
+use contract::module;
+use host::clients::docker::rehearsal::Wish;
+use host::clients::docker::{Call, Engine, escaped};
+use host::files::edit::temporary::write;
+use host::processes::environment::PrivateFolder;
+use host::{Command, Host, Output};
+use protocol::change::{Action, Change};
+use protocol::choices;
+use protocol::outcome::{Failure, ModuleError, Outcome};
+use protocol::value::Value;
+use serde_json::{Value as Json, json};
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+choices! { pub enum State { Present = "present", Absent = "absent" } }
+choices! { pub enum Resolve { Always = "always", Changed = "changed", Never = "never" } }
+
+arguments! {
+    pub struct Args {
+        /// Name of the stack.
+        name: String,
+        /// Whether the stack should exist.
+        state: State = State::Present,
+        /// Compose definitions: paths of files on the host, or inline dictionaries.
+        compose: Vec<Value> = Vec::new(),
+        /// Remove services that the Compose files no longer define.
+        prune: bool = false,
+        /// Finish the task without waiting for the services to converge.
+        detach: bool = true,
+        /// When to query the registry for image digests.
+        resolve_image: Option<Resolve>,
+        /// Send the registry credentials to the nodes.
+        with_registry_auth: bool = false,
+        /// Number of times to check that the stack has been removed.
+        absent_retries: u64 = 0,
+        /// Seconds between those checks.
+        absent_retries_interval: u64 = 1,
+        /// Path of the Docker CLI, if it is not on the search path.
+        docker_cli: Option<PathBuf>,
+        /// Docker CLI context that selects the daemon, instead of `docker_host`.
+        cli_context: Option<String>,
+    } with docker connection
+}
+
+module! {
+    name: "docker_stack", collection: "community.docker", aliases: [], effects: World,
+    doc: "Deploys swarm stacks with the Docker CLI. Changes are detected in a dry run, in which \
+          the CLI talks to a stand-in for the daemon. If there are none, nothing is deployed.",
+    examples: [r#"{"name": "app", "compose": ["/srv/app/stack.yaml"], "prune": true}"#, r#"{"name": "app", "state": "absent"}"#],
+}
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    let program = args
+        .docker_cli
+        .as_ref()
+        .map_or_else(|| "docker".to_string(), |path| path.display().to_string());
+    if args.docker_cli.is_none() && !host.has_program("docker") {
+        return Err(host.missing_program("docker", "install Docker's command line"));
+    }
+    let mut engine = match &args.cli_context {
+        Some(_) if args.docker_host.is_some() => {
+            return Err(ModuleError::failed(
+                "parameters are mutually exclusive: docker_host|cli_context",
+            ));
+        }
+        Some(context) => engine_for_context(context, &program, args.engine(host)?, host)?,
+        None => args.engine(host)?,
+    };
+    engine.timeout = engine.timeout.max(Duration::from_secs(30));
+    if args.state == State::Absent {
+        return remove(args, &program, &engine, host);
+    }
+    if args.compose.is_empty() {
+        return Err(ModuleError::failed(
+            "compose parameter must be a list containing at least one element",
+        ));
+    }
+    let private = PrivateFolder::new()?;
+    let files = files(args, private.path())?;
+    let before = inspect_stack(&args.name, &engine, host)?;
+    let wishes = rehearse(args, &program, &files, &engine, host)?;
+    let action = if before.services.is_empty() { Action::Create } else { Action::Update };
+    let change = before.differences(&wishes, Change::new(action, "stack", args.name.as_str()));
+    if change.fields.is_empty() {
+        return Ok(Outcome::new().with("stack_spec_diff", Value::map::<&str>([])).with("rc", 0));
+    }
+    let mut output = Output::default();
+    host.make_so(change, Value::Bool(true), |host| {
+        let done = host.perform(&deploy_command(
+            args,
+            &program,
+            &place(args, &engine),
+            args.detach,
+            &files,
+        ))?;
+        output = done.unwrap_or_default().require("docker stack up failed")?;
+        Ok(())
+    })?;
+    if host.remembered("stack", &args.name).is_some() {
+        return Ok(Outcome::new().with_unknown("stack_spec_diff"));
+    }
+    let (before, after) = (before.specs(), inspect_stack(&args.name, &engine, host)?.specs());
+    let differing = after
+        .iter()
+        .filter(|service| !before.contains(service))
+        .map(|(name, spec)| (name, veiled(spec, &["Env"])));
+    Ok(Outcome::new()
+        .with("stack_spec_diff", Value::map(differing))
+        .with("stdout", output.text())
+        .with("stderr", output.errors())
+        .with("rc", 0))
+}
+
+/// Returns the paths of the Compose files, in order. Inline definitions are written to `folder`,
+/// which only this user can read.
+fn files(args: &Args, folder: &Path) -> Result<Vec<PathBuf>, ModuleError> {
+    let file = |(index, given): (usize, &Value)| {
+        if given.as_map().is_none() {
+            return Ok(PathBuf::from(given.to_string()));
+        }
+        let file = folder.join(format!("{index}.yaml"));
+        // JSON is valid YAML.
+        write(&file, given.to_json().to_string().as_bytes())?;
+        Ok(file)
+    };
+    args.compose.iter().enumerate().map(file).collect()
+}
+
+/// Returns `usual` with the daemon address and TLS settings of a Docker CLI context.
+fn engine_for_context(
+    context: &str,
+    program: &str,
+    usual: Engine,
+    host: &mut Host,
+) -> Result<Engine, ModuleError> {
+    let output = host.query(&Command::new([program, "context", "inspect", context]))?;
+    if !output.success() {
+        return Err(host.premature(Failure::new(output.errors().trim())));
+    }
+    let described: Json = serde_json::from_str(&output.text()).unwrap_or_default();
+    let (context, docker) = (&described[0], &described[0]["Endpoints"]["docker"]);
+    let folder =
+        at(context, "Storage.TLSPath").as_str().map(|folder| Path::new(folder).join("docker"));
+    let names: Vec<&str> = at(context, "TLSMaterial.docker")
+        .as_array()
+        .into_iter()
+        .flatten()
+        .filter_map(Json::as_str)
+        .collect();
+    let file = |name: &str| {
+        folder.as_ref().filter(|_| names.contains(&name)).map(|folder| folder.join(name))
+    };
+    let unchecked = docker["SkipTLSVerify"] == true;
+    Ok(Engine {
+        address: docker["Host"].as_str().map_or(usual.address, str::to_string),
+        tls: unchecked || !names.is_empty(),
+        validate_certs: !unchecked && !names.is_empty(),
+        ca_path: file("ca.pem"),
+        client_certificate: file("cert.pem").map(|certificate| (certificate, file("key.pem"))),
+        ..usual
+    })
+}
+
+/// Returns the Docker CLI flags that select the daemon: `--context`, or `--host` with its TLS
+/// flags.
+fn place(args: &Args, engine: &Engine) -> Vec<String> {
+    if let Some(context) = &args.cli_context {
+        return vec!["--context".into(), context.clone()];
+    }
+    let (certificate, key) = engine.client_certificate.clone().unzip();
+    let files = [
+        ("--tlscacert", engine.ca_path.clone()),
+        ("--tlscert", certificate),
+        ("--tlskey", key.flatten()),
+    ];
+    let encrypted =
+        if engine.validate_certs { Some("--tlsverify") } else { engine.tls.then_some("--tls") };
+    let words = ["--host", &engine.address].into_iter().chain(encrypted).map(str::to_string);
+    words
+        .chain(files.into_iter().flat_map(|(word, file)| {
+            file.into_iter().flat_map(|file| [word.into(), file.display().to_string()])
+        }))
+        .collect()
+}
+
+/// Builds the `docker stack deploy` command; `place` holds the flags that select the daemon.
+fn deploy_command(
+    args: &Args,
+    program: &str,
+    place: &[String],
+    detach: bool,
+    files: &[PathBuf],
+) -> Command {
+    let mut argv = vec![program.to_string()];
+    argv.extend_from_slice(place);
+    argv.extend(["stack", "deploy"].map(String::from));
+    argv.extend((!detach).then(|| "--detach=false".to_string()));
+    argv.extend(args.prune.then(|| "--prune".to_string()));
+    argv.extend(args.with_registry_auth.then(|| "--with-registry-auth".to_string()));
+    argv.extend(
+        args.resolve_image
+            .iter()
+            .flat_map(|resolve| ["--resolve-image".to_string(), resolve.word().to_string()]),
+    );
+    argv.extend(
+        files.iter().flat_map(|file| ["--compose-file".to_string(), file.display().to_string()]),
+    );
+    argv.push(args.name.clone());
+    Command { timeout: Some(Duration::from_secs(600)), ..Command::new(argv) }
+}
+
+/// Dry-runs `docker stack deploy` against a stand-in for the daemon, and returns the API requests
+/// by which it would change things.
+fn rehearse(
+    args: &Args,
+    program: &str,
+    files: &[PathBuf],
+    engine: &Engine,
+    host: &mut Host,
+) -> Result<Vec<Wish>, ModuleError> {
+    let stage = host.files().stage(files)?;
+    let places: Vec<PathBuf> = files.iter().map(|file| stage.place(file)).collect();
+    let (output, wishes) = host.rehearse(engine, |address| {
+        deploy_command(args, program, &["--host".into(), address.into()], true, &places)
+    })?;
+    if !output.success() {
+        let failure = Failure::new(format!(
+            "docker stack up failed: {}",
+            stage.unmasked(output.errors().trim())
+        ));
+        return Err(host.premature(failure.with("rc", output.code).with("stderr", output.errors())));
+    }
+    let real = |wish: Wish| Wish {
+        body: serde_json::from_str(&stage.unmasked(&wish.body.to_string())).unwrap_or(Json::Null),
+        ..wish
+    };
+    Ok(wishes.into_iter().map(real).collect())
+}
+
+/// Returns the stack's services, secrets and configs, and all networks; nothing if this plan
+/// creates the swarm.
+fn inspect_stack(stack: &str, engine: &Engine, host: &mut Host) -> Result<Stack, ModuleError> {
+    if host.remembered("swarm", "swarm").is_some_and(|state| state.as_str() == Some("active")) {
+        return Ok(Stack::default());
+    }
+    let filter =
+        escaped(&json!({"label": [format!("com.docker.stack.namespace={stack}")]}).to_string());
+    let mut list = |path: String| {
+        let answer = host.question_engine(engine, &Call::new("GET", path))?;
+        if answer.status == 503 {
+            let hint = "stacks are deployed on a manager of a swarm: see `docker_swarm`";
+            return Err(host.premature(Failure::new(answer.message()).hint(hint)));
+        }
+        Ok(answer.require("cannot list the stack")?.json().as_array().cloned().unwrap_or_default())
+    };
+    Ok(Stack {
+        services: list(format!("/services?filters={filter}"))?,
+        networks: list("/networks".to_string())?,
+        secrets: list(format!("/secrets?filters={filter}"))?,
+        configs: list(format!("/configs?filters={filter}"))?,
+    })
+}
+
+fn remove(
+    args: &Args,
+    program: &str,
+    engine: &Engine,
+    host: &mut Host,
+) -> Result<Outcome, ModuleError> {
+    let there = match host.remembered("stack", &args.name) {
+        Some(known) => known.truthy(),
+        None => !inspect_stack(&args.name, engine, host)?.is_empty(&args.name),
+    };
+    if !there {
+        return Ok(Outcome::new());
+    }
+    let change = Change::new(Action::Delete, "stack", args.name.as_str()).field(
+        "state",
+        "present",
+        Value::Null,
+    );
+    let place = place(args, engine);
+    let command = Command::new(
+        [program]
+            .into_iter()
+            .chain(place.iter().map(String::as_str))
+            .chain(["stack", "rm", &args.name]),
+    );
+    host.make_so(change, Value::Bool(false), |host| {
+        let mut done = host.perform(&command)?.unwrap_or_default();
+        for _ in 0..args.absent_retries {
+            if inspect_stack(&args.name, engine, host)?.is_empty(&args.name) {
+                return Ok(());
+            }
+            host.pause(Duration::from_secs(args.absent_retries_interval))?;
+            // The command fails while an object is already being removed, or is still used by one
+            // that is.
+            done = host.perform(&command)?.unwrap_or_default();
+        }
+        done.require("'docker stack down' command failed")?;
+        match args.absent_retries {
+            0 => Ok(()),
+            tries => Err(Failure::new(format!(
+                "the stack {} is not gone after {tries} looks",
+                args.name
+            ))
+            .into()),
+        }
+    })?;
+    Ok(Outcome::new())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use contract::test_support::{Bench, Server};
+    use protocol::arguments::Arguments;
+
+    fn args(json: Json) -> Args {
+        Args::parse("docker_stack", Value::from_json(&json).as_map().unwrap()).unwrap()
+    }
+
+    #[test]
+    fn the_program_is_told_what_the_task_says() {
+        let bench = Bench::new();
+        let line = |json: Json| {
+            let args = args(json);
+            let place = place(&args, &args.engine(&bench.host).unwrap());
+            deploy_command(&args, "docker", &place, args.detach, &["/a".into(), "/b".into()])
+                .argv
+                .join(" ")
+        };
+        let far = "tcp://10.0.0.1:2376";
+        assert_eq!(
+            line(json!({"name": "app", "docker_host": far, "tls": true})),
+            "docker --host tcp://10.0.0.1:2376 --tls stack deploy --compose-file /a --compose-file /b app"
+        );
+        assert_eq!(
+            line(
+                json!({"name": "app", "docker_host": far, "tls": true, "validate_certs": true, "ca_path": "/ca", "client_cert": "/cert",
+                "client_key": "/key", "detach": false, "prune": true, "with_registry_auth": true, "resolve_image": "changed"})
+            ),
+            "docker --host tcp://10.0.0.1:2376 --tlsverify --tlscacert /ca --tlscert /cert --tlskey /key stack deploy --detach=false --prune \
+             --with-registry-auth --resolve-image changed --compose-file /a --compose-file /b app"
+        );
+        assert_eq!(
+            line(json!({"name": "app", "cli_context": "far"})),
+            "docker --context far stack deploy --compose-file /a --compose-file /b app"
+        );
+    }
+
+    #[test]
+    fn a_stack_is_awaited_to_be_gone() {
+        let filter = "?filters=%7B%22label%22%3A%5B%22com.docker.stack.namespace%3Dapp%22%5D%7D";
+        let (services, secrets, configs) = (
+            format!("/services{filter}"),
+            format!("/secrets{filter}"),
+            format!("/configs{filter}"),
+        );
+        let there = r#"[{"ID": "1", "Spec": {"Name": "app_web"}}]"#;
+        let server = Server::start(&[
+            (&services, "200 OK", there),
+            (&secrets, "200 OK", "[]"),
+            (&configs, "200 OK", "[]"),
+            ("/networks", "200 OK", "[]"),
+        ]);
+        let mut bench = Bench::new();
+        // A fake CLI that has a context for the mock server and removes nothing.
+        let context = json!([{"Endpoints": {"docker": {"Host": server.url}}}]);
+        bench.program("docker", format!("#!/bin/sh\ncase $1 in context) echo '{context}';; *) echo \"$@\" >>\"$0.said\";; esac"));
+        let began = std::time::Instant::now();
+        let said = bench.failure(
+            &MODULE,
+            json!({"name": "app", "state": "absent", "docker_cli": "/scratch/docker", "cli_context": "far", "absent_retries": 3,
+                "absent_retries_interval": 0}),
+        );
+        assert_eq!(said, "the stack app is not gone after 3 looks");
+        assert!(
+            began.elapsed() < Duration::from_secs(3),
+            "three pauses of a second are not asked for"
+        );
+        assert_eq!(bench.read("docker.said").unwrap(), "--context far stack rm app\n".repeat(4));
+        let both = json!({"name": "app", "state": "absent", "docker_cli": "/scratch/docker", "cli_context": "far", "docker_host": server.url});
+        assert!(bench.failure(&MODULE, both).contains("mutually exclusive"));
+    }
+}

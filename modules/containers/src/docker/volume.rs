@@ -1,0 +1,209 @@
+//! The `docker_volume` module: manages Docker volumes.
+
+use super::compare::{Shape, Strictness, satisfies};
+use super::{texts, value};
+use crate::arguments;
+use contract::module;
+use host::Host;
+use host::clients::docker::{Call, Engine, escaped};
+use protocol::change::{Action, Change};
+use protocol::choices;
+use protocol::outcome::{ModuleError, Outcome};
+use protocol::value::{Map, Value};
+use serde_json::{Value as Json, json};
+
+choices! { pub enum Recreate { Never = "never", Always = "always", OptionsChanged = "options-changed" } }
+choices! { pub enum State { Present = "present", Absent = "absent" } }
+
+arguments! {
+    pub struct Args {
+        /// Name of the volume.
+        volume_name ["name"]: String,
+        /// Whether the volume should exist.
+        state: State = State::Present,
+        /// Volume driver.
+        driver: String = "local".to_string(),
+        /// Options for the volume driver.
+        driver_options: Map = Map::default(),
+        /// Labels of the volume.
+        labels: Option<Map>,
+        /// When to recreate an existing volume. This is dangerous: the volume's data is lost.
+        recreate: Recreate = Recreate::Never,
+    } with docker connection
+}
+
+module! {
+    name: "docker_volume", collection: "community.docker", aliases: [], effects: World,
+    doc: "Manages Docker volumes. Recreating a volume destroys its data, so an existing volume is \
+          kept even if its options differ, unless `recreate` allows it.",
+    examples: [r#"{"name": "data", "labels": {"backup": "yes"}}"#, r#"{"name": "data", "state": "absent"}"#],
+}
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    let engine = args.engine(host)?;
+    let name = args.volume_name.as_str();
+    let path = format!("/volumes/{}", escaped(name));
+    let there = match host.remembered("volume", name) {
+        Some(known) => known.to_json(),
+        None => host.ask_engine(&engine, &path)?.unwrap_or_default(),
+    };
+    let remove = |host: &mut Host| {
+        let answer = host.tell_engine(&engine, &Call::new("DELETE", path.as_str()))?;
+        answer
+            .map(|a| a.require(&format!("cannot remove the volume {name}")))
+            .transpose()
+            .map(|_| ())
+    };
+    if args.state == State::Absent {
+        if !there.is_null() {
+            let change = Change::new(Action::Delete, "volume", name).field(
+                "driver",
+                value(&there["Driver"]),
+                Value::Null,
+            );
+            host.make_so(change, Value::Null, remove)?;
+        }
+        return Ok(Outcome::new().with("volume", Value::map::<&str>([])));
+    }
+    let mut body =
+        json!({"Name": name, "Driver": args.driver, "DriverOpts": texts(&args.driver_options)});
+    if let Some(labels) = &args.labels {
+        body["Labels"] = texts(labels);
+    }
+    let differing = if there.is_null() { Vec::new() } else { differing(&body, &there) };
+    let anew = !there.is_null()
+        && match args.recreate {
+            Recreate::Never => false,
+            Recreate::Always => true,
+            Recreate::OptionsChanged => !differing.is_empty(),
+        };
+    if there.is_null() || anew {
+        let mut change =
+            Change::new(if anew { Action::Update } else { Action::Create }, "volume", name);
+        if anew {
+            for (option, before, after) in &differing {
+                change = change.field(option, value(before), value(after));
+            }
+            change = change.field("recreated", false, true);
+        } else {
+            change = change.field("driver", Value::Null, args.driver.as_str());
+        }
+        host.make_so(
+            change,
+            Value::from_json(&json!({"Driver": args.driver, "Options": body["DriverOpts"], "Labels": body["Labels"]})),
+            |host| {
+                if !anew {
+                    return create_volume(&body, &engine, host);
+                }
+                // Names are unique, so the old volume must be deleted first. Before that, create a
+                // trial volume to check that the new one is valid. With drivers other than `local`,
+                // deleting the trial could delete data that both volumes point to, so omit the
+                // options and check only that the driver exists.
+                let trial = format!("{name}.successor-{}", std::process::id());
+                let mut tried = with_name(&body, &trial);
+                if args.driver != "local" {
+                    tried["DriverOpts"] = json!({});
+                }
+                let answer = host.tell_engine(&engine, &Call::post("/volumes/create", &tried))?.unwrap_or_default();
+                if answer.status < 400 {
+                    let gone = host.tell_engine(&engine, &Call::new("DELETE", format!("/volumes/{}", escaped(&trial))))?;
+                    gone.map(|a| a.require(&format!("cannot remove the volume {trial}"))).transpose()?;
+                } else if args.driver == "local" || answer.status == 404 {
+                    host.take_back();
+                    return answer.require(&format!("cannot make such a volume, and {name} stays as it is")).map(|_| ());
+                }
+                remove(host)?;
+                create_volume(&body, &engine, host).map_err(|why| {
+                    let old = json!({"Name": name, "Driver": there["Driver"], "DriverOpts": there["Options"], "Labels": there["Labels"]});
+                    // Restore the old definition: drivers that store data externally will find it
+                    // again.
+                    match (why, create_volume(&old, &engine, host)) {
+                        (ModuleError::Failed(mut failure), Ok(())) => {
+                            failure.message += &format!("; there is a volume {name} with its old settings, without what only it held");
+                            ModuleError::Failed(failure)
+                        }
+                        (why, _) => why,
+                    }
+                })
+            },
+        )?;
+    }
+    if host.remembered("volume", name).is_some() {
+        return Ok(Outcome::new().with_unknown("volume"));
+    }
+    let volume = host.ask_engine(&engine, &path)?.unwrap_or_default();
+    let mut outcome = Outcome::new().with("volume", value(&volume));
+    if !differing.is_empty() && !anew {
+        let names: Vec<&str> = differing.iter().map(|d| d.0).collect();
+        outcome = outcome.warn(format!(
+            "the volume {name} stays as it is, though it differs in {}: see `recreate`",
+            names.join(", ")
+        ));
+    }
+    Ok(outcome)
+}
+
+/// Creates a volume from this request body.
+fn create_volume(body: &Json, engine: &Engine, host: &mut Host) -> Result<(), ModuleError> {
+    let answer = host.tell_engine(engine, &Call::post("/volumes/create", body))?;
+    answer
+        .map(|a| {
+            a.require(&format!(
+                "cannot make the volume {}",
+                body["Name"].as_str().unwrap_or_default()
+            ))
+        })
+        .transpose()
+        .map(|_| ())
+}
+
+/// Returns a copy of the request body with another `Name`.
+fn with_name(body: &Json, name: &str) -> Json {
+    let mut body = body.clone();
+    body["Name"] = json!(name);
+    body
+}
+
+/// Returns the options in which the volume differs from the task, as tuples of name, current and
+/// wanted value.
+fn differing(body: &Json, there: &Json) -> Vec<(&'static str, Json, Json)> {
+    let looks = [
+        ("driver", "Driver", "Driver", Shape::Value),
+        ("driver_options", "DriverOpts", "Options", Shape::Dict),
+        ("labels", "Labels", "Labels", Shape::Dict),
+    ];
+    let all = looks.into_iter().filter(|(_, key, other, shape)| {
+        let strictness =
+            if *shape == Shape::Value { Strictness::Strict } else { Strictness::AllowMorePresent };
+        !body[*key].is_null() && !satisfies(*shape, strictness, &body[*key], &there[*other])
+    });
+    all.map(|(option, key, other, _)| (option, there[other].clone(), body[key].clone())).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn what_differs() {
+        let there = json!({"Driver": "local", "Options": {"type": "tmpfs"}, "Labels": null});
+        let names = |body: Json| differing(&body, &there).iter().map(|d| d.0).collect::<Vec<_>>();
+        assert_eq!(names(json!({"Driver": "local", "DriverOpts": {}})), [""; 0]);
+        assert_eq!(
+            names(json!({"Driver": "nfs", "DriverOpts": {"type": "nfs"}, "Labels": {"a": "1"}})),
+            ["driver", "driver_options", "labels"]
+        );
+    }
+
+    #[test]
+    fn a_volume_stays_where_there_can_be_no_other() {
+        let server = contract::test_support::Server::start(&[
+            ("/volumes/keep", "200 OK", r#"{"Name": "keep", "Driver": "local"}"#),
+            ("/volumes/create", "404 Not Found", r#"{"message": "plugin \"far\" not found"}"#),
+        ]);
+        let mut bench = contract::test_support::Bench::new();
+        let said = bench.failure(&MODULE, json!({"name": "keep", "driver": "far", "recreate": "always", "docker_host": server.url}));
+        assert!(said.contains("keep stays as it is") && said.contains("not found"), "{said}");
+        assert!(server.seen().iter().all(|request| !request.starts_with("DELETE ")));
+    }
+}

@@ -1,0 +1,162 @@
+//! Shared code for the modules that run the `helm` CLI.
+
+pub mod release;
+pub mod repository;
+
+use crate::kubernetes::config::alone;
+use crate::kubernetes::config::{Given, named};
+use host::{Command, Host, Output};
+use protocol::change::Change;
+use protocol::outcome::{Failure, ModuleError, Outcome};
+use protocol::value::Value;
+use std::path::PathBuf;
+
+/// Builds `helm` commands with the binary path and the cluster options.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Helm {
+    program: String,
+    options: Vec<String>,
+    environment: Vec<(String, String)>,
+}
+
+impl Helm {
+    pub(crate) fn new(host: &mut Host, program: Option<&PathBuf>) -> Result<Helm, ModuleError> {
+        if program.is_none() && !host.has_program("helm") {
+            return Err(
+                host.missing_program("helm", "install Helm, or say with `binary_path` where it is")
+            );
+        }
+        Ok(Helm {
+            program: program.map_or_else(|| "helm".to_string(), |path| path.display().to_string()),
+            ..Helm::default()
+        })
+    }
+
+    /// Adds a command-line option to every later `helm` call, if `value` is given.
+    #[must_use]
+    pub(crate) fn with(mut self, option: &str, value: Option<String>) -> Helm {
+        self.options.extend(value.into_iter().flat_map(|value| [option.to_string(), value]));
+        self
+    }
+
+    #[must_use]
+    pub(crate) fn with_variable(mut self, name: &str, value: Option<String>) -> Helm {
+        self.environment.extend(value.map(|value| (name.to_string(), value)));
+        self
+    }
+
+    /// Calls `work` with `helm` configured for this cluster. If the task sets more than a context,
+    /// Helm gets a generated kubeconfig. Otherwise it would send a token together with the
+    /// kubeconfig's client certificate, which takes precedence.
+    pub(crate) fn on<T>(
+        self,
+        cluster: &Given<'_>,
+        host: &mut Host,
+        work: impl FnOnce(&mut Host, &Helm) -> Result<T, ModuleError>,
+    ) -> Result<T, ModuleError> {
+        if cluster.is_more_than_a_context(host)? {
+            let alone = alone(&cluster.cluster(host)?).to_string();
+            return host.with_private_file("kubeconfig", alone.as_bytes(), |host, path| {
+                // Clear the variables that would override the kubeconfig.
+                let silent = [
+                    "KUBECONTEXT",
+                    "KUBETOKEN",
+                    "KUBEAPISERVER",
+                    "KUBECAFILE",
+                    "KUBEASUSER",
+                    "KUBEASGROUPS",
+                    "KUBETLS_SERVER_NAME",
+                ];
+                let helm = silent.iter().fold(self, |helm, name| {
+                    helm.with_variable(&format!("HELM_{name}"), Some(String::new()))
+                });
+                work(host, &helm.with("--kubeconfig", Some(path.display().to_string())))
+            });
+        }
+        let given = |own: Option<&str>, name: &str, host: &Host| {
+            let own = own.map(str::to_string).filter(|text| !text.is_empty());
+            own.or_else(|| host.variable(&format!("K8S_AUTH_{name}")))
+                .filter(|text| !text.is_empty())
+        };
+        let authorities = cluster.ca_cert.map(|path| path.display().to_string());
+        let helm = self
+            .with("--kube-context", given(cluster.context, "CONTEXT", host))
+            .with("--kube-apiserver", given(cluster.host, "HOST", host))
+            .with("--kube-ca-file", given(authorities.as_deref(), "SSL_CA_CERT", host))
+            .with_variable(
+                "HELM_KUBEINSECURE_SKIP_TLS_VERIFY",
+                (cluster.validate_certs == Some(false)).then(|| "true".to_string()),
+            );
+        if let Some(content @ Value::Map(_)) = cluster.kubeconfig.map(Value::reveal) {
+            let text = content.revealed().to_json().to_string();
+            return host.with_private_file("kubeconfig", text.as_bytes(), |host, path| {
+                work(host, &helm.with("--kubeconfig", Some(path.display().to_string())))
+            });
+        }
+        let path = cluster
+            .kubeconfig
+            .map(|path| path.reveal().to_string())
+            .filter(|path| !path.is_empty());
+        let ambient = || {
+            host.paths_of_variable("K8S_AUTH_KUBECONFIG")
+                .or_else(|| host.paths_of_variable("KUBECONFIG"))
+        };
+        let paths = match path {
+            Some(path) => named(&path, host)?,
+            None => ambient().unwrap_or_default(),
+        };
+        let paths: Vec<String> = paths.iter().map(|path| path.display().to_string()).collect();
+        let helm = match paths.as_slice() {
+            [] => helm,
+            [path] => helm.with("--kubeconfig", Some(path.clone())),
+            // `--kubeconfig` accepts only one file, but `KUBECONFIG` accepts several.
+            paths => helm.with_variable("KUBECONFIG", Some(paths.join(":"))),
+        };
+        work(host, &helm)
+    }
+
+    pub(crate) fn command<S: Into<String>>(&self, words: impl IntoIterator<Item = S>) -> Command {
+        let argv = std::iter::once(self.program.clone())
+            .chain(words.into_iter().map(Into::into))
+            .chain(self.options.iter().cloned());
+        Command { environment: self.environment.clone(), ..Command::new(argv) }
+    }
+
+    /// Runs a read-only `helm` command, in plans too, and parses its stdout as JSON.
+    pub(crate) fn ask(&self, host: &mut Host, words: &[&str]) -> Result<Value, ModuleError> {
+        let output = host
+            .query(&self.command(words.iter().copied()))?
+            .require(&format!("`helm {}` failed", words[0]))?;
+        let json: serde_json::Value = serde_json::from_slice(&output.stdout).map_err(|e| {
+            Failure::new(format!("`helm {}` did not answer with JSON: {e}", words[0]))
+                .with("stdout", output.text())
+        })?;
+        Ok(Value::from_json(&json))
+    }
+}
+
+/// Records a change and applies it by running `command`. Returns its output, or `None` in a plan,
+/// which records the state `after` instead.
+pub(crate) fn make(
+    host: &mut Host,
+    change: Change,
+    after: Value,
+    command: &Command,
+    doing: &str,
+) -> Result<Option<Output>, ModuleError> {
+    let mut output = None;
+    host.make_so(change, after, |host| {
+        output = host.perform(command)?.map(|output| output.require(doing)).transpose()?;
+        Ok(())
+    })?;
+    Ok(output)
+}
+
+/// Adds the return values `command`, `stdout` and `stderr`; the last two are empty if nothing ran.
+pub(crate) fn told(outcome: Outcome, command: &Command, output: Option<Output>) -> Outcome {
+    let output = output.unwrap_or_default();
+    outcome
+        .with("command", command.line())
+        .with("stdout", output.text())
+        .with("stderr", output.errors())
+}

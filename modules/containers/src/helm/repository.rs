@@ -1,0 +1,178 @@
+//! The `helm_repository` module: manages Helm chart repositories.
+
+use super::{Helm, make, told};
+use crate::arguments;
+use contract::module;
+use host::{Command, Host};
+use protocol::change::{Action, Change};
+use protocol::choices;
+use protocol::outcome::{Failure, ModuleError, Outcome};
+use protocol::value::Value;
+use std::path::PathBuf;
+
+const KIND: &str = "helm repository";
+
+choices! { pub enum State { Present = "present", Absent = "absent" } }
+
+arguments! {
+    pub struct Args {
+        /// Name of the repository.
+        repo_name ["name"]: String,
+        /// URL of the repository.
+        repo_url ["url"]: Option<String>,
+        /// Whether the repository should be configured.
+        repo_state ["state"]: State = State::Present,
+        /// User name for the repository.
+        repo_username ["username"]: Option<String>,
+        /// Password for the repository.
+        repo_password ["password"]: Option<String>,
+        /// Replace an existing repository that has the same name but another URL.
+        force_update ["force"]: bool = false,
+        /// Send the credentials to every server that the repository refers to. This exposes them to
+        /// those servers.
+        pass_credentials: bool = false,
+        /// Do not verify the repository's TLS certificate (insecure).
+        insecure_skip_tls_verify ["skip_tls_certs_check"]: bool = false,
+        /// Path of the `helm` binary.
+        binary_path: Option<PathBuf>,
+        /// Ignored. This module does not contact a cluster.
+        kubeconfig ["kubeconfig_path"]: Option<Value>,
+        /// Ignored. This module does not contact a cluster.
+        context ["kube_context"]: Option<String>,
+        /// Ignored. This module does not contact a cluster.
+        host: Option<String>,
+        /// Ignored. This module does not contact a cluster.
+        api_key: Option<String>,
+        /// Ignored. This module does not contact a cluster.
+        ca_cert ["ssl_ca_cert"]: Option<PathBuf>,
+        /// Ignored. This module does not contact a cluster.
+        validate_certs ["verify_ssl"]: bool = true,
+    }
+}
+
+module! {
+    name: "helm_repository", collection: "kubernetes.core", aliases: [], effects: World,
+    doc: "Manages the Helm chart repositories of the user who runs the task.",
+    examples: [
+        r#"{"name": "ingress-nginx", "repo_url": "https://kubernetes.github.io/ingress-nginx"}"#,
+        r#"{"name": "stable", "state": "absent"}"#,
+    ],
+}
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    let helm = Helm::new(host, args.binary_path.as_ref())?;
+    let name = args.repo_name.as_str();
+    let before = match host.remembered(KIND, name) {
+        Some(planned) => planned,
+        None => repository_url(host, &helm, name)?,
+    };
+    let (change, command, after) = match (args.repo_state, &args.repo_url) {
+        (State::Absent, _) if matches!(before, Value::Null) => return Ok(Outcome::new()),
+        (State::Absent, _) => {
+            let change = Change::new(Action::Delete, KIND, name).field("url", before, Value::Null);
+            (change, helm.command(["repo", "remove", name]), Value::Null)
+        }
+        (State::Present, None) => {
+            return Err(ModuleError::failed(
+                "repo_state is present but all of the following are missing: repo_url",
+            ));
+        }
+        (State::Present, Some(url)) if before == Value::str(url) => return Ok(Outcome::new()),
+        (State::Present, Some(url)) => {
+            if !matches!(before, Value::Null) && !args.force_update {
+                let message = format!(
+                    "Repository already have a repository named {name}: {before}, not {url}"
+                );
+                return Err(Failure::new(message).hint("`force_update: true` replaces it").into());
+            }
+            let action =
+                if matches!(before, Value::Null) { Action::Create } else { Action::Update };
+            (
+                Change::new(action, KIND, name).field("url", before, url.as_str()),
+                add(args, &helm, url),
+                Value::str(url),
+            )
+        }
+    };
+    let output = make(host, change, after, &command, "`helm repo` failed")?;
+    Ok(told(Outcome::new(), &command, output))
+}
+
+/// Returns the URL of the Helm repository with this name, or null. A failed listing counts as
+/// empty, as Helm fails when it has no repository.
+fn repository_url(host: &mut Host, helm: &Helm, name: &str) -> Result<Value, ModuleError> {
+    let output = host.query(&helm.command(["repo", "list", "--output", "json"]))?;
+    let json: serde_json::Value = serde_json::from_slice(&output.stdout).unwrap_or_default();
+    let url = json
+        .as_array()
+        .into_iter()
+        .flatten()
+        .find(|entry| entry["name"] == name)
+        .and_then(|entry| entry["url"].as_str());
+    Ok(url.map_or(Value::Null, Value::str))
+}
+
+/// Builds the `helm repo add` command, with the password on stdin.
+fn add(args: &Args, helm: &Helm, url: &str) -> Command {
+    let mut words = vec!["repo", "add", args.repo_name.as_str(), url];
+    words.extend(args.repo_username.iter().flat_map(|user| ["--username", user.as_str()]));
+    words.extend(args.repo_password.as_ref().map(|_| "--password-stdin"));
+    words.extend(args.force_update.then_some("--force-update"));
+    words.extend(args.pass_credentials.then_some("--pass-credentials"));
+    words.extend(args.insecure_skip_tls_verify.then_some("--insecure-skip-tls-verify"));
+    Command {
+        stdin: args.repo_password.as_ref().map(|password| password.clone().into_bytes()),
+        ..helm.command(words)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use contract::test_support::Bench;
+    use serde_json::json;
+
+    /// A fake `helm` that stores a single repository in a file.
+    const HELM: &str = r#"#!/bin/sh
+file=$(dirname "$0")/url
+case "$2" in
+  list) if [ -e "$file" ]; then echo "[{\"name\":\"a\",\"url\":\"$(cat "$file")\"}]"; else echo 'Error: no repositories to show' >&2; exit 1; fi ;;
+  add) printf %s "$4" >"$file" ;;
+  remove) rm "$file" ;;
+esac
+"#;
+
+    #[test]
+    fn another_url_needs_force() {
+        let mut bench = Bench::new();
+        bench.program("helm", HELM);
+        let args = |url: &str, force: bool| json!({"name": "a", "url": url, "force": force, "binary_path": "/scratch/helm"});
+        bench.law(&MODULE, args("https://a", false));
+        assert!(
+            bench
+                .failure(&MODULE, args("https://b", false))
+                .contains("already have a repository named a")
+        );
+        bench.law(&MODULE, args("https://b", true));
+        bench.law(&MODULE, json!({"name": "a", "state": "absent", "binary_path": "/scratch/helm"}));
+        assert_eq!(bench.read("url"), None);
+    }
+
+    #[test]
+    fn a_repository_that_asks_for_a_login() {
+        let mut bench = Bench::new();
+        bench.program(
+            "helm",
+            "#!/bin/sh\n[ \"$2\" = add ] && { echo \"$*\"; cat; } >\"$0.said\"\necho '[]'\n",
+        );
+        let args = json!({
+            "name": "a", "url": "https://a", "username": "me", "password": "hidden", "pass_credentials": true, "insecure_skip_tls_verify": true,
+            "binary_path": "/scratch/helm",
+            // These are ignored, since no cluster is contacted.
+            "kubeconfig": "/none", "context": "far", "host": "https://api", "api_key": "token", "ca_cert": "/ca", "validate_certs": false,
+        });
+        bench.apply(&MODULE, args);
+        let said = "repo add a https://a --username me --password-stdin --pass-credentials --insecure-skip-tls-verify\nhidden";
+        assert_eq!(bench.read("helm.said").as_deref(), Some(said));
+    }
+}

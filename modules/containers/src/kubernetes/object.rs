@@ -1,0 +1,584 @@
+//! The `k8s` module: manages Kubernetes objects with server-side apply.
+
+mod removal;
+
+use super::api::{Api, Kind, Object, Write};
+use super::compare::{Condition, change, merged, ready, returned};
+use super::definition::{declared, digest, encode, text};
+use super::owner::{is_task, manager};
+use crate::arguments;
+use crate::kubernetes::planned;
+use crate::kubernetes::planned::{Space, rebased, space};
+use contract::module;
+use host::Host;
+use host::clients::docker::escaped;
+use host::processes::wait::Patience;
+use protocol::change::{Action, Change};
+use protocol::choices;
+use protocol::outcome::{Failure, ModuleError, Outcome};
+use protocol::value::{Map, Value};
+use removal::{
+    is_leaving, leaves_with_its_namespace, prune, remove, remove_all, still_there, wait_gone,
+};
+use serde_json::{Value as Json, json};
+use std::path::PathBuf;
+use std::time::{Duration, Instant};
+
+const APPLY: &str = "application/apply-patch+yaml";
+
+choices! { pub enum State { Present = "present", Absent = "absent", Patched = "patched" } }
+choices! { pub enum Merge { Json = "json", Merge = "merge", Strategic = "strategic-merge" } }
+
+arguments! {
+    pub struct Args {
+        /// Whether the objects should exist. `patched` modifies only objects that already exist.
+        state: State = State::Present,
+        /// Object definitions: a dictionary, a list of dictionaries, or YAML with one or more
+        /// documents.
+        resource_definition ["definition", "inline"]: Option<Value>,
+        /// YAML or JSON file with the definitions. It is looked up in the `files` directory of the
+        /// role or next to the playbook, and then on the host.
+        src: Option<PathBuf>,
+        /// One or more templates on the controller that render to YAML definitions. Each is a path,
+        /// or a dictionary with `path` and options of the `template` module.
+        template: Option<Value>,
+        /// Kind of the object, if no definition specifies it.
+        kind: Option<String>,
+        /// API group and version of the kind.
+        api_version ["api", "version"]: String = "v1".to_string(),
+        /// Name of the object.
+        name: Option<String>,
+        /// Prefix from which the server generates a name for an unnamed object. Every run creates a
+        /// new object.
+        generate_name: Option<String>,
+        /// Append a hash of the content to the names of ConfigMaps and Secrets, so that new content
+        /// creates a new object.
+        append_hash: bool = false,
+        /// Namespace for objects that do not specify one.
+        namespace: Option<String>,
+        /// Replace objects entirely. Fields that the definition omits are removed, even if others
+        /// set them.
+        force: bool = false,
+        /// Patch types for `state: patched`. The first one that the server supports for the kind is
+        /// used. Defaults to `strategic-merge`, then `merge`.
+        merge_type: Vec<Merge> = Vec::new(),
+        /// Ignored. Server-side apply is always used.
+        apply: bool = false,
+        /// Server-side apply settings: `field_manager` and `force_conflicts`. If omitted, conflicts
+        /// are forced.
+        server_side_apply: Option<Map> {
+            /// Name of the field manager that owns the applied fields.
+            field_manager: Option<String>,
+            /// Take ownership of conflicting fields from other managers.
+            force_conflicts: Option<bool>,
+        },
+        /// Delete previously applied objects that match `label_selectors` and that the task no
+        /// longer declares.
+        prune: bool = false,
+        /// Kinds to prune in addition to those declared, such as `apps/v1/Deployment`.
+        prune_kinds: Vec<String> = Vec::new(),
+        /// With `state: absent`, delete every object of `kind` in `namespace`, or only those that
+        /// match `label_selectors`.
+        delete_all ["all"]: bool = false,
+        /// Label selectors for `prune` and `delete_all`.
+        label_selectors: Vec<String> = Vec::new(),
+        /// Wait until the objects are ready, or deleted.
+        wait: bool = false,
+        /// Maximum time to wait, in seconds.
+        wait_timeout: u64 = 120,
+        /// Seconds between checks.
+        wait_sleep: u64 = 5,
+        /// Status condition to wait for, with `type`, `status` and `reason`.
+        wait_condition: Option<Map> {
+            /// Type of the condition, such as `Ready`.
+            kind as "type": Option<String>,
+            /// Required status of the condition. Defaults to `True`.
+            status: Option<String>,
+            /// Required reason of the condition.
+            reason: Option<String>,
+        },
+        /// Deletion settings: `propagationPolicy`, `gracePeriodSeconds` and `preconditions`.
+        delete_options: Option<Map> {
+            /// How to handle dependent objects: `Foreground`, `Background` or `Orphan`.
+            propagation as "propagationPolicy": Option<String>,
+            /// Seconds that the objects have to terminate gracefully.
+            grace as "gracePeriodSeconds": Option<i64>,
+            /// Conditions that an object must meet to be deleted.
+            preconditions: Option<Map> {
+                /// Required resource version.
+                version as "resourceVersion": Option<String>,
+                /// Required UID.
+                uid: Option<String>,
+            },
+        },
+        /// Process the remaining objects after one fails, and fail the task at the end.
+        continue_on_error: bool = false,
+        /// Fields to omit from the result.
+        hidden_fields: Vec<String> = vec!["metadata.managedFields".to_string()],
+        /// Ignored. The server always validates the objects, in plans too.
+        validate: Option<Map> {
+            /// Ignored.
+            fail_on_error: Option<bool>,
+            /// Ignored.
+            strict: Option<bool>,
+            /// Ignored.
+            version: Option<String>,
+        },
+    } with kubernetes connection
+}
+
+module! {
+    name: "k8s", collection: "kubernetes.core", aliases: ["kubernetes"], effects: World,
+    doc: "Manages Kubernetes objects with server-side apply. A plan shows the result of a \
+          server-side dry run. Fields that the task no longer declares are removed, and fields \
+          owned by others are kept. Kubeconfigs with tokens and client certificates are \
+          supported; `exec` credential plugins are not run.",
+    examples: [
+        r#"{"definition": {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "web", "namespace": "shop"}, "data": {"a": "1"}}}"#,
+        r#"{"src": "/srv/shop.yaml", "namespace": "shop", "wait": true, "prune": true, "label_selectors": ["app=shop"]}"#,
+        r#"{"kind": "Namespace", "name": "shop", "state": "absent"}"#,
+    ],
+}
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    if args.delete_all
+        && args.state == State::Absent
+        && args.name.is_none()
+        && args.src.is_none()
+        && args.resource_definition.is_none()
+    {
+        return remove_all(args, host);
+    }
+    if args.prune == args.label_selectors.is_empty() {
+        let why = if args.prune {
+            "k8s: `prune` needs `label_selectors`, which say what belongs together"
+        } else {
+            "k8s: `label_selectors` are for `prune`"
+        };
+        return Err(Failure::new(why)
+            .hint("e.g. `prune: true` with `label_selectors: [app=shop]`")
+            .into());
+    }
+    let declared = declared(args, host)?;
+    let mut api = Api::new(args.cluster(host)?);
+    let (mut results, mut failures, mut kept, mut open) =
+        (Vec::new(), Vec::new(), Vec::new(), None);
+    for definition in &declared {
+        let began = Instant::now();
+        let done = match generate_name_prefix(args, definition) {
+            Some(prefix) => create_with_generated_name(args, definition, &prefix, &mut api, host),
+            None => object(args, definition, &mut api, host).and_then(|object| {
+                // If the kind does not exist, neither does the object.
+                let Some(object) = object else {
+                    declare_absent(args, definition, &api, host);
+                    return Ok(Value::map::<&str>([]));
+                };
+                let result = converge_object(args, &object, definition, &api, host)?;
+                if object.kind.defines_kinds() {
+                    api.forget_kinds();
+                }
+                kept.push(object);
+                Ok(result)
+            }),
+        };
+        match done {
+            // In a plan, the result for an object with a generated name is unknown.
+            Ok(result) if result.first_unknown().is_some() => results.push(result),
+            Ok(result) => {
+                let mut result = result.as_map().cloned().unwrap_or_default();
+                if args.wait {
+                    result.insert(
+                        Value::str("duration"),
+                        Value::Int(began.elapsed().as_secs() as i64),
+                    );
+                }
+                results.push(Value::from(result));
+            }
+            Err(ModuleError::Failed(failure)) if args.continue_on_error => {
+                failures.push(failure.message)
+            }
+            // Continue planning the remaining objects.
+            Err(ModuleError::Unknown(why)) => drop(open.get_or_insert(why)),
+            Err(halt) => return Err(halt),
+        }
+    }
+    if !failures.is_empty() {
+        return Err(ModuleError::failed(failures.join("\n")));
+    }
+    if let Some(why) = open {
+        return Err(ModuleError::Unknown(why));
+    }
+    if args.prune {
+        prune(args, &kept, &mut api, host)?;
+    }
+    let result = if results.len() == 1 {
+        results.remove(0)
+    } else {
+        Value::map([("results", Value::list(results))])
+    };
+    Ok(Outcome::new().with("result", result))
+}
+
+/// Resolves a definition to its kind, namespace and name. Returns `None` with `state: absent` if
+/// the kind does not exist.
+fn object(
+    args: &Args,
+    definition: &Json,
+    api: &mut Api,
+    host: &mut Host,
+) -> Result<Option<Object>, ModuleError> {
+    let Some(mut name) = text(&definition["metadata"]["name"]).or_else(|| args.name.clone()) else {
+        return Err(incomplete_definition_error(definition));
+    };
+    let Some((kind, namespace)) = place(args, definition, api, host)? else { return Ok(None) };
+    if args.append_hash && matches!(kind.kind.as_str(), "ConfigMap" | "Secret") {
+        name = format!("{name}-{}", digest(&kind.kind, &name, definition));
+    }
+    Ok(Some(Object { kind, namespace, name }))
+}
+
+/// Declares an object absent whose kind no longer exists.
+fn declare_absent(args: &Args, definition: &Json, api: &Api, host: &mut Host) {
+    let metadata = &definition["metadata"];
+    if let (Some(kind), Some(name)) = (
+        text(&definition["kind"]).or_else(|| args.kind.clone()),
+        text(&metadata["name"]).or_else(|| args.name.clone()),
+    ) {
+        let namespace = text(&metadata["namespace"])
+            .or_else(|| args.namespace.clone())
+            .unwrap_or_else(|| api.namespace().to_owned());
+        // It is no longer known whether the kind was namespaced, so declare both names.
+        host.declare(&kind, format!("{namespace}/{name}"), true);
+        host.declare(&kind, name, true);
+    }
+}
+
+/// Returns the error for a definition that lacks `kind` or `metadata.name`.
+fn incomplete_definition_error(definition: &Json) -> ModuleError {
+    let shown: String = definition["metadata"].to_string().chars().take(80).collect();
+    ModuleError::failed(format!("k8s: a definition needs `kind` and `metadata.name`: {shown}"))
+}
+
+/// Resolves a definition's kind and namespace. Returns `None` with `state: absent` if its custom
+/// kind does not exist or is being deleted.
+fn place(
+    args: &Args,
+    definition: &Json,
+    api: &mut Api,
+    host: &mut Host,
+) -> Result<Option<(Kind, String)>, ModuleError> {
+    let version = text(&definition["apiVersion"]).unwrap_or_else(|| args.api_version.clone());
+    let kind_name = text(&definition["kind"])
+        .or_else(|| args.kind.clone())
+        .ok_or_else(|| incomplete_definition_error(definition))?;
+    if args.state == State::Absent && planned::goes(&version, &kind_name, api, host) {
+        return Ok(None);
+    }
+    let found = match api.kind(&version, &kind_name, host)? {
+        Some(kind) => Some(kind),
+        None => planned::kind(&version, &kind_name, api, host),
+    };
+    let Some(kind) = found else {
+        // Built-in API groups always exist, so an unknown kind in them is a mistake. Custom groups
+        // disappear with their CustomResourceDefinitions.
+        let group = version.split_once('/').map_or("", |(group, _)| group);
+        if args.state == State::Absent && group.contains('.') && !group.ends_with(".k8s.io") {
+            return Ok(None);
+        }
+        let failure =
+            Failure::new(format!("Failed to find exact match for {version}.{kind_name} by [kind, name, singularName, shortNames]"))
+                .hint("does the cluster have this kind, in this version?");
+        return Err(host.premature(failure));
+    };
+    let given = || text(&definition["metadata"]["namespace"]).or_else(|| args.namespace.clone());
+    let namespace = if kind.namespaced {
+        given().unwrap_or_else(|| api.namespace().to_string())
+    } else {
+        String::new()
+    };
+    Ok(Some((kind, namespace)))
+}
+
+/// Returns the `generateName` prefix if the object is to be present and has no name.
+fn generate_name_prefix(args: &Args, definition: &Json) -> Option<String> {
+    let metadata = &definition["metadata"];
+    let is_named =
+        args.state != State::Present || args.name.is_some() || text(&metadata["name"]).is_some();
+    text(&metadata["generateName"]).or_else(|| args.generate_name.clone()).filter(|_| !is_named)
+}
+
+/// Creates an object that the server names from `prefix`, and returns it; unknown in a plan. Does
+/// nothing in a drift check.
+fn create_with_generated_name(
+    args: &Args,
+    definition: &Json,
+    prefix: &str,
+    api: &mut Api,
+    host: &mut Host,
+) -> Result<Value, ModuleError> {
+    if host.is_remembering() {
+        // Every apply creates a new object, so a missing one is not drift.
+        return Ok(Value::map::<&str>([]));
+    }
+    let Some((kind, namespace)) = place(args, definition, api, host)? else {
+        return Err(incomplete_definition_error(definition));
+    };
+    let object = Object { kind, namespace, name: format!("{prefix}…") };
+    let mut body = definition.clone();
+    body["apiVersion"] = json!(object.kind.api_version);
+    body["kind"] = json!(object.kind.kind);
+    body["metadata"]["generateName"] = json!(prefix);
+    if let Some(metadata) = body["metadata"].as_object_mut() {
+        metadata.remove("name");
+    }
+    let query = format!("fieldManager={}", manager(&host.declarer, &Json::Null, &body));
+    let write = Write { method: "POST", media: "application/json", query: &query };
+    encode(&object.kind.kind, &object.title(), &mut body)?;
+    if space(&object, api, host) == Space::Stays && !object.kind.is_planned {
+        api.try_out(&object, write, &body, host)?;
+    }
+    host.record(Change::new(Action::Create, object.kind.kind.as_str(), object.title()));
+    let made = api.write(&object, write, &body, host)?;
+    Ok(made.map_or_else(|| Value::unknown("result"), |made| returned(&made, &args.hidden_fields)))
+}
+
+/// Applies, patches or deletes one object according to `state`, waits if requested, and returns its
+/// `result`.
+fn converge_object(
+    args: &Args,
+    object: &Object,
+    definition: &Json,
+    api: &Api,
+    host: &mut Host,
+) -> Result<Value, ModuleError> {
+    let (kind, title) = (object.kind.kind.as_str(), object.title());
+    let known = planned::recall(object, api, host);
+    let space = space(object, api, host);
+    let is_asked_for = known.is_none() && space == Space::Stays && !object.kind.is_planned;
+    let mut there =
+        if is_asked_for { api.object(object, host)?.unwrap_or_default() } else { Json::Null };
+    let mut now = there.clone();
+    if let Some(known) = &known {
+        (there, now) = (known.there.clone(), known.now.clone());
+    }
+    if args.state == State::Absent {
+        // Declare it absent even if it is deleted along with its namespace.
+        host.declare(kind, title, true);
+        if !now.is_null() && !is_leaving(&now) && !leaves_with_its_namespace(object, api, host) {
+            remove(args, object, &there, api, host)?;
+        }
+        wait_gone(args, object, api, host)?;
+        return Ok(Value::map::<&str>([]));
+    }
+    if !now.is_null() || args.state != State::Patched {
+        host.declare(kind, title.clone(), false);
+    }
+    // An existing object that will be deleted first would distort the dry run of its replacement.
+    let mut is_in_the_way = known.is_some() && !there.is_null() && now.is_null();
+    if is_leaving(&now) {
+        host.warn(format!("{kind} {title} is being removed: it is made anew once it is gone"));
+        if !wait(args, host, "whether it is gone", |host| {
+            Ok(api.object(object, host)?.is_none().then_some(()))
+        })? {
+            return Err(still_there(args, object));
+        }
+        is_in_the_way = api.object(object, host)?.is_some();
+        (there, now) = (Json::Null, Json::Null);
+    }
+    let mut body = definition.clone();
+    body["apiVersion"] = json!(object.kind.api_version);
+    body["kind"] = json!(kind);
+    body["metadata"]["name"] = json!(object.name);
+    if object.kind.namespaced {
+        body["metadata"]["namespace"] = json!(object.namespace);
+    }
+    encode(kind, &title, &mut body)?;
+    if now.is_null() && args.state == State::Patched {
+        host.warn(format!("{kind} {title} is not there, so it is not patched"));
+        return Ok(Value::map::<&str>([]));
+    }
+    let query = query(args, &there, &body, host);
+    let mut write = write_method(args, &now, &query);
+    if write.method == "PUT" {
+        body["metadata"]["resourceVersion"] = there["metadata"]["resourceVersion"].clone();
+    }
+    let is_new = there.is_null() || is_in_the_way;
+    // The server cannot dry-run an object that depends on planned changes.
+    let is_imagined = is_new && (!is_asked_for || is_in_the_way);
+    let after = match (is_imagined, is_new) {
+        (true, _) => merged(&now, &body),
+        // Show only what the task declares, without the server's defaults.
+        (false, true) => {
+            api.try_out(object, write, &body, host)?;
+            body.clone()
+        }
+        (false, false) => {
+            let mut tried = api.try_out(object, write, &body, host);
+            for media in media(args).into_iter().skip(1).filter(|_| args.state == State::Patched) {
+                if matches!(&tried, Err(ModuleError::Failed(failure)) if failure.returns.get("status") == Some(&Value::Int(415)))
+                {
+                    write.media = media;
+                    tried = api.try_out(object, write, &body, host);
+                }
+            }
+            rebased(&there, &without_allocated(tried?, &there, &body), &now)
+        }
+    };
+    let mut made = if now.is_null() { after.clone() } else { now.clone() };
+    if let Some(change) = change(kind, &title, &now, &after) {
+        made = after.clone();
+        host.make_so(change, Value::str("(planned)"), |host| {
+            made = api.write(object, write, &body, host)?.unwrap_or_default();
+            Ok(())
+        })?;
+        planned::keep(object, api, host, if is_new { &Json::Null } else { &there }, &after);
+        if object.kind.defines_kinds() {
+            await_kinds(definition, api, host)?;
+        }
+    }
+    // Do not wait for an object that exists only in the plan.
+    if args.wait && planned::recall(object, api, host).is_none() {
+        let condition = condition(args)?;
+        let found = wait(args, host, &format!("whether {kind} {title} is ready"), |host| {
+            if ready(&made, condition.as_ref()) && !made["metadata"]["uid"].is_null() {
+                return Ok(Some(()));
+            }
+            made = api.object(object, host)?.unwrap_or_default();
+            Ok((!made.is_null() && ready(&made, condition.as_ref())).then_some(()))
+        })?;
+        if !found {
+            let why =
+                api.trouble(object, &made, host).map(|why| format!(". {why}")).unwrap_or_default();
+            let message = format!(
+                "{kind} {title}: Resource apply timed out: not ready after {} seconds{why}",
+                args.wait_timeout
+            );
+            return Err(Failure::new(message)
+                .with("result", returned(&made, &args.hidden_fields))
+                .into());
+        }
+    }
+    Ok(returned(&made, &args.hidden_fields))
+}
+
+/// Removes from a Service's dry-run result the node ports that the server picked for it, as the
+/// real apply picks others.
+fn without_allocated(mut tried: Json, there: &Json, body: &Json) -> Json {
+    let is_drawn = |place: &str| there.pointer(place).is_none() && body.pointer(place).is_none();
+    if tried["kind"] == "Service" {
+        let count = tried["spec"]["ports"].as_array().map_or(0, Vec::len);
+        let ports = (0..count).map(|index| (format!("/spec/ports/{index}"), "nodePort"));
+        for (part, field) in ports.chain([("/spec".to_string(), "healthCheckNodePort")]) {
+            if is_drawn(&format!("{part}/{field}"))
+                && let Some(part) = tried.pointer_mut(&part).and_then(Json::as_object_mut)
+            {
+                part.shift_remove(field);
+            }
+        }
+    }
+    tried
+}
+
+/// Waits until the server serves the kinds of a new CustomResourceDefinition, which takes a moment.
+fn await_kinds(definition: &Json, api: &Api, host: &mut Host) -> Result<(), ModuleError> {
+    let patience = Patience {
+        delay: Duration::ZERO,
+        timeout: Duration::from_secs(30),
+        interval: Duration::from_millis(200),
+    };
+    let spec = &definition["spec"];
+    let name = spec["names"]["kind"].as_str().unwrap_or_default();
+    for version in spec["versions"]
+        .as_array()
+        .into_iter()
+        .flatten()
+        .filter(|version| version["served"] != false)
+    {
+        let version = format!(
+            "{}/{}",
+            spec["group"].as_str().unwrap_or_default(),
+            version["name"].as_str().unwrap_or_default()
+        );
+        let served = host.wait_until(patience, "whether the kind is there", |host| {
+            Ok(api.serves(&version, name, host)?.then_some(()))
+        });
+        // Ignore a timeout: an object of this kind will report its own error. A plan does not wait.
+        if let Err(halt @ ModuleError::Failed(_)) = served {
+            return Err(halt);
+        }
+    }
+    Ok(())
+}
+
+/// Builds the query string of a write: `fieldManager`, and `force` if conflicts are to be
+/// overridden.
+fn query(args: &Args, there: &Json, body: &Json, host: &Host) -> String {
+    let given = |name: &str| args.server_side_apply.as_ref().and_then(|given| given.get(name));
+    let manager = given("field_manager")
+        .map_or_else(|| manager(&host.declarer, there, body), ToString::to_string);
+    let force =
+        args.server_side_apply.is_none() || given("force_conflicts").is_some_and(Value::truthy);
+    let applies = args.state == State::Present && !args.force;
+    format!(
+        "fieldManager={}{}",
+        escaped(&manager),
+        if applies && force { "&force=true" } else { "" }
+    )
+}
+
+/// Returns the media types for `merge_type`, in order.
+fn media(args: &Args) -> Vec<&'static str> {
+    let given = if args.merge_type.is_empty() {
+        &[Merge::Strategic, Merge::Merge][..]
+    } else {
+        &args.merge_type
+    };
+    let media = |merge: &Merge| match merge {
+        Merge::Json => "application/json-patch+json",
+        Merge::Merge => "application/merge-patch+json",
+        Merge::Strategic => "application/strategic-merge-patch+json",
+    };
+    given.iter().map(media).collect()
+}
+
+/// Chooses the HTTP method and media type: a patch for `state: patched`, POST or PUT with `force`,
+/// otherwise server-side apply.
+fn write_method<'a>(args: &Args, there: &Json, query: &'a str) -> Write<'a> {
+    match (args.state, args.force) {
+        (State::Patched, _) => Write { method: "PATCH", media: media(args)[0], query },
+        (_, true) if there.is_null() => Write { method: "POST", media: "application/json", query },
+        (_, true) => Write { method: "PUT", media: "application/json", query },
+        (_, false) => Write { method: "PATCH", media: APPLY, query },
+    }
+}
+
+/// Polls `check` for up to `wait_timeout`. Returns false on timeout, and true on success or if the
+/// result is unknown in a plan.
+fn wait(
+    args: &Args,
+    host: &mut Host,
+    what: &str,
+    check: impl FnMut(&mut Host) -> Result<Option<()>, ModuleError>,
+) -> Result<bool, ModuleError> {
+    let (timeout, interval) =
+        (Duration::from_secs(args.wait_timeout), Duration::from_secs(args.wait_sleep));
+    match host.wait_until(Patience { delay: Duration::ZERO, timeout, interval }, what, check) {
+        Ok(found) => Ok(found.is_some()),
+        Err(ModuleError::Unknown(_)) => Ok(true),
+        Err(halt) => Err(halt),
+    }
+}
+
+fn condition(args: &Args) -> Result<Option<Condition>, ModuleError> {
+    let Some(given) = &args.wait_condition else { return Ok(None) };
+    let text = |name: &str| given.get(name).map(ToString::to_string);
+    let kind = text("type").ok_or_else(|| ModuleError::failed("wait_condition needs `type`"))?;
+    Ok(Some(Condition {
+        kind,
+        status: text("status").unwrap_or_else(|| "True".into()),
+        reason: text("reason"),
+    }))
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,538 @@
+//! Tests for `object.rs`.
+
+use super::super::server::Server;
+use super::*;
+use contract::test_support::{Bench, merged, returned as text_of};
+
+const MAP: &str = "/api/v1/namespaces/shop/configmaps/web";
+
+fn map(server: &Server, data: Json) -> Json {
+    let definition = json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "web", "labels": {"app": "shop"}}, "data": data});
+    json!({"host": server.url, "namespace": "shop", "definition": definition})
+}
+
+fn with(mut args: Json, name: &str, value: Json) -> Json {
+    args[name] = value;
+    args
+}
+
+fn names(changes: &[Change]) -> Vec<&str> {
+    changes.iter().flat_map(|c| &c.fields).map(|f| f.name.as_str()).collect()
+}
+
+#[test]
+fn made_changed_and_removed() {
+    let (server, mut bench) = (Server::start(), Bench::new());
+    let before = server.paths();
+    bench.run(false, &MODULE, map(&server, json!({"a": "1"}))).result.unwrap();
+    assert_eq!(server.paths(), before, "a plan changes nothing");
+    let (outcome, changes) = bench.law(&MODULE, map(&server, json!({"a": "1", "b": "2"})));
+    assert_eq!(
+        (changes[0].action, changes[0].kind.as_str(), changes[0].name.as_str()),
+        (Action::Create, "ConfigMap", "shop/web")
+    );
+    assert_eq!(names(&changes), ["metadata.labels", "data"]);
+    assert!(
+        text_of(&outcome, "result").contains("'a': '1'")
+            && !text_of(&outcome, "result").contains("managedFields")
+    );
+    // Fields that are no longer declared are removed; fields set by others are kept.
+    let mut there = server.get(MAP).unwrap();
+    there["data"]["theirs"] = json!("x");
+    server.put(MAP, there);
+    let (_, changes) = bench.law(&MODULE, map(&server, json!({"a": "3"})));
+    assert_eq!(names(&changes), ["data.a", "data.b"]);
+    assert_eq!(server.get(MAP).unwrap()["data"], json!({"a": "3", "theirs": "x"}));
+    let (_, changes) = bench.law(&MODULE, with(map(&server, json!({})), "state", json!("absent")));
+    assert_eq!((changes[0].action, server.get(MAP)), (Action::Delete, None));
+}
+
+#[test]
+fn yaml_of_many_objects_in_a_namespace_that_is_new() {
+    let (server, mut bench) = (Server::start(), Bench::new());
+    bench.write(
+        "shop.yaml",
+        "apiVersion: v1\nkind: Namespace\nmetadata: {name: new}\n---\napiVersion: v1\nkind: List\nitems:\n\
+            - {apiVersion: v1, kind: ConfigMap, metadata: {name: a, namespace: new}, data: {k: v}}\n\
+            - {apiVersion: apps/v1, kind: Deployment, metadata: {name: web, namespace: new}, spec: {replicas: 2}}\n",
+    );
+    let args = json!({"host": server.url, "src": "/scratch/shop.yaml", "wait": true, "wait_sleep": 1, "wait_timeout": 3});
+    let (outcome, changes) = bench.law(&MODULE, args.clone());
+    assert_eq!(
+        changes.iter().map(|c| c.name.as_str()).collect::<Vec<_>>(),
+        ["new", "new/a", "new/web"]
+    );
+    assert!(
+        text_of(&outcome, "result").starts_with("{'results': ["),
+        "{}",
+        text_of(&outcome, "result")
+    );
+    // A plan takes its own earlier changes into account.
+    bench.host.forget();
+    let once = json!({"host": server.url, "definition": {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "b", "namespace": "new"}, "data": {"k": "v"}}});
+    assert_eq!(bench.run(false, &MODULE, once.clone()).changes.len(), 1);
+    assert_eq!(bench.run(false, &MODULE, once).changes, []);
+}
+
+#[test]
+fn names_for_content_and_from_the_server() {
+    for (definition, wanted) in [
+        (json!({"data": {"b": "2", "a": "ü<\""}}), "k2b2d8chh2"),
+        (json!({}), "m8g42c48g5"),
+        (json!({"kind": "Secret", "data": {"a": "MQ=="}}), "kk4bd689fm"),
+        (json!({"kind": "Secret", "type": "x/y"}), "57t58fb78d"),
+    ] {
+        assert_eq!(
+            digest(definition["kind"].as_str().unwrap_or("ConfigMap"), "web", &definition),
+            wanted
+        );
+    }
+    let (server, mut bench) = (Server::start(), Bench::new());
+    let (_, changes) =
+        bench.law(&MODULE, with(map(&server, json!({"a": "1"})), "append_hash", json!(true)));
+    assert!(changes[0].name.starts_with("shop/web-"), "{changes:?}");
+    let prefixed = json!({"host": server.url, "namespace": "shop", "kind": "ConfigMap", "generate_name": "job-"});
+    let plan = bench.run(false, &MODULE, prefixed.clone());
+    assert!(
+        plan.changes.len() == 1
+            && plan.result.unwrap().returns.get("result").unwrap().first_unknown().is_some()
+    );
+    let (outcome, _) = bench.apply(&MODULE, prefixed);
+    assert!(
+        text_of(&outcome, "result").contains("'name': 'job-"),
+        "{}",
+        text_of(&outcome, "result")
+    );
+    let all = json!({"host": server.url, "namespace": "shop", "kind": "ConfigMap", "state": "absent", "delete_all": true});
+    let labelled = with(all.clone(), "label_selectors", json!(["app=shop"]));
+    assert_eq!(bench.law(&MODULE, labelled).1.len(), 1);
+    assert_eq!(bench.law(&MODULE, all).1.len(), 1);
+}
+
+#[test]
+fn conflicts_and_invalid_objects_show_in_the_plan() {
+    let (server, mut bench) = (Server::start(), Bench::new());
+    let theirs = with(
+        map(&server, json!({"a": "1"})),
+        "server_side_apply",
+        json!({"field_manager": "theirs"}),
+    );
+    bench.apply(&MODULE, theirs);
+    let polite = with(
+        map(&server, json!({"a": "2"})),
+        "server_side_apply",
+        json!({"field_manager": "ours"}),
+    );
+    let said = bench.failure(&MODULE, polite);
+    assert_eq!(said, "cannot write ConfigMap shop/web: 409 conflict with theirs: .data.a");
+    bench.apply(&MODULE, map(&server, json!({"a": "2"})));
+    assert_eq!(server.get(MAP).unwrap()["data"]["a"], "2");
+    let wrong = json!({"host": server.url, "definition": {"apiVersion": "apps/v1", "kind": "Deployment",
+            "metadata": {"name": "web", "namespace": "shop"}, "spec": {"replicas": "two"}}});
+    let planned = bench.run(false, &MODULE, wrong.clone()).result;
+    assert!(
+        matches!(&planned, Err(ModuleError::Failed(failure)) if failure.message.contains("500 failed to create typed")),
+        "{planned:?}"
+    );
+    assert!(
+        bench
+            .failure(&MODULE, wrong)
+            .starts_with("cannot write Deployment shop/web: 500 failed to create typed")
+    );
+}
+
+#[test]
+fn pruning_takes_only_its_own() {
+    let (server, mut bench) = (Server::start(), Bench::new());
+    let one = |name: &str| json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": name, "labels": {"app": "shop"}}, "data": {}});
+    let args = |names: &[&str]| json!({"host": server.url, "namespace": "shop", "definition": names.iter().map(|n| one(n)).collect::<Vec<_>>(), "prune": true, "label_selectors": ["app=shop"]});
+    bench.law(&MODULE, args(&["a", "b"]));
+    let mut theirs = one("theirs");
+    theirs["metadata"]["managedFields"] = json!([{"manager": "kubectl", "operation": "Update"}]);
+    server.put("/api/v1/namespaces/shop/configmaps/theirs", theirs);
+    let (_, changes) = bench.law(&MODULE, args(&["a"]));
+    assert_eq!(
+        changes.iter().map(|c| (c.action, c.name.as_str())).collect::<Vec<_>>(),
+        [(Action::Delete, "shop/b")]
+    );
+    assert!(server.get("/api/v1/namespaces/shop/configmaps/theirs").is_some());
+    let said = bench.failure(
+        &MODULE,
+        json!({"host": server.url, "kind": "ConfigMap", "name": "a", "prune": true}),
+    );
+    assert!(said.contains("needs `label_selectors`"), "{said}");
+}
+
+#[test]
+fn wrong_input() {
+    let (server, mut bench) = (Server::start(), Bench::new());
+    for (args, said) in [
+        (json!({"host": server.url}), "nothing is declared"),
+        (
+            json!({"host": server.url, "kind": "Nonsense", "name": "a"}),
+            "Failed to find exact match for v1.Nonsense",
+        ),
+        (
+            json!({"host": server.url, "definition": {"kind": "ConfigMap"}}),
+            "needs `kind` and `metadata.name`",
+        ),
+        (json!({"host": server.url, "definition": "a: ["}), "resource_definition: "),
+        (json!({"host": server.url, "src": "/scratch/none.yaml"}), "does not exist on the host"),
+        (json!({"host": server.url, "definition": {}, "src": "/a"}), "mutually exclusive"),
+        (
+            json!({"host": "http://127.0.0.1:1", "kind": "ConfigMap", "name": "a"}),
+            "connection refused",
+        ),
+        (
+            json!({"kubeconfig": "/scratch/none", "kind": "ConfigMap", "name": "a"}),
+            "there is no kubeconfig at ",
+        ),
+        (
+            json!({"host": server.url, "kind": "ConfigMap", "name": "a", "proxy": "socks5://p"}),
+            "is not the address of a proxy",
+        ),
+        (
+            json!({"host": server.url, "kind": "ConfigMap", "name": "a", "proxy_headers": {"basic_auth": "a:b"}}),
+            "`proxy_headers`",
+        ),
+        (
+            json!({"host": server.url, "kind": "Nonsense", "name": "a", "state": "absent"}),
+            "Failed to find exact match for v1.Nonsense",
+        ),
+    ] {
+        let failure = bench.failure(&MODULE, args);
+        assert!(failure.to_lowercase().contains(&said.to_lowercase()), "{failure}");
+    }
+}
+
+#[test]
+fn patches_and_replacements() {
+    let (server, mut bench) = (Server::start(), Bench::new());
+    let patch = with(map(&server, json!({"a": "9"})), "state", json!("patched"));
+    assert_eq!(bench.law(&MODULE, patch.clone()).1, [], "what is not there is not patched");
+    bench.apply(&MODULE, map(&server, json!({"a": "1", "b": "2"})));
+    assert_eq!(names(&bench.law(&MODULE, patch).1), ["data.a"]);
+    assert_eq!(server.get(MAP).unwrap()["data"], json!({"a": "9", "b": "2"}));
+}
+
+#[test]
+fn patches_are_merged_as_the_kind_takes_them() {
+    let (server, mut bench) = (Server::start(), Bench::new());
+    let widget = "/apis/example.org/v1/namespaces/shop/widgets/web";
+    server.put(widget, json!({"apiVersion": "example.org/v1", "kind": "Widget", "metadata": {"name": "web"}, "spec": {"a": 1}}));
+    let definition = |more: Json| json!({"apiVersion": "example.org/v1", "kind": "Widget", "metadata": {"name": "web"}, "spec": more});
+    let args = |more: Json| json!({"host": server.url, "namespace": "shop", "state": "patched", "definition": definition(more)});
+    bench.apply(&MODULE, args(json!({"b": 2})));
+    assert_eq!(server.get(widget).unwrap()["spec"], json!({"a": 1, "b": 2}));
+    let said = bench
+        .failure(&MODULE, with(args(json!({"b": 3})), "merge_type", json!(["strategic-merge"])));
+    assert!(said.contains("415"), "{said}");
+    bench.apply(&MODULE, map(&server, json!({"a": "1"})));
+    let how = |server: &Server| {
+        server.seen().iter().rev().find_map(|seen| {
+            seen.split("content-type: ").nth(1)?.lines().next().map(str::to_string)
+        })
+    };
+    let patch = |data: Json| with(map(&server, data), "state", json!("patched"));
+    bench.apply(&MODULE, patch(json!({"a": "2"})));
+    assert_eq!(how(&server).as_deref(), Some("application/strategic-merge-patch+json"));
+    bench.apply(&MODULE, with(patch(json!({"a": "3"})), "merge_type", json!("merge")));
+    assert_eq!(how(&server).as_deref(), Some("application/merge-patch+json"));
+}
+
+#[test]
+fn the_server_is_told_who_asks() {
+    let (server, mut bench) = (Server::start(), Bench::new());
+    let args = map(&server, json!({"a": "1"}));
+    let more = json!({
+        "api_key": "token", "impersonate_user": "ann", "impersonate_groups": ["ops", "dev"],
+        // These have no effect here.
+        "apply": true, "validate": {"fail_on_error": true}, "no_proxy": "localhost", "persist_config": false, "proxy_headers": {},
+    });
+    bench.apply(&MODULE, merged(args, &more));
+    for seen in server.seen() {
+        for line in [
+            "authorization: bearer token",
+            "impersonate-user: ann",
+            "impersonate-group: ops",
+            "impersonate-group: dev",
+        ] {
+            assert!(seen.contains(line), "{seen}");
+        }
+    }
+    let named = json!({"host": server.url, "username": "ann", "password": "pw", "kind": "ConfigMap", "name": "web", "namespace": "shop", "state": "absent",
+            "delete_options": {"gracePeriodSeconds": 5, "propagationPolicy": "Foreground"}});
+    bench.apply(&MODULE, named);
+    let last = server.seen().pop().unwrap();
+    assert!(last.contains("authorization: basic yw5uonb3"), "{last}");
+    assert!(
+        last.contains("\"graceperiodseconds\":5")
+            && last.contains("\"propagationpolicy\":\"foreground\""),
+        "{last}"
+    );
+}
+
+#[test]
+fn objects_are_replaced_and_failures_told_at_the_end() {
+    let (server, mut bench) = (Server::start(), Bench::new());
+    bench.apply(&MODULE, map(&server, json!({"a": "1"})));
+    let mut there = server.get(MAP).unwrap();
+    there["data"]["theirs"] = json!("x");
+    server.put(MAP, there);
+    let (outcome, _) = bench.law(
+        &MODULE,
+        with(
+            with(map(&server, json!({"a": "2"})), "force", json!(true)),
+            "hidden_fields",
+            json!(["data"]),
+        ),
+    );
+    assert_eq!(server.get(MAP).unwrap()["data"], json!({"a": "2"}));
+    assert!(
+        !text_of(&outcome, "result").contains("'data'")
+            && text_of(&outcome, "result").contains("managedFields")
+    );
+    let wrong = json!({"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": "wrong"}, "spec": {"replicas": "two"}});
+    let right =
+        json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "right"}, "data": {}});
+    let both = json!({"host": server.url, "namespace": "shop", "definition": [wrong, right], "continue_on_error": true});
+    assert!(bench.failure(&MODULE, both).contains("expected numeric"));
+    assert!(server.get("/api/v1/namespaces/shop/configmaps/right").is_some());
+}
+
+#[test]
+fn a_condition_is_awaited_and_other_kinds_are_pruned() {
+    let (server, mut bench) = (Server::start(), Bench::new());
+    let wait = |kind: &str| {
+        let args = with(
+            map(&server, json!({"a": "1"})),
+            "wait_condition",
+            json!({"type": kind, "status": "True"}),
+        );
+        with(
+            with(with(args, "wait", json!(true)), "wait_timeout", json!(1)),
+            "wait_sleep",
+            json!(1),
+        )
+    };
+    assert!(bench.failure(&MODULE, wait("Ready")).contains("not ready after 1 seconds"));
+    let mut there = server.get(MAP).unwrap();
+    there["status"] = json!({"conditions": [{"type": "Ready", "status": "True"}]});
+    server.put(MAP, there);
+    bench.apply(&MODULE, wait("Ready"));
+    let secret = json!({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "old", "labels": {"app": "shop"}}, "data": {}});
+    bench.apply(&MODULE, json!({"host": server.url, "namespace": "shop", "definition": secret}));
+    let pruned = with(
+        with(map(&server, json!({"a": "1"})), "prune", json!(true)),
+        "label_selectors",
+        json!(["app=shop"]),
+    );
+    assert_eq!(bench.apply(&MODULE, pruned.clone()).1, []);
+    assert_eq!(
+        bench.apply(&MODULE, with(pruned, "prune_kinds", json!(["v1/Secret"]))).1[0].name,
+        "shop/old"
+    );
+}
+
+/// Plans the tasks in order, and returns each task's changes.
+fn planned(bench: &mut Bench, tasks: &[Json]) -> Vec<String> {
+    bench.host.forget();
+    let told = |change: &Change| {
+        let field = |field: &protocol::change::Field| {
+            format!("{}: {} -> {}", field.name, field.before, field.after)
+        };
+        format!(
+            "{:?} {} {}",
+            change.action,
+            change.name,
+            change.fields.iter().map(field).collect::<Vec<_>>().join(", ")
+        )
+    };
+    let mut one = |task: &Json| {
+        let ran = bench.run(false, &MODULE, task.clone());
+        match ran.result {
+            Ok(_) => ran.changes.iter().map(told).collect::<Vec<_>>().join("; "),
+            Err(halt) => format!("{halt:?}"),
+        }
+    };
+    tasks.iter().map(&mut one).collect()
+}
+
+#[test]
+fn a_plan_changes_an_object_twice() {
+    let (server, mut bench) = (Server::start(), Bench::new());
+    let space = |team: &str| json!({"host": server.url, "definition": {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "shop", "labels": {"team": team}}}});
+    bench.apply(&MODULE, space("a"));
+    let containers = json!([{"name": "web", "image": "a:1", "ports": [{"containerPort": 1}]}]);
+    let deployment = |spec: Json| json!({"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": "web"}, "spec": spec});
+    let patch = |spec: Json| json!({"host": server.url, "namespace": "shop", "state": "patched", "merge_type": "merge", "definition": deployment(spec)});
+    bench.apply(
+        &MODULE,
+        json!({"host": server.url, "namespace": "shop", "definition": deployment(json!({"replicas": 1, "containers": containers}))}),
+    );
+    let wrong =
+        json!({"host": server.url, "namespace": "shop", "kind": "ConfigMap", "name": "Bad_Name"});
+    let told = planned(
+        &mut bench,
+        &[
+            space("b"),
+            patch(json!({"replicas": 3})),
+            patch(json!({"paused": true})),
+            patch(json!({"replicas": 3})),
+            wrong,
+        ],
+    );
+    assert_eq!(told[0], "Update shop metadata.labels.team: a -> b");
+    assert_eq!(
+        told[1..4],
+        [
+            "Update shop/web spec.replicas: 1 -> 3",
+            "Update shop/web spec.paused: (none) -> True",
+            ""
+        ]
+        .map(|t| t.replace("(none)", &Value::Null.to_string()))
+    );
+    assert!(told[4].contains("RFC 1123"), "a namespace that only changes is there: {}", told[4]);
+    // Objects that are deleted and declared again are planned as creations.
+    bench.apply(&MODULE, map(&server, json!({"a": "1"})));
+    let gone = json!({"host": server.url, "kind": "Namespace", "name": "shop", "state": "absent"});
+    let told = planned(&mut bench, &[gone, space("a"), map(&server, json!({"a": "1"}))]);
+    assert!(
+        told[0].starts_with("Delete shop")
+            && told[1].starts_with("Create shop")
+            && told[2].starts_with("Create shop/web"),
+        "{told:?}"
+    );
+    let look = json!({"host": server.url, "namespace": "shop", "kind": "ConfigMap", "name": "web"});
+    assert!(matches!(
+        bench.run(false, &super::super::info::MODULE, look).result,
+        Err(ModuleError::Unknown(_))
+    ));
+}
+
+#[test]
+fn what_goes_with_its_namespace_is_known_to_be_gone() {
+    let (server, mut bench) = (Server::start(), Bench::new());
+    let space = json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "shop"}});
+    let map = json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "web", "namespace": "shop"}, "data": {"a": "1"}});
+    let args = json!({"host": server.url, "definition": [space, map]});
+    bench.apply(&MODULE, args.clone());
+    bench.apply(&MODULE, with(args, "state", json!("absent")));
+    let declared = bench.host.take_declared();
+    let gone: Vec<_> = declared
+        .iter()
+        .filter(|it| it.absent)
+        .map(|it| (it.kind.as_str(), it.name.as_str()))
+        .collect();
+    assert_eq!(gone, [("Namespace", "shop"), ("ConfigMap", "shop/web")]);
+}
+
+#[test]
+fn a_kind_and_its_objects_at_once() {
+    let (server, mut bench) = (Server::start(), Bench::new());
+    let definition = json!({"apiVersion": "apiextensions.k8s.io/v1", "kind": "CustomResourceDefinition", "metadata": {"name": "gadgets.example.net"},
+            "spec": {"group": "example.net", "scope": "Namespaced", "names": {"plural": "gadgets", "singular": "gadget", "kind": "Gadget"}, "versions": [{"name": "v1", "served": true}]}});
+    let gadget = json!({"apiVersion": "example.net/v1", "kind": "Gadget", "metadata": {"name": "one"}, "spec": {"a": 1}});
+    let after =
+        json!({"apiVersion": "v1", "kind": "cm", "metadata": {"name": "one"}, "data": {"a": "1"}});
+    let args =
+        json!({"host": server.url, "namespace": "shop", "definition": [definition, gadget, after]});
+    let (_, changes) = bench.law(&MODULE, args.clone());
+    assert_eq!(
+        changes.iter().map(|change| change.name.as_str()).collect::<Vec<_>>(),
+        ["gadgets.example.net", "shop/one", "shop/one"]
+    );
+    let (_, changes) = bench.law(&MODULE, with(args, "state", json!("absent")));
+    assert_eq!(changes.len(), 2, "objects go with their kind");
+}
+
+#[test]
+fn what_is_being_removed_is_not_there_for_long() {
+    let (server, mut bench) = (Server::start(), Bench::new());
+    let mut args = with(map(&server, json!({"a": "1"})), "wait_timeout", json!(1));
+    args["wait_sleep"] = json!(1);
+    bench.apply(&MODULE, args.clone());
+    let mut there = server.get(MAP).unwrap();
+    there["metadata"]["finalizers"] = json!(["x.example/y"]);
+    server.put(MAP, there);
+    bench.apply(&MODULE, with(args.clone(), "state", json!("absent")));
+    let plan = bench.run(false, &MODULE, args.clone());
+    assert_eq!((plan.result.is_ok(), plan.changes[0].action), (true, Action::Create));
+    assert!(bench.host.take_warnings()[0].contains("is being removed"));
+    assert!(bench.failure(&MODULE, args).contains("deletion timed out"));
+}
+
+#[test]
+fn what_a_secret_no_longer_declares_goes() {
+    let (server, mut bench) = (Server::start(), Bench::new());
+    let secret = |data: Json| {
+        let definition = json!({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "sd"}, "stringData": data});
+        json!({"host": server.url, "namespace": "shop", "definition": definition})
+    };
+    bench.law(&MODULE, secret(json!({"a": "1", "b": "2"})));
+    assert_eq!(bench.law(&MODULE, secret(json!({"a": "1"}))).1.len(), 1);
+    assert_eq!(
+        server.get("/api/v1/namespaces/shop/secrets/sd").unwrap()["data"],
+        json!({"a": "MQ=="})
+    );
+    let said = bench.failure(&MODULE, secret(json!({"a": 98_765_432_101_u64})));
+    assert!(said.contains("`stringData.a` has to be a text") && !said.contains("987"), "{said}");
+    let number = json!({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "sd"}, "data": {"a": 98_765_432_101_u64}});
+    let said = bench
+        .failure(&MODULE, json!({"host": server.url, "namespace": "shop", "definition": number}));
+    assert!(said.contains("expected string") && !said.contains("987"), "{said}");
+    let named = |data: Json| digest("Secret", "hs", &json!({"kind": "Secret", "stringData": data}));
+    assert_ne!(named(json!({"a": "one"})), named(json!({"a": "two"})));
+    let named = |data: &str| digest("ConfigMap", "hb", &json!({"binaryData": {"a": data}}));
+    assert_ne!(named("AA=="), named("AQ=="));
+}
+
+#[test]
+fn the_servers_warnings_and_lists_of_one_kind() {
+    let (server, mut bench) = (Server::start(), Bench::new());
+    let labels = json!({"pod-security.kubernetes.io/enforce": "restricted"});
+    server.put("/api/v1/namespaces/shop", json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "shop", "labels": labels}}));
+    let deployment = json!({"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": "web"}, "spec": {"replicas": 1}});
+    bench.run(
+        false,
+        &MODULE,
+        json!({"host": server.url, "namespace": "shop", "definition": deployment}),
+    );
+    assert_eq!(
+        bench.host.take_warnings(),
+        ["the API server warns: would violate PodSecurity \"restricted:latest\": seccompProfile"]
+    );
+    let list = json!({"apiVersion": "v1", "kind": "ConfigMapList", "items": [{"metadata": {"name": "a"}}, {"metadata": {"name": "b"}}]});
+    assert_eq!(
+        bench
+            .apply(&MODULE, json!({"host": server.url, "namespace": "shop", "definition": list}))
+            .1
+            .len(),
+        2
+    );
+}
+
+#[test]
+fn what_there_is() {
+    let (server, mut bench) = (Server::start(), Bench::new());
+    bench.apply(&MODULE, map(&server, json!({"a": "1"})));
+    let look = |more: Json| {
+        super::super::compare::merged(
+            &json!({"host": server.url, "kind": "ConfigMap", "namespace": "shop"}),
+            &more,
+        )
+    };
+    let info = &super::super::info::MODULE;
+    for (more, count) in [
+        (json!({"name": "web"}), 1),
+        (json!({"name": "no"}), 0),
+        (json!({"label_selectors": ["app=shop"]}), 1),
+        (json!({"label_selectors": ["app=x"]}), 0),
+    ] {
+        let (outcome, changes) = bench.law(info, look(more.clone()));
+        let found = outcome.returns["resources"].as_list().unwrap().len();
+        assert_eq!((found, changes.len()), (count, 0), "{more}");
+    }
+    let (outcome, _) = bench.apply(info, look(json!({"kind": "Nonsense"})));
+    assert_eq!(outcome.returns["api_found"], Value::Bool(false));
+}

@@ -1,0 +1,22 @@
+//! Modules for containers, clusters and virtual machines.
+//!
+//! This is an internal crate with no stable interface. Other programs should use `modules`.
+#![cfg_attr(
+    test,
+    expect(
+        clippy::disallowed_methods,
+        reason = "tests inspect the real system, not only the test host"
+    )
+)]
+
+mod compat;
+pub mod docker;
+pub mod helm;
+pub mod kubernetes;
+pub mod libvirt;
+pub mod podman;
+mod shared_arguments;
+
+// The `arguments!` macro refers to this crate.
+#[doc(hidden)]
+pub use contract;

@@ -1,0 +1,480 @@
+//! The `virt` module: manages libvirt virtual machines.
+
+use super::{Family, elements, field, is_autostart};
+use crate::arguments;
+use contract::module;
+use host::formats::xml::tree::{Id, Name, Reading, Tree};
+use host::{Command, Host};
+use protocol::change::{Action, Change};
+use protocol::choices;
+use protocol::outcome::{Failure, ModuleError, Outcome};
+use protocol::value::{Map, Value};
+
+const KIND: &str = "virtual machine";
+
+choices! { pub enum State { Destroyed = "destroyed", Paused = "paused", Running = "running", Shutdown = "shutdown" } }
+choices! {
+    pub enum Verb {
+        Create = "create", Define = "define", Destroy = "destroy", FreeMemory = "freemem", GetXml = "get_xml",
+        GetInterfaces = "get_interfaces", Info = "info", List = "list_vms", NodeInfo = "nodeinfo", Pause = "pause", Shutdown = "shutdown",
+        Start = "start", Status = "status", Stop = "stop", Undefine = "undefine", Unpause = "unpause", Uuid = "uuid", VirtType = "virttype",
+    }
+}
+choices! {
+    pub enum Flag {
+        ManagedSave = "managed_save", Snapshots = "snapshots_metadata", Nvram = "nvram", KeepNvram = "keep_nvram",
+        Checkpoints = "checkpoints_metadata", Volumes = "delete_volumes",
+    }
+}
+choices! { pub enum Mutation { Uuid = "ADD_UUID", Mac = "ADD_MAC_ADDRESSES", FuzzyMac = "ADD_MAC_ADDRESSES_FUZZY" } }
+
+arguments! {
+    pub struct Args {
+        /// Name of the virtual machine.
+        name ["guest"]: Option<String>,
+        /// Desired power state. `shutdown` asks the guest to shut down, which can take a while;
+        /// `destroyed` powers it off immediately.
+        state: Option<State>,
+        /// Action or query to run, instead of `state`.
+        command: Option<Verb>,
+        /// Start the virtual machine when the host boots.
+        autostart: Option<bool>,
+        /// libvirt connection URI.
+        uri: String = "qemu:///system".to_string(),
+        /// Domain XML, for `command: define`.
+        xml: Option<String>,
+        /// What else `command: undefine` removes. `delete_volumes` destroys the machine's disks.
+        flags: Vec<Flag> = Vec::new(),
+        /// Make `command: undefine` remove everything that belongs to the machine except its
+        /// volumes.
+        force: Option<bool>,
+        /// What a new definition inherits from the existing machine. Only `ADD_UUID` is supported.
+        mutate_flags: Vec<Mutation> = vec![Mutation::Uuid],
+    }
+}
+
+module! {
+    name: "virt", collection: "community.libvirt", aliases: [], effects: World,
+    doc: "Manages libvirt virtual machines with `virsh`. `command: define` redefines an existing \
+          machine if the XML has settings that its current definition lacks. libvirt normalises \
+          definitions, so a plan may show a change that turns out to have no effect.",
+    examples: [r#"{"name": "alpha", "state": "running", "autostart": true}"#, r#"{"command": "list_vms"}"#],
+}
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    let family = Family { uri: &args.uri, prefix: "", kind: KIND, noun: "virtual machine" };
+    let name = || {
+        args.name
+            .as_deref()
+            .ok_or_else(|| ModuleError::failed("state change requires a guest specified"))
+    };
+    let mut outcome = Outcome::new();
+    match (args.command, args.state) {
+        (Some(verb), _) => outcome.returns = run_command(&family, host, verb, args)?,
+        (None, Some(state)) => set_power_state(&family, host, name()?, state)?,
+        (None, None) if args.autostart.is_none() => {
+            return Err(ModuleError::failed("expected state or command parameter to be specified"));
+        }
+        (None, None) => family.require(host, name()?)?,
+    }
+    if let Some(wanted) =
+        args.autostart.filter(|_| matches!(args.command, None | Some(Verb::Define)))
+    {
+        let name = args
+            .name
+            .clone()
+            .or_else(|| args.xml.as_deref().and_then(|xml| domain_name(&read(xml).ok()?)));
+        family.start_with_host(host, name.as_deref().map_or_else(name_missing, Ok)?, wanted)?;
+    }
+    Ok(outcome)
+}
+
+/// Fails with the error that `autostart` needs a machine's name.
+fn name_missing<'a>() -> Result<&'a str, ModuleError> {
+    Err(ModuleError::failed("autostart requires a guest specified"))
+}
+
+fn read(xml: &str) -> Result<Tree, ModuleError> {
+    Tree::parse(xml, Reading { no_blanks: true, ..Reading::default() })
+        .map_err(|why| ModuleError::failed(format!("the XML: {why}")))
+}
+
+/// Returns the machine's name from its XML definition.
+fn domain_name(tree: &Tree) -> Option<String> {
+    child(tree, tree.root(), "name").map(|id| tree.string(id).trim().to_string())
+}
+
+fn child(tree: &Tree, id: Id, name: &str) -> Option<Id> {
+    tree.nodes[id]
+        .children
+        .iter()
+        .copied()
+        .find(|child| tree.name(*child).is_some_and(|found| found.local == name))
+}
+
+/// Returns the machine's current or planned state, such as `running`, `paused` or `shutdown`. Fails
+/// if it is not defined.
+fn state(family: &Family<'_>, host: &mut Host, name: &str) -> Result<String, ModuleError> {
+    if let Some(planned) = host.remembered(KIND, &format!("{name} state")) {
+        return Ok(planned.to_string());
+    }
+    family.require(host, name)?;
+    if host.remembered(KIND, &format!("{name} definition")).is_some() {
+        return Ok("shutdown".into());
+    }
+    let text =
+        family.ask(host, "domstate", &[name])?.require(&format!("cannot look at {name}"))?.text();
+    Ok(match text.trim() {
+        "shut off" => "shutdown".into(),
+        "idle" | "in shutdown" => "running".into(),
+        other => other.to_string(),
+    })
+}
+
+/// Starts, resumes, pauses, shuts down or destroys the machine to reach the wanted state, unless it
+/// is in it.
+fn set_power_state(
+    family: &Family<'_>,
+    host: &mut Host,
+    name: &str,
+    wanted: State,
+) -> Result<(), ModuleError> {
+    let is = state(family, host, name)?;
+    let off = is == "shutdown" || is == "crashed";
+    let (verb, becomes) = match wanted {
+        State::Running if is == "running" => return Ok(()),
+        State::Running if is == "paused" => ("resume", "running"),
+        State::Running => ("start", "running"),
+        State::Paused if is == "paused" => return Ok(()),
+        State::Paused => ("suspend", "paused"),
+        State::Shutdown | State::Destroyed if off => return Ok(()),
+        State::Shutdown => ("shutdown", "shutdown"),
+        State::Destroyed => ("destroy", "shutdown"),
+    };
+    let change = Change::new(Action::Update, KIND, name).field("state", is, becomes);
+    host.record(change);
+    host.foresee(KIND, &format!("{name} state"), Value::str(becomes));
+    host.carry_out_quietly(&[family.command(verb, [name])])
+}
+
+/// Carries out the module's `command` and returns its return values.
+fn run_command(
+    family: &Family<'_>,
+    host: &mut Host,
+    verb: Verb,
+    args: &Args,
+) -> Result<Map, ModuleError> {
+    let name = || {
+        args.name.as_deref().ok_or_else(|| {
+            ModuleError::failed(format!("{} requires 1 argument: guest", verb.word()))
+        })
+    };
+    let answer = match verb {
+        Verb::Define => return define(family, host, args),
+        Verb::List => {
+            let mut names = family.names(host)?;
+            if let Some(wanted) = args.state {
+                let word = if wanted == State::Destroyed { "shutdown" } else { wanted.word() };
+                let mut kept = Vec::new();
+                for name in names {
+                    kept.extend((state(family, host, &name)? == word).then_some(name));
+                }
+                names = kept;
+            }
+            Value::from(names)
+        }
+        Verb::Info => {
+            let names = args
+                .name
+                .as_ref()
+                .map_or_else(|| family.names(host), |name| Ok(vec![name.clone()]))?;
+            return names
+                .into_iter()
+                .map(|name| Ok((Value::str(&name), info(family, host, &name)?)))
+                .collect();
+        }
+        Verb::FreeMemory => {
+            let text =
+                family.ask(host, "freecell", &[])?.require("cannot ask for free memory")?.text();
+            Value::Int(
+                text.split_whitespace().find_map(|word| word.parse::<i64>().ok()).unwrap_or(0)
+                    * 1024,
+            )
+        }
+        Verb::NodeInfo => return node_info(family, host),
+        Verb::VirtType => {
+            let text =
+                family.ask(host, "version", &[])?.require("cannot ask for the version")?.text();
+            let line = text
+                .lines()
+                .find_map(|line| line.strip_prefix("Running hypervisor: "))
+                .unwrap_or_default();
+            Value::str(line.split(' ').next().unwrap_or_default())
+        }
+        Verb::Status => Value::from(state(family, host, name()?)?),
+        Verb::GetXml => {
+            family.require(host, name()?)?;
+            Value::from(family.xml(host, name()?)?)
+        }
+        Verb::GetInterfaces => {
+            family.require(host, name()?)?;
+            return Ok([(
+                Value::str("network_interfaces"),
+                interfaces(&read(&family.xml(host, name()?)?)?),
+            )]
+            .into_iter()
+            .collect());
+        }
+        Verb::Uuid => {
+            family.require(host, name()?)?;
+            field(&family.info(host, name()?)?, "UUID").map_or(Value::Null, Value::str)
+        }
+        Verb::Undefine => {
+            undefine(family, host, name()?, args)?;
+            return Ok([(Value::str("command"), Value::Int(0))].into_iter().collect());
+        }
+        Verb::Create | Verb::Start | Verb::Unpause => {
+            set_power_state(family, host, name()?, State::Running)?;
+            Value::Int(0)
+        }
+        Verb::Pause => {
+            set_power_state(family, host, name()?, State::Paused)?;
+            Value::Int(0)
+        }
+        Verb::Shutdown | Verb::Stop => {
+            set_power_state(family, host, name()?, State::Shutdown)?;
+            Value::Int(0)
+        }
+        Verb::Destroy => {
+            set_power_state(family, host, name()?, State::Destroyed)?;
+            Value::Int(0)
+        }
+    };
+    Ok([(Value::str(verb.word()), answer)].into_iter().collect())
+}
+
+fn info(family: &Family<'_>, host: &mut Host, name: &str) -> Result<Value, ModuleError> {
+    let (state, known) = (state(family, host, name)?, family.info(host, name)?);
+    let text =
+        family.ask(host, "domstats", &[name])?.require(&format!("cannot look at {name}"))?.text();
+    let stat = |key: &str| {
+        text.lines()
+            .find_map(|line| line.trim().strip_prefix(key)?.strip_prefix('='))
+            .unwrap_or("0")
+            .to_string()
+    };
+    Ok(Value::map([
+        ("state", Value::from(state)),
+        ("maxMem", Value::from(stat("balloon.maximum"))),
+        ("memory", Value::from(stat("balloon.current"))),
+        ("nrVirtCpu", Value::Int(stat("vcpu.current").parse().unwrap_or(0))),
+        ("cpuTime", Value::from(stat("cpu.time"))),
+        ("autostart", Value::Int(i64::from(is_autostart(&known)))),
+    ]))
+}
+
+/// Returns the hypervisor host's CPU and memory details from `virsh nodeinfo`.
+fn node_info(family: &Family<'_>, host: &mut Host) -> Result<Map, ModuleError> {
+    let text =
+        family.ask(host, "nodeinfo", &[])?.require("cannot ask for what the host has")?.text();
+    let line = |name: &str| {
+        text.lines()
+            .find_map(|line| line.strip_prefix(name)?.strip_prefix(':'))
+            .unwrap_or_default()
+            .trim()
+            .to_string()
+    };
+    let number = |name: &str| line(name).split(' ').next().unwrap_or_default().to_string();
+    let memory = number("Memory size").parse::<u64>().unwrap_or(0) / 1024;
+    let told = [
+        ("cpumodel", line("CPU model")),
+        ("phymemory", memory.to_string()),
+        ("cpus", number("CPU(s)")),
+        ("cpumhz", number("CPU frequency")),
+        ("numanodes", number("NUMA cell(s)")),
+        ("sockets", number("CPU socket(s)")),
+        ("cpucores", number("Core(s) per socket")),
+        ("cputhreads", number("Thread(s) per core")),
+    ];
+    Ok(told.into_iter().map(|(name, text)| (Value::str(name), Value::from(text))).collect())
+}
+
+/// Returns the network interfaces in a machine's XML, keyed by target device or else MAC address.
+fn interfaces(tree: &Tree) -> Value {
+    let of = |id: Id, element: &str, key: &str| {
+        child(tree, id, element).and_then(|id| super::attribute(tree, id, key)).map(str::to_string)
+    };
+    let all = elements(tree, "interface").into_iter().map(|id| {
+        let kind = super::attribute(tree, id, "type").unwrap_or_default();
+        let network = of(id, "source", kind)
+            .or_else(|| of(id, "source", "network"))
+            .or_else(|| of(id, "source", "bridge"));
+        let (mac, model) = (of(id, "mac", "address"), of(id, "model", "type"));
+        let described = Value::map([
+            ("mac", mac.clone().into()),
+            ("type", Value::str(kind)),
+            ("source", network.into()),
+            ("model", model.into()),
+        ]);
+        (of(id, "target", "dev").or(mac).unwrap_or_default(), described)
+    });
+    Value::map(all)
+}
+
+fn undefine(
+    family: &Family<'_>,
+    host: &mut Host,
+    name: &str,
+    args: &Args,
+) -> Result<(), ModuleError> {
+    family.require(host, name)?;
+    let all = [Flag::ManagedSave, Flag::Snapshots, Flag::Checkpoints, Flag::Nvram];
+    let flags: &[Flag] = if args.force == Some(true) { &all } else { &args.flags };
+    let options = flags.iter().map(|flag| match flag {
+        Flag::ManagedSave => "--managed-save",
+        Flag::Snapshots => "--snapshots-metadata",
+        Flag::Checkpoints => "--checkpoints-metadata",
+        Flag::Nvram => "--nvram",
+        Flag::KeepNvram => "--keep-nvram",
+        Flag::Volumes => "--remove-all-storage",
+    });
+    let command = family.command("undefine", std::iter::once(name).chain(options));
+    host.record(Change::new(Action::Delete, KIND, name).field(
+        "definition",
+        "defined",
+        Value::Null,
+    ));
+    host.foresee(KIND, &format!("{name} definition"), Value::Null);
+    host.carry_out_quietly(&[command])
+}
+
+/// Defines the machine from `xml`, or redefines it unless its definition already contains all of
+/// that. Returns `created` or `change_reason`, or nothing if unchanged.
+fn define(family: &Family<'_>, host: &mut Host, args: &Args) -> Result<Map, ModuleError> {
+    let Some(xml) = &args.xml else {
+        return Err(ModuleError::failed("define requires xml argument"));
+    };
+    if args.mutate_flags.iter().any(|flag| *flag != Mutation::Uuid) {
+        return Err(Failure::new("mutate_flags: only ADD_UUID is supported")
+            .hint("write the addresses of its interfaces into the XML")
+            .into());
+    }
+    let mut tree = read(xml)?;
+    let name = domain_name(&tree)
+        .ok_or_else(|| ModuleError::failed("missing required element 'name' in the XML"))?;
+    if args.name.as_ref().is_some_and(|given| *given != name) {
+        return Err(ModuleError::failed("given 'name' parameter does not match name in XML"));
+    }
+    let command = |xml: String| Command {
+        stdin: Some(xml.into_bytes()),
+        ..family.command("define", ["/dev/stdin"])
+    };
+    if !family.is_defined(host, &name)? {
+        family.define(host, &name, Some(xml))?;
+        return Ok([(Value::str("created"), Value::from(name))].into_iter().collect());
+    }
+    if host.remembered(KIND, &format!("{name} definition")).is_some() {
+        return Ok(Map::default());
+    }
+    let inactive = |host: &mut Host| {
+        family
+            .ask(host, "dumpxml", &["--inactive", &name])?
+            .require("cannot read the definition")
+            .map(|o| o.text())
+    };
+    let before = inactive(host)?;
+    let there = read(&before)?;
+    if contains(&there, there.root(), &tree, tree.root()) {
+        return Ok(Map::default());
+    }
+    if args.mutate_flags.contains(&Mutation::Uuid) && child(&tree, tree.root(), "uuid").is_none() {
+        let id =
+            tree.add_element(Name { prefix: String::new(), local: "uuid".into(), space: None });
+        tree.set_text(
+            id,
+            &child(&there, there.root(), "uuid").map(|id| there.string(id)).unwrap_or_default(),
+        );
+        tree.insert(tree.root(), 0, id);
+    }
+    host.record(Change::new(Action::Update, KIND, name.as_str()).field(
+        "definition",
+        Value::str(&before),
+        Value::str(xml),
+    ));
+    host.foresee(KIND, &format!("{name} definition"), Value::str("defined"));
+    host.carry_out_quietly(&[command(tree.write(false))])?;
+    if host.is_settled(KIND, &format!("{name} definition")) && inactive(host)? == before {
+        host.take_back();
+        return Ok(Map::default());
+    }
+    Ok([(Value::str("change_reason"), Value::str("domain definition changed"))]
+        .into_iter()
+        .collect())
+}
+
+/// Returns true if the element `at` of `there` has, recursively, all attributes, text and children
+/// of the element `id` of `wanted`. Memory sizes are compared in bytes.
+fn contains(there: &Tree, at: Id, wanted: &Tree, id: Id) -> bool {
+    let bytes = |tree: &Tree, id: Id| {
+        let unit = match super::attribute(tree, id, "unit").unwrap_or("KiB") {
+            "b" | "bytes" => 1,
+            "KB" => 1000,
+            "MB" => 1_000_000,
+            "GB" => 1_000_000_000,
+            "M" | "MiB" => 1 << 20,
+            "G" | "GiB" => 1 << 30,
+            _ => 1 << 10,
+        };
+        tree.string(id).trim().parse::<u64>().ok().map(|number| number * unit)
+    };
+    let name = |tree: &Tree, id: Id| tree.name(id).map(|name| name.local.clone());
+    let is_size = |id: Id| {
+        matches!(name(wanted, id).as_deref(), Some("memory" | "currentMemory" | "maxMemory"))
+    };
+    if is_size(id) {
+        return bytes(there, at) == bytes(wanted, id);
+    }
+    let same =
+        |(key, value): &(Name, String)| super::attribute(there, at, &key.local) == Some(value);
+    let inner: Vec<Id> = wanted.nodes[id]
+        .children
+        .iter()
+        .copied()
+        .filter(|child| wanted.name(*child).is_some())
+        .collect();
+    if !wanted.attributes(id).iter().all(same)
+        || inner.is_empty() && there.string(at).trim() != wanted.string(id).trim()
+    {
+        return false;
+    }
+    inner.into_iter().all(|child| {
+        let fits = |other: &Id| {
+            name(there, *other) == name(wanted, child) && contains(there, *other, wanted, child)
+        };
+        there.nodes[at].children.iter().any(fits)
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn definitions_say_more_than_was_asked_for() {
+        let there = read("<domain type='kvm'><name>a</name><uuid>1</uuid><memory unit='KiB'>65536</memory><devices><disk type='file'><target dev='vda' bus='virtio'/></disk><input type='mouse'/></devices></domain>").unwrap();
+        for (xml, fits) in [
+            (
+                "<domain type='kvm'><name>a</name><memory unit='MiB'>64</memory><devices><disk type='file'><target dev='vda'/></disk></devices></domain>",
+                true,
+            ),
+            ("<domain type='kvm'><name>a</name><memory unit='MiB'>96</memory></domain>", false),
+            (
+                "<domain type='kvm'><name>a</name><devices><disk type='file'><target dev='vdb'/></disk></devices></domain>",
+                false,
+            ),
+        ] {
+            let wanted = read(xml).unwrap();
+            assert_eq!(contains(&there, there.root(), &wanted, wanted.root()), fits, "{xml}");
+        }
+    }
+}

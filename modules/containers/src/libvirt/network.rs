@@ -1,0 +1,241 @@
+//! The `virt_net` module: manages libvirt networks.
+
+use super::{Family, Goal, all, attribute, elements, field};
+use crate::arguments;
+use contract::module;
+use host::Host;
+use host::formats::xml::tree::{Reading, Tree};
+use protocol::change::{Action, Change};
+use protocol::choices;
+use protocol::outcome::{ModuleError, Outcome};
+use protocol::value::{Map, Value};
+
+choices! {
+    pub enum State { Active = "active", Inactive = "inactive", Present = "present", Absent = "absent" | "undefined" }
+}
+choices! {
+    pub enum Verb {
+        Define = "define", Create = "create", Start = "start", Stop = "stop", Destroy = "destroy", Undefine = "undefine",
+        GetXml = "get_xml", List = "list_nets", Facts = "facts", Info = "info", Status = "status", Modify = "modify",
+    }
+}
+
+arguments! {
+    pub struct Args {
+        /// Name of the network.
+        name ["network"]: Option<String>,
+        /// Whether the network should be defined (`present`, `absent`) or running (`active`,
+        /// `inactive`).
+        state: Option<State>,
+        /// Action or query to run, instead of `state`.
+        command: Option<Verb>,
+        /// Start the network when the host boots.
+        autostart: Option<bool>,
+        /// libvirt connection URI.
+        uri: String = "qemu:///system".to_string(),
+        /// Network XML, or a DHCP `<host>` element for `command: modify`.
+        xml: Option<String>,
+    }
+}
+
+module! {
+    name: "virt_net", collection: "community.libvirt", aliases: [], effects: World,
+    tells_facts: true,
+    doc: "Manages libvirt networks with `virsh`. An existing network is not redefined.",
+    examples: [
+        r#"{"name": "lab", "state": "present", "xml": "<network><name>lab</name><bridge name='virbr9'/></network>"}"#,
+        r#"{"name": "lab", "state": "active", "autostart": true}"#,
+        r#"{"command": "facts"}"#,
+    ],
+}
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    let family = Family { uri: &args.uri, prefix: "net", kind: "libvirt network", noun: "network" };
+    let name = || {
+        args.name
+            .as_deref()
+            .ok_or_else(|| ModuleError::failed("state change requires a specified name"))
+    };
+    let xml = args.xml.as_deref();
+    let mut returns = Map::default();
+    match (args.state, args.command) {
+        (Some(state), _) => {
+            let goal = match state {
+                State::Active => Goal::Active,
+                State::Inactive => Goal::Inactive,
+                State::Present => Goal::Present,
+                State::Absent => Goal::Absent,
+            };
+            returns = family.converge(host, name()?, goal, xml)?;
+        }
+        (None, Some(verb)) => returns = run_command(&family, host, verb, args)?,
+        (None, None) if args.autostart.is_none() => {
+            return Err(ModuleError::failed("expected state or command parameter to be specified"));
+        }
+        (None, None) => family.require(host, name()?)?,
+    }
+    if let Some(wanted) = args.autostart.filter(|_| args.state != Some(State::Absent)) {
+        family.start_with_host(host, name()?, wanted)?;
+    }
+    Ok(Outcome { returns, ..Outcome::new() })
+}
+
+/// Carries out the module's `command` and returns its return values.
+fn run_command(
+    family: &Family<'_>,
+    host: &mut Host,
+    verb: Verb,
+    args: &Args,
+) -> Result<Map, ModuleError> {
+    let name = || {
+        args.name.as_deref().ok_or_else(|| {
+            ModuleError::failed(format!("{} requires 1 argument: name", verb.word()))
+        })
+    };
+    let answer = match verb {
+        Verb::List => Value::from(family.names(host)?),
+        Verb::Info | Verb::Facts => {
+            let found = all(family, host, |host, name, info, tree| {
+                describe(family, host, name, info, tree)
+            })?;
+            let facts = Value::map([("ansible_libvirt_networks", found.clone())]);
+            let (key, value) =
+                if verb == Verb::Facts { ("ansible_facts", facts) } else { ("networks", found) };
+            return Ok([(Value::str(key), value)].into_iter().collect());
+        }
+        Verb::Define => return family.converge(host, name()?, Goal::Present, args.xml.as_deref()),
+        Verb::Modify => {
+            let xml = args
+                .xml
+                .as_deref()
+                .ok_or_else(|| ModuleError::failed("network requires xml argument"))?;
+            modify(family, host, name()?, xml)?;
+            return Ok([(Value::str("modified"), Value::str(name()?))].into_iter().collect());
+        }
+        Verb::Undefine => {
+            family.undefine(host, name()?, None)?;
+            Value::Int(0)
+        }
+        Verb::Create | Verb::Start | Verb::Stop | Verb::Destroy => {
+            family.require(host, name()?)?;
+            family.run(host, name()?, matches!(verb, Verb::Create | Verb::Start))?;
+            Value::Int(0)
+        }
+        Verb::GetXml | Verb::Status => {
+            family.require(host, name()?)?;
+            if verb == Verb::GetXml {
+                Value::from(family.xml(host, name()?)?)
+            } else {
+                let info = family.info(host, name()?)?;
+                Value::str(if field(&info, "Active") == Some("yes") {
+                    "active"
+                } else {
+                    "inactive"
+                })
+            }
+        }
+    };
+    Ok([(Value::str(verb.word()), answer)].into_iter().collect())
+}
+
+/// Adds or updates the network's static DHCP `host` entry with the MAC address in `xml`, live too
+/// if the network is active.
+fn modify(family: &Family<'_>, host: &mut Host, name: &str, xml: &str) -> Result<(), ModuleError> {
+    family.require(host, name)?;
+    let text = family.xml(host, name)?;
+    let read = |text: &str| {
+        Tree::parse(text, Reading::default())
+            .map_err(|why| ModuleError::failed(format!("the XML: {why}")))
+    };
+    let (now, wanted) = (read(&text)?, read(xml)?);
+    let entry = wanted.root();
+    if wanted.name(entry).is_none_or(|name| name.local != "host") {
+        return Err(ModuleError::failed(
+            "`modify` takes a `host` of the network's DHCP, e.g. <host mac='…' name='…' ip='…'/>",
+        ));
+    }
+    let told = |tree: &Tree, id| {
+        ["mac", "name", "ip"].map(|key| attribute(tree, id, key).map(str::to_lowercase))
+    };
+    let after = told(&wanted, entry);
+    let before = elements(&now, "host")
+        .into_iter()
+        .map(|id| told(&now, id))
+        .find(|known| known[0] == after[0]);
+    if before.as_ref() == Some(&after) {
+        return Ok(());
+    }
+    let shown = |entry: &[Option<String>; 3]| {
+        Value::from(entry.iter().flatten().cloned().collect::<Vec<_>>().join(" "))
+    };
+    let change = Change::new(Action::Update, family.kind, name).field(
+        "host",
+        before.as_ref().map_or(Value::Null, shown),
+        shown(&after),
+    );
+    let how = if before.is_some() { "modify" } else { "add-last" };
+    let info = family.info(host, name)?;
+    let live = (field(&info, "Active") == Some("yes")).then_some("--live");
+    let words = [name, how, "ip-dhcp-host", xml, "--config"].into_iter().chain(live);
+    host.carry_out(change, &[family.command("update", words)])
+}
+
+/// Returns a network's own facts: bridge, forward mode, MAC address, domain and DHCP leases.
+fn describe(
+    family: &Family<'_>,
+    host: &mut Host,
+    name: &str,
+    info: &[(String, String)],
+    tree: &Tree,
+) -> Result<Map, ModuleError> {
+    let of = |element: &str, key: &str| {
+        elements(tree, element).into_iter().find_map(|id| attribute(tree, id, key)).map(Value::str)
+    };
+    let leases = if field(info, "Active") == Some("yes") {
+        family.ask(host, "dhcp-leases", &[name])?.text()
+    } else {
+        String::new()
+    };
+    let told = [
+        ("bridge", field(info, "Bridge").map(Value::str)),
+        ("forward_mode", of("forward", "mode")),
+        ("macaddress", of("mac", "address")),
+        ("domain", of("domain", "name")),
+        ("dhcp_leases", Some(Value::list(leases.lines().filter_map(lease)))),
+    ];
+    Ok(told.into_iter().filter_map(|(key, value)| Some((Value::str(key), value?))).collect())
+}
+
+/// Parses a line of `virsh net-dhcp-leases`: `DATE TIME MAC PROTOCOL ADDRESS/PREFIX HOSTNAME
+/// CLIENT`.
+fn lease(line: &str) -> Option<Value> {
+    let words: Vec<&str> = line.split_whitespace().collect();
+    let [_, _, mac, protocol, address, name, client, ..] = words.as_slice() else { return None };
+    let (ip, prefix) = address.split_once('/')?;
+    let given = |text: &str| if text == "-" { Value::Null } else { Value::str(text) };
+    Some(Value::map([
+        ("mac", Value::str(mac)),
+        ("type", Value::Int(i64::from(*protocol == "ipv6"))),
+        ("ipaddr", Value::str(ip)),
+        ("prefix", Value::Int(prefix.parse().ok()?)),
+        ("hostname", given(name)),
+        ("clientid", given(client)),
+    ]))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn leases_are_read() {
+        let line =
+            " 2026-12-17 22:01:10   52:54:00:aa:bb:cc   ipv4       192.168.122.5/24   web        -";
+        let lease = lease(line).expect("a lease");
+        assert_eq!(
+            (lease.get("ipaddr").map(ToString::to_string), lease.get("clientid")),
+            (Some("192.168.122.5".into()), Some(&Value::Null))
+        );
+        assert_eq!(super::lease("---------"), None);
+    }
+}

@@ -1,0 +1,549 @@
+//! The `podman_container` module: manages Podman containers.
+
+use super::options::{self, OPTIONS, Row, text};
+use super::replace::{Replacement, name_of_old};
+use super::{quadlet, spec, unit};
+use crate::arguments;
+use contract::module;
+use host::files::Mode;
+use host::processes::command::words;
+use host::{Command, Host};
+use protocol::arguments as args;
+use protocol::arguments::{Argument, ArgumentError, Arguments};
+use protocol::change::{Action, Change};
+use protocol::choices;
+use protocol::outcome::{ModuleError, Outcome};
+use protocol::value::{Map, Value};
+use serde_json::Value as Json;
+use std::path::PathBuf;
+use std::sync::LazyLock;
+
+const KIND: &str = "podman container";
+
+choices! {
+    pub enum State {
+        Started = "started", Present = "present", Created = "created", Stopped = "stopped", Absent = "absent", Quadlet = "quadlet",
+    }
+}
+
+arguments! {
+    pub struct Own {
+        /// Name of the container.
+        name: String,
+        /// Image of the container.
+        image: Option<String>,
+        /// Command to run instead of the image's default, as a string or a list.
+        command: Option<Value>,
+        /// Desired state of the container. `quadlet` only writes a Quadlet file, from which systemd
+        /// creates and starts the container.
+        state: State = State::Started,
+        /// Environment variables.
+        env: Map = Map::default(),
+        /// Recreate the container even if it already matches the task.
+        recreate: bool = false,
+        /// Restart the container if it is already running.
+        force_restart ["restart"]: bool = false,
+        /// Treat an identical image from another registry as a different image.
+        image_strict: bool = false,
+        /// Remove the container even if it is running.
+        force_delete: bool = true,
+        /// Also remove containers that depend on this one.
+        delete_depend: bool = false,
+        /// Also remove the container's anonymous volumes. Their data is lost.
+        delete_volumes: bool = false,
+        /// Seconds to wait for the container to stop when removing it.
+        delete_time: Option<String>,
+        /// Seconds to wait for the container to stop.
+        stop_time: Option<String>,
+        /// Seconds to wait for the container to stop when restarting it.
+        restart_time: Option<String>,
+        /// Generate systemd units with these options of `podman generate systemd`, such as `path`,
+        /// `new` and `restart_policy`.
+        generate_systemd: Map {
+            /// Directory to write the units to. If omitted, they are only returned.
+            path: Option<String>,
+            /// systemd restart policy, such as `no`, `on-failure` or `always`.
+            restart_policy: Option<Value>,
+            /// Seconds that systemd waits before a restart.
+            restart_sec: Option<i64>,
+            /// Start timeout, in seconds.
+            start_timeout: Option<i64>,
+            /// Stop timeout, in seconds.
+            stop_timeout ["time"]: Option<i64>,
+            /// Use names instead of IDs in the units.
+            names: Option<bool>,
+            /// Prefix for the names of container units.
+            container_prefix: Option<String>,
+            /// Prefix for the names of pod units.
+            pod_prefix: Option<String>,
+            /// Separator between the prefix and the name.
+            separator: Option<String>,
+            /// Omit the header with the Podman version and timestamp.
+            no_header: Option<bool>,
+            /// Create a new container every time the unit starts.
+            new: Option<bool>,
+            /// Units to list in `After=`.
+            after: Option<Vec<String>>,
+            /// Units to list in `Wants=`.
+            wants: Option<Vec<String>>,
+            /// Units to list in `Requires=`.
+            requires: Option<Vec<String>>,
+        } = Map::default(),
+        /// Directory for the Quadlet file. Defaults to `/etc/containers/systemd` for root and
+        /// `~/.config/containers/systemd` for other users.
+        quadlet_dir: Option<PathBuf>,
+        /// Name of the Quadlet file, without `.container`. Defaults to the container's name.
+        quadlet_filename: Option<String>,
+        /// Mode of the Quadlet file. A new file defaults to 0640.
+        quadlet_file_mode: Option<Mode>,
+        /// Additional lines for the Quadlet file.
+        quadlet_options: Vec<String> = Vec::new(),
+        /// Global options for `podman`, such as `--log-level=debug`.
+        cmd_args: Vec<String> = Vec::new(),
+        /// Log level of `podman`.
+        log_level: Option<String>,
+        /// Name or path of the `podman` binary.
+        executable: String = "podman".to_string(),
+        /// Ignored. The module never attaches to the container.
+        detach: bool = true,
+        /// Ignored. The module never attaches to the container.
+        detach_keys: Option<String>,
+        /// Ignored. `engine` always reports what it did.
+        debug: bool = false,
+    }
+}
+
+/// A task's arguments: the module's own, and those that map to `podman` options.
+#[derive(Debug, Clone)]
+pub struct Args {
+    pub(super) own: Own,
+    options: Vec<String>,
+}
+
+impl Arguments for Args {
+    fn declared() -> &'static [Argument] {
+        static ALL: LazyLock<Vec<Argument>> = LazyLock::new(|| {
+            Own::declared().iter().copied().chain(OPTIONS.iter().map(Row::argument)).collect()
+        });
+        &ALL
+    }
+    fn parse(module: &str, given: &Map) -> Result<Args, ArgumentError> {
+        args::refuse_unknown(module, given, Self::declared())?;
+        let (own, options) = options::parsed(module, given, OPTIONS)?;
+        Ok(Args { own, options })
+    }
+}
+
+module! {
+    name: "podman_container", collection: "containers.podman", aliases: [], effects: World,
+    doc: "Manages containers with the `podman` CLI. A container is recreated if its options, \
+          environment or image differ from the task.",
+    examples: [
+        r#"{"name": "web", "image": "docker.io/library/nginx:1.27", "ports": ["8080:80"], "restart_policy": "always"}"#,
+        r#"{"name": "web", "state": "absent"}"#,
+    ],
+}
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    let own = &args.own;
+    if own.state == State::Quadlet {
+        return quadlet(args, host);
+    }
+    if !own.executable.contains('/') && !host.has_program(&own.executable) {
+        return Err(host.missing_program(&own.executable, "install the package `podman`"));
+    }
+    let before = match host.remembered(KIND, &own.name) {
+        Some(planned) => planned,
+        None => observe(args, host)?,
+    };
+    if own.state == State::Absent {
+        return absent(args, host, &before);
+    }
+    let mut actions = Vec::new();
+    let runs = before.get("running").is_some_and(Value::truthy);
+    let goal = match own.state {
+        State::Started => true,
+        State::Stopped | State::Absent | State::Quadlet => false,
+        State::Present | State::Created => runs,
+    };
+    let wanted = wanted(args, goal);
+    let different = difference(args, &before, &wanted);
+    let make = matches!(before, Value::Null) || own.recreate || !different.is_empty();
+    let mut steps = Vec::new();
+    let mut replacement = None;
+    if make {
+        let Some(image) = &own.image else {
+            let verb = if goal { "start" } else { "create" };
+            return Err(ModuleError::failed(format!(
+                "Cannot {verb} container when image is not specified!"
+            )));
+        };
+        if matches!(before, Value::Null) {
+            steps.push(create(args, image, &[]));
+        } else {
+            let called = before.get("name").map_or_else(|| own.name.clone(), ToString::to_string);
+            let volumes = anonymous_volumes(args, &called, host)?;
+            replacement = Some((called, volumes));
+        }
+        let word = match (&before, goal) {
+            (Value::Null, true) => "started",
+            (Value::Null, false) => "created",
+            _ => "recreated",
+        };
+        actions.push(format!("{word} {}", own.name));
+    }
+    let replacement =
+        replacement.as_ref().zip(own.image.as_deref()).map(|((called, volumes), image)| {
+            Replacement { args, image, called, ran: runs, goal, volumes: volumes.clone() }
+        });
+    if replacement.is_some() {
+        // The replacement starts and stops the containers itself.
+    } else if goal && (make || !runs) {
+        steps.push(podman(args, ["start", &own.name]));
+        actions.extend((!make).then(|| format!("started {}", own.name)));
+    } else if goal && own.force_restart {
+        let time = own.restart_time.iter().map(|time| format!("--time={time}"));
+        steps.push(podman(
+            args,
+            ["restart".to_string()].into_iter().chain(time).chain([own.name.clone()]),
+        ));
+        actions.push(format!("restarted {}", own.name));
+    } else if !goal && runs && !make {
+        let time = own.stop_time.iter().map(|time| format!("--time={time}"));
+        steps.push(podman(
+            args,
+            ["stop".to_string()].into_iter().chain(time).chain([own.name.clone()]),
+        ));
+        actions.push(format!("stopped {}", own.name));
+    }
+    if !steps.is_empty() || replacement.is_some() {
+        let action = if matches!(before, Value::Null) { Action::Create } else { Action::Update };
+        let mut change = Change::new(action, KIND, own.name.as_str());
+        for (name, old, new) in different {
+            change = change.field(&name, old, new);
+        }
+        let word = |runs: bool| if runs { "running" } else { "stopped" };
+        if runs != goal {
+            change = change.field(
+                "state",
+                if matches!(before, Value::Null) { Value::Null } else { Value::str(word(runs)) },
+                word(goal),
+            );
+        } else if change.fields.is_empty() {
+            change =
+                change.field("state", word(runs), if make { "recreated" } else { "restarted" });
+        }
+        host.make_so(change, wanted, |host| match &replacement {
+            Some(replacement) => replacement.carry_out(host),
+            None => host.carry_out_quietly(&steps),
+        })?;
+    }
+    let lines = replacement.map_or_else(
+        || steps.iter().map(Command::line).collect(),
+        |replacement| replacement.lines(),
+    );
+    finish(args, host, actions).map(|outcome| outcome.with("podman_actions", lines))
+}
+
+/// Writes a Quadlet file, from which systemd creates the container.
+fn quadlet(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    let own = &args.own;
+    let Some(image) = &own.image else {
+        return Err(ModuleError::failed("Cannot create a quadlet when image is not specified!"));
+    };
+    let mut options =
+        vec![("name".to_string(), own.name.clone()), ("image".to_string(), image.clone())];
+    options.extend(
+        own.env
+            .iter()
+            .map(|(name, value)| ("env".to_string(), format!("{name}={}", env_value(value)))),
+    );
+    let given = args.options.iter().filter_map(|option| option.strip_prefix("--")?.split_once('='));
+    options.extend(given.map(|(name, value)| (name.to_string(), value.to_string())));
+    let words = command_words(own);
+    options
+        .extend((!words.is_empty()).then(|| ("command".to_string(), Command::new(words).line())));
+    let level = own.log_level.iter().map(|level| format!("--log-level {level}"));
+    options
+        .extend(own.cmd_args.iter().cloned().chain(level).map(|word| ("global".to_string(), word)));
+    let text = quadlet::text(&options, &own.quadlet_options);
+    let place = quadlet::Place {
+        folder: own.quadlet_dir.as_deref(),
+        name: own.quadlet_filename.as_deref().unwrap_or(&own.name),
+        mode: own.quadlet_file_mode.as_ref(),
+        secret: Value::from(own.env.clone()).has_secret(),
+    };
+    quadlet::write(&place, &text, host)?;
+    let text = if place.secret { Value::from(text).into_secret() } else { Value::from(text) };
+    Ok(Outcome::new()
+        .with("actions", Value::list([]))
+        .with("container", Map::default())
+        .with("podman_quadlet", text))
+}
+
+/// Builds the return values, and generates the systemd units if `generate_systemd` asks for them.
+fn finish(args: &Args, host: &mut Host, actions: Vec<String>) -> Result<Outcome, ModuleError> {
+    let own = &args.own;
+    let secret = Value::from(own.env.clone()).has_secret();
+    let shown = |value: Value| if secret { value.into_secret() } else { value };
+    let (planned, made) = (!host.is_settled(KIND, &own.name), !actions.is_empty());
+    let mut outcome = Outcome::new().with("actions", Value::from(actions));
+    if !own.generate_systemd.is_empty() {
+        let source = unit::Source {
+            program: &own.executable,
+            kind: "container",
+            name: &own.name,
+            secret,
+            made: planned || made,
+        };
+        outcome = match source.generate(&own.generate_systemd, planned, host)? {
+            Some(units) => outcome.with("podman_systemd", shown(Value::from(units))),
+            None => outcome.with_unknown("podman_systemd"),
+        };
+    }
+    if planned {
+        return Ok(outcome.with_unknown("container"));
+    }
+    // With `rm`, the container may already have exited and been removed.
+    let container = inspect(args, &args.own.name, host)?
+        .map_or_else(|| Map::default().into(), |json| Value::from_json(&json));
+    Ok(outcome.with("container", shown(container)))
+}
+
+/// Handles `state: absent`: removes the container, unless `before` is null.
+fn absent(args: &Args, host: &mut Host, before: &Value) -> Result<Outcome, ModuleError> {
+    let name = args.own.name.as_str();
+    if matches!(before, Value::Null) {
+        return Ok(Outcome::new()
+            .with("actions", Value::list([]))
+            .with("container", Map::default()));
+    }
+    let image = before.get("image").cloned().unwrap_or_default();
+    let change = Change::new(Action::Delete, KIND, name).field("image", image, Value::Null);
+    let called = before.get("name").map_or_else(|| name.to_string(), ToString::to_string);
+    host.make_so(change, Value::Null, |host| {
+        host.carry_out_quietly(&[remove_called(args, &called)])
+    })?;
+    Ok(Outcome::new()
+        .with("actions", Value::list([Value::from(format!("deleted {name}"))]))
+        .with("container", Map::default()))
+}
+
+/// Builds a `podman container …` command with the task's global options.
+pub(super) fn podman<S: Into<String>>(args: &Args, tail: impl IntoIterator<Item = S>) -> Command {
+    let own = &args.own;
+    let level = own.log_level.iter().map(|level| format!("--log-level={level}"));
+    let head =
+        std::iter::once(own.executable.clone()).chain(own.cmd_args.iter().cloned()).chain(level);
+    Command::new(head.chain(["container".to_string()]).chain(tail.into_iter().map(Into::into)))
+}
+
+/// Builds the `podman container rm` command for the container `name`, with the task's `delete_*`
+/// options.
+pub(super) fn remove_called(args: &Args, name: &str) -> Command {
+    let own = &args.own;
+    let mut tail = vec!["rm".to_string()];
+    tail.extend(own.force_delete.then(|| "--force".to_string()));
+    tail.extend(own.delete_depend.then(|| "--depend".to_string()));
+    tail.extend(own.delete_volumes.then(|| "--volumes".to_string()));
+    tail.extend(own.delete_time.iter().map(|time| format!("--time={time}")));
+    tail.push(name.to_string());
+    podman(args, tail)
+}
+
+/// Returns true if an environment variable of this name would affect Podman itself, so that its
+/// value cannot be passed through Podman's environment.
+fn affects_podman(name: &str) -> bool {
+    let begins =
+        ["CONTAINER", "DOCKER", "GO", "LD_", "LC_", "PODMAN", "REGISTRY", "SSL_", "XDG_", "_"];
+    let lower = name.to_lowercase();
+    lower.ends_with("_proxy")
+        || matches!(name, "PATH" | "HOME" | "TMPDIR" | "LANG" | "USER")
+        || begins.iter().any(|b| name.starts_with(b))
+}
+
+/// Returns the anonymous volumes of the container `called` that its replacement should keep, as
+/// `NAME:PATH[:ro]`. Leaves out paths that the task mounts, and all with `delete_volumes`.
+fn anonymous_volumes(
+    args: &Args,
+    called: &str,
+    host: &mut Host,
+) -> Result<Vec<String>, ModuleError> {
+    if args.own.delete_volumes || !host.is_settled(KIND, &args.own.name) {
+        return Ok(Vec::new());
+    }
+    let container = inspect(args, called, host)?.unwrap_or_default();
+    let volumes = container["Mounts"]
+        .as_array()
+        .into_iter()
+        .flatten()
+        .filter(|mount| mount["Type"] == "volume");
+    let pairs = volumes.filter_map(|mount| {
+        Some((mount["Name"].as_str()?, mount["Destination"].as_str()?, mount["RW"] == false))
+    });
+    let told = |place: &str| {
+        let mounted = args.options.iter().filter(|option| {
+            ["--volume=", "--mount=", "--tmpfs="].iter().any(|name| option.starts_with(name))
+        });
+        mounted.into_iter().any(|option| {
+            option.split(['=', ':', ',']).any(|part| part.trim_end_matches('/') == place)
+        })
+    };
+    let kept = pairs.filter(|(name, place, _)| spec::is_unnamed(name) && !told(place));
+    Ok(kept
+        .map(|(name, place, read_only)| {
+            format!("{name}:{place}{}", if read_only { ":ro" } else { "" })
+        })
+        .collect())
+}
+
+/// Builds the `podman container create` command with these additional volumes. Values of `env` are
+/// passed in the environment where possible, to keep them off the command line.
+pub(super) fn create(args: &Args, image: &str, volumes: &[String]) -> Command {
+    let own = &args.own;
+    let mut tail = vec!["create".to_string(), format!("--name={}", own.name)];
+    let mut environment = Vec::new();
+    for (name, value) in &own.env {
+        let (name, text) = (name.to_string(), env_value(value));
+        if affects_podman(&name) {
+            tail.push(format!("--env={name}={text}"));
+        } else {
+            // Podman reads the value from its own environment, so it does not appear in the process
+            // list.
+            tail.push(format!("--env={name}"));
+            environment.push((name, text));
+        }
+    }
+    tail.extend(args.options.iter().cloned());
+    tail.extend(volumes.iter().map(|volume| format!("--volume={volume}")));
+    tail.push(image.to_string());
+    tail.extend(command_words(own));
+    Command { environment, ..podman(args, tail) }
+}
+
+/// Formats an environment variable's value, with booleans as `True` and `False`, as Ansible writes
+/// them.
+fn env_value(value: &Value) -> String {
+    match value.reveal() {
+        Value::Bool(on) => if *on { "True" } else { "False" }.to_string(),
+        _ => text(value),
+    }
+}
+
+fn command_words(own: &Own) -> Vec<String> {
+    match own.command.as_ref().map(Value::reveal) {
+        None => Vec::new(),
+        Some(Value::List(items)) => items.iter().map(text).collect(),
+        Some(line) => words(&line.to_string()).unwrap_or_else(|_| vec![line.to_string()]),
+    }
+}
+
+/// Returns the container's desired state as a map to compare with that of `observe`: options,
+/// image, command, `env`, `running` and `name`.
+fn wanted(args: &Args, running: bool) -> Value {
+    let mut map =
+        spec::parse(&create(args, args.own.image.as_deref().unwrap_or_default(), &[]).argv);
+    let env: Map = args
+        .own
+        .env
+        .iter()
+        .map(|(name, value)| (name.clone(), Value::from(env_value(value))))
+        .collect();
+    map.insert(Value::str("env"), env.into());
+    map.insert(Value::str("running"), running.into());
+    map.insert(Value::str("name"), Value::str(&args.own.name));
+    map.into()
+}
+
+fn inspect(args: &Args, name: &str, host: &mut Host) -> Result<Option<Json>, ModuleError> {
+    let output = host.query(&podman(args, ["inspect", name]))?;
+    if !output.success() {
+        let gone = output.errors().to_lowercase().contains("no such");
+        return if gone {
+            Ok(None)
+        } else {
+            output.require("Podman cannot look at the container").map(|_| None)
+        };
+    }
+    let json: Json = serde_json::from_slice(&output.stdout)
+        .map_err(|e| ModuleError::failed(format!("Podman's answer is no JSON: {e}")))?;
+    Ok(Some(json[0].clone()))
+}
+
+/// Returns the container's current state in the form of `wanted`, or null if there is none. `env`
+/// has only the variables that a task named, not those of the image.
+fn observe(args: &Args, host: &mut Host) -> Result<Value, ModuleError> {
+    // An interrupted replacement leaves the old container under another name.
+    let (mut name, mut found) = (args.own.name.clone(), inspect(args, &args.own.name, host)?);
+    if found.is_none() {
+        name = name_of_old(&name);
+        found = inspect(args, &name, host)?;
+    }
+    let Some(container) = found else { return Ok(Value::Null) };
+    let list = |value: &Json| -> Vec<String> {
+        value
+            .as_array()
+            .into_iter()
+            .flatten()
+            .filter_map(Json::as_str)
+            .map(str::to_string)
+            .collect()
+    };
+    let mut map = spec::parse(&list(&container["Config"]["CreateCommand"]));
+    let variables = list(&container["Config"]["Env"]);
+    let pairs = variables.iter().filter_map(|line| line.split_once('='));
+    let given = map.get("env").map(ToString::to_string).unwrap_or_default();
+    let counts =
+        |name: &str| args.own.env.contains_key(name) || given.split(' ').any(|known| known == name);
+    let env: Map = pairs
+        .filter(|(name, _)| counts(name))
+        .map(|(name, value)| (Value::str(name), Value::str(value)))
+        .collect();
+    map.insert(Value::str("env"), env.into());
+    map.insert(Value::str("running"), (container["State"]["Running"] == true).into());
+    map.insert(Value::str("name"), Value::from(name));
+    if let Some(image) = &args.own.image {
+        let argv = [args.own.executable.as_str(), "image", "inspect", "--format={{.Id}}", image];
+        let output = host.query(&Command::new(argv))?;
+        let id = output.text().trim().to_string();
+        if output.success() && container["Image"] != id.as_str() {
+            // The name now refers to a different image.
+            map.insert(Value::str("image"), Value::from(format!("{} before", map["image"])));
+        } else if output.success()
+            && (!args.own.image_strict
+                || map["image"].to_string().strip_prefix("localhost/") == Some(image))
+        {
+            map.insert(Value::str("image"), Value::str(image));
+        }
+    }
+    Ok(map.into())
+}
+
+/// Returns the settings that differ, apart from `running`, as tuples of name, before and after. For
+/// a new container, returns only its image.
+fn difference(args: &Args, before: &Value, wanted: &Value) -> Vec<(String, Value, Value)> {
+    let (Some(is), Some(to_be)) = (before.as_map(), wanted.as_map()) else {
+        let image = args
+            .own
+            .image
+            .iter()
+            .map(|image| ("image".to_string(), Value::Null, Value::str(image)));
+        return image.collect();
+    };
+    // A task without an image only starts or stops the container.
+    if args.own.image.is_none() {
+        return Vec::new();
+    }
+    let secret = Value::from(args.own.env.clone()).has_secret();
+    // If the task sets no command, accept whichever one the container has.
+    let but: &[&str] =
+        if args.own.command.is_none() { &["running", "command"] } else { &["running"] };
+    let mut all = spec::difference(is, to_be, but);
+    for (_, before, after) in all.iter_mut().filter(|(name, ..)| secret && name == "env") {
+        (*before, *after) = (before.clone().into_secret(), after.clone().into_secret());
+    }
+    all
+}
+
+#[cfg(test)]
+mod tests;

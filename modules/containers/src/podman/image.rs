@@ -1,0 +1,540 @@
+//! The `podman_image` module: manages Podman images.
+
+use crate::arguments;
+use base64::Engine;
+use contract::module;
+use host::formats::digest::hex;
+use host::processes::command::words;
+use host::{Command, Host};
+use protocol::change::{Action, Change};
+use protocol::choices;
+use protocol::outcome::{Failure, ModuleError, Outcome};
+use protocol::value::{Map, Value};
+use serde_json::{Value as Json, json};
+use std::path::{Path, PathBuf};
+
+const KIND: &str = "podman image";
+/// The label that holds the digest of an image's Containerfile. Ansible's module writes it too.
+const HASH_LABEL: &str = "containerfile.hash";
+
+choices! { pub enum State { Present = "present", Absent = "absent", Build = "build" } }
+
+arguments! {
+    pub struct Args {
+        /// Name of the image, optionally with its registry and tag.
+        name: String,
+        /// Tag to use if `name` has none.
+        tag: String = "latest".to_string(),
+        /// Whether the image should exist. `build` builds it on the host.
+        state: State = State::Present,
+        /// Pull the image if it is missing.
+        pull: bool = true,
+        /// Pull or build the image even if it already exists. With `state: absent`, force its
+        /// removal.
+        force: bool = false,
+        /// Directory of the build context.
+        path: Option<PathBuf>,
+        /// Build settings, such as `file` or `container_file`, `target`, `format` and `extra_args`.
+        build ["build_args", "buildargs"]: Map {
+            /// Annotations to add to the image.
+            annotation: Option<Map>,
+            /// Use cached layers.
+            cache: Option<bool>,
+            /// Remove intermediate containers even if the build fails.
+            force_rm: Option<bool>,
+            /// Remove intermediate containers after a successful build.
+            rm: Option<bool>,
+            /// Image format: `oci` or `docker`.
+            format: Option<String>,
+            /// Directories to mount during the build, as `HOST:CONTAINER`.
+            volume: Option<Vec<String>>,
+            /// Build stage to stop at.
+            target: Option<String>,
+            /// Path of the Containerfile.
+            file: Option<std::path::PathBuf>,
+            /// Content of the Containerfile, instead of `file`.
+            container_file: Option<String>,
+            /// Additional options for `podman build`.
+            extra_args: Option<String>,
+        } = Map::default(),
+        /// Push the image on every run.
+        push: bool = false,
+        /// Push settings, such as `dest`, `transport` and `format`.
+        push_args: Map {
+            /// Destination to push to.
+            dest ["destination"]: Option<String>,
+            /// Transport, such as `dir`, `docker-archive` or `oci-archive`.
+            transport: Option<String>,
+            /// Compress the layers, with the `dir` transport.
+            compress: Option<bool>,
+            /// Manifest format.
+            format: Option<String>,
+            /// Discard the image's existing signatures.
+            remove_signatures: Option<bool>,
+            /// Key to sign the image with.
+            sign_by: Option<String>,
+            /// Ignored. The host's SSH configuration is used.
+            ssh: Option<String>,
+            /// Additional options for `podman push`.
+            extra_args: Option<String>,
+        } = Map::default(),
+        /// Additional options for `podman pull`.
+        pull_extra_args: Option<String>,
+        /// CPU architecture of the image.
+        arch: Option<String>,
+        /// User name for the registry.
+        username: Option<String>,
+        /// Password for the registry.
+        password: Option<String>,
+        /// Path of a registry credentials file.
+        auth_file ["authfile"]: Option<PathBuf>,
+        /// Directory with TLS certificates for the registry.
+        ca_cert_dir: Option<PathBuf>,
+        /// Verify the registry's TLS certificate. Disabling this is insecure.
+        validate_certs ["tlsverify", "tls_verify"]: Option<bool>,
+        /// Name or path of the `podman` binary.
+        executable: String = "podman".to_string(),
+    }
+}
+
+module! {
+    name: "podman_image", collection: "containers.podman", aliases: [], effects: World,
+    doc: "Pulls, builds, pushes and removes images with the `podman` CLI. An image is rebuilt if \
+          its Containerfile has changed. `force` and `push` act on every run. The password never \
+          appears on a command line.",
+    examples: [r#"{"name": "docker.io/library/nginx", "tag": "1.27"}"#, r#"{"name": "docker.io/library/nginx", "state": "absent"}"#],
+}
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    if !args.executable.contains('/') && !host.has_program(&args.executable) {
+        return Err(host.missing_program(&args.executable, "install the package `podman`"));
+    }
+    let name = full_name(&args.name, &args.tag);
+    let exists =
+        |name: &str, host: &mut Host| match host.query(&podman(args, ["image", "exists", name]))? {
+            output if output.code <= 1 => Ok(output.success()),
+            output => output.require("Podman cannot look for the image").map(|_| false),
+        };
+    let there = match host.remembered(KIND, &name) {
+        Some(planned) => planned != Value::Null,
+        None => exists(&name, host)?,
+    };
+    if args.state == State::Absent {
+        // `name` may be an image ID, which takes no tag.
+        let known = if there {
+            Some(name.clone())
+        } else {
+            Some(args.name.clone()).filter(|_| host.is_settled(KIND, &name))
+        };
+        let known = match known {
+            Some(name) if there || exists(&name, host)? => name,
+            _ => {
+                return Ok(Outcome::new()
+                    .with("actions", Value::list([]))
+                    .with("image", Map::default()));
+            }
+        };
+        let remove = podman(
+            args,
+            ["image".to_string(), "rm".into()]
+                .into_iter()
+                .chain(args.force.then(|| "--force".into()))
+                .chain([known.clone()]),
+        );
+        let change = Change::new(Action::Delete, KIND, name).field("state", "present", Value::Null);
+        host.make_so(change, Value::Null, |host| host.carry_out_quietly(&[remove]))?;
+        return Ok(Outcome::new()
+            .with("actions", Value::list([Value::from(format!("Removed image {known}"))]))
+            .with("image", Map::default()));
+    }
+    let mut actions = Vec::new();
+    let builds = args.state == State::Build || args.path.is_some() || !args.build.is_empty();
+    let recipe = if builds { recipe(args, host)? } else { None };
+    let other = there
+        && host.is_settled(KIND, &name)
+        && recipe.is_some()
+        && label(args, &name, host)?.is_some_and(|old| Some(old) != recipe);
+    if !there || other || args.force {
+        if !builds && !args.pull {
+            return Err(Failure::new(format!(
+                "the image {name} is not there, and `pull` is false"
+            ))
+            .into());
+        }
+        let word = if builds { "built" } else { "pulled" };
+        let change = match there {
+            false => {
+                Change::new(Action::Create, KIND, name.as_str()).field("state", Value::Null, word)
+            }
+            true if other => Change::new(Action::Update, KIND, name.as_str()).field(
+                "built of",
+                "another file",
+                "this file",
+            ),
+            true => Change::new(Action::Run, KIND, name.as_str()).field(
+                "state",
+                "present",
+                format!("{word} anew"),
+            ),
+        };
+        host.make_so(change, Value::str(word), |host| {
+            if builds {
+                build(args, &name, recipe.as_deref(), host)
+            } else {
+                pull(args, &name, host)
+            }
+        })?;
+        actions
+            .push(Value::from(format!("{} image {name}", if builds { "Built" } else { "Pulled" })));
+    }
+    if args.push {
+        let (target, own) = (destination(args, &name), push_options(args)?);
+        host.record(Change::new(Action::Run, KIND, name.as_str()).field(
+            "pushed",
+            Value::Null,
+            target.as_str(),
+        ));
+        with_login(args, &target, host, |host, options| {
+            let argv = ["push".to_string()]
+                .into_iter()
+                .chain(options)
+                .chain(own)
+                .chain([name.clone(), target.clone()]);
+            host.carry_out_quietly(&[podman(args, argv)])
+        })?;
+        actions.push(Value::from(format!("Pushed image {name} to {target}")));
+    }
+    let outcome = Outcome::new().with("actions", Value::list(actions));
+    if !host.is_settled(KIND, &name) {
+        return Ok(outcome.with_unknown("image"));
+    }
+    let output = host
+        .query(&podman(args, ["image", "inspect", &name]))?
+        .require("Podman cannot look at the image")?;
+    let json: Json = serde_json::from_slice(&output.stdout)
+        .map_err(|e| ModuleError::failed(format!("Podman's answer is no JSON: {e}")))?;
+    Ok(outcome.with("image", Value::from_json(&json)))
+}
+
+/// Appends the tag to an image name, unless it already has a tag or digest.
+fn full_name(name: &str, tag: &str) -> String {
+    let last = name.rsplit('/').next().unwrap_or_default();
+    if last.contains([':', '@']) { name.to_string() } else { format!("{name}:{tag}") }
+}
+
+fn podman<S: Into<String>>(args: &Args, words: impl IntoIterator<Item = S>) -> Command {
+    Command::new([args.executable.clone()].into_iter().chain(words.into_iter().map(Into::into)))
+}
+
+/// Calls `work` with the `podman` options for the registry. A password is passed in a file that
+/// only this user can read.
+fn with_login(
+    args: &Args,
+    image: &str,
+    host: &mut Host,
+    work: impl FnOnce(&mut Host, Vec<String>) -> Result<(), ModuleError>,
+) -> Result<(), ModuleError> {
+    let mut options: Vec<String> =
+        args.validate_certs.iter().map(|on| format!("--tls-verify={on}")).collect();
+    options
+        .extend(args.ca_cert_dir.iter().map(|folder| format!("--cert-dir={}", folder.display())));
+    let Some((user, password)) =
+        args.username.as_ref().zip(args.password.as_ref()).filter(|_| host.is_live())
+    else {
+        options.extend(args.auth_file.iter().map(|file| format!("--authfile={}", file.display())));
+        return work(host, options);
+    };
+    let image = image.split_once("://").map_or(image, |(_, rest)| rest);
+    let first = image.split('/').next().filter(|first| {
+        image.contains('/') && (first.contains(['.', ':']) || *first == "localhost")
+    });
+    let login = base64::engine::general_purpose::STANDARD.encode(format!("{user}:{password}"));
+    let logins = json!({"auths": {first.unwrap_or("docker.io"): {"auth": login}}}).to_string();
+    host.with_private_file("auth.json", logins.as_bytes(), |host, file| {
+        options.push(format!("--authfile={}", file.display()));
+        work(host, options)
+    })
+}
+
+fn pull(args: &Args, name: &str, host: &mut Host) -> Result<(), ModuleError> {
+    let more = split_extra_args("pull_extra_args", args.pull_extra_args.as_deref())?;
+    with_login(args, name, host, |host, options| {
+        let arch = args.arch.iter().map(|arch| format!("--arch={arch}"));
+        let argv = ["pull".to_string(), "--quiet".into()]
+            .into_iter()
+            .chain(options)
+            .chain(arch)
+            .chain(more)
+            .chain([name.to_string()]);
+        host.carry_out_quietly(&[podman(args, argv)])
+    })
+}
+
+/// Splits an argument such as `extra_args` into words, as a shell would.
+fn split_extra_args(argument: &str, line: Option<&str>) -> Result<Vec<String>, ModuleError> {
+    words(line.unwrap_or_default()).map_err(|why| ModuleError::failed(format!("{argument}: {why}")))
+}
+
+/// Returns the SHA-256 of the Containerfile that the image is to be built from, or `None` if none
+/// is found.
+fn recipe(args: &Args, host: &mut Host) -> Result<Option<String>, ModuleError> {
+    let given = |key: &str| {
+        args.build
+            .get(key)
+            .filter(|value| !matches!(value, Value::Null))
+            .map(|value| value.reveal().to_string())
+    };
+    if let Some(text) = given("container_file") {
+        return Ok(hex("sha256", text.as_bytes()));
+    }
+    let usual = args
+        .path
+        .iter()
+        .flat_map(|path| ["Containerfile", "Dockerfile"].map(|name| path.join(name)));
+    for file in given("file").map(PathBuf::from).into_iter().chain(usual) {
+        if host.files().stat_followed(&file)?.is_some() {
+            return host.files().digest(&file, "sha256");
+        }
+    }
+    Ok(None)
+}
+
+/// Returns the image's `containerfile.hash` label, the digest of the Containerfile that it was
+/// built from.
+fn label(args: &Args, name: &str, host: &mut Host) -> Result<Option<String>, ModuleError> {
+    let format = format!("--format={{{{index .Config.Labels {HASH_LABEL:?}}}}}");
+    let output = host.query(&podman(args, ["image", "inspect", &format, name]))?;
+    Ok(Some(output.text().trim().to_string())
+        .filter(|text| output.success() && !text.is_empty() && text != "<no value>"))
+}
+
+fn build(
+    args: &Args,
+    name: &str,
+    recipe: Option<&str>,
+    host: &mut Host,
+) -> Result<(), ModuleError> {
+    let given = |key: &str| {
+        args.build.get(key).filter(|value| !matches!(value, Value::Null)).map(Value::reveal)
+    };
+    let mut options = vec!["build".to_string(), format!("--tag={name}")];
+    options.push(format!(
+        "--format={}",
+        given("format").map_or_else(|| "oci".to_string(), ToString::to_string)
+    ));
+    options.extend(given("cache").is_some_and(|on| !on.truthy()).then(|| "--no-cache".to_string()));
+    options.extend(given("force_rm").is_some_and(Value::truthy).then(|| "--force-rm".to_string()));
+    options.extend(given("rm").map(|on| format!("--rm={}", on.truthy())));
+    options.extend(given("target").map(|target| format!("--target={target}")));
+    options.extend(
+        given("volume")
+            .and_then(Value::as_list)
+            .into_iter()
+            .flatten()
+            .map(|volume| format!("--volume={volume}")),
+    );
+    options.extend(
+        given("annotation")
+            .and_then(Value::as_map)
+            .into_iter()
+            .flatten()
+            .map(|(key, value)| format!("--annotation={key}={value}")),
+    );
+    options.extend(args.arch.iter().map(|arch| format!("--arch={arch}")));
+    options.extend(recipe.map(|hash| format!("--label={HASH_LABEL}={hash}")));
+    options.extend(split_extra_args(
+        "extra_args",
+        given("extra_args").map(ToString::to_string).as_deref(),
+    )?);
+    let text = given("container_file").map(ToString::to_string);
+    let context = |file: &Path| {
+        args.path
+            .clone()
+            .unwrap_or_else(|| file.parent().unwrap_or(file).to_path_buf())
+            .display()
+            .to_string()
+    };
+    with_login(args, name, host, |host, login| match (text, given("file"), &args.path) {
+        (Some(text), ..) => {
+            host.with_private_file("Containerfile", text.as_bytes(), |host, file| {
+                let file = (format!("--file={}", file.display()), context(file));
+                host.carry_out_quietly(&[podman(
+                    args,
+                    options.into_iter().chain(login).chain([file.0, file.1]),
+                )])
+            })
+        }
+        (None, _, None) => {
+            Err(ModuleError::failed("state is build but all of the following are missing: path"))
+        }
+        (None, file, Some(path)) => {
+            let file = file.map(|file| format!("--file={file}"));
+            host.carry_out_quietly(&[podman(
+                args,
+                options.into_iter().chain(login).chain(file).chain([path.display().to_string()]),
+            )])
+        }
+    })
+}
+
+/// Returns the push destination. `dest` may be a namespace in a registry or a full image name.
+fn destination(args: &Args, name: &str) -> String {
+    let given = |key: &str| {
+        args.push_args.get(key).map(ToString::to_string).filter(|text| !text.is_empty())
+    };
+    let last = name.rsplit('/').next().unwrap_or_default();
+    let dest = match given("dest").or_else(|| given("destination")) {
+        None => name.to_string(),
+        Some(dest) if given("transport").is_some_and(|transport| transport != "docker") => dest,
+        Some(dest)
+            if dest
+                .rsplit('/')
+                .next()
+                .is_some_and(|end| end.split(':').next() == last.split(':').next()) =>
+        {
+            dest
+        }
+        Some(dest) => format!("{}/{last}", dest.trim_end_matches('/')),
+    };
+    match given("transport").as_deref() {
+        None | Some("scp") => dest,
+        Some("docker") => format!("docker://{dest}"),
+        Some(transport) => format!("{transport}:{dest}"),
+    }
+}
+
+fn push_options(args: &Args) -> Result<Vec<String>, ModuleError> {
+    let flags = [
+        ("compress", "compress"),
+        ("format", "format"),
+        ("remove_signatures", "remove-signatures"),
+        ("sign_by", "sign-by"),
+    ];
+    let given = |key: &str| args.push_args.get(key).filter(|value| !matches!(value, Value::Null));
+    let options = flags.iter().filter_map(|(key, option)| {
+        Some(format!("--{option}={}", super::options::text(given(key)?)))
+    });
+    Ok(options
+        .chain(split_extra_args(
+            "extra_args",
+            given("extra_args").map(ToString::to_string).as_deref(),
+        )?)
+        .collect())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use contract::test_support::{Bench, merged};
+
+    /// A fake `podman` that stores images as files and logs its arguments.
+    const PODMAN: &str = r#"#!/bin/sh
+here=$(dirname "$0")
+echo "$*" >>"$here/said"
+for last; do :; done
+case "$1 $2" in
+  "image exists") [ -e "$here/image" ] ;;
+  "image inspect") case "$3" in --format*) ;; *) echo '[{"Id": "1"}]' ;; esac ;;
+  "image rm") rm "$here/image" ;;
+  pull*|build*) touch "$here/image"; for word; do case $word in --authfile=*) cat "${word#*=}" >"$here/login" ;; esac; done ;;
+esac
+"#;
+
+    #[test]
+    fn images_come_and_go() {
+        let mut bench = Bench::new();
+        bench.program("podman", PODMAN);
+        let with = |more: serde_json::Value| {
+            merged(
+                json!({"name": "r.example:5000/nginx", "executable": "/scratch/podman", "username": "me", "password": "hidden"}),
+                &more,
+            )
+        };
+        // `law` cannot be used: it compares file trees, and the command log is in the tree.
+        let mut changes = |args: serde_json::Value| {
+            [true, true].map(|live| bench.run(live, &MODULE, args.clone()).changes.len())
+        };
+        assert_eq!(changes(with(json!({}))), [1, 0]);
+        assert_eq!(changes(with(json!({"state": "absent"}))), [1, 0]);
+        assert_eq!(
+            changes(with(json!({"state": "build", "build": {"container_file": "FROM scratch"}}))),
+            [1, 0]
+        );
+        let (said, login) = (bench.read("said").unwrap(), bench.read("login").unwrap());
+        assert!(said.contains("r.example:5000/nginx:latest") && !said.contains("hidden"), "{said}");
+        assert!(login.contains("r.example:5000") && login.contains("bWU6aGlkZGVu"), "{login}");
+    }
+
+    #[test]
+    fn podman_is_told_what_the_task_says() {
+        let mut bench = Bench::new();
+        bench.program("podman", PODMAN);
+        bench.write("site/Containerfile", "FROM scratch");
+        let folder = bench.path("site").display().to_string();
+        let mut said = |more: serde_json::Value| {
+            let args =
+                merged(json!({"name": "r.example/web", "executable": "/scratch/podman"}), &more);
+            bench.write("said", "");
+            bench.apply(&MODULE, args);
+            let said = bench.read("said").unwrap();
+            said.lines().filter(|line| !line.starts_with("image ")).collect::<Vec<_>>().join("; ")
+        };
+        let registry = json!({
+            "arch": "arm64", "auth_file": "/auth", "ca_cert_dir": "/certs", "validate_certs": false, "pull_extra_args": "--retry 3"
+        });
+        let options = "--tls-verify=false --cert-dir=/certs --authfile=/auth";
+        assert_eq!(
+            said(registry.clone()),
+            format!("pull --quiet {options} --arch=arm64 --retry 3 r.example/web:latest")
+        );
+        assert_eq!(said(registry), "");
+        assert_eq!(said(json!({"force": true})), "pull --quiet r.example/web:latest");
+        assert_eq!(said(json!({"push": true})), "push r.example/web:latest r.example/web:latest");
+        let pushed = said(
+            json!({"push": true, "validate_certs": false, "auth_file": "/auth", "push_args": {"dest": "r.example/x"}}),
+        );
+        assert_eq!(
+            pushed,
+            "push --tls-verify=false --authfile=/auth r.example/web:latest r.example/x/web:latest"
+        );
+        let built = said(json!({"path": "/scratch/site", "force": true, "arch": "arm64"}));
+        assert!(
+            built
+                .starts_with("build --tag=r.example/web:latest --format=oci --arch=arm64 --label=")
+                && built.ends_with(&folder),
+            "{built}"
+        );
+        let missing = json!({"name": "other", "executable": "/scratch/podman", "pull": false, "state": "present"});
+        std::fs::remove_file(bench.path("image")).unwrap();
+        assert_eq!(
+            bench.failure(&MODULE, missing),
+            "the image other:latest is not there, and `pull` is false"
+        );
+    }
+
+    #[test]
+    fn names_and_destinations() {
+        for (name, full) in [
+            ("nginx", "nginx:4"),
+            ("r:5000/nginx", "r:5000/nginx:4"),
+            ("nginx:1", "nginx:1"),
+            ("a/b@sha256:0", "a/b@sha256:0"),
+        ] {
+            assert_eq!(full_name(name, "4"), full);
+        }
+        for (push, target) in [
+            (json!({}), "nginx:1"),
+            (json!({"dest": "quay.io/acme"}), "quay.io/acme/nginx:1"),
+            (json!({"dest": "quay.io/acme/nginx:2"}), "quay.io/acme/nginx:2"),
+            (json!({"dest": "/tmp/x", "transport": "dir"}), "dir:/tmp/x"),
+        ] {
+            let given = Value::from_json(&json!({"name": "nginx", "push_args": push}));
+            let args = <Args as protocol::arguments::Arguments>::parse(
+                "podman_image",
+                given.as_map().unwrap(),
+            )
+            .unwrap();
+            assert_eq!(destination(&args, "nginx:1"), target);
+        }
+    }
+}

@@ -1,0 +1,409 @@
+//! The `podman_pod` module: manages Podman pods.
+
+use super::options::{self, OPTIONS, Row, Shape};
+use super::{spec, unit};
+use crate::arguments;
+use contract::module;
+use host::{Command, Host};
+use protocol::arguments as args;
+use protocol::arguments::{Argument, ArgumentError, Arguments};
+use protocol::change::{Action, Change};
+use protocol::choices;
+use protocol::outcome::{Failure, ModuleError, Outcome};
+use protocol::value::{Map, Value};
+use serde_json::Value as Json;
+use std::sync::LazyLock;
+
+const KIND: &str = "podman pod";
+
+choices! {
+    pub enum State {
+        Created = "created", Killed = "killed", Restarted = "restarted", Absent = "absent", Started = "started", Stopped = "stopped",
+        Paused = "paused", Unpaused = "unpaused",
+    }
+}
+
+arguments! {
+    pub struct Own {
+        /// Name of the pod.
+        name: String,
+        /// Desired state of the pod and its containers.
+        state: State = State::Created,
+        /// Recreate the pod even if it already matches the task. This removes its containers.
+        recreate: bool = false,
+        /// Generate systemd units with these options of `podman generate systemd`, such as `path`,
+        /// `new` and `restart_policy`.
+        generate_systemd: Map {
+            /// Directory to write the units to. If omitted, they are only returned.
+            path: Option<String>,
+            /// systemd restart policy, such as `no`, `on-failure` or `always`.
+            restart_policy: Option<Value>,
+            /// Seconds that systemd waits before a restart.
+            restart_sec: Option<i64>,
+            /// Start timeout, in seconds.
+            start_timeout: Option<i64>,
+            /// Stop timeout, in seconds.
+            stop_timeout ["time"]: Option<i64>,
+            /// Use names instead of IDs in the units.
+            names: Option<bool>,
+            /// Prefix for the names of container units.
+            container_prefix: Option<String>,
+            /// Prefix for the names of pod units.
+            pod_prefix: Option<String>,
+            /// Separator between the prefix and the name.
+            separator: Option<String>,
+            /// Omit the header with the Podman version and timestamp.
+            no_header: Option<bool>,
+            /// Create a new pod every time the unit starts.
+            new: Option<bool>,
+            /// Units to list in `After=`.
+            after: Option<Vec<String>>,
+            /// Units to list in `Wants=`.
+            wants: Option<Vec<String>>,
+            /// Units to list in `Requires=`.
+            requires: Option<Vec<String>>,
+        } = Map::default(),
+        /// Name or path of the `podman` binary.
+        executable: String = "podman".to_string(),
+        /// Ignored. `engine` always reports what it did.
+        debug: bool = false,
+    }
+}
+
+/// Arguments that pods share with containers.
+const SHARED_OPTIONS: &str = "blkio_weight cgroup_parent cpu_shares cpus cpuset_cpus cpuset_mems device device_read_bps device_write_bps dns \
+    dns_search gidmap gpus hostname ip ip6 label label_file mac_address memory memory_swap no_hosts pid pod_id_file restart_policy \
+    security_opt shm_size shm_size_systemd subgidname subuidname sysctl uidmap userns uts volume volumes_from";
+
+const POD_OPTIONS: &[Row] = &[
+    Row(
+        "add_host",
+        &[],
+        Shape::Each,
+        "add-host",
+        "Entries to add to /etc/hosts, as `NAME:ADDRESS`.",
+    ),
+    Row(
+        "blkio_weight_device",
+        &[],
+        Shape::Each,
+        "blkio-weight-device",
+        "Relative block I/O weights, as `DEVICE:WEIGHT`.",
+    ),
+    Row("dns_opt", &["dns_option"], Shape::Each, "dns-option", "DNS resolver options."),
+    Row(
+        "exit_policy",
+        &[],
+        Shape::Text,
+        "exit-policy",
+        "What the pod does when its last container exits: `stop` or `continue`.",
+    ),
+    Row(
+        "infra",
+        &[],
+        Shape::Flag,
+        "infra",
+        "Create an infra container, which holds the pod's shared namespaces.",
+    ),
+    Row(
+        "infra_command",
+        &[],
+        Shape::Text,
+        "infra-command",
+        "Command to run in the infra container.",
+    ),
+    Row(
+        "infra_conmon_pidfile",
+        &[],
+        Shape::Text,
+        "infra-conmon-pidfile",
+        "File for the PID of the infra container's `conmon` monitor.",
+    ),
+    Row("infra_image", &[], Shape::Text, "infra-image", "Image of the infra container."),
+    Row("infra_name", &[], Shape::Text, "infra-name", "Name of the infra container."),
+    Row(
+        "network",
+        &[],
+        Shape::Each,
+        "network",
+        "Networks to join, or a mode such as `host` or `none`.",
+    ),
+    Row(
+        "network_alias",
+        &["network_aliases"],
+        Shape::Each,
+        "network-alias",
+        "Additional DNS names on the pod's networks.",
+    ),
+    Row("publish", &["ports"], Shape::Each, "publish", "Ports to publish, as `HOST:CONTAINER`."),
+    Row(
+        "share",
+        &[],
+        Shape::Text,
+        "share",
+        "Namespaces that the pod's containers share, e.g. `ipc,net,uts`.",
+    ),
+    Row(
+        "share_parent",
+        &[],
+        Shape::Flag,
+        "share-parent",
+        "Use the pod's cgroup as the parent of its containers' cgroups.",
+    ),
+];
+
+/// Returns the table of pod options: their own, and those shared with containers.
+fn rows() -> impl Iterator<Item = &'static Row> {
+    let shared = |row: &&Row| SHARED_OPTIONS.split_whitespace().any(|name| name == row.0);
+    POD_OPTIONS.iter().chain(OPTIONS.iter().filter(shared))
+}
+
+/// A task's arguments: the module's own, and those that map to `podman` options.
+#[derive(Debug, Clone)]
+pub struct Args {
+    own: Own,
+    options: Vec<String>,
+}
+
+impl Arguments for Args {
+    fn declared() -> &'static [Argument] {
+        static ALL: LazyLock<Vec<Argument>> = LazyLock::new(|| {
+            Own::declared().iter().copied().chain(rows().map(Row::argument)).collect()
+        });
+        &ALL
+    }
+    fn parse(module: &str, given: &Map) -> Result<Args, ArgumentError> {
+        args::refuse_unknown(module, given, Self::declared())?;
+        let (own, options) = options::parsed(module, given, rows())?;
+        Ok(Args { own, options })
+    }
+}
+
+module! {
+    name: "podman_pod", collection: "containers.podman", aliases: [], effects: World,
+    doc: "Manages pods with the `podman` CLI. A pod whose options differ from the task is \
+          recreated, which removes its containers. A task that sets no options leaves the \
+          existing ones unchanged.",
+    examples: [r#"{"name": "shop", "ports": ["8080:80"], "state": "started"}"#, r#"{"name": "shop", "state": "absent"}"#],
+}
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    let (own, name) = (&args.own, args.own.name.as_str());
+    if !own.executable.contains('/') && !host.has_program(&own.executable) {
+        return Err(host.missing_program(&own.executable, "install the package `podman`"));
+    }
+    let before = match host.remembered(KIND, name) {
+        Some(planned) => planned,
+        None => observe(args, host)?,
+    };
+    let there = before != Value::Null;
+    let mut actions = Vec::new();
+    if own.state == State::Absent {
+        if there {
+            let change = Change::new(Action::Delete, KIND, name).field(
+                "state",
+                before.get("state").cloned().unwrap_or_default(),
+                Value::Null,
+            );
+            host.make_so(change, Value::Null, |host| {
+                host.carry_out_quietly(&[pod(args, ["rm", "--force", name])])
+            })?;
+            actions.push(Value::from(format!("deleted {name}")));
+        }
+        return Ok(Outcome::new()
+            .with("actions", Value::list(actions))
+            .with("pod", Map::default()));
+    }
+    let create = pod(
+        args,
+        ["create".to_string(), format!("--name={name}")]
+            .into_iter()
+            .chain(args.options.iter().cloned()),
+    );
+    let wanted = spec::parse(&create.argv);
+    // A task that stops, kills or unpauses a pod must not recreate it.
+    let only_ends = matches!(own.state, State::Stopped | State::Killed | State::Unpaused);
+    let differing: Vec<(String, Value, Value)> = match before.as_map() {
+        // The positional argument, which is parsed as `image`, is only another way to name a pod.
+        Some(is) if !args.options.is_empty() && !only_ends => {
+            spec::difference(is, &wanted, &["state", "image"])
+        }
+        _ => Vec::new(),
+    };
+    let make = !there || own.recreate || !differing.is_empty();
+    let mut steps = Vec::new();
+    if make {
+        steps.extend(there.then(|| pod(args, ["rm", "--force", name])));
+        steps.push(create);
+        actions
+            .push(Value::from(format!("{} {name}", if there { "recreated" } else { "created" })));
+    }
+    let state = before
+        .get("state")
+        .map(ToString::to_string)
+        .filter(|_| !make)
+        .unwrap_or_else(|| "Created".into());
+    let step = step(own.state, &state);
+    if let Some((verb, _)) = step {
+        steps.push(pod(args, [verb, name]));
+        actions.push(Value::from(format!("{} {name}", own.state.word())));
+    }
+    if !steps.is_empty() {
+        let after = step.map_or(state.as_str(), |(_, after)| after);
+        let mut change =
+            Change::new(if there { Action::Update } else { Action::Create }, KIND, name);
+        for (option, old, new) in differing {
+            change = change.field(&option, old, new);
+        }
+        let was = before.get("state").cloned().unwrap_or_default();
+        if was.as_str() != Some(after) {
+            change = change.field("state", was, after);
+        } else if change.fields.is_empty() {
+            change = change.field("state", was, if make { "recreated" } else { "restarted" });
+        }
+        let mut becomes = if make { wanted } else { before.as_map().cloned().unwrap_or_default() };
+        becomes.insert(Value::str("state"), Value::str(after));
+        host.make_so(change, becomes.into(), |host| host.carry_out_quietly(&steps))?;
+    }
+    let lines: Vec<String> = steps.iter().map(Command::line).collect();
+    let outcome = finish(args, !steps.is_empty(), host)?;
+    Ok(outcome.with("actions", Value::list(actions)).with("podman_actions", lines))
+}
+
+/// Returns the `podman pod` verb that moves a pod from the state `is` to the wanted one, and the
+/// state that Podman then reports; `None` if there is nothing to do.
+fn step(wanted: State, is: &str) -> Option<(&'static str, &'static str)> {
+    let runs = matches!(is, "Running" | "Degraded" | "Paused");
+    match wanted {
+        State::Started => (is != "Running").then_some(("start", "Running")),
+        State::Restarted => Some(("restart", "Running")),
+        State::Stopped => runs.then_some(("stop", "Exited")),
+        State::Killed => runs.then_some(("kill", "Exited")),
+        State::Paused => (is != "Paused").then_some(("pause", "Paused")),
+        State::Unpaused => (is == "Paused").then_some(("unpause", "Running")),
+        State::Created | State::Absent => None,
+    }
+}
+
+/// Builds a `podman pod …` command.
+fn pod<S: Into<String>>(args: &Args, tail: impl IntoIterator<Item = S>) -> Command {
+    Command::new(
+        [args.own.executable.clone(), "pod".to_string()]
+            .into_iter()
+            .chain(tail.into_iter().map(Into::into)),
+    )
+}
+
+fn inspect(args: &Args, host: &mut Host) -> Result<Option<Json>, ModuleError> {
+    let output = host.query(&pod(args, ["inspect", &args.own.name]))?;
+    if !output.success() {
+        let gone = output.errors().to_lowercase().contains("no such");
+        return if gone {
+            Ok(None)
+        } else {
+            output.require("Podman cannot look at the pod").map(|_| None)
+        };
+    }
+    let json: Json = serde_json::from_slice(&output.stdout)
+        .map_err(|e| Failure::new(format!("Podman's answer is no JSON: {e}")))?;
+    // Podman 5 returns a list.
+    Ok(Some(if json.is_array() { json[0].clone() } else { json }))
+}
+
+/// Returns the options that the pod was created with and its `state`, or null if there is no such
+/// pod.
+fn observe(args: &Args, host: &mut Host) -> Result<Value, ModuleError> {
+    let Some(pod) = inspect(args, host)? else { return Ok(Value::Null) };
+    let words: Vec<String> = pod["CreateCommand"]
+        .as_array()
+        .into_iter()
+        .flatten()
+        .filter_map(Json::as_str)
+        .map(str::to_string)
+        .collect();
+    let mut is = spec::parse(&words);
+    is.insert(Value::str("state"), Value::str(pod["State"].as_str().unwrap_or_default()));
+    Ok(is.into())
+}
+
+/// Builds the return values, and generates the systemd units if requested. `made` is true if the
+/// task changed the pod.
+fn finish(args: &Args, made: bool, host: &mut Host) -> Result<Outcome, ModuleError> {
+    let own = &args.own;
+    let (planned, mut outcome) = (!host.is_settled(KIND, &own.name), Outcome::new());
+    if !own.generate_systemd.is_empty() {
+        let source = unit::Source {
+            program: &own.executable,
+            kind: "pod",
+            name: &own.name,
+            secret: false,
+            made: planned || made,
+        };
+        outcome = match source.generate(&own.generate_systemd, planned, host)? {
+            Some(units) => outcome.with("podman_systemd", units),
+            None => outcome.with_unknown("podman_systemd"),
+        };
+    }
+    if planned {
+        return Ok(outcome.with_unknown("pod"));
+    }
+    Ok(outcome.with(
+        "pod",
+        inspect(args, host)?.map_or_else(|| Map::default().into(), |json| Value::from_json(&json)),
+    ))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use contract::test_support::Bench;
+    use serde_json::json;
+
+    /// A fake `podman` that stores a single pod's create command and state in files.
+    const PODMAN: &str = r#"#!/bin/sh
+here=$(dirname "$0")
+verb=$2
+case "$verb" in
+  inspect) [ -e "$here/made" ] || { echo 'Error: no such pod shop' >&2; exit 125; }
+    printf '{"State": "%s", "CreateCommand": [%s]}' "$(cat "$here/state")" "$(cat "$here/made")" ;;
+  create) echo Created >"$here/state"; list='"podman"'; for word; do list="$list, \"$word\""; done; echo "$list" >"$here/made" ;;
+  start) echo Running >"$here/state" ;;
+  stop) echo Exited >"$here/state" ;;
+  rm) rm "$here/made" "$here/state" ;;
+esac
+"#;
+
+    #[test]
+    fn pods_are_made_started_changed_and_removed() {
+        let mut bench = Bench::new();
+        bench.program("podman", PODMAN);
+        let mut fields = |mut args: serde_json::Value| {
+            args["name"] = json!("shop");
+            args["executable"] = json!("/scratch/podman");
+            let (_, changes) = bench.law(&MODULE, args);
+            changes
+                .iter()
+                .flat_map(|change| &change.fields)
+                .map(|field| field.name.clone())
+                .collect::<Vec<_>>()
+                .join(" ")
+        };
+        assert_eq!(fields(json!({"ports": ["80:80"], "state": "started"})), "state");
+        assert_eq!(fields(json!({"ports": ["81:80"], "state": "started"})), "publish");
+        assert_eq!(fields(json!({"state": "started"})), "", "a task without options leaves them");
+        assert_eq!(fields(json!({"state": "stopped"})), "state");
+        assert_eq!(fields(json!({"state": "absent"})), "state");
+    }
+
+    #[test]
+    fn newer_options_are_written_as_podman_has_them() {
+        let mut bench = Bench::new();
+        bench.program("podman", PODMAN);
+        let args = json!({"name": "shop", "gpus": "all", "ip6": "fd00::5", "shm_size_systemd": "1m", "subgidname": "groups", "subuidname": "users", "debug": true});
+        let said =
+            contract::test_support::returned(&bench.apply(&MODULE, args).0, "podman_actions");
+        let options =
+            "--gpus=all --ip6=fd00::5 --shm-size-systemd=1m --subgidname=groups --subuidname=users";
+        assert_eq!(said, format!("['podman pod create --name=shop {options}']"));
+    }
+}

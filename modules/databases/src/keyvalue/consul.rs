@@ -1,0 +1,358 @@
+//! The `consul_kv` module: manages keys in Consul's key-value store.
+//!
+//! Source: <https://developer.hashicorp.com/consul/api-docs/kv>.
+
+use crate::arguments;
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use contract::module;
+use host::Host;
+use host::clients::docker::escaped;
+use host::clients::http::{Request, Response};
+use protocol::byte_text;
+use protocol::change::{Action, Change};
+use protocol::choices;
+use protocol::outcome::{Failure, ModuleError, Outcome};
+use protocol::value::Value;
+use serde_json::Value as Json;
+use std::path::PathBuf;
+
+choices! { pub enum State { Present = "present", Absent = "absent", Acquire = "acquire", Release = "release" } }
+
+arguments! {
+    pub struct Args {
+        /// The key.
+        key: String,
+        /// The value to store. If omitted, the key is only read.
+        value: Option<String>,
+        /// Whether the key should exist, or whether `session` acquires or releases its lock.
+        state: State = State::Present,
+        /// If true, act on all keys that have `key` as a prefix.
+        recurse: bool = false,
+        /// If true, return the stored value.
+        retrieve: bool = true,
+        /// The session that acquires or releases the lock.
+        session: Option<String>,
+        /// Check-and-set: write only if the key has this index. 0 means that the key must not
+        /// exist.
+        cas: Option<String>,
+        /// A number to store along with the key.
+        flags: Option<String>,
+        /// The datacenter, if it is not the agent's own.
+        datacenter: Option<String>,
+        /// The ACL token to authenticate with.
+        token: Option<String>,
+        /// The agent's host.
+        host: String = "localhost".to_string(),
+        /// The agent's port.
+        port: u16 = 8500,
+        /// `http` or `https`.
+        scheme: String = "http".to_string(),
+        /// If false, do not verify the server's TLS certificate (insecure).
+        validate_certs: bool = true,
+        /// The CA certificates to trust.
+        ca_path: Option<PathBuf>,
+    }
+}
+
+module! {
+    name: "consul_kv", collection: "community.general", aliases: [], effects: World,
+    doc: "Manages keys in Consul's key-value store through its HTTP API. Tested against the \
+          responses shown in Consul's documentation.",
+    examples: [r#"{"key": "web/port", "value": "80"}"#, r#"{"key": "web", "state": "absent", "recurse": true}"#],
+}
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    if matches!(args.state, State::Acquire | State::Release) && args.session.is_none() {
+        return Err(ModuleError::failed(format!(
+            "state is {} but the following is missing: session",
+            args.state.word()
+        )));
+    }
+    let there = match host.remembered("consul key", &args.key) {
+        Some(Value::Null) => Vec::new(),
+        Some(known) => vec![
+            serde_json::json!({"Key": args.key, "Value": STANDARD.encode(byte_text::restored(&known.to_string()))}),
+        ],
+        None => read(args, host)?,
+    };
+    let outcome = Outcome::new().with("key", args.key.as_str());
+    match args.state {
+        State::Absent => {
+            if !there.is_empty() {
+                let change = Change::new(Action::Delete, "consul key", args.key.as_str());
+                let before = if args.recurse {
+                    Value::Int(there.len() as i64)
+                } else {
+                    text(&there[0]).into()
+                };
+                let change =
+                    change.field(if args.recurse { "keys" } else { "value" }, before, Value::Null);
+                host.make_so(change, Value::Null, |host| write(args, "DELETE", None, host))?;
+            }
+            Ok(outcome)
+        }
+        State::Present | State::Acquire | State::Release => {
+            converge_key(args, &there, host, outcome)
+        }
+    }
+}
+
+/// Writes the key's value, flags and lock where they differ from the entries `there`, and adds the
+/// return value `data`. Only reads if there is neither a value nor a lock to set.
+fn converge_key(
+    args: &Args,
+    there: &[Json],
+    host: &mut Host,
+    outcome: Outcome,
+) -> Result<Outcome, ModuleError> {
+    let now = there.iter().find(|one| one["Key"] == *args.key);
+    // Acquiring or releasing a lock keeps the current value.
+    let kept = || (args.state != State::Present).then(|| now.map(text).unwrap_or_default());
+    let Some(wanted) = &args.value.clone().or_else(kept) else {
+        host.declare_nothing();
+        let data = if args.recurse {
+            Value::list(there.iter().map(told))
+        } else {
+            there.first().map_or(Value::Null, told)
+        };
+        return Ok(outcome.with("data", data));
+    };
+    let action = if now.is_some() { Action::Update } else { Action::Create };
+    let mut change = Change::new(action, "consul key", args.key.as_str());
+    if now.map(text).as_ref() != Some(wanted) {
+        change = change.field("value", now.map(text), wanted.as_str());
+    }
+    let flags = now.map(|one| one["Flags"].to_string());
+    if args.flags.is_some() && args.flags != flags {
+        change = change.field("flags", flags.clone(), args.flags.clone());
+    }
+    // A write without flags resets them to 0, so resend the current ones.
+    let flags = args.flags.clone().or(flags.filter(|flags| flags != "0" && flags != "null"));
+    let holder = now.and_then(|one| one["Session"].as_str()).map(str::to_string);
+    let wanted_holder = match args.state {
+        State::Acquire => args.session.clone(),
+        State::Release if holder == args.session => None,
+        _ => holder.clone(),
+    };
+    if holder != wanted_holder {
+        change = change.field("session", holder, wanted_holder);
+    }
+    if !change.fields.is_empty() {
+        host.make_so(change, Value::str(wanted), |host| {
+            write(args, "PUT", Some((wanted, flags.as_deref())), host)
+        })?;
+    }
+    if !args.retrieve || host.remembered("consul key", &args.key).is_some() {
+        return Ok(if args.retrieve { outcome.with_unknown("data") } else { outcome });
+    }
+    let data = read(args, host)?;
+    Ok(outcome.with("data", data.first().map_or(Value::Null, told)))
+}
+
+/// Returns an entry's `Value`, decoded from Base64.
+fn text(one: &Json) -> String {
+    let bytes =
+        one["Value"].as_str().and_then(|coded| STANDARD.decode(coded).ok()).unwrap_or_default();
+    byte_text::lossless(&bytes)
+}
+
+/// Converts an entry to a return value, with its `Value` decoded from Base64.
+fn told(one: &Json) -> Value {
+    let mut map = Value::from_json(one).as_map().cloned().unwrap_or_default();
+    map.insert(Value::str("Value"), text(one).into());
+    map.into()
+}
+
+/// Builds the HTTP request for the task's key; `more` holds query parameters, of which those with
+/// `None` are left out.
+fn request(args: &Args, method: &str, more: &[(&str, Option<&str>)]) -> Request {
+    let mut query = Vec::new();
+    for (name, value) in more.iter().chain(&[("dc", args.datacenter.as_deref())]) {
+        query.extend(value.map(|value| format!("{name}={}", escaped(value))));
+    }
+    query.extend(args.recurse.then(|| "recurse".to_string()));
+    let key = args.key.split('/').map(escaped).collect::<Vec<_>>().join("/");
+    let query = if query.is_empty() { String::new() } else { format!("?{}", query.join("&")) };
+    Request {
+        method: method.to_string(),
+        headers: args
+            .token
+            .iter()
+            .map(|token| ("X-Consul-Token".to_string(), token.clone()))
+            .collect(),
+        validate_certs: args.validate_certs,
+        ca_path: args.ca_path.clone(),
+        ..Request::get(&format!("{}://{}:{}/v1/kv/{key}{query}", args.scheme, args.host, args.port))
+    }
+}
+
+/// Builds the failure for an error response from Consul.
+fn response_failure(answer: &Response, doing: &str, key: &str) -> Failure {
+    let words = String::from_utf8_lossy(&answer.body).trim().to_string();
+    let failure = Failure::new(format!(
+        "Consul cannot {doing} {key}: {} {words}",
+        answer.status.unwrap_or(0)
+    ));
+    if answer.status == Some(403) {
+        failure.hint("give `token`, of somebody who may")
+    } else {
+        failure
+    }
+}
+
+/// Returns the key's entry, or with `recurse` all entries with that prefix; none if it does not
+/// exist.
+fn read(args: &Args, host: &mut Host) -> Result<Vec<Json>, ModuleError> {
+    let answer = host.question(&request(args, "GET", &[]))?;
+    match answer.status {
+        Some(404) => Ok(Vec::new()),
+        Some(200) => Ok(serde_json::from_slice(&answer.body).unwrap_or_default()),
+        _ => Err(host.premature(response_failure(&answer, "read", &args.key))),
+    }
+}
+
+/// Sends a PUT or DELETE for the key; `put` holds the value and its flags. Fails if Consul rejects
+/// the check-and-set or lock.
+fn write(
+    args: &Args,
+    method: &str,
+    put: Option<(&String, Option<&str>)>,
+    host: &mut Host,
+) -> Result<(), ModuleError> {
+    let session = args.session.as_deref();
+    let more = [
+        ("cas", args.cas.as_deref()),
+        ("flags", put.and_then(|(_, flags)| flags)),
+        ("acquire", session.filter(|_| args.state == State::Acquire)),
+        ("release", session.filter(|_| args.state == State::Release)),
+    ];
+    let body = put.map(|(value, _)| byte_text::restored(value));
+    let Some(answer) = host.tell(&Request { body, ..request(args, method, &more) })? else {
+        return Ok(());
+    };
+    match (answer.status, String::from_utf8_lossy(&answer.body).trim()) {
+        (Some(200), "false") => Err(Failure::new(format!(
+            "Consul did not write {}: somebody else changed or locked it",
+            args.key
+        ))
+        .into()),
+        (Some(200), _) => Ok(()),
+        _ => Err(response_failure(&answer, "write", &args.key).into()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use contract::test_support::{Bench, Server, merged, returned};
+    use protocol::arguments::Arguments;
+    use serde_json::json;
+
+    const ONE: &str = r#"[{"LockIndex":0,"Key":"web/port","Flags":0,"Value":"ODA=","CreateIndex":7,"ModifyIndex":9}]"#;
+
+    fn port(server: &Server) -> u16 {
+        server.url.rsplit(':').next().unwrap().parse().unwrap()
+    }
+
+    #[test]
+    fn reads_and_leaves_what_is_right() {
+        let server = Server::start(&[
+            ("/v1/kv/web/port", "200 OK", ONE),
+            ("/v1/kv/web/port?dc=b", "403 Forbidden", "ACL not found"),
+        ]);
+        let mut bench = Bench::new();
+        let (outcome, changes) = bench.law(
+            &MODULE,
+            json!({"key": "web/port", "value": "80", "host": "127.0.0.1", "port": port(&server)}),
+        );
+        assert_eq!(changes, []);
+        assert!(
+            returned(&outcome, "data").contains("'Value': '80'"),
+            "{}",
+            returned(&outcome, "data")
+        );
+        let said = bench.failure(&MODULE, json!({"key": "web/port", "datacenter": "b", "host": "127.0.0.1", "port": port(&server)}));
+        assert_eq!(said, "Consul cannot read web/port: 403 ACL not found");
+    }
+
+    #[test]
+    fn writes_what_differs_and_plans_without_writing() {
+        let server = Server::start(&[
+            ("/v1/kv/web/port", "200 OK", ONE),
+            ("/v1/kv/web/port?cas=9", "200 OK", "true\n"),
+        ]);
+        let args = |cas: &str| json!({"key": "web/port", "value": "81", "cas": cas, "token": "t", "host": "127.0.0.1", "port": port(&server)});
+        let mut bench = Bench::new();
+        let planned = bench.run(false, &MODULE, args("9"));
+        assert!(server.seen().iter().all(|request| request.starts_with("GET ")), "a plan wrote");
+        let (_, changes) = bench.apply(&MODULE, args("9"));
+        assert_eq!(planned.changes, changes);
+        assert_eq!(
+            (changes[0].action, changes[0].fields[0].before.to_string().as_str()),
+            (Action::Update, "80")
+        );
+        let put = server.seen().into_iter().find(|request| request.starts_with("PUT ")).unwrap();
+        assert!(
+            put.ends_with("\r\n\r\n81") && put.to_lowercase().contains("x-consul-token: t"),
+            "{put}"
+        );
+        assert!(bench.failure(&MODULE, args("3")).starts_with("Consul cannot write web/port: 404"));
+        assert!(
+            bench
+                .failure(&MODULE, json!({"key": "a", "state": "acquire"}))
+                .contains("missing: session")
+        );
+    }
+
+    #[test]
+    fn a_key_that_is_not_there_is_not_removed() {
+        let server = Server::start(&[]);
+        let mut bench = Bench::new();
+        let (_, changes) = bench.law(
+            &MODULE,
+            json!({"key": "gone", "state": "absent", "host": "127.0.0.1", "port": port(&server)}),
+        );
+        assert_eq!(changes, []);
+    }
+
+    #[test]
+    fn locks_flags_and_encrypted_connections() {
+        let there = ONE
+            .replace("\"Flags\":0", "\"Flags\":7")
+            .replace("\"Key\"", "\"Session\":\"s1\",\"Key\"");
+        let server = Server::start(&[
+            ("/v1/kv/web/port", "200 OK", &there),
+            ("/v1/kv/web/port?flags=7&release=s1", "200 OK", "true"),
+            ("/v1/kv/web/port?flags=7&acquire=s2", "200 OK", "false"),
+        ]);
+        let args = |more: Json| {
+            merged(
+                json!({"key": "web/port", "value": "80", "host": "127.0.0.1", "port": port(&server), "retrieve": false}),
+                &more,
+            )
+        };
+        let mut bench = Bench::new();
+        let (outcome, changes) =
+            bench.law(&MODULE, args(json!({"state": "acquire", "session": "s1", "flags": "7"})));
+        assert_eq!((changes.len(), returned(&outcome, "data").as_str()), (0, "(none)"));
+        let release = json!({"state": "release", "session": "s1", "value": null});
+        let (_, changes) = bench.apply(&MODULE, args(release));
+        assert_eq!(changes[0].fields[0].name, "session");
+        let put = server.seen().into_iter().find(|request| request.starts_with("PUT ")).unwrap();
+        assert!(
+            put.contains("flags=7&release=s1") && put.ends_with("\r\n\r\n80"),
+            "flags and value stay: {put}"
+        );
+        let said = bench.failure(&MODULE, args(json!({"state": "acquire", "session": "s2"})));
+        assert_eq!(said, "Consul did not write web/port: somebody else changed or locked it");
+        let given =
+            Value::from_json(&json!({"key": "a b", "scheme": "https", "ca_path": "/ca.pem"}));
+        let request =
+            request(&Args::parse("consul_kv", given.as_map().unwrap()).unwrap(), "GET", &[]);
+        assert_eq!(
+            (request.url.as_str(), request.ca_path),
+            ("https://localhost:8500/v1/kv/a%20b", Some("/ca.pem".into()))
+        );
+    }
+}

@@ -1,0 +1,221 @@
+//! The `etcd3` module: manages keys in etcd.
+//!
+//! Source: <https://etcd.io/docs/v3.4/dev-guide/api_grpc_gateway/>.
+
+use crate::arguments;
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use contract::module;
+use host::Host;
+use host::clients::http::{Request, Response};
+use protocol::byte_text;
+use protocol::change::{Action, Change};
+use protocol::choices;
+use protocol::outcome::{Failure, ModuleError, Outcome};
+use serde_json::{Value as Json, json};
+use std::path::PathBuf;
+use std::time::Duration;
+
+choices! { pub enum State { Present = "present", Absent = "absent" } }
+
+arguments! {
+    pub struct Args {
+        /// The key.
+        key: String,
+        /// The value to store.
+        value: String,
+        /// Whether the key should exist.
+        state: State,
+        /// The host of the etcd member.
+        host: String = "localhost".to_string(),
+        /// The port of the etcd member.
+        port: u16 = 2379,
+        /// The user to authenticate as.
+        user: Option<String>,
+        /// The password for `user`.
+        password: Option<String>,
+        /// The CA certificates to trust. Enables TLS.
+        ca_cert: Option<PathBuf>,
+        /// The client certificate.
+        client_cert: Option<PathBuf>,
+        /// The private key for `client_cert`.
+        client_key: Option<PathBuf>,
+        /// The request timeout in seconds.
+        timeout: Option<u64>,
+    }
+}
+
+module! {
+    name: "etcd3", collection: "community.general", aliases: [], effects: World,
+    doc: "Manages keys in etcd through its HTTP gateway, which requires etcd 3.4 or later.",
+    examples: [r#"{"key": "web/port", "value": "80", "state": "present"}"#, r#"{"key": "web/port", "value": "", "state": "absent"}"#],
+}
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    if args.user.is_some() != args.password.is_some() {
+        return Err(ModuleError::failed("parameters are required together: user, password"));
+    }
+    if args.client_cert.is_some() != args.client_key.is_some() {
+        return Err(ModuleError::failed(
+            "parameters are required together: client_cert, client_key",
+        ));
+    }
+    let token = login(args, host)?;
+    let there = match host.remembered("etcd key", &args.key) {
+        Some(known) => known.as_str().map(str::to_string),
+        None => read(args, token.as_deref(), host)?,
+    };
+    let outcome = Outcome::new().with("key", args.key.as_str()).with("old_value", there.clone());
+    let wanted = (args.state == State::Present).then(|| args.value.clone());
+    if there == wanted {
+        return Ok(outcome);
+    }
+    let action = match (&there, &wanted) {
+        (None, _) => Action::Create,
+        (_, None) => Action::Delete,
+        _ => Action::Update,
+    };
+    let change =
+        Change::new(action, "etcd key", args.key.as_str()).field("value", there, wanted.clone());
+    host.make_so(change, wanted.clone().into(), |host| {
+        let key = STANDARD.encode(&args.key);
+        let request = match &wanted {
+            Some(value) => post(
+                args,
+                token.as_deref(),
+                "kv/put",
+                &json!({"key": key, "value": STANDARD.encode(byte_text::restored(value))}),
+            ),
+            None => post(args, token.as_deref(), "kv/deleterange", &json!({"key": key})),
+        };
+        match host.tell(&request)? {
+            Some(answer) => parse_response(&answer, &format!("etcd cannot write {}", args.key))
+                .map(|_| ())
+                .map_err(ModuleError::from),
+            None => Ok(()),
+        }
+    })?;
+    Ok(outcome)
+}
+
+/// Builds, without sending it, a JSON POST request for a path of etcd's `/v3` gateway.
+fn post(args: &Args, token: Option<&str>, path: &str, body: &Json) -> Request {
+    let scheme =
+        if args.ca_cert.is_some() || args.client_cert.is_some() { "https" } else { "http" };
+    let mut headers = vec![("Content-Type".to_string(), "application/json".to_string())];
+    headers.extend(token.map(|token| ("Authorization".to_string(), token.to_string())));
+    Request {
+        method: "POST".into(),
+        headers,
+        body: Some(body.to_string().into_bytes()),
+        timeout: Duration::from_secs(args.timeout.unwrap_or(30)),
+        use_proxy: false,
+        ca_path: args.ca_cert.clone(),
+        client_certificate: args
+            .client_cert
+            .clone()
+            .map(|certificate| (certificate, args.client_key.clone())),
+        ..Request::get(&format!("{scheme}://{}:{}/v3/{path}", args.host, args.port))
+    }
+}
+
+/// Returns the JSON of a response with status 200, otherwise a failure that begins with `doing`.
+fn parse_response(answer: &Response, doing: &str) -> Result<Json, Failure> {
+    let json: Json = serde_json::from_slice(&answer.body).unwrap_or_default();
+    match answer.status {
+        Some(200) => Ok(json),
+        Some(404) => Err(Failure::new(format!("{doing}: it has no gateway at /v3"))
+            .hint("etcd has it from version 3.4 on")),
+        status => {
+            let words = ["message", "error"]
+                .iter()
+                .find_map(|key| json[*key].as_str())
+                .unwrap_or("no words")
+                .to_string();
+            Err(Failure::new(format!("{doing}: {} {words}", status.unwrap_or(0))))
+        }
+    }
+}
+
+/// Authenticates and returns the token, or `None` if no user is given. A login changes no key, so
+/// plans do it too.
+fn login(args: &Args, host: &mut Host) -> Result<Option<String>, ModuleError> {
+    let (Some(user), Some(password)) = (&args.user, &args.password) else { return Ok(None) };
+    let answer = host.question(&post(
+        args,
+        None,
+        "auth/authenticate",
+        &json!({"name": user, "password": password}),
+    ))?;
+    let json = parse_response(&answer, &format!("etcd does not let {user} in"))
+        .map_err(|failure| host.premature(failure))?;
+    Ok(json["token"].as_str().map(str::to_string))
+}
+
+fn read(args: &Args, token: Option<&str>, host: &mut Host) -> Result<Option<String>, ModuleError> {
+    let answer =
+        host.question(&post(args, token, "kv/range", &json!({"key": STANDARD.encode(&args.key)})))?;
+    let json = parse_response(&answer, &format!("etcd cannot read {}", args.key))
+        .map_err(|failure| host.premature(failure))?;
+    // etcd omits the `value` field if the value is empty.
+    let found = json["kvs"]
+        .as_array()
+        .and_then(|all| all.first())
+        .map(|one| one["value"].as_str().unwrap_or_default().to_string());
+    Ok(found.map(|coded| byte_text::lossless(&STANDARD.decode(coded).unwrap_or_default())))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use contract::test_support::{Bench, Server};
+    use protocol::value::Value;
+
+    fn args(server: &Server, value: &str, state: &str) -> Json {
+        let port: u16 = server.url.rsplit(':').next().unwrap().parse().unwrap();
+        json!({"key": "a", "value": value, "state": state, "host": "127.0.0.1", "port": port})
+    }
+
+    #[test]
+    fn plans_only_read() {
+        let one = r#"{"header":{"revision":"5"},"kvs":[{"key":"YQ==","create_revision":"2","value":"MQ=="}],"count":"1"}"#;
+        let server = Server::start(&[
+            ("/v3/kv/range", "200 OK", one),
+            ("/v3/kv/put", "200 OK", "{}"),
+            ("/v3/kv/deleterange", "200 OK", "{}"),
+        ]);
+        let mut bench = Bench::new();
+        assert_eq!(bench.law(&MODULE, args(&server, "1", "present")).1, []);
+        for (value, state, action) in
+            [("2", "present", Action::Update), ("", "absent", Action::Delete)]
+        {
+            let planned = bench.run(false, &MODULE, args(&server, value, state)).changes;
+            let wrote = server.seen().len();
+            let (outcome, changes) = bench.apply(&MODULE, args(&server, value, state));
+            assert_eq!((&planned, planned[0].action), (&changes, action));
+            assert_eq!(outcome.returns["old_value"], Value::str("1"));
+            assert!(server.seen().len() > wrote + 1, "apply wrote nothing");
+        }
+        assert!(
+            server.seen().iter().any(|r| r.starts_with("POST /v3/kv/put")
+                && r.ends_with(r#"{"key":"YQ==","value":"Mg=="}"#))
+        );
+    }
+
+    #[test]
+    fn refusals() {
+        let server = Server::start(&[(
+            "/v3/kv/range",
+            "400 Bad Request",
+            r#"{"error":"etcdserver: user name is empty","code":3}"#,
+        )]);
+        let mut bench = Bench::new();
+        assert_eq!(
+            bench.failure(&MODULE, args(&server, "1", "present")),
+            "etcd cannot read a: 400 etcdserver: user name is empty"
+        );
+        let mut half = args(&server, "1", "present");
+        half["user"] = json!("root");
+        assert!(bench.failure(&MODULE, half).contains("required together"));
+    }
+}

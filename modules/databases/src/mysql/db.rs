@@ -1,0 +1,337 @@
+//! The `mysql_db` module: creates, drops, dumps and imports databases.
+
+use super::{PLAIN_MODE, Table, identifier, literal};
+use crate::arguments;
+use contract::module;
+use host::files::edit::temporary::into_file;
+use host::overlay::makers::HostObject;
+use host::{Command, Host};
+use protocol::change::{Action, Change};
+use protocol::choices;
+use protocol::outcome::{Failure, ModuleError, Outcome};
+use protocol::value::Value;
+use std::path::{Path, PathBuf};
+
+choices! { pub enum State { Present = "present", Absent = "absent", Dump = "dump", Import = "import" } }
+
+arguments! {
+    pub struct Args {
+        /// The database names. A dump or import also accepts `all`.
+        name ["db"]: Vec<String>,
+        /// Whether the databases should exist, or be dumped to or imported from `target`.
+        state: State = State::Present,
+        /// The collation of a new database.
+        collation: String = String::new(),
+        /// The character set of a new database, a dump or an import.
+        encoding: String = String::new(),
+        /// The dump file. It is compressed if its name ends with `.gz`, `.bz2`, `.xz` or `.zst`.
+        target: Option<PathBuf>,
+        /// The working directory for an import.
+        chdir: Option<PathBuf>,
+        /// If true, continue a dump or import after SQL errors.
+        force: bool = false,
+        /// If true, dump in a single transaction.
+        single_transaction: bool = false,
+        /// If true, stream rows to the dump instead of buffering them.
+        quick: bool = true,
+        /// If true, dump without locking tables.
+        skip_lock_tables: bool = false,
+        /// If true, dump binary columns in hexadecimal.
+        hex_blob: bool = false,
+        /// Tables to leave out of the dump, as `database.table`.
+        ignore_tables: Vec<String> = Vec::new(),
+        /// Whether the dump records the binary log position: 0 for no, 1 for yes, 2 for a comment.
+        master_data: u16 = 0,
+        /// Additional command-line options for the dump program.
+        dump_extra_args: Option<String>,
+        /// Accepted but ignored: a failed dump always fails the task.
+        pipefail: bool = false,
+        /// Accepted but ignored: task arguments are never interpreted by a shell.
+        use_shell: bool = false,
+        /// Accepted but ignored: the password never appears on a command line.
+        unsafe_login_password: bool = false,
+        /// Accepted but ignored: only `config_file` is ever read.
+        restrict_config_file: bool = false,
+        /// Accepted but ignored: the task's arguments always take precedence.
+        config_overrides_defaults: bool = false,
+        /// If false, do not write the changes to the binary log.
+        sql_log_bin: bool = true,
+        /// If true, first try to log in as root without a password.
+        check_implicit_admin: bool = false,
+    } with mysql login
+}
+
+module! {
+    name: "mysql_db", collection: "community.mysql", aliases: [], effects: World,
+    foresight: Declares,
+    doc: "Manages MySQL and MariaDB databases. Dumps and imports run every time, and plans show \
+          that they will run.",
+    examples: [
+        r#"{"name": "app", "encoding": "utf8mb4", "login_unix_socket": "/run/mysqld/mysqld.sock"}"#,
+        r#"{"name": "app", "state": "import", "target": "/srv/app.sql.gz"}"#,
+    ],
+}
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    let all = args.name.iter().any(|name| name == "all");
+    if all && (args.name.len() > 1 || !matches!(args.state, State::Dump | State::Import)) {
+        return Err(ModuleError::failed(
+            "name=all may only be provided alone, and with state=dump or state=import",
+        ));
+    }
+    if matches!(args.state, State::Dump | State::Import) && args.target.is_none() {
+        return Err(ModuleError::failed(format!(
+            "with state={} target is required",
+            args.state.word()
+        )));
+    }
+    if args.state == State::Import && args.name.len() > 1 {
+        return Err(ModuleError::failed("Multiple databases are not supported with state=import"));
+    }
+    let mut first = PLAIN_MODE.to_string();
+    if !args.sql_log_bin {
+        first += "SET SESSION sql_log_bin=0;\n";
+    }
+    let login = args.login(first, args.check_implicit_admin);
+    let client = login.open(host)?;
+    let there = |name: &str, host: &mut Host| match host.remembered("database", name) {
+        Some(known) => Ok(!matches!(known, Value::Null)),
+        None => {
+            let sql = format!(
+                "SELECT SCHEMA_NAME FROM information_schema.SCHEMATA WHERE SCHEMA_NAME={}",
+                literal(name)
+            );
+            Ok::<_, ModuleError>(client.read(&sql, host)?.first().and_then(Table::single).is_some())
+        }
+    };
+    let mut executed: Vec<String> = Vec::new();
+    match args.state {
+        State::Present | State::Absent => {
+            for name in &args.name {
+                let wanted = args.state == State::Present;
+                if there(name, host)? == wanted {
+                    continue;
+                }
+                let sql = if wanted {
+                    create(args, name)
+                } else {
+                    format!("DROP DATABASE {}", identifier(name))
+                };
+                let change = Change::new(
+                    if wanted { Action::Create } else { Action::Delete },
+                    "database",
+                    name.as_str(),
+                );
+                let state = |on: bool| if on { Value::str("present") } else { Value::Null };
+                let change = change.field("state", state(!wanted), state(wanted));
+                host.make_so(change, state(wanted), |host| {
+                    let output = client.tell(&format!("{sql};"), None, host)?;
+                    output
+                        .map(|o| o.require(&format!("error with the database {name}")))
+                        .transpose()
+                        .map(|_| ())
+                })?;
+                executed.push(sql);
+            }
+        }
+        State::Dump | State::Import => {
+            let target = args.target.clone().unwrap_or_default();
+            if args.state == State::Import {
+                import(args, &target, all, &there, &client, host, &mut executed)?;
+            } else {
+                dump(args, &target, all, &there, &client, host, &mut executed)?;
+            }
+        }
+    }
+    let names = Value::list(args.name.iter().map(Value::str));
+    Ok(Outcome::new()
+        .with("db", args.name.join(" "))
+        .with("db_list", names)
+        .with("executed_commands", executed))
+}
+
+/// Returns the `CREATE DATABASE` statement, with the task's encoding and collation.
+fn create(args: &Args, name: &str) -> String {
+    let mut sql = format!("CREATE DATABASE {}", identifier(name));
+    if !args.encoding.is_empty() {
+        sql += &format!(" CHARACTER SET {}", literal(&args.encoding));
+    }
+    if !args.collation.is_empty() {
+        sql += &format!(" COLLATE {}", literal(&args.collation));
+    }
+    sql
+}
+
+/// Returns the commands that compress and decompress a file with this extension, or `None` if it is
+/// not a compressed one.
+fn packer(target: &Path) -> Option<(&'static str, &'static str)> {
+    match target.extension().and_then(|e| e.to_str()) {
+        Some("gz") => Some(("gzip -c", "gzip -dc")),
+        Some("bz2") => Some(("bzip2 -c", "bzip2 -dc")),
+        Some("xz") => Some(("xz -c", "xz -dc")),
+        Some("zst") => Some(("zstd -c", "zstd -dc")),
+        _ => None,
+    }
+}
+
+fn import(
+    args: &Args,
+    target: &Path,
+    all: bool,
+    there: &dyn Fn(&str, &mut Host) -> Result<bool, ModuleError>,
+    client: &super::Client,
+    host: &mut Host,
+    executed: &mut Vec<String>,
+) -> Result<(), ModuleError> {
+    if host.files().stat_followed(target)?.is_none() {
+        return Err(match host.may_still_come(HostObject::Path(target)) {
+            Some(why) => ModuleError::Unknown(format!("the file {} ({why})", target.display())),
+            None => Failure::new(format!("target {} does not exist on the host", target.display()))
+                .into(),
+        });
+    }
+    let name = args.name.first().map(String::as_str).unwrap_or_default();
+    let mut program = vec!["mysql".to_string()];
+    program.extend(args.force.then(|| "-f".to_string()));
+    if !args.encoding.is_empty() {
+        program.push(format!("--default-character-set={}", args.encoding));
+    }
+    if !all {
+        if !there(name, host)? {
+            let sql = create(args, name);
+            let change = Change::new(Action::Create, "database", name).field(
+                "state",
+                Value::Null,
+                "present",
+            );
+            host.make_so(change, Value::str("present"), |host| {
+                client
+                    .tell(&format!("{sql};"), None, host)?
+                    .map(|o| o.require("cannot make the database"))
+                    .transpose()
+                    .map(|_| ())
+            })?;
+            executed.push(sql);
+        }
+        program.extend(["--one-database".to_string(), name.to_string()]);
+    }
+    // Standard input is the file or a decompressor's output. The pipe needs a shell.
+    let script = match packer(target) {
+        Some((_, unpack)) => format!("{unpack} -- \"$0\" | \"$@\""),
+        None => "exec \"$@\" <\"$0\"".to_string(),
+    };
+    run_dump_or_import(args, "import", &script, target, &program, client, host, executed)
+}
+
+fn dump(
+    args: &Args,
+    target: &Path,
+    all: bool,
+    there: &dyn Fn(&str, &mut Host) -> Result<bool, ModuleError>,
+    client: &super::Client,
+    host: &mut Host,
+    executed: &mut Vec<String>,
+) -> Result<(), ModuleError> {
+    for name in args.name.iter().filter(|_| !all) {
+        if !there(name, host)? {
+            return Err(ModuleError::failed(format!("Cannot dump database(s) {name}: not found")));
+        }
+    }
+    let mut program = vec![
+        if host.has_program("mariadb-dump") { "mariadb-dump" } else { "mysqldump" }.to_string(),
+    ];
+    let mut flag = |on: bool, flag: &str| program.extend(on.then(|| flag.to_string()));
+    flag(args.force, "--force");
+    flag(args.quick, "--quick");
+    flag(args.single_transaction, "--single-transaction=true");
+    flag(args.skip_lock_tables, "--skip-lock-tables");
+    flag(args.hex_blob, "--hex-blob");
+    flag(!args.encoding.is_empty(), &format!("--default-character-set={}", args.encoding));
+    flag(args.master_data > 0, &format!("--master-data={}", args.master_data));
+    program.extend(args.ignore_tables.iter().map(|table| format!("--ignore-table={table}")));
+    if let Some(more) = &args.dump_extra_args {
+        program.extend(
+            host::processes::command::words(more)
+                .map_err(|why| ModuleError::failed(format!("dump_extra_args: {why}")))?,
+        );
+    }
+    match all {
+        true => program.push("--all-databases".into()),
+        false => {
+            // With `--databases` the dump names its database and could not be imported into another
+            // one.
+            program.extend((args.name.len() > 1).then(|| "--databases".to_string()));
+            program.extend(args.name.iter().cloned());
+        }
+    }
+    let script = into_file(packer(target).map_or("cat", |(pack, _)| pack));
+    run_dump_or_import(args, "dump", &script, target, &program, client, host, executed)
+}
+
+/// Records a dump or import (`word`) and runs it: the shell `script` gets `target` as `$0` and
+/// `program`, with the login, as its arguments. An import first checks that the dump is complete.
+#[expect(clippy::too_many_arguments, reason = "it joins what both directions have found out")]
+fn run_dump_or_import(
+    args: &Args,
+    word: &str,
+    script: &str,
+    target: &Path,
+    program: &[String],
+    client: &super::Client,
+    host: &mut Host,
+    executed: &mut Vec<String>,
+) -> Result<(), ModuleError> {
+    let shown = format!("{word} {} {}", args.name.join(" "), target.display());
+    host.unpredicted(Change::new(Action::Run, "command", shown));
+    executed.push(program.join(" "));
+    let place = args.chdir.as_ref().map_or(target.to_path_buf(), |folder| folder.join(target));
+    let place = if host.is_live() { host.resolve(&place)? } else { place };
+    if host.is_live() && args.state == State::Import {
+        // The server would not roll back the statements that ran before a truncated dump ends.
+        host.require_whole_dump(&place, packer(target).map(|(_, unpack)| unpack))?;
+    }
+    let done = client.with(host, |host, file| {
+        let mut argv =
+            vec!["sh".to_string(), "-c".into(), script.to_string(), place.display().to_string()];
+        argv.push(program.first().cloned().unwrap_or_default());
+        argv.push(format!("--defaults-file={}", file.display()));
+        argv.extend(program.iter().skip(1).cloned());
+        let command = Command { cwd: args.chdir.clone(), ..Command::new(argv).whole() };
+        host.perform(&command)?.map(|o| o.require(&format!("the {word} failed"))).transpose()
+    })?;
+    let said = done.map(|output| output.errors()).unwrap_or_default();
+    let mut errors = said.lines().filter(|line| line.starts_with("ERROR "));
+    if let Some(first) = errors.next().filter(|_| args.force) {
+        host.warn(format!(
+            "the {word} went on after {} errors, the first of them: {first}",
+            errors.count() + 1
+        ));
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use protocol::arguments::Arguments;
+    use serde_json::json;
+
+    #[test]
+    fn statements_and_files() {
+        let args = Args::parse(
+            "mysql_db",
+            Value::from_json(
+                &json!({"name": "a", "encoding": "utf8mb4", "collation": "utf8mb4_bin"}),
+            )
+            .as_map()
+            .unwrap(),
+        )
+        .unwrap();
+        assert_eq!(
+            create(&args, "a`b"),
+            "CREATE DATABASE `a``b` CHARACTER SET 'utf8mb4' COLLATE 'utf8mb4_bin'"
+        );
+        assert_eq!(packer(Path::new("/x/a.sql.gz")).unwrap().1, "gzip -dc");
+        assert!(packer(Path::new("/x/a.sql")).is_none());
+    }
+}

@@ -1,0 +1,565 @@
+//! The `mysql_replication` module: manages MySQL and MariaDB replication.
+
+use super::{Client, PLAIN_MODE, Table, literal};
+use crate::arguments;
+use contract::module;
+use host::Host;
+use host::overlay::makers::HostObject;
+use protocol::change::{Action, Change};
+use protocol::choices;
+use protocol::outcome::{Failure, ModuleError, Outcome};
+use protocol::value::{Map, Value};
+use std::path::Path;
+
+const KIND: &str = "database replica";
+
+choices! {
+    pub enum Mode {
+        GetReplica = "getreplica", GetPrimary = "getprimary", ChangePrimary = "changeprimary", ChangeReplication = "changereplication",
+        StartReplica = "startreplica", StopReplica = "stopreplica", ResetPrimary = "resetprimary", ResetReplica = "resetreplica",
+        ResetReplicaAll = "resetreplicaall",
+    }
+}
+choices! { pub enum Gtid { Current = "current_pos", Replica = "replica_pos", Disabled = "disabled" } }
+
+arguments! {
+    pub struct Args {
+        /// The action to perform or the status to return.
+        mode: Mode = Mode::GetReplica,
+        /// The host of the primary.
+        primary_host ["master_host"]: Option<String>,
+        /// The user that the replica logs in to the primary as.
+        primary_user ["master_user"]: Option<String>,
+        /// The password for `primary_user`.
+        primary_password ["master_password"]: Option<String>,
+        /// The port of the primary.
+        primary_port ["master_port"]: Option<u64>,
+        /// How many seconds the replica waits between connection attempts.
+        primary_connect_retry ["master_connect_retry"]: Option<u64>,
+        /// The primary's binary log file to start from.
+        primary_log_file ["master_log_file"]: Option<String>,
+        /// The position in `primary_log_file` to start from.
+        primary_log_pos ["master_log_pos"]: Option<u64>,
+        /// The relay log file to resume from.
+        relay_log_file: Option<String>,
+        /// The position in `relay_log_file` to resume from.
+        relay_log_pos: Option<u64>,
+        /// How many seconds the replica lags behind the primary.
+        primary_delay ["master_delay"]: Option<u64>,
+        /// If true, use GTIDs to find the replication position.
+        primary_auto_position ["master_auto_position"]: bool = false,
+        /// How MariaDB uses GTIDs.
+        primary_use_gtid ["master_use_gtid"]: Option<Gtid>,
+        /// If true, connect to the primary with TLS.
+        primary_ssl ["master_ssl"]: Option<bool>,
+        /// A file with the CA certificates to trust.
+        primary_ssl_ca ["master_ssl_ca"]: Option<String>,
+        /// A directory with the CA certificates to trust.
+        primary_ssl_capath ["master_ssl_capath"]: Option<String>,
+        /// The replica's client certificate.
+        primary_ssl_cert ["master_ssl_cert"]: Option<String>,
+        /// The private key for `primary_ssl_cert`.
+        primary_ssl_key ["master_ssl_key"]: Option<String>,
+        /// The allowed TLS ciphers.
+        primary_ssl_cipher ["master_ssl_cipher"]: Option<String>,
+        /// If true, the primary's certificate must match its host name.
+        primary_ssl_verify_server_cert: Option<bool>,
+        /// The MySQL replication channel, for a replica with several primaries.
+        channel: Option<String>,
+        /// The MariaDB connection name, for a replica with several primaries.
+        connection_name: Option<String>,
+        /// If true, fail if the replica cannot be started, stopped or reset, instead of returning a
+        /// message.
+        fail_on_error: bool = false,
+    } with mysql login
+}
+
+module! {
+    name: "mysql_replication", collection: "community.mysql", aliases: [], effects: World,
+    doc: "Manages MySQL and MariaDB replication. If the replica already follows the given \
+          primary, only the settings that differ are changed, so it continues from its current \
+          position. The log position and password are set on a stopped replica but left alone on \
+          a running one. The current password is read from a table on MySQL, and on MariaDB from \
+          a root-readable file on the task's host. If it cannot be read, it is set every time.",
+    examples: [r#"{"mode": "getreplica"}"#, r#"{"mode": "changeprimary", "primary_host": "192.0.2.1", "primary_user": "replica"}"#],
+}
+
+/// Replication keywords, which depend on the server. MySQL renamed them in 8.0.23 and later dropped
+/// the old ones.
+struct Keywords {
+    replica: &'static str,
+    change: &'static str,
+    prefix: &'static str,
+    primary_status: &'static str,
+    reset_primary: &'static str,
+}
+
+impl Keywords {
+    /// Returns the replication keywords for this server's flavour and version.
+    fn of(client: &Client) -> Keywords {
+        let number = |at: usize| {
+            client
+                .version
+                .split(['.', '-'])
+                .nth(at)
+                .and_then(|text| text.parse::<u32>().ok())
+                .unwrap_or(0)
+        };
+        let version = (number(0), number(1), number(2));
+        let logs = if !client.is_mariadb() && version >= (8, 4, 0) {
+            ("SHOW BINARY LOG STATUS", "RESET BINARY LOGS AND GTIDS")
+        } else {
+            ("SHOW MASTER STATUS", "RESET MASTER")
+        };
+        let new = !client.is_mariadb() && version >= (8, 0, 23);
+        Keywords {
+            replica: if new { "REPLICA" } else { "SLAVE" },
+            change: if new { "CHANGE REPLICATION SOURCE" } else { "CHANGE MASTER" },
+            prefix: if new { "SOURCE" } else { "MASTER" },
+            primary_status: logs.0,
+            reset_primary: logs.1,
+        }
+    }
+}
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    let client = args.login(PLAIN_MODE.to_string(), false).open(host)?;
+    let words = Keywords::of(&client);
+    // MariaDB puts the connection name in the middle of a statement; MySQL puts the channel at the
+    // end.
+    let connection =
+        args.connection_name.as_ref().map(|name| format!(" {}", literal(name))).unwrap_or_default();
+    let channel = args
+        .channel
+        .as_ref()
+        .map(|name| format!(" FOR CHANNEL {}", literal(name)))
+        .unwrap_or_default();
+    let name =
+        args.connection_name.as_ref().or(args.channel.as_ref()).map_or("default", String::as_str);
+    let status = |host: &mut Host| match host.remembered(KIND, name) {
+        Some(planned) => Ok(planned.as_map().cloned().unwrap_or_default()),
+        // The server returns an error for a named connection or channel that does not exist yet.
+        None => {
+            match row(&client, &format!("SHOW {}{connection} STATUS{channel}", words.replica), host)
+            {
+                Err(ModuleError::Failed(failure))
+                    if ["ERROR 1617 ", "ERROR 3074 "]
+                        .iter()
+                        .any(|code| failure.message.contains(code)) =>
+                {
+                    Ok(Map::default())
+                }
+                other => other,
+            }
+        }
+    };
+    let run =
+        |field: &str, before: Value, after: &str, becomes: Map, sql: String, host: &mut Host| {
+            let change = Change::new(
+                if before == Value::Null { Action::Create } else { Action::Update },
+                KIND,
+                name,
+            )
+            .field(field, before, after);
+            host.make_so(change, becomes.into(), |host| {
+                let mut output = client.tell(&format!("{sql};"), None, host)?.unwrap_or_default();
+                if let Some(password) = &args.primary_password {
+                    // The client echoes the failed statement, so redact the password.
+                    output.stderr =
+                        output.errors().replace(&literal(password), "'********'").into_bytes();
+                }
+                output.require("the server refuses it").map(drop)
+            })
+        };
+    let replica = words.replica;
+    match args.mode {
+        Mode::GetPrimary => {
+            host.declare_nothing();
+            let status = row(&client, words.primary_status, host)?;
+            Ok(told(status, "Is_Primary", "Server is not configured as mysql primary"))
+        }
+        Mode::GetReplica => {
+            host.declare_nothing();
+            Ok(told(status(host)?, "Is_Replica", "Server is not configured as mysql replica"))
+        }
+        Mode::ChangePrimary | Mode::ChangeReplication => {
+            let status = status(host)?;
+            let settings = settings(args);
+            if settings.is_empty() {
+                return Err(ModuleError::failed(format!(
+                    "{}: there is nothing to change: no `primary_…` is given",
+                    args.mode.word()
+                )));
+            }
+            let password = match &args.primary_password {
+                Some(_) if !status.is_empty() => password(args, &client, &status, host),
+                _ => None,
+            };
+            let differing = differing(&settings, &status, password.as_deref());
+            if differing.is_empty() {
+                return Ok(Outcome::new().with("queries", Value::list([])));
+            }
+            let list = |hide: bool| {
+                differing
+                    .iter()
+                    .map(|setting| setting.sql(words.prefix, hide))
+                    .collect::<Vec<_>>()
+                    .join(",")
+            };
+            let sql =
+                |hide: bool| format!("{}{connection} TO {}{channel}", words.change, list(hide));
+            let before = status
+                .get("Master_Host")
+                .or_else(|| status.get("Source_Host"))
+                .cloned()
+                .unwrap_or_default();
+            let mut becomes = status.clone();
+            for setting in &differing {
+                becomes.extend(
+                    setting.column.map(|column| (Value::str(column), Value::str(&setting.shown))),
+                );
+            }
+            let shown = args.primary_host.clone().unwrap_or_else(|| before.to_string());
+            let shown = if before.as_str() == Some(&shown) {
+                format!(
+                    "{shown} ({})",
+                    differing
+                        .iter()
+                        .map(|setting| setting.name.to_lowercase())
+                        .collect::<Vec<_>>()
+                        .join(", ")
+                )
+            } else {
+                shown
+            };
+            run("primary", before, &shown, becomes, sql(false), host)?;
+            Ok(Outcome::new().with("queries", vec![sql(true)]))
+        }
+        Mode::StartReplica | Mode::StopReplica => {
+            let start = args.mode == Mode::StartReplica;
+            let mut status = status(host)?;
+            let (verb, done) =
+                if start { ("START", "Replica started") } else { ("STOP", "Replica stopped") };
+            let sql = format!("{verb} {replica}{connection}{channel}");
+            if status.is_empty() {
+                let failure = Failure::new("the server is no replica")
+                    .hint("`mode: changeprimary` makes it one");
+                if args.fail_on_error || host.may_still_come(HostObject::Other).is_some() {
+                    return Err(host.premature(failure));
+                }
+                let word = if start { "started" } else { "stopped" };
+                let message = format!("Replica already {word} (Or cannot be {word})");
+                return Ok(Outcome::new().with("msg", message).with("queries", Value::list([])));
+            }
+            let threads = [
+                "Slave_IO_Running",
+                "Slave_SQL_Running",
+                "Replica_IO_Running",
+                "Replica_SQL_Running",
+            ];
+            let runs = threads
+                .iter()
+                .filter_map(|column| status.get(*column))
+                .all(|value| value.as_str() != Some("No"));
+            let stands = threads
+                .iter()
+                .filter_map(|column| status.get(*column))
+                .all(|value| value.as_str() == Some("No"));
+            if if start { runs } else { stands } {
+                let word = if start { "started" } else { "stopped" };
+                return Ok(Outcome::new()
+                    .with("msg", format!("Replica already {word}"))
+                    .with("queries", Value::list([])));
+            }
+            for column in threads
+                .iter()
+                .filter(|column| status.contains_key(**column))
+                .copied()
+                .collect::<Vec<_>>()
+            {
+                status.insert(Value::str(column), Value::str(if start { "Yes" } else { "No" }));
+            }
+            let word = |on: bool| if on { "started" } else { "stopped" };
+            run("state", Value::str(word(!start)), word(start), status, sql.clone(), host)?;
+            Ok(Outcome::new().with("msg", done).with("queries", vec![sql]))
+        }
+        Mode::ResetPrimary | Mode::ResetReplica | Mode::ResetReplicaAll => {
+            let (sql, done) = match args.mode {
+                Mode::ResetPrimary => (words.reset_primary.to_string(), "Primary reset"),
+                Mode::ResetReplica => {
+                    (format!("RESET {replica}{connection}{channel}"), "Replica reset")
+                }
+                _ => (format!("RESET {replica}{connection} ALL{channel}"), "Replica reset"),
+            };
+            host.record(Change::new(Action::Run, KIND, name).field(
+                "reset",
+                Value::Null,
+                sql.as_str(),
+            ));
+            client
+                .tell(&format!("{sql};"), None, host)?
+                .map(|output| output.require("the server refuses it"))
+                .transpose()?;
+            Ok(Outcome::new().with("msg", done).with("queries", vec![sql]))
+        }
+    }
+}
+
+/// Runs a read-only query and returns its first row as a map, with integers parsed; empty if there
+/// is no row.
+fn row(client: &Client, sql: &str, host: &mut Host) -> Result<Map, ModuleError> {
+    let tables = client.read(sql, host)?;
+    let row = tables
+        .into_iter()
+        .next()
+        .and_then(|table| table.rows.into_iter().next())
+        .unwrap_or_default();
+    let value = |text: Option<String>| match text {
+        None => Value::Null,
+        Some(text) => text.parse::<i64>().map_or_else(|_| Value::from(text), Value::Int),
+    };
+    Ok(row.into_iter().map(|(name, text)| (Value::from(name), value(text))).collect())
+}
+
+/// Returns the replica's current password for its primary, if the server stores it somewhere
+/// readable.
+fn password(args: &Args, client: &Client, status: &Map, host: &mut Host) -> Option<String> {
+    if !client.is_mariadb() {
+        let channel = literal(args.channel.as_deref().unwrap_or_default());
+        return single(
+            client,
+            &format!(
+                "SELECT User_password FROM mysql.slave_master_info WHERE Channel_name = {channel}"
+            ),
+            host,
+        );
+    }
+    if args.login_unix_socket.is_none()
+        && !["localhost", "127.0.0.1", "::1"].contains(&args.login_host.as_str())
+    {
+        return None;
+    }
+    let folder = single(client, "SELECT @@datadir", host)?;
+    let file = match &args.connection_name {
+        Some(name) => format!("master-{}.info", name.to_lowercase()),
+        None => "master.info".to_string(),
+    };
+    let text = host.files().read(&Path::new(&folder).join(file)).ok()??;
+    password_from_master_info(&String::from_utf8_lossy(&text), status).map(str::to_string)
+}
+
+/// Runs a read-only query and returns its first value; `None` if there is none or the query fails.
+fn single(client: &Client, sql: &str, host: &mut Host) -> Option<String> {
+    client.read(sql, host).ok()?.first().and_then(Table::single)
+}
+
+/// Returns the password in the text of MariaDB's `master.info`, if the host and user there match
+/// the replica's status.
+fn password_from_master_info<'a>(info: &'a str, status: &Map) -> Option<&'a str> {
+    let mut lines = info.lines().skip(3);
+    let is = |column: &str, line: &str| {
+        status.get(column).is_some_and(|value| value.to_string() == line)
+    };
+    let same = is("Master_Host", lines.next()?) && is("Master_User", lines.next()?);
+    lines.next().filter(|_| same)
+}
+
+/// Returns a status row as return values. `flag` is true if there is a row; if not, `msg` is
+/// `otherwise`.
+fn told(status: Map, flag: &str, otherwise: &str) -> Outcome {
+    let there = !status.is_empty();
+    let outcome = Outcome { returns: status, ..Outcome::new() }
+        .with(flag, there)
+        .with("queries", Value::list([]));
+    if there { outcome } else { outcome.with("msg", otherwise) }
+}
+
+/// One option of `CHANGE MASTER`.
+struct Setting {
+    /// The option name without `MASTER_` or `SOURCE_`.
+    name: &'static str,
+    /// The value as an SQL literal.
+    value: String,
+    /// The value as it appears in `column` of the replica status. The password has no column.
+    shown: String,
+    column: Option<&'static str>,
+}
+
+/// Returns the settings to send in `CHANGE MASTER`. Naming the primary resets the replica's log
+/// position, so the primary is omitted if it has not changed.
+fn differing<'a>(
+    settings: &'a [Setting],
+    status: &Map,
+    password: Option<&str>,
+) -> Vec<&'a Setting> {
+    let threads =
+        ["Slave_IO_Running", "Slave_SQL_Running", "Replica_IO_Running", "Replica_SQL_Running"];
+    let runs = threads
+        .iter()
+        .filter_map(|column| status.get(*column))
+        .any(|value| value.as_str() != Some("No"));
+    let is_known =
+        |setting: &Setting| setting.name == "PASSWORD" && password == Some(&setting.shown);
+    let differs = |setting: &&Setting| {
+        setting.differs(status) && !is_known(setting) && !(runs && setting.moves())
+    };
+    let told: Vec<&Setting> = settings.iter().filter(differs).collect();
+    let is_new =
+        status.is_empty() || told.iter().any(|setting| matches!(setting.name, "HOST" | "PORT"));
+    // Send a log position in full, or the server would fill in the missing part. The server itself
+    // rejects other attempts to move a running replica.
+    if is_new || runs && settings.iter().all(Setting::moves) {
+        return settings.iter().collect();
+    }
+    let places = told.iter().any(|setting| setting.name.contains("LOG"));
+    settings
+        .iter()
+        .filter(|setting| differs(setting) || places && setting.name.contains("LOG"))
+        .collect()
+}
+
+impl Setting {
+    /// Formats the setting as `PREFIX_NAME=value` for `CHANGE MASTER`; `hide` redacts the password.
+    fn sql(&self, prefix: &str, hide: bool) -> String {
+        let value = if hide && self.name == "PASSWORD" { "'********'" } else { &self.value };
+        if self.name.starts_with("RELAY") {
+            format!("{}={value}", self.name)
+        } else {
+            format!("{prefix}_{}={value}", self.name)
+        }
+    }
+
+    /// Returns true for a log position, which a running replica advances by itself, and for the
+    /// password, which no status shows.
+    fn moves(&self) -> bool {
+        self.column.is_none() || self.name.contains("LOG")
+    }
+
+    fn differs(&self, status: &Map) -> bool {
+        let Some(column) = self.column else { return true };
+        let renamed = column.replace("Master", "Source");
+        let is = status
+            .get(column)
+            .or_else(|| status.get(renamed.as_str()))
+            .map(ToString::to_string)
+            .unwrap_or_default();
+        !is.eq_ignore_ascii_case(&self.shown)
+    }
+}
+
+fn settings(args: &Args) -> Vec<Setting> {
+    let mut all = Vec::new();
+    let mut text = |name, column, given: &Option<String>| {
+        all.extend(given.as_ref().map(|text| Setting {
+            name,
+            value: literal(text),
+            shown: text.clone(),
+            column,
+        }));
+    };
+    text("HOST", Some("Master_Host"), &args.primary_host);
+    text("USER", Some("Master_User"), &args.primary_user);
+    text("PASSWORD", None, &args.primary_password);
+    text("LOG_FILE", Some("Master_Log_File"), &args.primary_log_file);
+    text("RELAY_LOG_FILE", Some("Relay_Log_File"), &args.relay_log_file);
+    text("SSL_CA", Some("Master_SSL_CA_File"), &args.primary_ssl_ca);
+    text("SSL_CAPATH", Some("Master_SSL_CA_Path"), &args.primary_ssl_capath);
+    text("SSL_CERT", Some("Master_SSL_Cert"), &args.primary_ssl_cert);
+    text("SSL_KEY", Some("Master_SSL_Key"), &args.primary_ssl_key);
+    text("SSL_CIPHER", Some("Master_SSL_Cipher"), &args.primary_ssl_cipher);
+    for (name, column, given) in [
+        ("PORT", Some("Master_Port"), args.primary_port),
+        ("CONNECT_RETRY", Some("Connect_Retry"), args.primary_connect_retry),
+        ("DELAY", Some("SQL_Delay"), args.primary_delay),
+        ("LOG_POS", Some("Read_Master_Log_Pos"), args.primary_log_pos),
+        ("RELAY_LOG_POS", Some("Relay_Log_Pos"), args.relay_log_pos),
+    ] {
+        all.extend(given.map(|number| Setting {
+            name,
+            value: number.to_string(),
+            shown: number.to_string(),
+            column,
+        }));
+    }
+    for (name, column, given) in [
+        ("SSL", "Master_SSL_Allowed", args.primary_ssl),
+        (
+            "SSL_VERIFY_SERVER_CERT",
+            "Master_SSL_Verify_Server_Cert",
+            args.primary_ssl_verify_server_cert,
+        ),
+    ] {
+        let shown = |on: bool| if on { "Yes" } else { "No" }.to_string();
+        all.extend(given.map(|on| Setting {
+            name,
+            value: i32::from(on).to_string(),
+            shown: shown(on),
+            column: Some(column),
+        }));
+    }
+    if args.primary_auto_position {
+        all.push(Setting {
+            name: "AUTO_POSITION",
+            value: "1".into(),
+            shown: "1".into(),
+            column: Some("Auto_Position"),
+        });
+    }
+    if let Some(gtid) = args.primary_use_gtid {
+        let (value, shown) = match gtid {
+            Gtid::Current => ("current_pos", "Current_Pos"),
+            Gtid::Replica => ("slave_pos", "Slave_Pos"),
+            Gtid::Disabled => ("no", "No"),
+        };
+        all.push(Setting {
+            name: "USE_GTID",
+            value: value.into(),
+            shown: shown.into(),
+            column: Some("Using_Gtid"),
+        });
+    }
+    all
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use protocol::arguments::Arguments;
+    use serde_json::json;
+
+    #[test]
+    fn what_a_replica_is_told() {
+        let given = json!({"primary_host": "a", "primary_user": "u", "primary_password": "p", "primary_log_file": "l.2", "primary_log_pos": 4});
+        let status = |runs: &str, host: &str, user: &str, place: i64| {
+            let status = json!({"Slave_IO_Running": runs, "Master_Host": host, "Master_User": user, "Master_Log_File": "l.2", "Read_Master_Log_Pos": place});
+            Value::from_json(&status).as_map().cloned().unwrap()
+        };
+        let told_with = |given: &serde_json::Value, status: Map, password: Option<&str>| {
+            let args = Args::parse("mysql_replication", Value::from_json(given).as_map().unwrap())
+                .unwrap();
+            differing(&settings(&args), &status, password)
+                .iter()
+                .map(|setting| setting.name)
+                .collect::<Vec<_>>()
+                .join(" ")
+        };
+        let told = |given: &serde_json::Value, status: Map| told_with(given, status, None);
+        let all = "HOST USER PASSWORD LOG_FILE LOG_POS";
+        assert_eq!(told(&given, Map::default()), all);
+        assert_eq!(told(&given, status("Yes", "b", "u", 4)), all);
+        assert_eq!(told(&given, status("Yes", "a", "u", 99)), "");
+        assert_eq!(told(&given, status("Yes", "a", "other", 99)), "USER");
+        assert_eq!(told(&given, status("No", "a", "u", 4)), "PASSWORD");
+        assert_eq!(told(&given, status("No", "a", "u", 99)), "PASSWORD LOG_FILE LOG_POS");
+        assert_eq!(told(&json!({"primary_password": "p"}), status("Yes", "a", "u", 4)), "PASSWORD");
+        // The format that MariaDB 10.11 writes.
+        let info = "33\nl.2\n4\na\nu\np\n3306\n60\n0\n\n\n";
+        let with = |status: Map| {
+            told_with(&given, status.clone(), password_from_master_info(info, &status))
+        };
+        assert_eq!(with(status("No", "a", "u", 4)), "");
+        assert_eq!(with(status("No", "a", "other", 4)), "USER PASSWORD");
+        assert_eq!(with(status("No", "b", "u", 4)), all);
+        assert_eq!(told_with(&given, status("No", "a", "u", 4), Some("old")), "PASSWORD");
+    }
+}

@@ -1,0 +1,458 @@
+//! Computes the SQL statements and the diff that bring a MySQL account to its desired state.
+
+use super::account::{Account, Grants, amount_to_all, asked, merge_columns, quoted_object};
+use super::user::{Args, Expire};
+use super::{Client, identifier, literal};
+use host::Host;
+use protocol::arguments::FromValue;
+use protocol::outcome::{Failure, ModuleError};
+use protocol::value::{Map, Value};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The statements that update an account, the fields that they change, and the resulting account.
+pub(super) struct Steps {
+    pub(super) sql: String,
+    pub(super) fields: Vec<(&'static str, Value, Value)>,
+    pub(super) account: Account,
+}
+
+/// Works out, without running it, the SQL that turns the account `there` into what the task wants,
+/// with the fields that differ and the resulting account. `who` is the quoted `'user'@'host'`.
+pub(super) fn steps(
+    args: &Args,
+    who: &str,
+    there: Option<&Account>,
+    client: &Client,
+    host: &mut Host,
+) -> Result<Steps, ModuleError> {
+    let mut steps = Steps {
+        sql: String::new(),
+        fields: Vec::new(),
+        account: there.cloned().unwrap_or_default(),
+    };
+    super::password::password(args, who, there, client, host, &mut steps)?;
+    if let Some(given) = &args.tls_requires {
+        let wanted: BTreeMap<String, String> =
+            given.iter().map(|(k, v)| tls_requirement(&k.to_string(), v)).collect();
+        if there.map(|t| &t.require) != Some(&wanted) {
+            let clause = |(name, value): (&String, &String)| {
+                if value.is_empty() { name.clone() } else { format!("{name} {}", literal(value)) }
+            };
+            let text = wanted.iter().map(clause).collect::<Vec<_>>().join(" AND ");
+            steps.sql += &format!(
+                "ALTER USER {who} REQUIRE {};\n",
+                if text.is_empty() { "NONE" } else { &text }
+            );
+            steps.fields.push((
+                "tls_requires",
+                map_value(there.map(|t| &t.require)),
+                map_value(Some(&wanted)),
+            ));
+            steps.account.require = wanted;
+        }
+    }
+    limits(args, who, there, &mut steps)?;
+    if let Some(locked) = args.locked
+        && there.map_or(locked, |t| t.locked != locked)
+    {
+        steps.sql +=
+            &format!("ALTER USER {who} ACCOUNT {};\n", if locked { "LOCK" } else { "UNLOCK" });
+        steps.fields.push(("locked", there.map(|t| t.locked).into(), locked.into()));
+        steps.account.locked = locked;
+    }
+    if let Some(expire) = args.password_expire {
+        let days = args.password_expire_interval.unwrap_or(0).to_string();
+        let wanted =
+            if expire == Expire::Interval { days.clone() } else { expire.word().to_string() };
+        let now = there.map_or("default", |t| t.expires.as_str());
+        if now != wanted {
+            let clause = match expire {
+                Expire::Now => String::new(),
+                Expire::Never => " NEVER".into(),
+                Expire::Default => " DEFAULT".into(),
+                Expire::Interval => format!(" INTERVAL {days} DAY"),
+            };
+            steps.sql += &format!("ALTER USER {who} PASSWORD EXPIRE{clause};\n");
+            steps.fields.push((
+                "password_expire",
+                there.map(|t| t.expires.clone()).into(),
+                wanted.as_str().into(),
+            ));
+            steps.account.expires = wanted;
+        }
+    }
+    if let Some(given) = &args.r#priv {
+        grants(args, given, who, there, client, &mut steps)?;
+    }
+    if let Some(attributes) = &args.attributes {
+        add_attributes(args, attributes, who, client, host, &mut steps)?;
+    }
+    Ok(steps)
+}
+
+/// Normalises one entry of `tls_requires` to an upper-case name and its value, which is empty for
+/// `SSL` and `X509`.
+fn tls_requirement(name: &str, value: &Value) -> (String, String) {
+    let name = name.to_uppercase();
+    let text = match value.reveal() {
+        Value::Null | Value::Bool(_) => String::new(),
+        _ if name == "SSL" || name == "X509" => String::new(),
+        other => other.to_string(),
+    };
+    (name, text)
+}
+
+/// Converts a map of strings to a value; null for `None`.
+fn map_value(map: Option<&BTreeMap<String, String>>) -> Value {
+    map.map_or(Value::Null, |map| Value::map(map.iter().map(|(k, v)| (k, Value::str(v)))))
+}
+
+/// Adds to `steps` the `ALTER USER … WITH` for the resource limits that differ.
+fn limits(
+    args: &Args,
+    who: &str,
+    there: Option<&Account>,
+    steps: &mut Steps,
+) -> Result<(), ModuleError> {
+    let mut clauses = Vec::new();
+    for (name, value) in args.resource_limits.iter().flatten() {
+        let name = name.to_string().to_uppercase();
+        let known = [
+            "MAX_QUERIES_PER_HOUR",
+            "MAX_UPDATES_PER_HOUR",
+            "MAX_CONNECTIONS_PER_HOUR",
+            "MAX_USER_CONNECTIONS",
+            "MAX_STATEMENT_TIME",
+        ];
+        if !known.contains(&name.as_str()) {
+            return Err(Failure::new(format!("Unsupported resource limit: {name}"))
+                .hint(format!("known are {}", known.join(", ")))
+                .into());
+        }
+        let wanted = i64::from_value(value)
+            .map_err(|why| ModuleError::failed(format!("resource_limits: {name} {why}")))?;
+        let now = there.and_then(|t| t.limits.get(&name)).copied().unwrap_or(0);
+        if now != wanted {
+            clauses.push(format!("{name} {wanted}"));
+            steps.fields.push((
+                "resource_limits",
+                format!("{name} {now}").into(),
+                format!("{name} {wanted}").into(),
+            ));
+            steps.account.limits.insert(name, wanted);
+        }
+    }
+    if !clauses.is_empty() {
+        steps.sql += &format!("ALTER USER {who} WITH {};\n", clauses.join(" "));
+    }
+    Ok(())
+}
+
+/// Adds to `steps` the REVOKE and GRANT statements that apply `priv`, honouring `append_privs` and
+/// `subtract_privs`.
+fn grants(
+    args: &Args,
+    given: &Value,
+    who: &str,
+    there: Option<&Account>,
+    client: &Client,
+    steps: &mut Steps,
+) -> Result<(), ModuleError> {
+    let asked = asked(given, args.column_case_sensitive == Some(true))?;
+    let empty = BTreeSet::new();
+    let nothing = Grants::new();
+    let now = there.map_or(&nothing, |t| &t.grants);
+    let mut after = now.clone();
+    for (on, wanted) in &asked {
+        let is = now.get(on).unwrap_or(&empty);
+        let set = after.entry(on.clone()).or_default();
+        if args.subtract_privs {
+            set.retain(|p| !wanted.contains(p) && !wanted.contains("ALL"));
+        } else if args.append_privs {
+            set.extend(wanted.iter().cloned());
+            if is.contains("ALL") {
+                set.retain(|p| p == "ALL" || p == "GRANT");
+            }
+        } else {
+            *set = wanted.clone();
+        }
+        *set = merge_columns(set);
+        if is.contains("ALL") && amount_to_all(on, set, client) {
+            set.retain(|p| p == "GRANT");
+            set.insert("ALL".into());
+        }
+        // Newer servers list `ALL` as its individual privileges.
+        if wanted.contains("ALL")
+            && !args.subtract_privs
+            && is.len() > 25
+            && (is.contains("GRANT") || !wanted.contains("GRANT"))
+        {
+            *set = is.clone();
+        }
+    }
+    if !args.append_privs && !args.subtract_privs {
+        for (on, set) in &mut after {
+            if !asked.contains_key(on) {
+                set.clear();
+            }
+        }
+    }
+    let before = steps.sql.len();
+    for (on, set) in &after {
+        let is = now.get(on).unwrap_or(&empty);
+        let list = |set: &mut dyn Iterator<Item = &String>| {
+            let words = set.map(|p| {
+                if p == "GRANT" { "GRANT OPTION".to_string() } else { statement_privilege(p) }
+            });
+            words.collect::<Vec<_>>().join(", ")
+        };
+        let object = quoted_object(on);
+        let gone = list(&mut is.difference(set));
+        if !gone.is_empty() {
+            // `GRANT OPTION` cannot be revoked in the same statement as `ALL`.
+            if is.difference(set).any(|p| p == "GRANT") {
+                steps.sql += &format!("REVOKE GRANT OPTION ON {object} FROM {who};\n");
+            }
+            let rest = list(&mut is.difference(set).filter(|p| *p != "GRANT"));
+            if !rest.is_empty() {
+                steps.sql += &format!("REVOKE {rest} ON {object} FROM {who};\n");
+            }
+        }
+        // After `ALL` is revoked, the privileges to keep must be granted again.
+        let fresh: BTreeSet<String> = if is.contains("ALL") && !set.contains("ALL") {
+            set.clone()
+        } else {
+            set.difference(is).cloned().collect()
+        };
+        if fresh.is_empty() {
+            continue;
+        }
+        let option = if fresh.contains("GRANT") { " WITH GRANT OPTION" } else { "" };
+        let rest = list(&mut fresh.iter().filter(|p| *p != "GRANT"));
+        let rest = if rest.is_empty() { "USAGE".to_string() } else { rest };
+        steps.sql += &format!("GRANT {rest} ON {object} TO {who}{option};\n");
+    }
+    if steps.sql.len() != before {
+        after.retain(|_, set| !set.is_empty());
+        steps.fields.push(("privileges", grants_value(now), grants_value(&after)));
+        steps.account.grants = after;
+    }
+    Ok(())
+}
+
+/// Formats a privilege for a statement, quoting its column names.
+fn statement_privilege(privilege: &str) -> String {
+    match privilege.split_once(" (") {
+        Some((name, columns)) => {
+            let columns: Vec<String> =
+                columns.trim_end_matches(')').split(", ").map(identifier).collect();
+            format!("{name} ({})", columns.join(", "))
+        }
+        None => privilege.to_string(),
+    }
+}
+
+/// Converts grants to a map from object to comma-separated privileges, for the diff.
+fn grants_value(grants: &Grants) -> Value {
+    let all = grants.iter().filter(|(_, set)| !set.is_empty());
+    Value::map(
+        all.map(|(on, set)| (on, Value::from(set.iter().cloned().collect::<Vec<_>>().join(",")))),
+    )
+}
+
+/// Adds to `steps` the `ALTER USER … ATTRIBUTE` if the account's attributes differ. Fails on
+/// MariaDB, which has none.
+fn add_attributes(
+    args: &Args,
+    wanted: &Map,
+    who: &str,
+    client: &Client,
+    host: &mut Host,
+    steps: &mut Steps,
+) -> Result<(), ModuleError> {
+    if client.is_mariadb() {
+        return Err(ModuleError::failed(
+            "user attributes were specified but the server does not support user attributes",
+        ));
+    }
+    let sql = format!(
+        "SELECT attribute FROM information_schema.user_attributes WHERE user={} AND host={}",
+        literal(&args.name),
+        literal(&args.host)
+    );
+    let text = client.read(&sql, host)?.first().and_then(super::Table::single).unwrap_or_default();
+    let now: serde_json::Value = serde_json::from_str(&text).unwrap_or_default();
+    let differs = wanted.iter().any(|(k, v)| match v.reveal() {
+        Value::Null => now.get(k.to_string()).is_some(),
+        value => now.get(k.to_string()) != Some(&value.to_json()),
+    });
+    if differs {
+        let json = Value::from(wanted.clone()).to_json().to_string();
+        steps.sql += &format!("ALTER USER {who} ATTRIBUTE {};\n", literal(&json));
+        steps.fields.push(("attributes", Value::from_json(&now), wanted.clone().into()));
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use contract::test_support::merged;
+    use protocol::arguments::Arguments;
+    use serde_json::json;
+
+    fn sql(json: serde_json::Value, there: Option<&Account>, version: &str) -> String {
+        let args = Args::parse("mysql_user", Value::from_json(&json).as_map().unwrap()).unwrap();
+        let client = Client {
+            program: "mysql",
+            options: String::new(),
+            first: String::new(),
+            version: version.into(),
+            is_awaited: false,
+        };
+        let mut bench = contract::test_support::Bench::new();
+        steps(&args, "'u'@'h'", there, &client, &mut bench.host).unwrap().sql
+    }
+
+    #[test]
+    fn passwords() {
+        let hash = "*7B9EBEED26AA52ED10C0F549FA863F13C39E0209";
+        assert_eq!(super::super::password::native_hash("p"), hash);
+        let given = json!({"name": "u", "password": "p"});
+        assert_eq!(
+            sql(given.clone(), None, "10-MariaDB"),
+            format!("CREATE USER 'u'@'h' IDENTIFIED BY PASSWORD '{hash}';\n")
+        );
+        assert_eq!(
+            sql(given.clone(), None, "8.0"),
+            format!("CREATE USER 'u'@'h' IDENTIFIED WITH mysql_native_password AS '{hash}';\n")
+        );
+        let there = Account {
+            plugin: Some("mysql_native_password".into()),
+            secret: Some(hash.into()),
+            ..Account::default()
+        };
+        assert_eq!(sql(given.clone(), Some(&there), "8.0"), "");
+        assert_ne!(sql(json!({"name": "u", "password": "q"}), Some(&there), "8.0"), "");
+        assert_eq!(
+            sql(
+                json!({"name": "u", "password": "q", "update_password": "on_create"}),
+                Some(&there),
+                "8.0"
+            ),
+            ""
+        );
+        // An account that already uses the newer plugin keeps it.
+        let kept = |password: &str| Account {
+            plugin: Some("caching_sha2_password".into()),
+            secret: Some(crate::mysql::password::caching_sha2::kept(password)),
+            ..Account::default()
+        };
+        assert_eq!(sql(given.clone(), Some(&kept("p")), "9.1.0"), "");
+        assert_eq!(
+            sql(given, Some(&kept("q")), "9.1.0"),
+            "ALTER USER 'u'@'h' IDENTIFIED WITH caching_sha2_password BY 'p';\n"
+        );
+    }
+
+    #[test]
+    fn a_password_does_not_end_the_login_by_the_socket() {
+        let hash = "*7B9EBEED26AA52ED10C0F549FA863F13C39E0209";
+        let given = json!({"name": "u", "password": "p"});
+        for (created, clause) in [
+            (
+                "IDENTIFIED VIA unix_socket",
+                format!("VIA unix_socket OR mysql_native_password USING '{hash}'"),
+            ),
+            (
+                "IDENTIFIED VIA mysql_native_password USING 'invalid' OR unix_socket",
+                format!("VIA mysql_native_password USING '{hash}' OR unix_socket"),
+            ),
+            ("IDENTIFIED VIA ed25519 USING 'x'", format!("BY PASSWORD '{hash}'")),
+        ] {
+            let there = Account::parse(&format!("CREATE USER `u`@`h` {created}"), &[], false);
+            let told = sql(given.clone(), Some(&there), "10.11.6-MariaDB");
+            assert_eq!(told, format!("ALTER USER 'u'@'h' IDENTIFIED {clause};\n"));
+            let then =
+                Account::parse(&told.replace("ALTER", "CREATE").replace(";", ""), &[], false);
+            assert_eq!(sql(given.clone(), Some(&then), "10.11.6-MariaDB"), "", "{created}");
+        }
+    }
+
+    #[test]
+    fn privileges() {
+        let there = |text: &str| Account {
+            grants: asked(&Value::str(text), false).unwrap(),
+            ..Account::default()
+        };
+        let of = |wanted: &str, is: &str, more: serde_json::Value| {
+            let given = merged(json!({"name": "u", "priv": wanted}), &more);
+            sql(given, Some(&there(is)), "10-MariaDB")
+        };
+        assert_eq!(of("a.*:ALL", "a.*:ALL", json!({})), "");
+        assert_eq!(
+            of("a.*:ALL,GRANT", "a.*:ALL", json!({})),
+            "GRANT USAGE ON `a`.* TO 'u'@'h' WITH GRANT OPTION;\n"
+        );
+        assert_eq!(
+            of("a.*:SELECT", "a.*:SELECT,INSERT/b.*:ALL", json!({})),
+            "REVOKE INSERT ON `a`.* FROM 'u'@'h';\nREVOKE ALL ON `b`.* FROM 'u'@'h';\n"
+        );
+        assert_eq!(
+            of("a.*:SELECT", "a.*:INSERT/b.*:ALL", json!({"append_privs": true})),
+            "GRANT SELECT ON `a`.* TO 'u'@'h';\n"
+        );
+        assert_eq!(of("a.*:SELECT", "a.*:ALL", json!({"append_privs": true})), "");
+        assert_eq!(
+            of("a.*:SELECT", "a.*:SELECT,INSERT", json!({"subtract_privs": true})),
+            "REVOKE SELECT ON `a`.* FROM 'u'@'h';\n"
+        );
+        assert_eq!(
+            of("a.*:SELECT", "a.*:ALL", json!({})),
+            "REVOKE ALL ON `a`.* FROM 'u'@'h';\nGRANT SELECT ON `a`.* TO 'u'@'h';\n"
+        );
+        assert_eq!(of("*.*:USAGE", "*.*:USAGE", json!({})), "");
+        assert_eq!(
+            of(
+                "*.*:REPLICATION CLIENT,replication  replica",
+                "*.*:BINLOG MONITOR,REPLICATION SLAVE",
+                json!({})
+            ),
+            ""
+        );
+        assert_eq!(
+            of(
+                "TABLE a.t:SELECT (a),SELECT (b)/procedure a.p:EXECUTE",
+                "a.t:SELECT (a, b)/PROCEDURE a.p:EXECUTE",
+                json!({})
+            ),
+            ""
+        );
+        assert_eq!(of("a.t:SELECT (a)", "a.t:SELECT (a, b)", json!({"append_privs": true})), "");
+        let all = "a.t:SELECT,INSERT,UPDATE,DELETE,CREATE,DROP,REFERENCES,INDEX,ALTER,CREATE VIEW,SHOW VIEW,TRIGGER,DELETE HISTORY";
+        assert_eq!(of(all, "a.t:ALL", json!({})), "");
+        assert_ne!(of(&all.replace("DROP,", ""), "a.t:ALL", json!({})), "");
+        assert_eq!(
+            of("a.t:SELECT (b, a)", "a.t:USAGE", json!({})),
+            "GRANT SELECT (`A`, `B`) ON `a`.`t` TO 'u'@'h';\n"
+        );
+    }
+
+    #[test]
+    fn what_connections_need_and_may_use() {
+        let there = Account::default();
+        assert_eq!(
+            sql(json!({"name": "u", "tls_requires": {"SSL": null}}), Some(&there), "8"),
+            "ALTER USER 'u'@'h' REQUIRE SSL;\n"
+        );
+        assert_eq!(sql(json!({"name": "u", "tls_requires": {}}), Some(&there), "8"), "");
+        assert_eq!(
+            sql(
+                json!({"name": "u", "resource_limits": {"MAX_USER_CONNECTIONS": 3}, "locked": true}),
+                Some(&there),
+                "8"
+            ),
+            "ALTER USER 'u'@'h' WITH MAX_USER_CONNECTIONS 3;\nALTER USER 'u'@'h' ACCOUNT LOCK;\n"
+        );
+    }
+}

@@ -1,0 +1,353 @@
+//! The `mysql_user` module: manages MySQL and MariaDB accounts, passwords and privileges.
+
+use super::account::Account;
+use super::steps::steps;
+use super::{Client, PLAIN_MODE, identifier, literal};
+use crate::arguments;
+use contract::module;
+use host::Host;
+use protocol::change::{Action, Change};
+use protocol::choices;
+use protocol::outcome::{Failure, ModuleError, Outcome};
+use protocol::value::{Map, Value};
+
+choices! { pub enum State { Present = "present", Absent = "absent" } }
+choices! { pub enum UpdatePassword { Always = "always", OnCreate = "on_create", OnNewUsername = "on_new_username" } }
+choices! { pub enum Expire { Now = "now", Never = "never", Default = "default", Interval = "interval" } }
+
+arguments! {
+    pub struct Args {
+        /// The user name.
+        name ["user"]: String,
+        /// The host part of the account name, which limits where the user can connect from.
+        host: String = "localhost".to_string(),
+        /// If true, act on all of the user's existing accounts, whatever their host part.
+        host_all: bool = false,
+        /// Whether the account should exist.
+        state: State = State::Present,
+        /// The account's password.
+        password: Option<String>,
+        /// If true, `password` is a `mysql_native_password` hash.
+        encrypted: bool = false,
+        /// When to set the password: `always`, or only for a new account (`on_create`).
+        /// `on_new_username` is like `on_create`, but reuses the credentials of the user's other
+        /// accounts if they all match.
+        update_password: UpdatePassword = UpdatePassword::Always,
+        /// The authentication plugin.
+        plugin: Option<String>,
+        /// The credential for `plugin`, in the form in which the plugin stores it.
+        plugin_hash_string: Option<String>,
+        /// The plaintext from which `plugin` derives its stored credential.
+        plugin_auth_string: Option<String>,
+        /// The salt for `plugin_auth_string`. Rejected, because the server chooses the salt.
+        salt: Option<String>,
+        /// The privileges, as `database.table:SELECT,INSERT/other.*:ALL` or a dictionary.
+        r#priv as "priv": Option<Value>,
+        /// If true, keep privileges that are not listed in `priv`.
+        append_privs: bool = false,
+        /// If true, revoke the privileges in `priv` instead of granting them.
+        subtract_privs: bool = false,
+        /// If true, column names in `priv` are case-sensitive.
+        column_case_sensitive: Option<bool>,
+        /// TLS requirements for connections: `SSL`, `X509`, or `SUBJECT`, `ISSUER` and `CIPHER`
+        /// with values.
+        tls_requires: Option<Map>,
+        /// Resource limits, such as `MAX_QUERIES_PER_HOUR`.
+        resource_limits: Option<Map>,
+        /// If true, lock the account so that nobody can log in with it. If false, unlock it.
+        locked: Option<bool>,
+        /// When the password expires.
+        password_expire: Option<Expire>,
+        /// The password lifetime in days, for `password_expire: interval`.
+        password_expire_interval: Option<i64>,
+        /// User attributes by name; null removes an attribute. MySQL 8 only.
+        attributes: Option<Map>,
+        /// If true, run the statements with `mysql` as the current database.
+        force_context: bool = false,
+        /// Session variables to set.
+        session_vars: Option<Map>,
+        /// If false, do not write the changes to the binary log.
+        sql_log_bin: bool = true,
+        /// If true, first try to log in as root without a password.
+        check_implicit_admin: bool = false,
+    } with mysql login
+}
+
+module! {
+    name: "mysql_user", collection: "community.mysql", aliases: [], effects: World,
+    foresight: Declares,
+    doc: "Manages MySQL and MariaDB accounts. The password, privileges, limits and TLS \
+          requirements are compared with those on the server. The client receives statements on \
+          standard input and the login in a private file, so neither appears in the process list.",
+    examples: [
+        r#"{"name": "app", "host": "%", "password": "secret", "priv": "app.*:ALL", "login_unix_socket": "/run/mysqld/mysqld.sock"}"#,
+        r#"{"name": "old", "host_all": true, "state": "absent"}"#,
+    ],
+}
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    if args.append_privs && args.subtract_privs {
+        return Err(ModuleError::failed(
+            "parameters are mutually exclusive: append_privs|subtract_privs",
+        ));
+    }
+    if args.salt.is_some() {
+        return Err(ModuleError::failed(
+            "the argument `salt` is not supported: give `plugin_hash_string`, which compares as well",
+        ));
+    }
+    if args.password_expire == Some(Expire::Interval)
+        && args.password_expire_interval.is_none_or(|days| days < 1)
+    {
+        return Err(ModuleError::failed(
+            "password_expire value interval requires password_expire_interval, a positive integer",
+        ));
+    }
+    if args.host_all && args.state == State::Present && args.host != "localhost" {
+        return Err(ModuleError::failed("host_all and host cannot be given together"));
+    }
+    let mut first = PLAIN_MODE.to_string();
+    if !args.sql_log_bin {
+        first += "SET SESSION sql_log_bin=0;\n";
+    }
+    for (name, value) in args.session_vars.iter().flatten() {
+        let value = match value.reveal() {
+            Value::Str(text) => literal(text),
+            other => other.to_string(),
+        };
+        first += &format!("SET SESSION {}={value};\n", identifier(&name.to_string()));
+    }
+    if args.force_context {
+        first += "USE `mysql`;\n";
+    }
+    let mut client = args.login(first, args.check_implicit_admin).open(host)?;
+    let hosts = hosts(args, &client, host)?;
+    for from in &hosts {
+        converge_account(args, from, &mut client, host)?;
+    }
+    let word = match (args.state, host.changes().first()) {
+        (_, None) => "unchanged",
+        (State::Absent, _) => "deleted",
+        (State::Present, Some(change)) if change.action == Action::Create => "added",
+        (State::Present, _) => "modified",
+    };
+    let password = host
+        .changes()
+        .iter()
+        .flat_map(|change| &change.fields)
+        .any(|field| field.name == "password");
+    Ok(Outcome::new()
+        .with("user", args.name.as_str())
+        .with("msg", format!("User {word}"))
+        .with("password_changed", password))
+}
+
+/// Returns the host parts of the accounts to manage: the task's `host`, or with `host_all` all that
+/// the user has.
+fn hosts(args: &Args, client: &Client, host: &mut Host) -> Result<Vec<String>, ModuleError> {
+    if !args.host_all {
+        return Ok(vec![args.host.to_lowercase()]);
+    }
+    let sql = format!("SELECT Host FROM mysql.user WHERE User={}", literal(&args.name));
+    let found: Vec<String> =
+        client.read(&sql, host)?.iter().flat_map(super::Table::column).collect();
+    if found.is_empty() && args.state == State::Present {
+        return Err(Failure::new("host_all parameter cannot be used when adding a user").into());
+    }
+    Ok(found)
+}
+
+/// Returns the quoted account name `'user'@'host'`.
+fn who(user: &str, from: &str) -> String {
+    format!("{}@{}", literal(user), literal(from))
+}
+
+/// Reads the user's account for the host `from`; `None` if there is none.
+fn read_account(
+    args: &Args,
+    from: &str,
+    client: &Client,
+    host: &mut Host,
+) -> Result<Option<Account>, ModuleError> {
+    let sql = format!(
+        "SELECT COUNT(*) FROM mysql.user WHERE User={} AND Host={}",
+        literal(&args.name),
+        literal(from)
+    );
+    if client.read(&sql, host)?.first().and_then(super::Table::single).as_deref() == Some("0") {
+        return Ok(None);
+    }
+    let who = who(&args.name, from);
+    Ok(Some(parse_account(args, &client.read(&show(&who, client), host)?)))
+}
+
+/// Returns the SQL that shows an account: `SHOW CREATE USER` and `SHOW GRANTS`. MySQL 8 prints
+/// hashes in hex on request, which is needed because they hold binary data; older versions skip
+/// that line.
+fn show(who: &str, client: &Client) -> String {
+    let hex = if client.is_mariadb() {
+        ""
+    } else {
+        "/*!80017 SET SESSION print_identified_with_as_hex=1 */;\n"
+    };
+    format!("{hex}SHOW CREATE USER {who};\nSHOW GRANTS FOR {who};")
+}
+
+/// Parses the result tables of `SHOW CREATE USER` and `SHOW GRANTS` into an account.
+fn parse_account(args: &Args, tables: &[super::Table]) -> Account {
+    let created = tables.first().and_then(super::Table::single).unwrap_or_default();
+    let grants: Vec<String> = tables.iter().skip(1).flat_map(super::Table::column).collect();
+    Account::parse(&created, &grants, args.column_case_sensitive == Some(true))
+}
+
+/// Creates, alters or drops the user's account for the host `from`. Updates `client` if that
+/// changes its own password.
+fn converge_account(
+    args: &Args,
+    from: &str,
+    client: &mut Client,
+    host: &mut Host,
+) -> Result<(), ModuleError> {
+    let name = format!("{}@{from}", args.name);
+    let there = match host.remembered("database user", &name) {
+        Some(known) => serde_json::from_value(known.to_json()).ok(),
+        None => read_account(args, from, client, host)?,
+    };
+    let who = who(&args.name, from);
+    if args.state == State::Absent {
+        if let Some(there) = &there {
+            require_administrator(args, from, there, None, client, host)?;
+            let change = Change::new(Action::Delete, "database user", name.as_str()).field(
+                "state",
+                "present",
+                Value::Null,
+            );
+            let sql = format!("DROP USER {who};");
+            host.make_so(change, Value::Null, |host| tell(client, &sql, host))?;
+        }
+        return Ok(());
+    }
+    let elsewhere = match there {
+        None if args.update_password == UpdatePassword::OnNewUsername => {
+            args_with_shared_credentials(args, client, host)?
+        }
+        _ => None,
+    };
+    let args = elsewhere.as_ref().unwrap_or(args);
+    let steps = steps(args, &who, there.as_ref(), client, host)?;
+    if steps.sql.is_empty() {
+        return Ok(());
+    }
+    if let Some(there) = &there {
+        require_administrator(args, from, there, Some(&steps.account), client, host)?;
+    }
+    let mut change = Change::new(
+        if there.is_some() { Action::Update } else { Action::Create },
+        "database user",
+        name.as_str(),
+    );
+    for (field, before, after) in steps.fields {
+        change = change.field(field, before, after);
+    }
+    let becomes = serde_json::to_value(&steps.account)
+        .map(|json| Value::from_json(&json))
+        .unwrap_or_default();
+    host.make_so(change, becomes, |host| {
+        // Read the account back in the same session, because the change may affect the task's own
+        // login.
+        let after =
+            match client.tell(&format!("{}{}", steps.sql, show(&who, client)), None, host)? {
+                Some(output) => Some(parse_account(
+                    args,
+                    &super::tables(&output.require("the server refuses it")?.text()),
+                )),
+                None => None,
+            };
+        *client = client.renewed(&args.name, args.password.as_deref(), host)?;
+        let left = super::steps::steps(args, &who, after.as_ref(), client, host)?.fields;
+        // Skip the password, whose stored form only the plugin can verify.
+        match left.iter().find(|(field, ..)| *field != "password" && *field != "attributes") {
+            Some((field, is, wanted)) => Err(Failure::new(format!(
+                "the account {name} did not converge: its {field} is {is}, not {wanted}"
+            ))
+            .into()),
+            None => Ok(()),
+        }
+    })
+}
+
+/// Fails if the change would remove the last account that can manage others, because nobody could
+/// grant that right again. Only warns if other administrators remain but the task's own login loses
+/// the right.
+fn require_administrator(
+    args: &Args,
+    from: &str,
+    there: &Account,
+    after: Option<&Account>,
+    client: &Client,
+    host: &mut Host,
+) -> Result<(), ModuleError> {
+    if !there.administers() || after.is_some_and(Account::administers) {
+        return Ok(());
+    }
+    let others = format!(
+        "SELECT COUNT(*) FROM mysql.user WHERE Create_user_priv='Y' AND Grant_priv='Y' AND NOT (User={} AND Host={})",
+        literal(&args.name),
+        literal(from)
+    );
+    let mut ask = |sql: &str| {
+        Ok::<_, ModuleError>(
+            client.read(sql, host)?.first().and_then(super::Table::single).unwrap_or_default(),
+        )
+    };
+    let (others, own) = (ask(&others)?, ask("SELECT CURRENT_USER()")?);
+    let name = format!("{}@{from}", args.name);
+    if others == "0" {
+        let failure = Failure::new(format!(
+            "{name} is the last account that may manage others: nobody could do so any more"
+        ));
+        return Err(host.premature(failure.hint("make another administrator first")));
+    }
+    if own == name {
+        host.warn(format!("{name}, with which this task logs in, may not manage accounts any more: later tasks need another login"));
+    }
+    Ok(())
+}
+
+/// Runs SQL that changes something, and fails if the server rejects it.
+fn tell(client: &Client, sql: &str, host: &mut Host) -> Result<(), ModuleError> {
+    client
+        .tell(sql, None, host)?
+        .map(|o| o.require("the server refuses it"))
+        .transpose()
+        .map(|_| ())
+}
+
+/// Returns the task's arguments with the plugin and hash that the user's accounts on other hosts
+/// share, for `on_new_username`; `None` if there are none or they differ.
+fn args_with_shared_credentials(
+    args: &Args,
+    client: &Client,
+    host: &mut Host,
+) -> Result<Option<Args>, ModuleError> {
+    let sql = format!("SELECT Host FROM mysql.user WHERE User={}", literal(&args.name));
+    let hosts: Vec<String> =
+        client.read(&sql, host)?.iter().flat_map(super::Table::column).collect();
+    let mut logins = Vec::new();
+    for from in &hosts {
+        logins.extend(
+            read_account(args, from, client, host)?.map(|account| {
+                (account.plugin, account.secret.filter(|secret| !secret.is_empty()))
+            }),
+        );
+    }
+    logins.dedup();
+    let [(plugin, secret)] = &logins[..] else { return Ok(None) };
+    Ok(Some(Args {
+        password: None,
+        plugin: plugin.clone(),
+        plugin_hash_string: secret.clone(),
+        plugin_auth_string: None,
+        ..args.clone()
+    }))
+}

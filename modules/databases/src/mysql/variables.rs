@@ -1,0 +1,122 @@
+//! The `mysql_variables` module: reads and sets server variables.
+
+use super::{PLAIN_MODE, Table, identifier, literal};
+use crate::arguments;
+use contract::module;
+use host::Host;
+use protocol::change::{Action, Change};
+use protocol::choices;
+use protocol::outcome::{Failure, ModuleError, Outcome};
+use protocol::value::Value;
+
+choices! { pub enum Mode { Global = "global", Persist = "persist", PersistOnly = "persist_only" } }
+
+arguments! {
+    pub struct Args {
+        /// The variable name.
+        variable: String,
+        /// The value to set. If omitted, the current value is returned.
+        value: Option<String>,
+        /// Whether to set the variable on the running server (`global`), also across restarts
+        /// (`persist`), or only from the next restart (`persist_only`).
+        mode: Mode = Mode::Global,
+    } with mysql login
+}
+
+module! {
+    name: "mysql_variables", collection: "community.mysql", aliases: [], effects: World,
+    foresight: Declares,
+    doc: "Reads and sets the variables of a MySQL or MariaDB server.",
+    examples: [r#"{"variable": "max_connections", "value": "200"}"#],
+}
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    let name = &args.variable;
+    if name.is_empty() || !name.chars().all(|c| c.is_ascii_alphanumeric() || "_.".contains(c)) {
+        return Err(ModuleError::failed(format!("invalid variable name \"{name}\"")));
+    }
+    let client = args.login(PLAIN_MODE.to_string(), false).open(host)?;
+    let read = |host: &mut Host| {
+        let (sql, column) = match args.mode {
+            Mode::PersistOnly => (
+                format!(
+                    "SELECT VARIABLE_VALUE FROM performance_schema.persisted_variables WHERE VARIABLE_NAME={}",
+                    literal(name)
+                ),
+                0,
+            ),
+            _ => (format!("SHOW GLOBAL VARIABLES WHERE Variable_name={}", literal(name)), 1),
+        };
+        let tables = client.read(&sql, host)?;
+        Ok::<_, ModuleError>(
+            tables.first().and_then(|t: &Table| t.rows.first()?.get(column)?.1.clone()),
+        )
+    };
+    let now = match host.remembered("database variable", name) {
+        Some(known) => Some(known.to_string()),
+        None => read(host)?,
+    };
+    if now.is_none() && args.mode != Mode::PersistOnly {
+        return Err(Failure::new(format!("Variable not available \"{name}\"")).into());
+    }
+    let Some(wanted) = &args.value else {
+        host.declare_nothing();
+        return Ok(Outcome::new().with("msg", now));
+    };
+    let outcome = Outcome::new();
+    if now.as_deref().is_some_and(|now| is_equivalent(now, wanted)) {
+        return Ok(outcome.with("msg", "Variable is already set to requested value."));
+    }
+    let scope = match args.mode {
+        Mode::Global => "GLOBAL",
+        Mode::Persist => "PERSIST",
+        Mode::PersistOnly => "PERSIST_ONLY",
+    };
+    let plain = wanted.parse::<i64>().is_ok() || wanted.parse::<f64>().is_ok();
+    let name_of = name.split('.').map(identifier).collect::<Vec<_>>().join(".");
+    let sql =
+        format!("SET {scope} {name_of} = {}", if plain { wanted.clone() } else { literal(wanted) });
+    let change = Change::new(Action::Update, "database variable", name.as_str()).field(
+        "value",
+        now.clone(),
+        wanted.as_str(),
+    );
+    host.make_so(change, Value::str(wanted), |host| {
+        client
+            .tell(&format!("{sql};"), None, host)?
+            .map(|o| o.require("the server refuses it"))
+            .transpose()
+            .map(|_| ())
+    })?;
+    let before = now.unwrap_or_else(|| "None".into());
+    Ok(outcome
+        .with("msg", format!("Variable change succeeded prev_value={before}"))
+        .with("queries", vec![sql]))
+}
+
+/// Returns true if two values of a variable are equivalent.
+fn is_equivalent(a: &str, b: &str) -> bool {
+    let truth = |text: &str| match text.to_uppercase().as_str() {
+        "ON" | "1" | "TRUE" => Some(true),
+        "OFF" | "0" | "FALSE" => Some(false),
+        _ => None,
+    };
+    let numbers = a.parse::<f64>().ok().zip(b.parse::<f64>().ok());
+    a == b || truth(a).is_some() && truth(a) == truth(b) || numbers.is_some_and(|(a, b)| a == b)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn values_that_mean_the_same() {
+        assert!(
+            is_equivalent("ON", "1")
+                && is_equivalent("OFF", "off")
+                && is_equivalent("10.0", "10")
+                && is_equivalent("utf8", "utf8")
+        );
+        assert!(!is_equivalent("ON", "0") && !is_equivalent("a", "b") && !is_equivalent("2", "3"));
+    }
+}

@@ -1,0 +1,489 @@
+//! The `postgresql_db` module: manages PostgreSQL databases.
+
+use super::{Client, comment_on, identifier, literal};
+use crate::arguments;
+use contract::module;
+use host::files::edit::temporary::{into_file, into_folder};
+use host::{Command, Host};
+use protocol::change::{Action, Change};
+use protocol::choices;
+use protocol::outcome::{Failure, ModuleError, Outcome};
+use protocol::value::Value;
+use serde_json::{Value as Json, json};
+use std::path::Path;
+
+choices! { pub enum State { Present = "present", Absent = "absent", Dump = "dump", Restore = "restore", Rename = "rename" } }
+
+arguments! {
+    pub struct Args {
+        /// The database name.
+        name ["db"]: String,
+        /// Whether the database should exist, or be dumped to, restored from or renamed to
+        /// `target`.
+        state: State = State::Present,
+        /// The role that owns the database.
+        owner: String = String::new(),
+        /// The template database to copy when creating the database.
+        template: String = String::new(),
+        /// The character encoding.
+        encoding: String = String::new(),
+        /// The locale for sorting.
+        lc_collate: String = String::new(),
+        /// The locale for character classification.
+        lc_ctype: String = String::new(),
+        /// The ICU locale, for `locale_provider: icu`.
+        icu_locale: String = String::new(),
+        /// The locale provider: `icu` or `libc`.
+        locale_provider: String = String::new(),
+        /// The maximum number of concurrent connections.
+        conn_limit: String = String::new(),
+        /// The database's tablespace.
+        tablespace: String = String::new(),
+        /// A comment on the database. An empty string removes it.
+        comment: Option<String>,
+        /// The file to dump to or restore from, or the new name for `state: rename`.
+        target: String = String::new(),
+        /// Additional command-line options for the dump or restore program.
+        target_opts: String = String::new(),
+        /// Additional command-line options for the dump program.
+        dump_extra_args: Option<String>,
+        /// If true, terminate other sessions' connections in order to drop the database.
+        force: bool = false,
+        /// The database to connect to.
+        maintenance_db: String = "postgres".to_string(),
+    } with postgresql login
+}
+
+module! {
+    name: "postgresql_db", collection: "community.postgresql", aliases: [], effects: World,
+    foresight: Declares,
+    doc: "Creates, alters, drops, renames, dumps and restores PostgreSQL databases. Dumps and \
+          restores run every time, and plans show that they will run. A restore is \
+          all-or-nothing; to continue after errors, set `target_opts: --set=ON_ERROR_STOP=0`.",
+    examples: [
+        r#"{"name": "app", "owner": "app", "encoding": "UTF8", "template": "template0"}"#,
+        r#"{"name": "app", "state": "dump", "target": "/srv/app.sql.gz"}"#,
+    ],
+}
+
+/// Returns a database's owner, encoding, locale and other settings from `pg_database`; `None` if it
+/// does not exist.
+fn read_database(
+    name: &str,
+    client: &Client,
+    host: &mut Host,
+) -> Result<Option<Json>, ModuleError> {
+    let provider = if client.version >= 150_000 { "d.datlocprovider::text" } else { "'c'" };
+    let icu = match client.version {
+        170_000.. => "d.datlocale",
+        150_000.. => "d.daticulocale",
+        _ => "''",
+    };
+    let question = format!(
+        "SELECT pg_catalog.pg_get_userbyid(d.datdba) AS owner, pg_catalog.pg_encoding_to_char(d.encoding) AS encoding, \
+         d.datcollate AS lc_collate, d.datctype AS lc_ctype, d.datconnlimit AS conn_limit, t.spcname AS tablespace, \
+         CASE {provider} WHEN 'i' THEN 'icu' WHEN 'b' THEN 'builtin' ELSE 'libc' END AS locale_provider, {icu} AS icu_locale, pg_catalog.shobj_description(d.oid, 'pg_database') AS comment \
+         FROM pg_catalog.pg_database d JOIN pg_catalog.pg_tablespace t ON t.oid = d.dattablespace WHERE d.datname = {}",
+        literal(name)
+    );
+    client.row(&question, host)
+}
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    args.refuse_suspicious(&[
+        &args.name,
+        &args.owner,
+        &args.template,
+        &args.tablespace,
+        args.comment.as_deref().unwrap_or_default(),
+    ])?;
+    if args.state == State::Rename {
+        if args.target.is_empty() {
+            return Err(ModuleError::failed(
+                "The \"target\" option must be defined when the \"rename\" option is used.",
+            ));
+        }
+        if args.target == args.name {
+            return Err(ModuleError::failed(
+                "The \"name/db\" option and the \"target\" option cannot be the same.",
+            ));
+        }
+        if args.maintenance_db == args.name {
+            return Err(ModuleError::failed(
+                "The \"maintenance_db\" option and the \"name/db\" option cannot be the same.",
+            ));
+        }
+    }
+    let client = args.login().open(&args.maintenance_db, host)?;
+    let find = |name: &str, host: &mut Host| match host.remembered("database", name) {
+        Some(Value::Null) => Ok(None),
+        Some(known) => Ok(Some(known.to_json())),
+        None => read_database(name, &client, host),
+    };
+    let there = find(&args.name, host)?;
+    let name = identifier(&args.name);
+    let mut outcome = Outcome::new();
+    let mut sql = Vec::new();
+    match args.state {
+        State::Absent => {
+            if there.is_some() {
+                let force = args.force && client.version >= 130_000;
+                if args.force && !force {
+                    sql.push(format!(
+                        "SELECT pg_catalog.pg_terminate_backend(pid) FROM pg_catalog.pg_stat_activity WHERE datname = {}",
+                        literal(&args.name)
+                    ));
+                }
+                sql.push(format!(
+                    "DROP DATABASE {name}{}",
+                    if force { " WITH (FORCE)" } else { "" }
+                ));
+                let change = Change::new(Action::Delete, "database", args.name.as_str()).field(
+                    "state",
+                    "present",
+                    Value::Null,
+                );
+                host.make_so(change, Value::Null, |host| client.tell_alone(&sql, host))?;
+            }
+        }
+        State::Rename => {
+            let other = find(&args.target, host)?;
+            match (&there, other) {
+                (None, Some(_)) => {}
+                (None, None) => {
+                    return Err(host.premature(Failure::new(
+                        "The source and the target databases do not exist.",
+                    )));
+                }
+                (Some(_), Some(_)) => {
+                    return Err(ModuleError::failed(
+                        "Both the source and the target databases exist.",
+                    ));
+                }
+                (Some(old), None) => {
+                    sql.push(format!(
+                        "ALTER DATABASE {name} RENAME TO {}",
+                        identifier(&args.target)
+                    ));
+                    let change = Change::new(Action::Update, "database", args.name.as_str()).field(
+                        "name",
+                        args.name.as_str(),
+                        args.target.as_str(),
+                    );
+                    host.make_so(change, Value::Null, |host| client.tell_alone(&sql, host))?;
+                    host.foresee("database", &args.target, Value::from_json(old));
+                }
+            }
+        }
+        State::Present => converge_present(args, there, &client, host, &mut sql)?,
+        State::Dump | State::Restore => {
+            if args.target.is_empty() {
+                return Err(ModuleError::failed(format!(
+                    "state={} needs the argument `target`",
+                    args.state.word()
+                )));
+            }
+            if there.is_none() {
+                return Err(host.premature(Failure::new(format!(
+                    "the database {} does not exist",
+                    args.name
+                ))));
+            }
+            outcome = dump_or_restore(args, &client, host, &mut sql)?;
+        }
+    }
+    Ok(outcome.with("db", args.name.as_str()).with("executed_commands", sql))
+}
+
+/// Carries out `state: present`: creates or alters the database, adding the statements to `sql`.
+/// Fails if the encoding or locale would have to change.
+fn converge_present(
+    args: &Args,
+    there: Option<Json>,
+    client: &Client,
+    host: &mut Host,
+    sql: &mut Vec<String>,
+) -> Result<(), ModuleError> {
+    let name = identifier(&args.name);
+    let limit: Option<i64> = match args.conn_limit.trim() {
+        "" => None,
+        text => Some(
+            text.parse()
+                .map_err(|_| Failure::new(format!("conn_limit must be a number, not {text:?}")))?,
+        ),
+    };
+    let mut change = Change::new(
+        if there.is_some() { Action::Update } else { Action::Create },
+        "database",
+        args.name.as_str(),
+    );
+    let mut becomes = there.clone().unwrap_or_else(|| json!({}));
+    let made = [
+        ("encoding", &args.encoding, "ENCODING"),
+        ("lc_collate", &args.lc_collate, "LC_COLLATE"),
+        ("lc_ctype", &args.lc_ctype, "LC_CTYPE"),
+    ];
+    match &there {
+        None => {
+            let mut text = format!("CREATE DATABASE {name}");
+            if !args.owner.is_empty() {
+                text += &format!(" OWNER {}", super::role(&args.owner));
+            }
+            if !args.template.is_empty() {
+                text += &format!(" TEMPLATE {}", identifier(&args.template));
+            }
+            change = change.field("state", Value::Null, "present");
+            for (field, value, word) in made.iter().filter(|(_, value, _)| !value.is_empty()) {
+                text += &format!(" {word} {}", literal(value));
+                change = change.field(field, Value::Null, value.as_str());
+                becomes[*field] = json!(value);
+            }
+            for (value, word) in
+                [(&args.icu_locale, "ICU_LOCALE"), (&args.locale_provider, "LOCALE_PROVIDER")]
+            {
+                if !value.is_empty() {
+                    text += &format!(" {word} {}", literal(value));
+                }
+            }
+            if !args.tablespace.is_empty() {
+                text += &format!(" TABLESPACE {}", identifier(&args.tablespace));
+            }
+            if let Some(limit) = limit {
+                text += &format!(" CONNECTION LIMIT {limit}");
+            }
+            sql.push(text);
+        }
+        Some(now) => {
+            let plain = |text: &str| text.to_lowercase().replace(['-', '_'], "");
+            let fixed = made.iter().map(|(field, value, _)| (field, *value));
+            let fixed = fixed.chain([
+                (&"icu_locale", &args.icu_locale),
+                (&"locale_provider", &args.locale_provider),
+            ]);
+            for (field, value) in fixed.filter(|(_, value)| !value.is_empty()) {
+                let is = now[*field].as_str().unwrap_or_default();
+                if plain(is) != plain(value) {
+                    let message = format!(
+                        "Changing {field} is not supported. Current {field}: {is}, wanted: {value}"
+                    );
+                    return Err(Failure::new(message).hint("make the database anew").into());
+                }
+            }
+            if !args.owner.is_empty() && now["owner"] != json!(args.owner) {
+                sql.push(format!("ALTER DATABASE {name} OWNER TO {}", super::role(&args.owner)));
+                change =
+                    change.field("owner", Value::from_json(&now["owner"]), args.owner.as_str());
+            }
+            if let Some(limit) = limit.filter(|limit| now["conn_limit"] != json!(limit)) {
+                sql.push(format!("ALTER DATABASE {name} CONNECTION LIMIT {limit}"));
+                change = change.field("conn_limit", Value::from_json(&now["conn_limit"]), limit);
+            }
+            if !args.tablespace.is_empty() && now["tablespace"] != json!(args.tablespace) {
+                sql.push(format!(
+                    "ALTER DATABASE {name} SET TABLESPACE {}",
+                    identifier(&args.tablespace)
+                ));
+                change = change.field(
+                    "tablespace",
+                    Value::from_json(&now["tablespace"]),
+                    args.tablespace.as_str(),
+                );
+            }
+        }
+    }
+    for (key, value) in [("owner", &args.owner), ("tablespace", &args.tablespace)] {
+        if !value.is_empty() {
+            if there.is_none() {
+                change = change.field(key, Value::Null, value.as_str());
+            }
+            becomes[key] = json!(value);
+        }
+    }
+    if let Some(limit) = limit {
+        becomes["conn_limit"] = json!(limit);
+    }
+    if let Some(comment) =
+        args.comment.as_ref().filter(|c| becomes["comment"].as_str().unwrap_or_default() != *c)
+    {
+        sql.push(comment_on(&format!("DATABASE {name}"), comment));
+        change = change.field("comment", Value::from_json(&becomes["comment"]), comment.as_str());
+        becomes["comment"] = json!(comment);
+    }
+    if sql.is_empty() {
+        return Ok(());
+    }
+    host.make_so(change, Value::from_json(&becomes), |host| client.tell_alone(sql, host))
+}
+
+/// Returns the extra options that make a restore stop at the first error and run in one
+/// transaction, as far as the task's `options` allow.
+fn all_or_nothing(program: &str, options: &[String]) -> Vec<&'static str> {
+    let has = |names: &[&str]| {
+        options.iter().any(|option| names.iter().any(|name| option.starts_with(name)))
+    };
+    match program {
+        // The task sets its own error handling.
+        "psql" if options.iter().any(|option| option.contains("ON_ERROR_STOP")) => vec![],
+        "psql" => vec!["--set=ON_ERROR_STOP=1", "--single-transaction"],
+        // A restore that creates databases or uses several connections cannot run in one
+        // transaction.
+        _ if has(&["-C", "--create", "-j", "--jobs", "--transaction-size"]) => {
+            vec!["--exit-on-error"]
+        }
+        _ => vec!["--exit-on-error", "--single-transaction"],
+    }
+}
+
+/// Runs the dump or restore, choosing program, format and compression by the target's extension,
+/// and adds the command line to `sql`.
+fn dump_or_restore(
+    args: &Args,
+    client: &Client,
+    host: &mut Host,
+    sql: &mut Vec<String>,
+) -> Result<Outcome, ModuleError> {
+    let target = args.target.as_str();
+    let words = |text: &str, name: &str| {
+        host::processes::command::words(text)
+            .map_err(|why| ModuleError::failed(format!("{name}: {why}")))
+    };
+    let mut options = words(&args.target_opts, "target_opts")?;
+    let ends = |end: &str| target.ends_with(end);
+    let packed = [(".gz", "gzip"), (".bz2", "bzip2"), (".xz", "xz")]
+        .into_iter()
+        .find(|(end, _)| ends(end))
+        .map(|(_, program)| program);
+    let dump = args.state == State::Dump;
+    if dump {
+        options
+            .extend(words(args.dump_extra_args.as_deref().unwrap_or_default(), "dump_extra_args")?);
+    }
+    let format = [(".tar", "tar"), (".pgc", "custom"), (".dir", "directory")]
+        .into_iter()
+        .find(|(end, _)| ends(end))
+        .map(|(_, name)| name);
+    let program = match (dump, format) {
+        (true, _) => "pg_dump",
+        (false, Some(_)) => "pg_restore",
+        (false, None) => "psql",
+    };
+    let mut line = vec![program.to_string()];
+    line.extend((program == "psql").then(|| "--no-psqlrc".to_string()));
+    line.push(format!("--dbname={}", args.name));
+    // With both database and user given, psql ignores words in `target_opts` that are only meant
+    // for pg_dump.
+    line.extend((program == "psql").then(|| format!("--username={}", args.login_user)));
+    line.extend(format.map(|name| format!("--format={name}")));
+    line.extend(
+        args.session_role
+            .as_ref()
+            .filter(|_| program != "psql")
+            .map(|role| format!("--role={role}")),
+    );
+    let careful = if dump { Vec::new() } else { all_or_nothing(program, &options) };
+    let script = match (dump, packed, format) {
+        (true, _, Some("directory")) => into_folder("toc.dat"),
+        (true, packed, _) => {
+            into_file(&packed.map_or("cat".to_string(), |program| format!("{program} -c")))
+        }
+        (false, Some(unpack), _) => format!("{unpack} -dc -- \"$0\" | \"$@\""),
+        (false, None, Some("directory")) => "exec \"$@\" \"$0\"".to_string(),
+        (false, None, Some(_)) => "exec \"$@\" <\"$0\"".to_string(),
+        // With `--file`, psql reports the file and line of an error.
+        (false, None, None) => "exec \"$@\" --file=\"$0\"".to_string(),
+    };
+    let with = |careful: &[&str]| {
+        line.iter()
+            .cloned()
+            .chain(careful.iter().map(ToString::to_string))
+            .chain(options.iter().cloned())
+            .collect::<Vec<_>>()
+    };
+    sql.push(with(&careful).join(" "));
+    host.unpredicted(Change::new(
+        Action::Run,
+        "command",
+        format!("{} {} {target}", args.state.word(), args.name),
+    ));
+    let place = if host.is_live() { host.resolve(Path::new(target))? } else { target.into() };
+    if host.is_live() && program == "psql" {
+        host.require_whole_dump(&place, packed.map(|program| format!("{program} -dc")).as_deref())?;
+    }
+    let run = |careful: &[&str], host: &mut Host| {
+        let argv = ["sh", "-c", &script, &place.display().to_string()]
+            .map(str::to_string)
+            .into_iter()
+            .chain(with(careful));
+        let command: Command = client.program(argv.collect()).whole();
+        host.perform(&command)
+    };
+    let Some(mut output) = run(&careful, host)? else { return Ok(Outcome::new()) };
+    if !output.success() && output.errors().contains("cannot run inside a transaction block") {
+        // The dump was rolled back because it cannot run in a transaction, e.g. it creates a
+        // database. Retry without one.
+        let careful: Vec<&str> =
+            careful.into_iter().filter(|option| *option != "--single-transaction").collect();
+        output = run(&careful, host)?.unwrap_or_default();
+    }
+    if !output.success() && !dump {
+        let (said, code) = (output.errors(), output.code);
+        let message = format!(
+            "restoration of the database {} failed: {}",
+            args.name,
+            summarize_errors(&said).unwrap_or_else(|| said.trim().to_string())
+        );
+        return Err(Failure::new(message)
+            .with("rc", code)
+            .with("stdout", output.text())
+            .with("stderr", said)
+            .into());
+    }
+    let output =
+        output.require(&format!("{} of the database {} failed", args.state.word(), args.name))?;
+    if let Some(errors) = summarize_errors(&output.errors()).filter(|_| !dump) {
+        host.warn(format!(
+            "the restoration of the database {} went on after errors: {errors}",
+            args.name
+        ));
+    }
+    Ok(Outcome::new().with("rc", 0).with("msg", output.text()).with("stderr", output.errors()))
+}
+
+/// Returns the first error line in a program's stderr, with the count if there are several; `None`
+/// if there is none.
+fn summarize_errors(said: &str) -> Option<String> {
+    let mut errors = said.lines().filter(|line| line.contains("ERROR:") || line.contains("error:"));
+    let first = errors.next()?.trim();
+    let more = errors.count();
+    Some(if more == 0 { first.to_string() } else { format!("{first} (the first of {})", more + 1) })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn restorations_do_all_or_nothing_unless_told_otherwise() {
+        let of = |program: &str, options: &str| {
+            all_or_nothing(program, &options.split(' ').map(str::to_string).collect::<Vec<_>>())
+                .join(" ")
+        };
+        assert_eq!(of("psql", "-q"), "--set=ON_ERROR_STOP=1 --single-transaction");
+        assert_eq!(of("psql", "-v ON_ERROR_STOP=0"), "");
+        assert_eq!(of("pg_restore", "--clean"), "--exit-on-error --single-transaction");
+        assert_eq!(of("pg_restore", "--jobs=4"), "--exit-on-error");
+    }
+
+    #[test]
+    fn errors_are_counted() {
+        assert_eq!(summarize_errors("NOTICE: x\n"), None);
+        assert_eq!(
+            summarize_errors("psql:f:1: ERROR:  a\nLINE 1\n").unwrap(),
+            "psql:f:1: ERROR:  a"
+        );
+        assert_eq!(
+            summarize_errors("ERROR:  a\nERROR:  b\n").unwrap(),
+            "ERROR:  a (the first of 2)"
+        );
+    }
+}

@@ -1,0 +1,138 @@
+//! The `postgresql_ext` module: manages the extensions of a database.
+
+use super::{comment_on, identifier, literal};
+use crate::arguments;
+use contract::module;
+use host::Host;
+use protocol::change::{Action, Change};
+use protocol::choices;
+use protocol::outcome::{Failure, ModuleError, Outcome};
+use protocol::value::Value;
+use serde_json::{Value as Json, json};
+
+choices! { pub enum State { Present = "present", Absent = "absent" } }
+
+arguments! {
+    pub struct Args {
+        /// The extension name.
+        name ["ext"]: String,
+        /// Whether the extension should be installed.
+        state: State = State::Present,
+        /// The database that contains the extension.
+        login_db ["db"]: String,
+        /// The schema for the extension's objects. Some extensions cannot be moved after they are
+        /// created.
+        schema: Option<String>,
+        /// The extension version, or `latest` for the newest available.
+        version: Option<String>,
+        /// If true, also install the extension's dependencies, or drop the objects that depend on
+        /// it.
+        cascade: bool = false,
+        /// A comment on the extension. An empty string removes it.
+        comment: Option<String>,
+    } with postgresql login
+}
+
+module! {
+    name: "postgresql_ext", collection: "community.postgresql", aliases: [], effects: World,
+    foresight: Declares,
+    doc: "Manages the extensions of a PostgreSQL database.",
+    examples: [r#"{"name": "pg_trgm", "login_db": "app"}"#],
+}
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    args.refuse_suspicious(&[&args.name])?;
+    let client = args.login().open(&args.login_db, host)?;
+    let key = format!("{} {}", args.login_db, args.name);
+    let there = match host.remembered("database extension", &key) {
+        Some(Value::Null) => None,
+        Some(known) => Some(known.to_json()),
+        None => {
+            let question = format!(
+                "SELECT e.extversion AS version, n.nspname AS schema, e.extrelocatable AS moves, pg_catalog.obj_description(e.oid, 'pg_extension') AS comment \
+                 FROM pg_catalog.pg_extension e JOIN pg_catalog.pg_namespace n ON n.oid = e.extnamespace WHERE e.extname = {}",
+                literal(&args.name)
+            );
+            client.row(&question, host)?
+        }
+    };
+    let name = identifier(&args.name);
+    let outcome = Outcome::new().with("ext", args.name.as_str()).with("db", args.login_db.as_str());
+    let cascade = if args.cascade { " CASCADE" } else { "" };
+    let previous =
+        there.as_ref().and_then(|t| t["version"].as_str()).unwrap_or_default().to_string();
+    let mut sql = Vec::new();
+    if args.state == State::Absent {
+        if there.is_some() {
+            sql.push(format!("DROP EXTENSION {name}{cascade}"));
+            let change = Change::new(Action::Delete, "database extension", key.as_str()).field(
+                "version",
+                previous.as_str(),
+                Value::Null,
+            );
+            host.make_so(change, Value::Null, |host| client.tell(&sql, host))?;
+        }
+        return Ok(outcome.with("prev_version", previous).with("version", "").with("queries", sql));
+    }
+    let known = format!(
+        "SELECT default_version AS version FROM pg_catalog.pg_available_extensions WHERE name = {}",
+        literal(&args.name)
+    );
+    let Some(available) = client.row(&known, host)? else {
+        let failure = Failure::new(format!("Extension {} is not available", args.name))
+            .hint("install the package that brings it");
+        return Err(host.premature(failure));
+    };
+    let newest = available["version"].as_str().unwrap_or_default().to_string();
+    let wanted = match args.version.as_deref() {
+        Some("latest") => Some(newest.clone()),
+        other => other.map(str::to_string),
+    };
+    let mut becomes =
+        there.clone().unwrap_or_else(|| json!({"version": newest, "schema": args.schema}));
+    let mut change = Change::new(
+        if there.is_some() { Action::Update } else { Action::Create },
+        "database extension",
+        key.as_str(),
+    );
+    if there.is_none() {
+        let schema = args
+            .schema
+            .as_ref()
+            .map_or(String::new(), |s| format!(" WITH SCHEMA {}", identifier(s)));
+        let version = wanted.as_ref().map_or(String::new(), |v| format!(" VERSION {}", literal(v)));
+        sql.push(format!("CREATE EXTENSION {name}{schema}{version}{cascade}"));
+        becomes["version"] = json!(wanted.clone().unwrap_or(newest));
+        change = change.field("version", Value::Null, Value::from_json(&becomes["version"]));
+    } else {
+        if let Some(version) = wanted.filter(|v| becomes["version"] != json!(v)) {
+            sql.push(format!("ALTER EXTENSION {name} UPDATE TO {}", literal(&version)));
+            change =
+                change.field("version", Value::from_json(&becomes["version"]), version.as_str());
+            becomes["version"] = json!(version);
+        }
+        if let Some(schema) = args
+            .schema
+            .as_ref()
+            .filter(|s| becomes["moves"] == true && becomes["schema"] != json!(s))
+        {
+            sql.push(format!("ALTER EXTENSION {name} SET SCHEMA {}", identifier(schema)));
+            change = change.field("schema", Value::from_json(&becomes["schema"]), schema.as_str());
+            becomes["schema"] = json!(schema);
+        }
+    }
+    // A new extension has its own comment, so only a different comment is a change.
+    let own = |json: &Json| json["comment"].as_str().unwrap_or_default().to_string();
+    if let Some(comment) = args.comment.as_ref().filter(|c| own(&becomes) != **c) {
+        sql.push(comment_on(&format!("EXTENSION {name}"), comment));
+        change = change.field("comment", Value::from_json(&becomes["comment"]), comment.as_str());
+        becomes["comment"] = json!(comment);
+    }
+    if !sql.is_empty() {
+        host.make_so(change, Value::from_json(&becomes), |host| client.tell(&sql, host))?;
+    }
+    Ok(outcome
+        .with("prev_version", previous)
+        .with("version", Value::from_json(&becomes["version"]))
+        .with("queries", sql))
+}

@@ -1,0 +1,166 @@
+//! The `postgresql_membership` module: manages role memberships.
+
+use super::{identifier, leave, literal};
+use crate::arguments;
+use contract::module;
+use host::Host;
+use protocol::change::{Action, Change};
+use protocol::choices;
+use protocol::outcome::{Failure, ModuleError, Outcome};
+use protocol::value::Value;
+use std::collections::BTreeSet;
+
+choices! { pub enum State { Present = "present", Absent = "absent", Exact = "exact" } }
+
+arguments! {
+    pub struct Args {
+        /// The group roles.
+        groups ["group", "source_role", "source_roles"]: Vec<String>,
+        /// The member roles.
+        target_roles ["target_role", "users", "user"]: Vec<String>,
+        /// Whether to grant or revoke the memberships. `exact` grants them and revokes all other
+        /// memberships of `target_roles`.
+        state: State = State::Present,
+        /// If true, fail if a role does not exist. If false, skip that role with a warning.
+        fail_on_role: bool = true,
+        /// The database to log in to.
+        login_db ["db"]: String = "postgres".to_string(),
+    } with postgresql login
+}
+
+module! {
+    name: "postgresql_membership", collection: "community.postgresql", aliases: [], effects: World,
+    foresight: Declares,
+    doc: "Manages PostgreSQL role memberships, which give members the privileges of their groups.",
+    examples: [r#"{"groups": ["readers"], "target_roles": ["ann", "bob"]}"#],
+}
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    let all: Vec<&str> = args.groups.iter().chain(&args.target_roles).map(String::as_str).collect();
+    args.refuse_suspicious(&all)?;
+    let client = args.login().open(&args.login_db, host)?;
+    let listed =
+        |names: &[String]| names.iter().map(|name| literal(name)).collect::<Vec<_>>().join(", ");
+    let text =
+        |row: &serde_json::Value, name: &str| row[name].as_str().unwrap_or_default().to_string();
+
+    // Existing roles. Changes from earlier in this plan are applied below.
+    let there = client.rows("SELECT rolname AS name FROM pg_catalog.pg_roles", host)?;
+    let there: Vec<String> = there.iter().map(|row| text(row, "name")).collect();
+    let mut outcome = Outcome::new();
+    let mut known = |names: &[String], host: &mut Host| -> Result<Vec<String>, ModuleError> {
+        let mut known = Vec::new();
+        for name in names {
+            let is_there = host
+                .remembered("database role", name)
+                .map_or(there.contains(name), |role| !matches!(role, Value::Null));
+            if is_there {
+                known.push(name.clone());
+            } else if args.fail_on_role {
+                return Err(host.premature(Failure::new(format!("Role {name} does not exist"))));
+            } else {
+                outcome.warnings.push(format!("Role {name} does not exist, pass"));
+            }
+        }
+        Ok(known)
+    };
+    let (groups, members) = (known(&args.groups, host)?, known(&args.target_roles, host)?);
+    if members.is_empty() {
+        return Ok(build_outcome(args, outcome, &groups, &members, &[], Vec::new()));
+    }
+
+    let question = format!(
+        "SELECT g.rolname AS group, m.rolname AS member FROM pg_catalog.pg_auth_members a JOIN pg_catalog.pg_roles g ON g.oid = a.roleid \
+         JOIN pg_catalog.pg_roles m ON m.oid = a.member WHERE m.rolname IN ({}) ORDER BY 1, 2",
+        listed(&members)
+    );
+    let is_so: Vec<(String, String)> = client
+        .rows(&question, host)?
+        .iter()
+        .map(|row| (text(row, "group"), text(row, "member")))
+        .collect();
+    let belongs = |group: &str, member: &str, host: &mut Host| match host
+        .remembered("database membership", &name(group, member))
+    {
+        Some(known) => !matches!(known, Value::Null),
+        None => is_so.iter().any(|(g, m)| g == group && m == member),
+    };
+    let mut steps: Vec<(String, String, bool)> = Vec::new();
+    for group in &groups {
+        for member in &members {
+            if belongs(group, member, host) == (args.state == State::Absent) {
+                steps.push((group.clone(), member.clone(), args.state != State::Absent));
+            }
+        }
+    }
+    if args.state == State::Exact {
+        let others: BTreeSet<&String> =
+            is_so.iter().map(|(group, _)| group).filter(|group| !groups.contains(group)).collect();
+        for group in others {
+            let leaving: Vec<&String> =
+                members.iter().filter(|member| belongs(group, member, host)).collect();
+            steps.extend(leaving.into_iter().map(|member| (group.clone(), member.clone(), false)));
+        }
+    }
+    let mut queries = Vec::new();
+    for (group, member, grants) in &steps {
+        let sql = match grants {
+            true => vec![format!("GRANT {} TO {}", identifier(group), identifier(member))],
+            false => {
+                leave(&client, std::slice::from_ref(group), std::slice::from_ref(member), host)?
+            }
+        };
+        let change = Change::new(
+            if *grants { Action::Create } else { Action::Delete },
+            "database membership",
+            name(group, member),
+        );
+        let becomes = if *grants { Value::Bool(true) } else { Value::Null };
+        host.make_so(change, becomes, |host| client.tell(&sql, host))?;
+        queries.extend(sql);
+    }
+    Ok(build_outcome(args, outcome, &groups, &members, &steps, queries))
+}
+
+/// Returns a membership's name in changes: `MEMBER in GROUP`.
+fn name(group: &str, member: &str) -> String {
+    format!("{member} in {group}")
+}
+
+/// Builds the return values, with `granted` and `revoked` members by group; with `exact`, only for
+/// groups that changed. Each step is a group, a member, and whether it was granted.
+fn build_outcome(
+    args: &Args,
+    outcome: Outcome,
+    groups: &[String],
+    members: &[String],
+    steps: &[(String, String, bool)],
+    queries: Vec<String>,
+) -> Outcome {
+    let of = |grants: bool| {
+        let named = if args.state == State::Exact { &[] } else { groups };
+        let mut all: Vec<&String> = named
+            .iter()
+            .chain(steps.iter().filter(|step| step.2 == grants).map(|step| &step.0))
+            .collect();
+        all.sort();
+        all.dedup();
+        let who = |group: &String| {
+            steps
+                .iter()
+                .filter(|step| step.0 == *group && step.2 == grants)
+                .map(|step| step.1.clone())
+                .collect::<Vec<_>>()
+        };
+        Value::map(all.into_iter().map(|group| (group.clone(), Value::from(who(group)))))
+    };
+    let outcome = outcome
+        .with("state", args.state.word())
+        .with("groups", groups.to_vec())
+        .with("target_roles", members.to_vec());
+    let outcome =
+        if args.state == State::Absent { outcome } else { outcome.with("granted", of(true)) };
+    let outcome =
+        if args.state == State::Present { outcome } else { outcome.with("revoked", of(false)) };
+    outcome.with("queries", queries)
+}

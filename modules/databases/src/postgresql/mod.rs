@@ -1,0 +1,415 @@
+//! Modules for PostgreSQL roles, databases, privileges, queries and extensions. They use the `psql`
+//! client.
+
+pub mod db;
+pub mod ext;
+pub mod membership;
+pub mod ping;
+pub mod privs;
+pub mod query;
+pub mod schema;
+pub mod user;
+
+use host::{Command, Host, Output};
+use protocol::outcome::{Failure, ModuleError};
+use protocol::value::{GAP, Map};
+use serde_json::Value as Json;
+
+protocol::choices! {
+    pub enum SslMode {
+        Allow = "allow", Disable = "disable", Prefer = "prefer", Require = "require", VerifyCa = "verify-ca", VerifyFull = "verify-full",
+    }
+}
+
+/// A task's connection settings.
+#[derive(Debug, Clone, Default)]
+pub struct Login {
+    /// The user name.
+    pub user: String,
+    /// The password.
+    pub password: String,
+    /// The server's host, or empty to use its Unix socket.
+    pub host: String,
+    /// The server's port.
+    pub port: u16,
+    /// The directory of the Unix socket.
+    pub socket: String,
+    /// The TLS mode.
+    pub ssl_mode: &'static str,
+    /// The certificate and key files, by environment variable.
+    pub certificates: [(&'static str, Option<String>); 3],
+    /// Additional connection parameters.
+    pub parameters: Map,
+    /// The role to switch to after logging in.
+    pub session_role: Option<String>,
+    /// If true, do not check `session_role` for SQL injection.
+    pub trusts: bool,
+}
+
+/// The prefix of the error message for a failed login.
+const REFUSED: &str = "unable to connect to database: ";
+
+/// A client with a tested login.
+#[derive(Debug, Clone)]
+pub(crate) struct Client {
+    environment: Vec<(String, String)>,
+    first: String,
+    /// The version as one number, e.g. `150018`.
+    pub(crate) version: i64,
+    /// True if the plan assumes a server that does not exist yet and is therefore empty.
+    is_awaited: bool,
+}
+
+impl Login {
+    /// Finds `psql` and tests the login to a database. If a plan assumes a server that does not
+    /// exist yet, the client returns no rows.
+    ///
+    /// # Errors
+    /// Fails if `psql` is not installed or the server rejects the login. In a plan, an earlier task
+    /// may still fix either.
+    pub(crate) fn open(&self, database: &str, host: &mut Host) -> Result<Client, ModuleError> {
+        if !host.has_program("psql") {
+            return Err(host.missing_program("psql", "install the package `postgresql-client`"));
+        }
+        if let Some(role) =
+            self.session_role.as_ref().filter(|role| !self.trusts && is_suspicious(role))
+        {
+            return Err(ModuleError::failed(format!(
+                "Passed input '{role}' is potentially dangerous"
+            )));
+        }
+        let mut client = self.client(database);
+        client.heed_environment(host);
+        let answer = match self.password.contains(GAP) {
+            true => Err(ModuleError::Unknown("the password of the login".into())),
+            false => client.query("SHOW server_version_num;", host),
+        };
+        let output = match answer {
+            Err(ModuleError::Unknown(_)) if host.supposes() => {
+                Output { code: 1, ..Output::default() }
+            }
+            output => output?,
+        };
+        if !output.success() && host.supposes() {
+            host.suppose_blank();
+            client.is_awaited = true;
+            return Ok(client);
+        }
+        if !output.success() {
+            let message = format!("{REFUSED}{}", said(&output));
+            let hint = "as `become_user: postgres` the login of PostgreSQL's own administrator works without a password";
+            return Err(host.premature(Failure::new(message).hint(hint)));
+        }
+        client.version = output.text().trim().parse().unwrap_or(0);
+        client.first = self
+            .session_role
+            .as_ref()
+            .map(|role| format!("SET SESSION ROLE {};\n", identifier(role)))
+            .unwrap_or_default();
+        Ok(client)
+    }
+
+    /// Builds a client whose `PG*` environment variables hold this login, without connecting.
+    fn client(&self, database: &str) -> Client {
+        let mut environment: Vec<(String, String)> = Vec::new();
+        let mut set =
+            |name: &str, value: &str| environment.push((name.to_string(), value.to_string()));
+        set("PGUSER", &self.user);
+        set("PGDATABASE", database);
+        set("PGPORT", &self.port.to_string());
+        set("PGSSLMODE", self.ssl_mode);
+        set("PGCLIENTENCODING", "UTF8");
+        set(
+            "PGOPTIONS",
+            "-c client_min_messages=warning -c standard_conforming_strings=on -c DateStyle=ISO",
+        );
+        // Use a fixed locale, because messages are both matched and displayed.
+        set("LC_ALL", "C.UTF-8");
+        if !self.password.is_empty() {
+            set("PGPASSWORD", &self.password);
+        }
+        // Ansible roles often set both `localhost` and a socket, and mean the socket.
+        let by_socket = self.host.is_empty() || self.host == "localhost" && !self.socket.is_empty();
+        let place = if by_socket { &self.socket } else { &self.host };
+        if !place.is_empty() {
+            set("PGHOST", place);
+        }
+        for (name, file) in &self.certificates {
+            if let Some(file) = file {
+                set(name, file);
+            }
+        }
+        for (name, value) in &self.parameters {
+            let name = name.to_string();
+            let variable = match name.as_str() {
+                "dbname" => "PGDATABASE".to_string(),
+                "connect_timeout" => "PGCONNECT_TIMEOUT".to_string(),
+                "application_name" => "PGAPPNAME".to_string(),
+                "options" => "PGOPTIONS".to_string(),
+                other => format!("PG{}", other.to_uppercase()),
+            };
+            set(&variable, &value.to_string());
+        }
+        Client { environment, first: String::new(), version: 0, is_awaited: false }
+    }
+}
+
+/// Returns `psql`'s stderr without its `psql: error: ` prefix.
+fn said(output: &Output) -> String {
+    output.errors().trim().trim_start_matches("psql: ").trim_start_matches("error: ").to_string()
+}
+
+/// Returns true if a string looks like SQL injection: a quote followed by `--`, by `union` and
+/// `select`, or by `or` and `=`.
+pub(crate) fn is_suspicious(text: &str) -> bool {
+    let lower = text.to_lowercase();
+    let Some((_, rest)) = lower.split_once(['\'', '"']) else { return false };
+    let then = |first: &str, second: &str| {
+        rest.split_once(first).is_some_and(|(_, rest)| rest.contains(second))
+    };
+    rest.contains("--") || then("union", "select") || then("or", "=")
+}
+
+impl Client {
+    /// Takes `PGUSER` and `PGPORT` from the task's environment if the arguments have their
+    /// defaults, as PostgreSQL's own programs do, and appends its `PGOPTIONS`.
+    fn heed_environment(&mut self, host: &Host) {
+        for (name, value) in &mut self.environment {
+            let usual = [("PGUSER", "postgres"), ("PGPORT", "5432")]
+                .contains(&(name.as_str(), value.as_str()));
+            match host.variable(name) {
+                Some(other) if usual => *value = other,
+                Some(other) if name == "PGOPTIONS" => *value = format!("{value} {other}"),
+                _ => {}
+            }
+        }
+    }
+
+    fn command(&self, sql: &str) -> Command {
+        let argv = [
+            "psql",
+            "--no-psqlrc",
+            "--no-password",
+            "--quiet",
+            "--no-align",
+            "--tuples-only",
+            "--set=ON_ERROR_STOP=1",
+        ];
+        let stdin = format!("{}{sql}\n", self.first).into_bytes();
+        Command {
+            stdin: Some(stdin),
+            environment: self.environment.clone(),
+            cwd: Some("/".into()),
+            ..Command::new(argv)
+        }
+    }
+
+    /// Runs read-only SQL with `psql`, in plans too. The caller checks the exit code.
+    fn query(&self, sql: &str, host: &mut Host) -> Result<Output, ModuleError> {
+        host.query(&self.command(sql))
+    }
+
+    /// Runs a read-only query, in plans too, and returns its rows as JSON objects. Returns no rows
+    /// if the plan assumes a server that does not exist yet.
+    pub(crate) fn rows(&self, question: &str, host: &mut Host) -> Result<Vec<Json>, ModuleError> {
+        if self.is_awaited {
+            return Ok(Vec::new());
+        }
+        let output = self.query(&as_json(question), host)?;
+        if !output.success() {
+            return Err(host.premature(Failure::new(format!(
+                "the server refuses a question: {}",
+                said(&output)
+            ))));
+        }
+        let json: Json = serde_json::from_slice(&output.stdout).unwrap_or_default();
+        Ok(json.as_array().cloned().unwrap_or_default())
+    }
+
+    /// Runs a read-only query and returns its first row, if any.
+    pub(crate) fn row(&self, question: &str, host: &mut Host) -> Result<Option<Json>, ModuleError> {
+        Ok(self.rows(question, host)?.into_iter().next())
+    }
+
+    /// Runs statements in one transaction, as part of a recorded change. Does nothing in a plan.
+    pub(crate) fn tell(&self, statements: &[String], host: &mut Host) -> Result<(), ModuleError> {
+        let body: String = statements.iter().map(|s| format!("{s};\n")).collect();
+        self.perform(&format!("BEGIN;\n{body}COMMIT;"), host).map(drop)
+    }
+
+    /// Runs statements in one transaction, then returns the first row of the query `question`. Uses
+    /// one connection, as the statements may change the login.
+    pub(crate) fn tell_and_ask(
+        &self,
+        statements: &[String],
+        question: &str,
+        host: &mut Host,
+    ) -> Result<Option<Json>, ModuleError> {
+        let body: String = statements.iter().map(|s| format!("{s};\n")).collect();
+        let said = self.perform(&format!("BEGIN;\n{body}COMMIT;\n{}", as_json(question)), host)?;
+        let json: Json = serde_json::from_str(said.trim()).unwrap_or_default();
+        Ok(json.as_array().and_then(|rows| rows.first()).cloned())
+    }
+
+    /// Runs statements outside a transaction, as `CREATE DATABASE` requires. Does nothing in a
+    /// plan.
+    pub(crate) fn tell_alone(
+        &self,
+        statements: &[String],
+        host: &mut Host,
+    ) -> Result<(), ModuleError> {
+        let body: String = statements.iter().map(|s| format!("{s};\n")).collect();
+        self.perform(&body, host).map(drop)
+    }
+
+    /// Runs SQL that changes something and returns its stdout, or fails with the server's error. In
+    /// a plan, runs nothing and returns an empty string.
+    fn perform(&self, sql: &str, host: &mut Host) -> Result<String, ModuleError> {
+        match host.perform(&self.command(sql))? {
+            Some(output) if !output.success() => {
+                let said = said(&output);
+                let error = said.lines().find_map(|line| {
+                    line.split_once("ERROR:").map(|(_, error)| error.trim().to_string())
+                });
+                Err(Failure::new(format!("the server refuses it: {said}"))
+                    .with("msg", error.unwrap_or(said))
+                    .into())
+            }
+            output => Ok(output.unwrap_or_default().text()),
+        }
+    }
+
+    /// Builds a command for another client program, such as `pg_dump`, with this login in its
+    /// environment.
+    pub(crate) fn program(&self, argv: Vec<String>) -> Command {
+        Command {
+            environment: self.environment.clone(),
+            cwd: Some("/".into()),
+            ..Command::new(argv)
+        }
+    }
+}
+
+/// Wraps a query so that it returns all its rows as one JSON array.
+fn as_json(question: &str) -> String {
+    format!("SELECT coalesce(json_agg(row_to_json(t)), '[]') FROM ({question}) t;")
+}
+
+/// Returns, without running them, the REVOKE statements that take `members` out of `groups`. From
+/// version 16 on there is one per grantor, as a plain `REVOKE` ends only the membership that the
+/// current user granted and merely warns if there is none
+/// (<https://www.postgresql.org/docs/16/sql-revoke.html>).
+pub(crate) fn leave(
+    client: &Client,
+    groups: &[String],
+    members: &[String],
+    host: &mut Host,
+) -> Result<Vec<String>, ModuleError> {
+    let all = |names: &[String], how: fn(&str) -> String| {
+        names.iter().map(|name| how(name)).collect::<Vec<_>>().join(", ")
+    };
+    let plain = format!("REVOKE {} FROM {}", all(groups, identifier), all(members, role));
+    if client.version < 160_000 {
+        return Ok(vec![plain]);
+    }
+    let question = format!(
+        "SELECT pg_catalog.format('REVOKE %I FROM %I GRANTED BY %I', g.rolname, m.rolname, pg_catalog.pg_get_userbyid(a.grantor)) AS sql \
+         FROM pg_catalog.pg_auth_members a JOIN pg_catalog.pg_roles g ON g.oid = a.roleid JOIN pg_catalog.pg_roles m ON m.oid = a.member \
+         WHERE g.rolname IN ({}) AND m.rolname IN ({}) ORDER BY 1",
+        all(groups, literal),
+        all(members, literal)
+    );
+    let found: Vec<String> = client
+        .rows(&question, host)?
+        .iter()
+        .filter_map(|row| row["sql"].as_str().map(str::to_string))
+        .collect();
+    // A plan may include groups that do not exist on the server yet.
+    Ok(if found.is_empty() { vec![plain] } else { found })
+}
+
+/// Quotes text as an SQL string literal, dropping NUL characters.
+pub(crate) fn literal(text: &str) -> String {
+    format!("'{}'", text.replace('\0', "").replace('\'', "''"))
+}
+
+/// Quotes a name as an SQL identifier.
+pub(crate) fn identifier(name: &str) -> String {
+    format!("\"{}\"", name.replace('"', "\"\""))
+}
+
+/// Quotes a role's name as an identifier, except for keywords such as `PUBLIC` and `CURRENT_USER`.
+pub(crate) fn role(name: &str) -> String {
+    match name.to_uppercase().as_str() {
+        word @ ("PUBLIC" | "CURRENT_USER" | "SESSION_USER" | "CURRENT_ROLE") => word.to_string(),
+        _ => identifier(name),
+    }
+}
+
+/// Unquotes a name that is written as a quoted identifier, such as `"a.b"`; other names stay as
+/// they are.
+pub(crate) fn bare(name: &str) -> String {
+    let inner = name
+        .strip_prefix('"')
+        .and_then(|rest| rest.strip_suffix('"'))
+        .filter(|inner| !inner.replace("\"\"", "").contains('"'));
+    inner.map_or_else(|| name.to_string(), |inner| inner.replace("\"\"", "\""))
+}
+
+/// Returns the `COMMENT ON` statement for an object; an empty text removes the comment.
+pub(crate) fn comment_on(what: &str, text: &str) -> String {
+    format!("COMMENT ON {what} IS {}", literal(text))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn words_of_statements() {
+        assert_eq!(literal(r"it's \"), r"'it''s \'");
+        assert_eq!(identifier("a\"b"), "\"a\"\"b\"");
+        assert_eq!((role("public").as_str(), role("app").as_str()), ("PUBLIC", "\"app\""));
+        assert_eq!(comment_on("ROLE x", ""), "COMMENT ON ROLE x IS ''");
+        assert_eq!(
+            ["a.b", "\"a.b\"", "\"a\"\"b\"", "\"a\"b\""].map(bare),
+            ["a.b", "a.b", "a\"b", "\"a\"b\""]
+        );
+        assert!(
+            is_suspicious("x\"; DROP TABLE y; --")
+                && is_suspicious("a' or 1=1")
+                && !is_suspicious("o'brien")
+                && !is_suspicious("a--b")
+        );
+    }
+
+    #[test]
+    fn logins_reach_the_client_by_its_environment() {
+        let login = Login {
+            user: "me".into(),
+            password: "secret".into(),
+            socket: "/run/pg".into(),
+            port: 5433,
+            ssl_mode: "prefer",
+            ..Login::default()
+        };
+        let goes_to = |host: &str| {
+            let environment =
+                Login { host: host.into(), ..login.clone() }.client("app").environment;
+            environment.into_iter().find(|(name, _)| name == "PGHOST").map(|(_, place)| place)
+        };
+        assert_eq!(
+            ["localhost", "db"].map(goes_to),
+            ["/run/pg", "db"].map(|place| Some(place.to_owned()))
+        );
+        let command = login.client("app").command("SELECT 1");
+        assert!(!command.line().contains("secret"));
+        let of = |name: &str| {
+            command.environment.iter().find(|(n, _)| n == name).map(|(_, v)| v.as_str())
+        };
+        assert_eq!(
+            (of("PGPASSWORD"), of("PGHOST"), of("PGPORT"), of("PGDATABASE")),
+            (Some("secret"), Some("/run/pg"), Some("5433"), Some("app"))
+        );
+    }
+}

@@ -1,0 +1,638 @@
+//! The `postgresql_privs` module: manages privileges on database objects.
+
+use super::{Client, identifier, literal, role};
+use crate::arguments;
+use contract::module;
+use host::Host;
+use protocol::change::{Action, Change};
+use protocol::choices;
+use protocol::outcome::{Failure, ModuleError, Outcome};
+use protocol::value::Value;
+use serde_json::Value as Json;
+use std::collections::BTreeSet;
+
+choices! { pub enum State { Present = "present", Absent = "absent" } }
+choices! {
+    pub enum Kind {
+        Table = "table", Database = "database", DefaultPrivs = "default_privs", ForeignDataWrapper = "foreign_data_wrapper",
+        ForeignServer = "foreign_server", Function = "function", Group = "group", Language = "language", Tablespace = "tablespace",
+        Schema = "schema", Sequence = "sequence", Type = "type", Procedure = "procedure", Parameter = "parameter",
+    }
+}
+
+arguments! {
+    pub struct Args {
+        /// Whether to grant or revoke the privileges.
+        state: State = State::Present,
+        /// A comma-separated list of privileges.
+        privs ["priv"]: Option<String>,
+        /// The type of the objects.
+        kind as "type": Kind = Kind::Table,
+        /// A comma-separated list of objects, or `ALL_IN_SCHEMA` for all objects in the schema.
+        objs ["obj"]: Option<String>,
+        /// The schema that contains the objects. Defaults to `public`.
+        schema: Option<String>,
+        /// A comma-separated list of roles.
+        roles ["role"]: String,
+        /// For `default_privs`, a comma-separated list of the roles whose future objects are
+        /// affected.
+        target_roles: Option<String>,
+        /// If true, the roles may grant the privileges to others. If false, that right is revoked.
+        grant_option ["admin_option"]: Option<bool>,
+        /// If true, fail if a role does not exist. If false, skip that role with a warning.
+        fail_on_role: bool = true,
+        /// The database to connect to.
+        login_db ["db", "database"]: String,
+    } with postgresql login
+}
+
+module! {
+    name: "postgresql_privs", collection: "community.postgresql", aliases: [], effects: World,
+    foresight: Declares,
+    doc: "Manages privileges on PostgreSQL objects, default privileges for future objects, and \
+          group membership. The current state is read from the server's access control lists and \
+          includes owners' implicit privileges.",
+    examples: [
+        r#"{"login_db": "app", "roles": "reader", "privs": "SELECT", "objs": "ALL_IN_SCHEMA"}"#,
+        r#"{"login_db": "app", "roles": "app", "type": "database", "objs": "app", "privs": "ALL", "grant_option": true}"#,
+        r#"{"login_db": "postgres", "type": "group", "objs": "staff", "roles": "alice,bob", "state": "absent"}"#,
+    ],
+}
+
+/// Splits a comma-separated list, trimming items and dropping empty ones.
+fn split_commas(text: &str) -> Vec<String> {
+    text.split(',').map(str::trim).filter(|part| !part.is_empty()).map(str::to_string).collect()
+}
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    let mut roles = split_commas(&args.roles);
+    if args.kind != Kind::Group && args.privs.is_none() {
+        return Err(ModuleError::failed(
+            "argument \"privs\" is required except for type \"group\"",
+        ));
+    }
+    if args.kind == Kind::Group && args.privs.is_some() {
+        return Err(ModuleError::failed("argument \"privs\" is not allowed for type \"group\""));
+    }
+    if args.objs.is_none() && !matches!(args.kind, Kind::Database) {
+        return Err(ModuleError::failed(format!(
+            "argument \"objs\" is required for type \"{}\"",
+            args.kind.word()
+        )));
+    }
+    args.refuse_suspicious(&[
+        &args.roles,
+        args.objs.as_deref().unwrap_or_default(),
+        args.schema.as_deref().unwrap_or_default(),
+    ])?;
+    if args.kind == Kind::DefaultPrivs && args.objs.as_deref() == Some("ALL_IN_SCHEMA") {
+        return Err(ModuleError::failed(
+            "ALL_IN_SCHEMA can be used only for type: table, sequence, function, procedure",
+        ));
+    }
+    let client = args.login().open(&args.login_db, host)?;
+    let mut missing = Vec::new();
+    for name in &roles {
+        let known = role(name) != identifier(name)
+            || host.remembered("database role", name).is_some_and(|v| !matches!(v, Value::Null));
+        let question =
+            format!("SELECT 1 AS n FROM pg_catalog.pg_roles WHERE rolname = {}", literal(name));
+        if !known && client.row(&question, host)?.is_none() {
+            missing.push(name.clone());
+        }
+    }
+    let mut outcome = Outcome::new();
+    for name in &missing {
+        if args.fail_on_role {
+            return Err(host.premature(Failure::new(format!("Role {name} does not exist"))));
+        }
+        outcome = outcome.warn(format!("Role {name} does not exist, pass it"));
+    }
+    roles.retain(|name| !missing.contains(name));
+    if roles.is_empty() {
+        return Ok(outcome.with("queries", Value::list([])));
+    }
+    let objects = match args.objs.as_deref() {
+        None => vec![args.login_db.clone()],
+        Some(text) if matches!(args.kind, Kind::Function | Kind::Procedure) => {
+            split_functions(text)
+        }
+        Some(text) => split_commas(text),
+    };
+    let job = Job { args, client: &client, roles: &roles, objects };
+    let sql =
+        if args.kind == Kind::DefaultPrivs { job.defaults(host)? } else { job.objects(host)? };
+    Ok(outcome.with("queries", sql))
+}
+
+/// Splits a list of function signatures at commas outside parentheses. Inside them, colons between
+/// arguments become commas.
+fn split_functions(text: &str) -> Vec<String> {
+    let (mut out, mut depth, mut word) = (Vec::new(), 0, String::new());
+    for c in text.chars() {
+        match c {
+            '(' => depth += 1,
+            ')' => depth -= 1,
+            ',' if depth == 0 => {
+                out.push(std::mem::take(&mut word));
+                continue;
+            }
+            _ => {}
+        }
+        word.push(if c == ':' && depth > 0 { ',' } else { c });
+    }
+    out.push(word);
+    out.into_iter().map(|w| w.trim().to_string()).filter(|w| !w.is_empty()).collect()
+}
+
+struct Job<'a> {
+    args: &'a Args,
+    client: &'a Client,
+    roles: &'a [String],
+    objects: Vec<String>,
+}
+
+/// Returns all privileges for a kind of object, in the order of the server's ACL letters.
+fn all_privileges(kind: Kind, version: i64) -> Vec<&'static str> {
+    match kind {
+        Kind::Table if version >= 170_000 => vec![
+            "SELECT",
+            "INSERT",
+            "UPDATE",
+            "DELETE",
+            "TRUNCATE",
+            "REFERENCES",
+            "TRIGGER",
+            "MAINTAIN",
+        ],
+        Kind::Table => {
+            vec!["SELECT", "INSERT", "UPDATE", "DELETE", "TRUNCATE", "REFERENCES", "TRIGGER"]
+        }
+        Kind::Sequence => vec!["USAGE", "SELECT", "UPDATE"],
+        Kind::Database => vec!["CREATE", "CONNECT", "TEMPORARY"],
+        Kind::Schema => vec!["CREATE", "USAGE"],
+        Kind::Function | Kind::Procedure => vec!["EXECUTE"],
+        Kind::Tablespace => vec!["CREATE"],
+        Kind::Parameter => vec!["SET", "ALTER SYSTEM"],
+        Kind::Language | Kind::ForeignDataWrapper | Kind::ForeignServer | Kind::Type => {
+            vec!["USAGE"]
+        }
+        Kind::Group | Kind::DefaultPrivs => vec!["MEMBER"],
+    }
+}
+
+/// The objects' names, the same names quoted for statements, and their ACL entries.
+type ObjectAcls = (Vec<String>, Vec<String>, BTreeSet<AclEntry>);
+
+/// An ACL entry: object, role, privilege, and whether it has the grant option.
+type AclEntry = (String, String, String, bool);
+
+impl Job<'_> {
+    /// Returns the schema to work in: `public` by default, `None` for `not-specified`.
+    fn schema(&self) -> Option<&str> {
+        match self.args.schema.as_deref() {
+            Some("not-specified") => None,
+            Some(schema) => Some(schema),
+            None => Some("public"),
+        }
+    }
+
+    /// Returns the task's privileges in upper case, with `ALL` expanded for this kind of object.
+    fn privileges(&self, kind: Kind) -> Vec<String> {
+        let all = || {
+            all_privileges(kind, self.client.version)
+                .into_iter()
+                .map(str::to_string)
+                .collect::<Vec<_>>()
+        };
+        let Some(text) = &self.args.privs else { return all() };
+        let words = split_commas(&text.to_uppercase());
+        if words.iter().any(|w| matches!(w.as_str(), "ALL" | "ALL PRIVILEGES")) {
+            return all();
+        }
+        words
+            .into_iter()
+            .map(|w| if w == "TEMP" { "TEMPORARY".into() } else { w.replace('_', " ") })
+            .collect()
+    }
+
+    /// Returns the SQL query for the task's objects, with the columns `name`, `words` (the name
+    /// quoted for statements) and `acl`.
+    fn question(&self) -> Result<String, ModuleError> {
+        let schema = || {
+            self.schema()
+                .map_or("true".to_string(), |schema| format!("n.nspname = {}", literal(schema)))
+        };
+        let names = |column: &str| {
+            let list: Vec<String> = self.objects.iter().map(|name| literal(name)).collect();
+            format!("{column} IN ({})", list.join(","))
+        };
+        let whole = self.objects.iter().any(|name| name == "ALL_IN_SCHEMA");
+        let class = |kinds: &str, letter: &str| {
+            let which = if whole { "true".to_string() } else { names("c.relname") };
+            format!(
+                "SELECT c.relname AS name, pg_catalog.format('%I.%I', n.nspname, c.relname) AS words, coalesce(c.relacl, pg_catalog.acldefault('{letter}', c.relowner)) AS acl \
+                 FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace \
+                 WHERE c.relkind IN ({kinds}) AND {} AND {which}",
+                schema()
+            )
+        };
+        let plain = |table: &str, name: &str, acl: &str, owner: &str, letter: &str| {
+            let default = if owner.is_empty() {
+                acl.to_string()
+            } else {
+                format!("coalesce({acl}, pg_catalog.acldefault('{letter}', {owner}))")
+            };
+            let words = if table == "pg_parameter_acl" {
+                name.to_string()
+            } else {
+                format!("'\"' || pg_catalog.replace({name}, '\"', '\"\"') || '\"'")
+            };
+            format!(
+                "SELECT {name} AS name, {words} AS words, {default} AS acl FROM pg_catalog.{table} WHERE {}",
+                names(name)
+            )
+        };
+        Ok(match self.args.kind {
+            Kind::Table => class("'r','v','m','f','p'", "r"),
+            Kind::Sequence => class("'S'", "s"),
+            Kind::Database => plain("pg_database", "datname", "datacl", "datdba", "d"),
+            Kind::Schema => plain("pg_namespace", "nspname", "nspacl", "nspowner", "n"),
+            Kind::Language => plain("pg_language", "lanname", "lanacl", "lanowner", "l"),
+            Kind::Tablespace => plain("pg_tablespace", "spcname", "spcacl", "spcowner", "t"),
+            Kind::ForeignDataWrapper => {
+                plain("pg_foreign_data_wrapper", "fdwname", "fdwacl", "fdwowner", "F")
+            }
+            Kind::ForeignServer => plain("pg_foreign_server", "srvname", "srvacl", "srvowner", "S"),
+            Kind::Parameter => {
+                let list: Vec<String> =
+                    self.objects.iter().map(|name| format!("({})", literal(name))).collect();
+                format!(
+                    "SELECT v.n AS name, v.n AS words, coalesce(p.paracl, pg_catalog.acldefault('p', 10)) AS acl FROM (VALUES {}) v(n) \
+                     LEFT JOIN pg_catalog.pg_parameter_acl p ON p.parname = v.n",
+                    list.join(",")
+                )
+            }
+            Kind::Type => format!(
+                "SELECT t.typname AS name, pg_catalog.format('%I.%I', n.nspname, t.typname) AS words, coalesce(t.typacl, pg_catalog.acldefault('T', t.typowner)) AS acl \
+                 FROM pg_catalog.pg_type t JOIN pg_catalog.pg_namespace n ON n.oid = t.typnamespace WHERE {} AND {}",
+                schema(),
+                names("t.typname")
+            ),
+            Kind::Function | Kind::Procedure => {
+                let kind = if self.args.kind == Kind::Procedure {
+                    "p.prokind = 'p'"
+                } else {
+                    "p.prokind <> 'p'"
+                };
+                let signature = "p.proname || '(' || pg_catalog.replace(pg_catalog.oidvectortypes(p.proargtypes), ' ', '') || ')'";
+                // Let the server resolve the signature, because types have aliases: `int` is
+                // `integer`.
+                let (name, from) = if whole {
+                    (signature.to_string(), "pg_catalog.pg_proc p".to_string())
+                } else {
+                    let asked = self.objects.iter().map(|object| {
+                        let (name, types) = object.split_once('(').unwrap_or((object, ")"));
+                        let place = self
+                            .schema()
+                            .map_or(String::new(), |schema| format!("{}.", identifier(schema)));
+                        let function = format!("{place}{}({types}", identifier(name.trim()));
+                        format!(
+                            "({}, pg_catalog.to_regprocedure({})::oid)",
+                            literal(object),
+                            literal(&function)
+                        )
+                    });
+                    let asked = asked.collect::<Vec<_>>().join(",");
+                    (
+                        "v.name".to_string(),
+                        format!(
+                            "(VALUES {asked}) v(name, oid) JOIN pg_catalog.pg_proc p ON p.oid = v.oid"
+                        ),
+                    )
+                };
+                format!(
+                    "SELECT {name} AS name, pg_catalog.format('%I.%I(%s)', n.nspname, p.proname, pg_catalog.pg_get_function_identity_arguments(p.oid)) AS words, \
+                     coalesce(p.proacl, pg_catalog.acldefault('f', p.proowner)) AS acl \
+                     FROM {from} JOIN pg_catalog.pg_namespace n ON n.oid = p.pronamespace WHERE {kind} AND {}",
+                    schema()
+                )
+            }
+            Kind::Group => format!(
+                "SELECT g.rolname AS name, '\"' || pg_catalog.replace(g.rolname, '\"', '\"\"') || '\"' AS words, NULL::aclitem[] AS acl FROM pg_catalog.pg_roles g WHERE {}",
+                names("g.rolname")
+            ),
+            Kind::DefaultPrivs => {
+                return Err(ModuleError::failed("default privileges are no objects"));
+            }
+        })
+    }
+
+    /// Returns the names of the task's objects that exist, the same quoted for statements, and
+    /// their current ACL entries.
+    fn look(&self, host: &mut Host) -> Result<ObjectAcls, ModuleError> {
+        let question = self.question()?;
+        let mut objects = self
+            .client
+            .rows(&format!("SELECT name, words FROM ({question}) q ORDER BY words"), host)?;
+        // Keep the task's order for the objects that it names.
+        objects.sort_by_key(|object| {
+            self.objects.iter().position(|name| object["name"].as_str() == Some(name))
+        });
+        let all = |key: &str| {
+            objects.iter().filter_map(|o| o[key].as_str().map(str::to_string)).collect::<Vec<_>>()
+        };
+        let entries = match self.args.kind {
+            Kind::Group => String::from(
+                "SELECT g.rolname AS name, m.rolname AS role, 'MEMBER' AS privilege, a.admin_option AS passes FROM pg_catalog.pg_auth_members a \
+                 JOIN pg_catalog.pg_roles g ON g.oid = a.roleid JOIN pg_catalog.pg_roles m ON m.oid = a.member",
+            ),
+            _ => format!(
+                "SELECT q.words AS name, CASE WHEN x.grantee = 0 THEN 'PUBLIC' ELSE pg_catalog.pg_get_userbyid(x.grantee) END AS role, \
+                 x.privilege_type AS privilege, x.is_grantable AS passes FROM ({question}) q, LATERAL pg_catalog.aclexplode(q.acl) x"
+            ),
+        };
+        let rows = self.client.rows(&entries, host)?;
+        Ok((all("name"), all("words"), entries_of(&rows)))
+    }
+
+    /// Returns a role's name as ACLs list it, resolving `CURRENT_USER` and the like to the login
+    /// user.
+    fn role_name(&self, name: &str) -> String {
+        match role(name).as_str() {
+            "PUBLIC" => "PUBLIC".into(),
+            "CURRENT_USER" | "CURRENT_ROLE" | "SESSION_USER" => self.args.login_user.clone(),
+            _ => name.to_string(),
+        }
+    }
+
+    /// Grants or revokes the privileges on existing objects where they differ. Returns the
+    /// statements, even if none had to run.
+    fn objects(&self, host: &mut Host) -> Result<Vec<String>, ModuleError> {
+        let kind = self.args.kind;
+        let whole = self.objects.iter().any(|name| name == "ALL_IN_SCHEMA");
+        let (names, words, there) = self.look(host)?;
+        let fold = |name: &String| name.replace(' ', "");
+        if let Some(lost) =
+            self.objects.iter().find(|o| !whole && !names.iter().any(|n| fold(n) == fold(o)))
+        {
+            return Err(
+                host.premature(Failure::new(format!("{} \"{lost}\" does not exist", kind.word())))
+            );
+        }
+        let privileges = self.privileges(kind);
+        let keys = if kind == Kind::Group { &names } else { &words };
+        let (mut todo, shown) = self.missing(&privileges, keys, &there);
+        // Return the statement even if nothing has to change.
+        todo.0 |= shown.is_empty();
+        let roles: Vec<String> = self.roles.iter().map(|name| role(name)).collect();
+        let statements = match (kind, self.args.state) {
+            (Kind::Group, State::Absent) if !shown.is_empty() && self.client.version >= 160_000 => {
+                super::leave(self.client, &names, self.roles, host)?
+            }
+            _ => statements(self.args, kind, &privileges, &words, &roles, todo),
+        };
+        if !shown.is_empty() {
+            self.apply_and_verify(statements.clone(), &shown, host, |job, host| {
+                let (_, _, there) = job.look(host)?;
+                Ok(job.missing(&privileges, keys, &there).1)
+            })?;
+        }
+        Ok(statements)
+    }
+
+    /// Compares the ACL entries `there` with the task, for the objects `keys`. Returns whether a
+    /// grant (for `state: absent`, a revoke) is needed, whether the grant option has to be revoked,
+    /// and a description of each difference.
+    fn missing(
+        &self,
+        privileges: &[String],
+        keys: &[String],
+        there: &BTreeSet<AclEntry>,
+    ) -> ((bool, bool), Vec<String>) {
+        let (mut grant, mut keep_from_passing, mut shown) = (false, false, Vec::new());
+        for key in keys {
+            for name in self.roles {
+                for privilege in privileges {
+                    let who = self.role_name(name);
+                    let has = |passes: bool| {
+                        there.contains(&(key.clone(), who.clone(), privilege.clone(), passes))
+                    };
+                    let (any, passes) = (has(true) || has(false), has(true));
+                    let differs = match (self.args.state, self.args.grant_option) {
+                        (State::Absent, _) => any,
+                        (State::Present, Some(true)) => !passes,
+                        (State::Present, Some(false)) => {
+                            keep_from_passing |= passes;
+                            grant |= !any;
+                            !any || passes
+                        }
+                        (State::Present, None) => !any,
+                    };
+                    grant |= differs && self.args.grant_option != Some(false);
+                    if differs {
+                        shown.push(format!("{privilege} on {key}: {name}"));
+                    }
+                }
+            }
+        }
+        ((grant, keep_from_passing), shown)
+    }
+
+    /// Records the change and runs the statements, then fails if `left` still finds a difference.
+    /// Does nothing if this plan already has the same statements.
+    fn apply_and_verify(
+        &self,
+        statements: Vec<String>,
+        shown: &[String],
+        host: &mut Host,
+        left: impl FnOnce(&Job<'_>, &mut Host) -> Result<Vec<String>, ModuleError>,
+    ) -> Result<(), ModuleError> {
+        let name = format!("{} {}", self.args.login_db, statements.join("; "));
+        if host.remembered("database privileges", &name).is_some() {
+            return Ok(());
+        }
+        let (before, after) = if self.args.state == State::Absent {
+            (Value::from(shown.to_vec()), Value::Null)
+        } else {
+            (Value::Null, Value::from(shown.to_vec()))
+        };
+        let action = if self.args.state == State::Absent { Action::Delete } else { Action::Create };
+        let change =
+            Change::new(action, "database privileges", name).field("privileges", before, after);
+        host.make_so(change, Value::Bool(true), |host| {
+            self.client.tell(&statements, host)?;
+            match left(self, host)?.first() {
+                Some(one) => Err(Failure::new(format!(
+                    "privileges did not converge: {one}, though the server reported no error"
+                ))
+                .hint("it may come from another role, from PUBLIC, or from the owner's own rights")
+                .into()),
+                None => Ok(()),
+            }
+        })
+    }
+
+    /// Grants or revokes default privileges for future objects where they differ, and returns the
+    /// statements.
+    fn defaults(&self, host: &mut Host) -> Result<Vec<String>, ModuleError> {
+        let targets = match &self.args.target_roles {
+            Some(text) => split_commas(text),
+            None => vec![self.args.login_user.clone()],
+        };
+        let mut all = Vec::new();
+        let objects = match self.objects.iter().any(|object| object == "ALL_DEFAULT") {
+            true => ["TABLES", "SEQUENCES", "FUNCTIONS", "TYPES"].map(str::to_string).to_vec(),
+            false => self.objects.clone(),
+        };
+        for object in &objects {
+            let (kind, letter, plural) = match object.to_uppercase().as_str() {
+                "TABLES" => (Kind::Table, 'r', "TABLES"),
+                "SEQUENCES" => (Kind::Sequence, 'S', "SEQUENCES"),
+                "FUNCTIONS" | "ROUTINES" => (Kind::Function, 'f', "FUNCTIONS"),
+                "TYPES" => (Kind::Type, 'T', "TYPES"),
+                "SCHEMAS" => (Kind::Schema, 'n', "SCHEMAS"),
+                other => {
+                    return Err(ModuleError::failed(format!(
+                        "objs: {other} has no default privileges; known are TABLES, SEQUENCES, FUNCTIONS, TYPES, SCHEMAS"
+                    )));
+                }
+            };
+            let privileges = self.privileges(kind);
+            for target in &targets {
+                all.extend(self.converge_default_privileges(
+                    target,
+                    (letter, plural),
+                    &privileges,
+                    host,
+                )?);
+            }
+        }
+        Ok(all)
+    }
+
+    /// Runs `ALTER DEFAULT PRIVILEGES` for the role `target` and one type of object if needed, and
+    /// returns the statements. `of` is the type's `defaclobjtype` letter and its keyword, e.g.
+    /// `TABLES`.
+    fn converge_default_privileges(
+        &self,
+        target: &str,
+        of: (char, &str),
+        privileges: &[String],
+        host: &mut Host,
+    ) -> Result<Vec<String>, ModuleError> {
+        let (letter, plural) = of;
+        let schema = self.schema().filter(|_| letter != 'n');
+        let place = schema
+            .map_or("d.defaclnamespace = 0".to_string(), |s| format!("n.nspname = {}", literal(s)));
+        let question = format!(
+            "SELECT {} AS name, CASE WHEN x.grantee = 0 THEN 'PUBLIC' ELSE pg_catalog.pg_get_userbyid(x.grantee) END AS role, \
+             x.privilege_type AS privilege, x.is_grantable AS passes FROM pg_catalog.pg_default_acl d \
+             LEFT JOIN pg_catalog.pg_namespace n ON n.oid = d.defaclnamespace, LATERAL pg_catalog.aclexplode(d.defaclacl) x \
+             WHERE d.defaclobjtype = '{letter}' AND pg_catalog.pg_get_userbyid(d.defaclrole) = {} AND {place}",
+            literal(plural),
+            literal(target)
+        );
+        let keys = [plural.to_string()];
+        let there = entries_of(&self.client.rows(&question, host)?);
+        let ((grant, stop), shown) = self.missing(privileges, &keys, &there);
+        if shown.is_empty() {
+            return Ok(Vec::new());
+        }
+        let roles = self.roles.iter().map(|name| role(name)).collect::<Vec<_>>().join(", ");
+        let place = schema.map_or(String::new(), |s| format!(" IN SCHEMA {}", identifier(s)));
+        let front = format!("ALTER DEFAULT PRIVILEGES FOR ROLE {}{place}", role(target));
+        let list = privileges.join(", ");
+        let mut sql = Vec::new();
+        if self.args.state == State::Absent {
+            sql.push(format!("{front} REVOKE {list} ON {plural} FROM {roles}"));
+        } else {
+            let option =
+                if self.args.grant_option == Some(true) { " WITH GRANT OPTION" } else { "" };
+            sql.extend(
+                grant.then(|| format!("{front} GRANT {list} ON {plural} TO {roles}{option}")),
+            );
+            sql.extend(stop.then(|| {
+                format!("{front} REVOKE GRANT OPTION FOR {list} ON {plural} FROM {roles}")
+            }));
+        }
+        self.apply_and_verify(sql.clone(), &shown, host, |job, host| {
+            let there = entries_of(&job.client.rows(&question, host)?);
+            Ok(job.missing(privileges, &keys, &there).1)
+        })?;
+        Ok(sql)
+    }
+}
+
+fn entries_of(rows: &[Json]) -> BTreeSet<AclEntry> {
+    let text = |row: &Json, key: &str| row[key].as_str().unwrap_or_default().to_string();
+    rows.iter()
+        .map(|row| {
+            (text(row, "name"), text(row, "role"), text(row, "privilege"), row["passes"] == true)
+        })
+        .collect()
+}
+
+/// Returns the GRANT and REVOKE statements, worded as Ansible's module words them. `todo` says
+/// whether to grant, and whether to revoke the grant option.
+fn statements(
+    args: &Args,
+    kind: Kind,
+    privileges: &[String],
+    words: &[String],
+    roles: &[String],
+    todo: (bool, bool),
+) -> Vec<String> {
+    let (grant, stop) = todo;
+    let (objects, roles, list) = (words.join(","), roles.join(","), privileges.join(","));
+    let (what, option) = match kind {
+        Kind::Group => (objects, "ADMIN OPTION"),
+        Kind::ForeignDataWrapper => {
+            (format!("{list} ON FOREIGN DATA WRAPPER {objects}"), "GRANT OPTION")
+        }
+        Kind::ForeignServer => (format!("{list} ON FOREIGN SERVER {objects}"), "GRANT OPTION"),
+        other => (format!("{list} ON {} {objects}", other.word()), "GRANT OPTION"),
+    };
+    match args.state {
+        State::Absent => vec![format!("REVOKE {what} FROM {roles};")],
+        State::Present => {
+            let passes = if args.grant_option == Some(true) {
+                format!(" WITH {option}")
+            } else {
+                String::new()
+            };
+            let grant = grant.then(|| format!("GRANT {what} TO {roles}{passes};"));
+            grant
+                .into_iter()
+                .chain(stop.then(|| format!("REVOKE {option} FOR {what} FROM {roles};")))
+                .collect()
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn functions_with_arguments() {
+        assert_eq!(
+            split_functions("add(integer:integer), now()"),
+            ["add(integer,integer)", "now()"]
+        );
+        assert_eq!(split_functions("ALL_IN_SCHEMA"), ["ALL_IN_SCHEMA"]);
+    }
+
+    #[test]
+    fn privileges_of_kinds() {
+        assert_eq!(all_privileges(Kind::Schema, 150_000), ["CREATE", "USAGE"]);
+        assert!(
+            all_privileges(Kind::Table, 170_000).contains(&"MAINTAIN")
+                && !all_privileges(Kind::Table, 150_000).contains(&"MAINTAIN")
+        );
+        let rows = [
+            serde_json::json!({"name": "a", "role": "PUBLIC", "privilege": "USAGE", "passes": true}),
+        ];
+        assert!(entries_of(&rows).contains(&("a".into(), "PUBLIC".into(), "USAGE".into(), true)));
+    }
+}

@@ -1,0 +1,525 @@
+//! The `postgresql_user` module: manages PostgreSQL roles.
+
+use super::{Client, comment_on, identifier, literal};
+use crate::arguments;
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use contract::module;
+use hmac::{Hmac, Mac};
+use host::Host;
+use md5::{Digest, Md5};
+use protocol::change::{Action, Change};
+use protocol::choices;
+use protocol::outcome::{Failure, ModuleError, Outcome};
+use protocol::value::{Map, Value};
+use serde_json::{Value as Json, json};
+use sha2::Sha256;
+
+choices! { pub enum State { Present = "present", Absent = "absent" } }
+
+arguments! {
+    pub struct Args {
+        /// The role name.
+        name ["user"]: String,
+        /// Whether the role should exist.
+        state: State = State::Present,
+        /// The password, in plaintext or as an MD5 or SCRAM hash.
+        password: Option<String>,
+        /// Accepted but ignored: servers always store passwords as hashes.
+        encrypted: bool = true,
+        /// If true, do not change the password of an existing role.
+        no_password_changes: bool = false,
+        /// Role attributes, e.g. `CREATEDB,NOSUPERUSER`.
+        role_attr_flags: String = String::new(),
+        /// When the password expires, or `infinity` for never.
+        expires: Option<String>,
+        /// The maximum number of concurrent connections, or -1 for no limit.
+        conn_limit: Option<i64>,
+        /// A comment on the role. An empty string removes it.
+        comment: Option<String>,
+        /// Default configuration parameters for the role's sessions. A null value resets a
+        /// parameter.
+        configuration: Map = Map::default(),
+        /// If true, quote the values in `configuration` as SQL strings.
+        quote_configuration_values: bool = true,
+        /// If true, reset the parameters that are not listed in `configuration`.
+        reset_unspecified_configuration: bool = false,
+        /// If true, fail if the role cannot be dropped. If false, keep the role and warn.
+        fail_on_user ["fail_on_role"]: bool = true,
+        /// The database to connect to.
+        login_db ["db"]: String = String::new(),
+    } with postgresql login
+}
+
+module! {
+    name: "postgresql_user", collection: "community.postgresql", aliases: [], effects: World,
+    foresight: Declares,
+    doc: "Manages PostgreSQL roles. The password is compared with the stored hash and only set if \
+          it differs, or if the login user may not read the hash. Neither the password nor the \
+          login appears in the process list.",
+    examples: [
+        r#"{"name": "app", "password": "secret", "role_attr_flags": "CREATEDB,NOSUPERUSER"}"#,
+        r#"{"name": "old", "state": "absent"}"#,
+    ],
+}
+
+const FLAGS: &[(&str, &str)] = &[
+    ("SUPERUSER", "rolsuper"),
+    ("CREATEROLE", "rolcreaterole"),
+    ("CREATEUSER", "rolsuper"),
+    ("CREATEDB", "rolcreatedb"),
+    ("INHERIT", "rolinherit"),
+    ("LOGIN", "rolcanlogin"),
+    ("REPLICATION", "rolreplication"),
+    ("BYPASSRLS", "rolbypassrls"),
+];
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    let flags = flags(&args.role_attr_flags)?;
+    args.refuse_suspicious(&[
+        &args.name,
+        args.password.as_deref().unwrap_or_default(),
+        args.expires.as_deref().unwrap_or_default(),
+    ])?;
+    if args.configuration.keys().any(|key| key.to_string().contains(['\'', '"'])) {
+        return Err(ModuleError::failed(
+            "The key of a configuration may not contain single or double quotes",
+        ));
+    }
+    let client = args
+        .login()
+        .open(if args.login_db.is_empty() { "postgres" } else { &args.login_db }, host)?;
+    let there = match host.remembered("database role", &args.name) {
+        Some(Value::Null) => None,
+        Some(known) => Some(known.to_json()),
+        None => read_role(args, &client, host)?,
+    };
+    let mut queries = Vec::new();
+    let outcome = Outcome::new().with("user", args.name.as_str());
+    if args.state == State::Absent {
+        let is_there = there.is_some();
+        if is_there && args.fail_on_user {
+            require_administrator(args, there.as_ref(), None, &client, host)?;
+        }
+        if is_there {
+            let sql = format!("DROP USER {}", identifier(&args.name));
+            let change = Change::new(Action::Delete, "database role", args.name.as_str()).field(
+                "state",
+                "present",
+                Value::Null,
+            );
+            let mut kept = None;
+            host.make_so(change, Value::Null, |host| {
+                match client.tell(std::slice::from_ref(&sql), host) {
+                    Err(ModuleError::Failed(failure)) if !args.fail_on_user => {
+                        kept = Some(failure.message);
+                        Ok(())
+                    }
+                    other => other.map_err(|halt| {
+                        halt.returning(format!("Unable to remove user {}", args.name))
+                    }),
+                }
+            })?;
+            queries.push(sql);
+            if let Some(why) = kept {
+                host.take_back();
+                let outcome = outcome.with("queries", queries).with("user_removed", false);
+                return Ok(outcome.warn(format!("the role {} stays: {why}", args.name)));
+            }
+        }
+        return Ok(outcome.with("queries", queries).with("user_removed", is_there));
+    }
+    let steps = steps(args, &flags, there.as_ref());
+    if !steps.sql.is_empty() {
+        require_administrator(args, there.as_ref(), Some(&steps.becomes), &client, host)?;
+        let mut change = Change::new(
+            if there.is_some() { Action::Update } else { Action::Create },
+            "database role",
+            args.name.as_str(),
+        );
+        for (field, before, after) in &steps.fields {
+            change = change.field(field, before.clone(), after.clone());
+        }
+        let question = question(args, &client, host)?;
+        host.make_so(change, Value::from_json(&steps.becomes), |host| {
+            let after = client.tell_and_ask(&steps.sql, &question, host)?;
+            let is_hidden = |field: &str| {
+                field == "password"
+                    && after.as_ref().is_some_and(|after| after["hidden"] == json!(true))
+            };
+            match self::steps(args, &flags, after.as_ref())
+                .fields
+                .iter()
+                .find(|(field, ..)| !is_hidden(field))
+            {
+                Some((field, is, wanted)) => Err(Failure::new(format!(
+                    "the role {} did not converge: its {field} is {is}, not {wanted}",
+                    args.name
+                ))
+                .into()),
+                None => Ok(()),
+            }
+        })?;
+    }
+    // Redact the password in the returned queries.
+    let shown = steps.sql.iter().map(|sql| match (&args.password, sql.split_once(" PASSWORD ")) {
+        (Some(_), Some((front, _))) => format!("{front} PASSWORD ********"),
+        _ => sql.clone(),
+    });
+    Ok(outcome.with("queries", shown.collect::<Vec<_>>()))
+}
+
+/// Fails if the change would leave no superuser who can log in, because nobody could create
+/// another. Like the server, also refuses to drop the role that the task logs in with.
+fn require_administrator(
+    args: &Args,
+    there: Option<&Json>,
+    after: Option<&Json>,
+    client: &Client,
+    host: &mut Host,
+) -> Result<(), ModuleError> {
+    let administers =
+        |role: &Json| role["rolsuper"] == json!(true) && role["rolcanlogin"] == json!(true);
+    if !there.is_some_and(administers) || after.is_some_and(administers) {
+        return Ok(());
+    }
+    let name = literal(&args.name);
+    let others = format!(
+        "(SELECT count(*) FROM pg_catalog.pg_roles WHERE rolsuper AND rolcanlogin AND rolname <> {name})"
+    );
+    let Some(row) =
+        client.row(&format!("SELECT session_user = {name} AS own, {others} AS others"), host)?
+    else {
+        return Ok(());
+    };
+    let failure = if row["others"] == json!(0) {
+        Failure::new(format!(
+            "{} is the last superuser who may log in: nobody could manage the server any more",
+            args.name
+        ))
+    } else if after.is_none() && row["own"] == json!(true) {
+        Failure::new(format!("Unable to remove user {}: the task logs in with it", args.name))
+    } else {
+        return Ok(());
+    };
+    Err(host.premature(failure.hint("make another superuser first, and log in with that")))
+}
+
+/// Parses `role_attr_flags` into tuples of keyword, its column in `pg_roles`, and whether it is on.
+fn flags(text: &str) -> Result<Vec<(&'static str, &'static str, bool)>, ModuleError> {
+    let words = text.split([',', ' ']).map(str::trim).filter(|w| !w.is_empty());
+    words
+        .map(|word| {
+            let upper = word.to_uppercase();
+            let all = FLAGS.iter().find_map(|(flag, column)| match upper.strip_prefix("NO") {
+                _ if upper == *flag => Some((*flag, *column, true)),
+                Some(rest) if rest == *flag => Some((*flag, *column, false)),
+                _ => None,
+            });
+            let known = FLAGS.iter().map(|(flag, _)| *flag).collect::<Vec<_>>().join(", ");
+            all.ok_or_else(|| {
+                Failure::new(format!("Invalid role_attr_flags specified: {word}"))
+                    .hint(format!("known are {known}, and each with NO"))
+                    .into()
+            })
+        })
+        .collect()
+}
+
+/// Reads the role's attributes from the server; `None` if it does not exist.
+fn read_role(args: &Args, client: &Client, host: &mut Host) -> Result<Option<Json>, ModuleError> {
+    client.row(&question(args, client, host)?, host)
+}
+
+/// Returns the SQL query for the role's attributes. It includes the password hash only if that is
+/// to be compared and, as a check on the server shows, may be read.
+fn question(args: &Args, client: &Client, host: &mut Host) -> Result<String, ModuleError> {
+    let compares = args.password.is_some() && !args.no_password_changes;
+    // Only a superuser may read the password hashes.
+    let may = "SELECT pg_catalog.has_table_privilege('pg_catalog.pg_authid', 'SELECT') AS may";
+    let hidden = compares && client.row(may, host)?.is_none_or(|row| row["may"] != json!(true));
+    let password = match compares && !hidden {
+        true => "(SELECT a.rolpassword FROM pg_catalog.pg_authid a WHERE a.oid = r.oid)",
+        false => "NULL::text",
+    };
+    let same = args.expires.as_ref().map_or("true".to_string(), |expires| {
+        format!("coalesce(r.rolvaliduntil, 'infinity') = {}::timestamptz", literal(expires))
+    });
+    Ok(format!(
+        "SELECT r.rolsuper, r.rolinherit, r.rolcreaterole, r.rolcreatedb, r.rolcanlogin, r.rolreplication, r.rolbypassrls, \
+         r.rolconnlimit, r.rolvaliduntil, {same} AS expires_so, {password} AS password, {hidden} AS hidden, \
+         pg_catalog.shobj_description(r.oid, 'pg_authid') AS comment, \
+         (SELECT s.setconfig FROM pg_catalog.pg_db_role_setting s WHERE s.setrole = r.oid AND s.setdatabase = 0) AS config \
+         FROM pg_catalog.pg_roles r WHERE r.rolname = {}",
+        literal(&args.name)
+    ))
+}
+
+struct Steps {
+    sql: Vec<String>,
+    fields: Vec<(String, Value, Value)>,
+    becomes: Json,
+}
+
+/// Works out, without running it, the SQL that turns the role `there` into what the task wants,
+/// with the fields that differ and the resulting role.
+fn steps(args: &Args, flags: &[(&str, &str, bool)], there: Option<&Json>) -> Steps {
+    let name = identifier(&args.name);
+    let mut steps = Steps {
+        sql: Vec::new(),
+        fields: Vec::new(),
+        becomes: there.cloned().unwrap_or_else(
+            || json!({"rolcanlogin": true, "rolinherit": true, "rolconnlimit": -1}),
+        ),
+    };
+    let mut clauses = Vec::new();
+    let empty = json!({});
+    let now = there.unwrap_or(&empty);
+    if there.is_none() {
+        steps.fields.push(("state".into(), Value::Null, "present".into()));
+    }
+    for (flag, column, on) in flags {
+        if now[*column] != json!(on) {
+            clauses.push(format!("{}{flag}", if *on { "" } else { "NO" }));
+            steps.fields.push((flag.to_lowercase(), Value::from_json(&now[*column]), (*on).into()));
+            steps.becomes[*column] = json!(on);
+        }
+    }
+    if let Some(limit) = args.conn_limit
+        && now["rolconnlimit"] != json!(limit)
+    {
+        clauses.push(format!("CONNECTION LIMIT {limit}"));
+        steps.fields.push((
+            "conn_limit".into(),
+            Value::from_json(&now["rolconnlimit"]),
+            limit.into(),
+        ));
+        steps.becomes["rolconnlimit"] = json!(limit);
+    }
+    if let Some(expires) = &args.expires
+        && now["expires_so"] != json!(true)
+    {
+        clauses.push(format!("VALID UNTIL {}", literal(expires)));
+        steps.fields.push((
+            "expires".into(),
+            Value::from_json(&now["rolvaliduntil"]),
+            expires.as_str().into(),
+        ));
+        steps.becomes["expires_so"] = json!(true);
+    }
+    if let Some(password) = &args.password
+        && (there.is_none()
+            || !args.no_password_changes
+                && !password_matches(
+                    &args.name,
+                    password,
+                    now["password"].as_str().unwrap_or_default(),
+                ))
+    {
+        let sql = if password.is_empty() { "NULL".to_string() } else { literal(password) };
+        clauses.push(format!("PASSWORD {sql}"));
+        steps.fields.push((
+            "password".into(),
+            Value::from_json(&now["password"]).into_secret(),
+            Value::str(password).into_secret(),
+        ));
+        steps.becomes["password"] = json!(kept(&args.name, password));
+    }
+    let with =
+        if clauses.is_empty() { String::new() } else { format!(" WITH {}", clauses.join(" ")) };
+    match there {
+        None => steps.sql.push(format!("CREATE USER {name}{with}")),
+        Some(_) if !clauses.is_empty() => steps.sql.push(format!("ALTER USER {name}{with}")),
+        Some(_) => {}
+    }
+    if let Some(comment) = &args.comment
+        && now["comment"].as_str().unwrap_or_default() != comment
+    {
+        steps.sql.push(comment_on(&format!("ROLE {name}"), comment));
+        steps.fields.push((
+            "comment".into(),
+            Value::from_json(&now["comment"]),
+            comment.as_str().into(),
+        ));
+        steps.becomes["comment"] = json!(comment);
+    }
+    configure(args, &name, now, &mut steps);
+    steps
+}
+
+/// Adds to `steps` the `ALTER USER … SET` and `RESET` statements that apply `configuration`.
+fn configure(args: &Args, name: &str, now: &Json, steps: &mut Steps) {
+    let lines = now["config"].as_array().into_iter().flatten().filter_map(Json::as_str);
+    let current: Vec<(String, String)> = lines
+        .filter_map(|l| l.split_once('='))
+        .map(|(k, v)| (k.to_string(), v.to_string()))
+        .collect();
+    let mut after = current.clone();
+    let of = |key: &str| {
+        current.iter().find(|(k, _)| k.eq_ignore_ascii_case(key)).map(|(_, v)| v.clone())
+    };
+    let mut push = |sql: String, key: &str, before: Option<String>, value: Value| {
+        steps.sql.push(sql);
+        steps.fields.push((format!("configuration {key}"), before.into(), value));
+    };
+    for (key, value) in &args.configuration {
+        let key = key.to_string();
+        let text = match value.reveal() {
+            Value::Bool(truth) => if *truth { "on" } else { "off" }.to_string(),
+            other => other.to_string(),
+        };
+        let quoted = key.split('.').map(identifier).collect::<Vec<_>>().join(".");
+        after.retain(|(k, _)| !k.eq_ignore_ascii_case(&key));
+        match (value.reveal(), of(&key)) {
+            (Value::Null, None) => {}
+            (Value::Null, before) => {
+                push(format!("ALTER USER {name} RESET {quoted}"), &key, before, Value::Null)
+            }
+            (_, Some(before)) if same_setting(&before, &text) => after.push((key, before)),
+            (_, before) => {
+                let value =
+                    if args.quote_configuration_values { literal(&text) } else { text.clone() };
+                push(
+                    format!("ALTER USER {name} SET {quoted} TO {value}"),
+                    &key,
+                    before,
+                    Value::str(&text),
+                );
+                after.push((key, text));
+            }
+        }
+    }
+    if args.reset_unspecified_configuration {
+        for (key, before) in &current {
+            if !args.configuration.keys().any(|k| k.to_string().eq_ignore_ascii_case(key)) {
+                push(
+                    format!("ALTER USER {name} RESET {}", identifier(key)),
+                    key,
+                    Some(before.clone()),
+                    Value::Null,
+                );
+                after.retain(|(k, _)| k != key);
+            }
+        }
+    }
+    steps.becomes["config"] =
+        json!(after.iter().map(|(k, v)| format!("{k}={v}")).collect::<Vec<_>>());
+}
+
+/// Returns true if two values of a parameter are equal apart from whitespace and quotes, which the
+/// server rewrites in lists.
+fn same_setting(kept: &str, wanted: &str) -> bool {
+    let plain = |text: &str| {
+        text.chars().filter(|c| !c.is_whitespace() && !matches!(c, '"' | '\'')).collect::<String>()
+    };
+    kept == wanted || plain(kept) == plain(wanted)
+}
+
+fn md5_of(user: &str, password: &str) -> String {
+    let digest = Md5::digest(format!("{password}{user}").as_bytes());
+    format!("md5{}", digest.iter().map(|b| format!("{b:02x}")).collect::<String>())
+}
+
+fn is_hash(password: &str) -> bool {
+    password.starts_with("SCRAM-SHA-256$")
+        || password.len() == 35
+            && password.starts_with("md5")
+            && password[3..].chars().all(|c| c.is_ascii_hexdigit())
+}
+
+/// Returns a stand-in for the password hash that the server will store, for plans: the MD5 hash, or
+/// the password itself if it is a hash or empty.
+fn kept(user: &str, password: &str) -> String {
+    match password {
+        "" => String::new(),
+        hash if is_hash(hash) => hash.to_string(),
+        plain => md5_of(user, plain),
+    }
+}
+
+/// Returns true if the stored MD5 or SCRAM hash `kept` matches this password, which may itself be a
+/// hash.
+fn password_matches(user: &str, password: &str, kept: &str) -> bool {
+    if password.is_empty() || kept.is_empty() || is_hash(password) {
+        return password == kept;
+    }
+    if kept.starts_with("md5") {
+        return kept == md5_of(user, password);
+    }
+    scram_matches(password, kept).unwrap_or(false)
+}
+
+/// Checks a password against a stored `SCRAM-SHA-256$ITERATIONS:SALT$STORED:SERVER` (RFC 5803).
+/// Returns `None` if `kept` has another form.
+fn scram_matches(password: &str, kept: &str) -> Option<bool> {
+    let (front, keys) = kept.strip_prefix("SCRAM-SHA-256$")?.split_once('$')?;
+    let (iterations, salt) = front.split_once(':')?;
+    let stored = STANDARD.decode(keys.split_once(':')?.0).ok()?;
+    let mut salted = [0u8; 32];
+    pbkdf2::pbkdf2::<Hmac<Sha256>>(
+        password.as_bytes(),
+        &STANDARD.decode(salt).ok()?,
+        iterations.parse().ok()?,
+        &mut salted,
+    )
+    .ok()?;
+    let mut mac = Hmac::<Sha256>::new_from_slice(&salted).ok()?;
+    mac.update(b"Client Key");
+    Some(Sha256::digest(mac.finalize().into_bytes()).as_slice() == stored)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use protocol::arguments::Arguments;
+
+    fn sql(given: Json, there: Option<Json>) -> Vec<String> {
+        let args =
+            Args::parse("postgresql_user", Value::from_json(&given).as_map().unwrap()).unwrap();
+        steps(&args, &flags(&args.role_attr_flags).unwrap(), there.as_ref()).sql
+    }
+
+    #[test]
+    fn statements() {
+        assert_eq!(sql(json!({"name": "a"}), None), [r#"CREATE USER "a""#]);
+        let given = json!({"name": "a", "password": "it's", "role_attr_flags": "CREATEDB,NOLOGIN", "conn_limit": 3});
+        assert_eq!(
+            sql(given.clone(), None),
+            [r#"CREATE USER "a" WITH CREATEDB NOLOGIN CONNECTION LIMIT 3 PASSWORD 'it''s'"#]
+        );
+        let there = json!({"rolcreatedb": true, "rolcanlogin": false, "rolconnlimit": 3, "password": md5_of("a", "it's")});
+        assert_eq!(sql(given.clone(), Some(there.clone())), [""; 0]);
+        let given =
+            json!({"name": "a", "password": "other", "no_password_changes": true, "comment": "x"});
+        assert_eq!(sql(given, Some(there)), [r#"COMMENT ON ROLE "a" IS 'x'"#]);
+        assert!(flags("CREATEBD").is_err());
+    }
+
+    #[test]
+    fn parameters() {
+        let there = json!({"config": ["search_path=a, b", "work_mem=4MB"]});
+        let given = json!({"name": "a", "configuration": {"search_path": "a,b", "work_mem": null, "x.y": true}});
+        assert_eq!(
+            sql(given, Some(there.clone())),
+            [r#"ALTER USER "a" RESET "work_mem""#, r#"ALTER USER "a" SET "x"."y" TO 'on'"#]
+        );
+        let given = json!({"name": "a", "configuration": {"work_mem": "4MB"}, "reset_unspecified_configuration": true});
+        assert_eq!(sql(given, Some(there)), [r#"ALTER USER "a" RESET "search_path""#]);
+    }
+
+    #[test]
+    fn passwords_that_are_kept() {
+        // The hash that PostgreSQL 15 stores for the password `secret`.
+        let scram = "SCRAM-SHA-256$4096:x5iQqKDnIwqK+P/zPziSCA==$DWcsR/QrPaNQjUjq47iKiDNNyOeOLshHLIqzcBmE/M4=:hHIwTtRmgsWCKc3E52pDIXDoxIoLyl0Tbnb05SizrL4=";
+        assert!(
+            password_matches("app", "secret", scram) && !password_matches("app", "Secret", scram)
+        );
+        assert!(password_matches("app", scram, scram));
+        assert_eq!(md5_of("app", "secret"), "md56a422f785c9e20873908ce25d1736ae2");
+        assert!(
+            password_matches("app", "secret", &md5_of("app", "secret"))
+                && !password_matches("other", "secret", &md5_of("app", "secret"))
+        );
+        assert!(password_matches("app", "", "") && !password_matches("app", "x", ""));
+    }
+}

@@ -1,0 +1,498 @@
+//! Access to a RabbitMQ broker, through `rabbitmqctl` on the broker's host or through the
+//! management API from any host.
+//!
+//! Source: <https://www.rabbitmq.com/docs/management#http-api>.
+
+use super::text;
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use host::clients::docker::escaped;
+use host::clients::http::Request;
+use host::{Command, Host};
+use protocol::outcome::{Failure, ModuleError};
+use protocol::value::Value;
+use serde_json::{Value as Json, json};
+use sha2::{Digest, Sha256, Sha512};
+use std::collections::BTreeSet;
+
+/// How a broker is reached.
+#[derive(Debug, Clone)]
+pub(super) enum Broker {
+    /// Through `rabbitmqctl`, with this node name.
+    Program(String),
+    /// Through the management API, with this base request, which has no path.
+    Interface(Box<Request>),
+}
+
+/// The resources that a broker can list. Each item is a map of properties.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Listing<'a> {
+    Vhosts,
+    /// The policies of this virtual host.
+    Policies(&'a str),
+    Users,
+    /// The permissions of this user.
+    Permissions(&'a str),
+    /// The topic permissions of this user.
+    TopicPermissions(&'a str),
+}
+
+/// An operation that changes a broker.
+#[derive(Debug, Clone)]
+pub(super) enum Order<'a> {
+    AddVhost(&'a str),
+    DeleteVhost(&'a str),
+    Trace {
+        vhost: &'a str,
+        on: bool,
+    },
+    SetPolicy {
+        vhost: &'a str,
+        name: &'a str,
+        pattern: &'a str,
+        apply_to: &'a str,
+        priority: &'a str,
+        definition: Json,
+    },
+    ClearPolicy {
+        vhost: &'a str,
+        name: &'a str,
+    },
+    /// Adds a user with this password. An empty password means none.
+    AddUser(&'a str, &'a str),
+    DeleteUser(&'a str),
+    /// Sets an existing user's password. An empty password means none.
+    SetPassword(&'a str, &'a str),
+    SetTags(&'a str, &'a BTreeSet<String>),
+    /// Sets a user's configure, write and read permissions in a virtual host.
+    Permit(&'a str, &'a str, &'a [String; 3]),
+    Forbid(&'a str, &'a str),
+    /// Sets a user's write and read permissions for a topic exchange in a virtual host.
+    PermitTopic(&'a str, &'a str, &'a str, &'a [String; 2]),
+    ForbidTopic(&'a str, &'a str, &'a str),
+}
+
+impl Broker {
+    /// Returns the task's broker: the one at `interface` if given, otherwise the one on the host.
+    pub(super) fn of(
+        node: &str,
+        interface: Option<Request>,
+        host: &mut Host,
+    ) -> Result<Broker, ModuleError> {
+        if let Some(interface) = interface {
+            return Ok(Broker::Interface(Box::new(interface)));
+        }
+        if !host.has_program("rabbitmqctl") {
+            return Err(host.missing_program(
+                "rabbitmqctl",
+                "install the package `rabbitmq-server`, or name the broker by `login_host`",
+            ));
+        }
+        Ok(Broker::Program(node.to_string()))
+    }
+
+    /// Returns a resource's name for changes, with the broker's URL appended if it is reached
+    /// through the management API.
+    pub(super) fn named(&self, name: &str) -> String {
+        match self {
+            Broker::Program(_) => name.to_string(),
+            Broker::Interface(request) => format!("{name} at {}", request.url),
+        }
+    }
+
+    pub(super) fn list(
+        &self,
+        listing: Listing<'_>,
+        host: &mut Host,
+    ) -> Result<Vec<Value>, ModuleError> {
+        let (verb, options, words, path): (_, &[&str], &[&str], _) = match &listing {
+            Listing::Vhosts => ("list_vhosts", &[], &["name", "tracing"], vec!["vhosts"]),
+            Listing::Policies(vhost) => {
+                ("list_policies", &["-p", vhost], &[], vec!["policies", vhost])
+            }
+            Listing::Users => ("list_users", &[], &[], vec!["users"]),
+            Listing::Permissions(user) => {
+                ("list_user_permissions", &[], &[user], vec!["users", user, "permissions"])
+            }
+            Listing::TopicPermissions(user) => (
+                "list_user_topic_permissions",
+                &[],
+                &[user],
+                vec!["users", user, "topic-permissions"],
+            ),
+        };
+        let json = match self {
+            Broker::Interface(request) => api_get(request, &path, host)?,
+            Broker::Program(node) => {
+                let options: Vec<&str> =
+                    options.iter().copied().chain(["--formatter=json"]).collect();
+                let output = host.query(&program(node, verb, &options, words))?;
+                if !output.success() {
+                    let said =
+                        if output.stderr.is_empty() { output.text() } else { output.errors() };
+                    let message =
+                        format!("the broker {node} does not answer to `{verb}`: {}", said.trim());
+                    return Err(host.premature(Failure::new(message).with("rc", output.code)));
+                }
+                parse_listing(&output.text()).map_err(|why| {
+                    ModuleError::failed(format!("`rabbitmqctl {verb}` answers no JSON: {why}"))
+                })?
+            }
+        };
+        Ok(Value::from_json(&json).as_list().unwrap_or_default().to_vec())
+    }
+
+    /// Returns true if the user already has this password.
+    pub(super) fn knows(
+        &self,
+        user: &str,
+        password: &str,
+        host: &mut Host,
+    ) -> Result<bool, ModuleError> {
+        match self {
+            Broker::Program(node) => Ok(host
+                .query(&with_password(program(node, "authenticate_user", &[], &[user]), password))?
+                .success()),
+            Broker::Interface(request) => {
+                Ok(password_matches(&api_get(request, &["users", user], host)?, password))
+            }
+        }
+    }
+
+    /// Returns true if the task logs in to the management API as this user.
+    pub(super) fn is_login(&self, user: &str) -> bool {
+        matches!(self, Broker::Interface(request) if request.login.as_ref().is_some_and(|(own, _)| own == user))
+    }
+
+    /// Returns a copy of this broker that logs in to the management API with another password.
+    pub(super) fn with_password(&self, password: &str) -> Broker {
+        match self {
+            Broker::Interface(request) => {
+                let login =
+                    request.login.as_ref().map(|(user, _)| (user.clone(), password.to_string()));
+                Broker::Interface(Box::new(Request { login, ..(**request).clone() }))
+            }
+            Broker::Program(_) => self.clone(),
+        }
+    }
+
+    /// Runs the operations in order, as part of a recorded change. If one changes the login's own
+    /// password, the rest use the new password.
+    pub(super) fn tell(&self, orders: &[Order<'_>], host: &mut Host) -> Result<(), ModuleError> {
+        let mut broker = self.clone();
+        for order in orders {
+            match &broker {
+                Broker::Program(node) => host.carry_out_quietly(&order.commands(node))?,
+                Broker::Interface(request) => order.send(request, host)?,
+            }
+            // Later requests need the new password.
+            if let Order::SetPassword(user, password) = order
+                && broker.is_login(user)
+            {
+                broker = broker.with_password(password);
+            }
+        }
+        Ok(())
+    }
+}
+
+impl Order<'_> {
+    /// Returns the `rabbitmqctl` commands for this operation.
+    fn commands(&self, node: &str) -> Vec<Command> {
+        let run =
+            |verb: &str, options: &[&str], words: &[&str]| program(node, verb, options, words);
+        let one = match self {
+            Order::AddVhost(name) => run("add_vhost", &[], &[name]),
+            Order::DeleteVhost(name) => run("delete_vhost", &[], &[name]),
+            Order::Trace { vhost, on } => {
+                run(if *on { "trace_on" } else { "trace_off" }, &["-p", vhost], &[])
+            }
+            Order::SetPolicy { vhost, name, pattern, apply_to, priority, definition } => run(
+                "set_policy",
+                &["-p", vhost, "--priority", priority, "--apply-to", apply_to],
+                &[name, pattern, &definition.to_string()],
+            ),
+            Order::ClearPolicy { vhost, name } => run("clear_policy", &["-p", vhost], &[name]),
+            Order::AddUser(name, password) => {
+                let add = with_password(run("add_user", &[], &[name]), password);
+                return [add]
+                    .into_iter()
+                    .chain(password.is_empty().then(|| run("clear_password", &[], &[name])))
+                    .collect();
+            }
+            Order::DeleteUser(name) => run("delete_user", &[], &[name]),
+            Order::SetPassword(name, "") => run("clear_password", &[], &[name]),
+            Order::SetPassword(name, password) => {
+                with_password(run("change_password", &[], &[name]), password)
+            }
+            Order::SetTags(name, tags) => run(
+                "set_user_tags",
+                &[],
+                &[name]
+                    .into_iter()
+                    .copied()
+                    .chain(tags.iter().map(String::as_str))
+                    .collect::<Vec<_>>(),
+            ),
+            Order::Permit(vhost, user, [configure, write, read]) => {
+                run("set_permissions", &["-p", vhost], &[user, configure, write, read])
+            }
+            Order::Forbid(vhost, user) => run("clear_permissions", &["-p", vhost], &[user]),
+            Order::PermitTopic(vhost, user, exchange, [write, read]) => {
+                run("set_topic_permissions", &["-p", vhost], &[user, exchange, write, read])
+            }
+            Order::ForbidTopic(vhost, user, exchange) => {
+                run("clear_topic_permissions", &["-p", vhost], &[user, exchange])
+            }
+        };
+        vec![one]
+    }
+
+    /// Runs this operation through the management API.
+    fn send(&self, to: &Request, host: &mut Host) -> Result<(), ModuleError> {
+        let mut put = |path: &[&str], body: Json| tell(to, "PUT", path, Some(body), host);
+        match self {
+            Order::AddVhost(name) => put(&["vhosts", name], json!({})),
+            Order::Trace { vhost, on } => put(&["vhosts", vhost], json!({"tracing": on})),
+            Order::SetPolicy { vhost, name, pattern, apply_to, priority, definition } => {
+                let priority: i64 = priority
+                    .parse()
+                    .map_err(|_| Failure::new(format!("priority: {priority:?} is no number")))?;
+                let body = json!({"pattern": pattern, "apply-to": apply_to, "priority": priority, "definition": definition});
+                put(&["policies", vhost, name], body)
+            }
+            Order::Permit(vhost, user, [configure, write, read]) => put(
+                &["permissions", vhost, user],
+                json!({"configure": configure, "write": write, "read": read}),
+            ),
+            Order::PermitTopic(vhost, user, exchange, [write, read]) => put(
+                &["topic-permissions", vhost, user],
+                json!({"exchange": exchange, "write": write, "read": read}),
+            ),
+            Order::AddUser(name, password) => {
+                let mut body = password_body(password);
+                body["tags"] = json!("");
+                put(&["users", name], body)
+            }
+            // A PUT replaces the whole user, so resend the current tags.
+            Order::SetPassword(name, password) => {
+                let mut body = password_body(password);
+                body["tags"] =
+                    json!(tags(&Value::from_json(&api_get(to, &["users", name], host)?)).join(","));
+                tell(to, "PUT", &["users", name], Some(body), host)
+            }
+            Order::SetTags(name, tags) => {
+                let user = api_get(to, &["users", name], host)?;
+                let tags = tags.iter().cloned().collect::<Vec<_>>().join(",");
+                let body = json!({"password_hash": user["password_hash"], "hashing_algorithm": user["hashing_algorithm"], "tags": tags});
+                tell(to, "PUT", &["users", name], Some(body), host)
+            }
+            Order::DeleteVhost(name) => tell(to, "DELETE", &["vhosts", name], None, host),
+            Order::ClearPolicy { vhost, name } => {
+                tell(to, "DELETE", &["policies", vhost, name], None, host)
+            }
+            Order::DeleteUser(name) => tell(to, "DELETE", &["users", name], None, host),
+            Order::Forbid(vhost, user) => {
+                tell(to, "DELETE", &["permissions", vhost, user], None, host)
+            }
+            Order::ForbidTopic(vhost, user, exchange) => {
+                tell(to, "DELETE", &["topic-permissions", vhost, user, exchange], None, host)
+            }
+        }
+    }
+}
+
+/// Parses the JSON list that `rabbitmqctl` printed, skipping the warnings that newer versions of
+/// Erlang put before it.
+fn parse_listing(said: &str) -> Result<Json, serde_json::Error> {
+    let whole = serde_json::from_str(said);
+    let mut starts = said
+        .match_indices('[')
+        .map(|(at, _)| at)
+        .filter(|at| *at == 0 || said.as_bytes()[at - 1] == b'\n');
+    match whole {
+        Err(why) => starts.find_map(|at| serde_json::from_str(&said[at..]).ok()).ok_or(why),
+        whole => whole,
+    }
+}
+
+/// Builds a `rabbitmqctl` command. `words` follow `--`, so they are never taken for options.
+fn program(node: &str, verb: &str, options: &[&str], words: &[&str]) -> Command {
+    // Omit `-n` for the default, so that `rabbitmqctl` also finds a node name set in the broker's
+    // configuration.
+    let node: &[&str] = if node == "rabbit" { &[] } else { &["-n", node] };
+    let head = ["rabbitmqctl", "-q"]
+        .into_iter()
+        .chain(node.iter().copied())
+        .chain([verb])
+        .chain(options.iter().copied());
+    Command::new(head.chain(["--"]).chain(words.iter().copied()))
+}
+
+/// Passes the password to the command on stdin, which keeps it out of the process list.
+fn with_password(command: Command, password: &str) -> Command {
+    Command { stdin: Some(format!("{password}\n").into_bytes()), ..command }
+}
+
+/// Returns the password field for a user in the management API; an empty password becomes an empty
+/// hash, which means none.
+fn password_body(password: &str) -> Json {
+    if password.is_empty() { json!({"password_hash": ""}) } else { json!({"password": password}) }
+}
+
+/// Returns the tags of a listed user. Older brokers list them as one comma-separated string.
+pub(super) fn tags(user: &Value) -> Vec<String> {
+    match user.get("tags").and_then(Value::as_list) {
+        Some(list) => list.iter().map(ToString::to_string).collect(),
+        None => text(user, "tags")
+            .split(',')
+            .filter(|tag| !tag.is_empty())
+            .map(str::to_string)
+            .collect(),
+    }
+}
+
+/// Returns true if the user's hash matches this password. The hash is a four-byte salt followed by
+/// the digest of salt and password.
+fn password_matches(user: &Json, password: &str) -> bool {
+    let kept =
+        STANDARD.decode(user["password_hash"].as_str().unwrap_or_default()).unwrap_or_default();
+    let Some((salt, hash)) = kept.split_at_checked(4) else { return false };
+    let salted = [salt, password.as_bytes()].concat();
+    match user["hashing_algorithm"].as_str().unwrap_or_default() {
+        "rabbit_password_hashing_sha512" => Sha512::digest(salted).as_slice() == hash,
+        _ => Sha256::digest(salted).as_slice() == hash,
+    }
+}
+
+fn request(to: &Request, method: &str, path: &[&str], body: Option<Json>) -> Request {
+    let path: Vec<String> = path.iter().map(|part| escaped(part)).collect();
+    Request {
+        url: format!("{}/api/{}", to.url, path.join("/")),
+        method: method.into(),
+        headers: vec![("Content-Type".into(), "application/json".into())],
+        body: body.map(|json| json.to_string().into_bytes()),
+        ..to.clone()
+    }
+}
+
+/// Sends a GET to the management API and returns the JSON. Fails unless the status is 200.
+fn api_get(to: &Request, path: &[&str], host: &mut Host) -> Result<Json, ModuleError> {
+    let answer = host.question(&request(to, "GET", path, None))?;
+    let json = serde_json::from_slice(&answer.body).unwrap_or_default();
+    if answer.status == Some(200) {
+        Ok(json)
+    } else {
+        Err(host.premature(api_failure(to, answer.status, &json)))
+    }
+}
+
+/// Sends a request that changes something to the management API, and fails unless the status is
+/// 2xx. In a plan, sends nothing.
+fn tell(
+    to: &Request,
+    method: &str,
+    path: &[&str],
+    body: Option<Json>,
+    host: &mut Host,
+) -> Result<(), ModuleError> {
+    match host.tell(&request(to, method, path, body))? {
+        Some(answer) if !matches!(answer.status, Some(200..=299)) => Err(api_failure(
+            to,
+            answer.status,
+            &serde_json::from_slice(&answer.body).unwrap_or_default(),
+        )
+        .into()),
+        _ => Ok(()),
+    }
+}
+
+fn api_failure(to: &Request, status: Option<u16>, json: &Json) -> Failure {
+    let words =
+        ["reason", "error"].iter().find_map(|key| json[*key].as_str()).unwrap_or("no words");
+    Failure::new(format!("the broker at {} refuses it: {} {words}", to.url, status.unwrap_or(0)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use contract::test_support::{Bench, Server, merged};
+
+    #[test]
+    fn users_by_the_management_interface() {
+        let hash = STANDARD
+            .encode([&[1, 2, 3, 4][..], &Sha256::digest(b"\x01\x02\x03\x04secret")].concat());
+        let joe = json!({"name": "joe", "password_hash": hash, "hashing_algorithm": "rabbit_password_hashing_sha256", "tags": ["management"]});
+        let rights = r#"[{"user":"joe","vhost":"/","configure":"^$","write":"^$","read":"^$"}]"#;
+        let (users, joe) = (json!([joe]).to_string(), joe.to_string());
+        let server = Server::start(&[
+            ("/api/users", "200 OK", &users),
+            ("/api/users/joe", "200 OK", &joe),
+            ("/api/users/joe/permissions", "200 OK", rights),
+            ("/api/users/joe/topic-permissions", "200 OK", "[]"),
+        ]);
+        let port = server.url.rsplit(':').next().unwrap();
+        let args = |more: Json| {
+            merged(
+                json!({"user": "joe", "login_host": "127.0.0.1", "login_port": port, "login_user": "admin", "login_password": "pw",
+                "update_password": "always", "password": "secret", "tags": "management"}),
+                &more,
+            )
+        };
+        let mut bench = Bench::new();
+        assert_eq!(bench.law(&super::super::user::MODULE, args(json!({}))).1, []);
+        let planned = bench
+            .run(false, &super::super::user::MODULE, args(json!({"password": "other"})))
+            .changes;
+        assert_eq!(planned[0].fields[0].name, "password");
+        assert!(server.seen().iter().all(|request| request.starts_with("GET ")), "a plan wrote");
+        bench.run(true, &super::super::user::MODULE, args(json!({"tags": "monitoring"})));
+        let put = server
+            .seen()
+            .into_iter()
+            .find(|request| request.starts_with("PUT /api/users/joe "))
+            .unwrap();
+        assert!(
+            put.contains(&hash) && put.contains(r#""tags":"monitoring""#),
+            "a user keeps the password with other tags: {put}"
+        );
+    }
+
+    #[test]
+    fn warnings_before_a_list() {
+        for said in ["[1]\n", "Warning: the module x is [deprecated]\n[1]\n", "[warning] x\n[1]\n"]
+        {
+            assert_eq!(parse_listing(said).ok(), Some(json!([1])), "{said}");
+        }
+        assert!(parse_listing("Error").is_err());
+    }
+
+    #[test]
+    fn who_changes_the_own_password_goes_on_with_the_new_one() {
+        let joe = r#"{"name": "joe", "password_hash": "", "tags": ["administrator"]}"#;
+        let rights = r#"[{"user":"joe","vhost":"/","configure":"^$","write":"^$","read":"^$"}]"#;
+        let server = Server::start(&[
+            ("/api/users", "200 OK", &format!("[{joe}]")),
+            ("/api/users/joe", "200 OK", joe),
+            ("/api/users/joe/permissions", "200 OK", rights),
+            ("/api/users/joe/topic-permissions", "200 OK", "[]"),
+        ]);
+        let port = server.url.rsplit(':').next().unwrap();
+        let args = json!({"user": "joe", "login_host": "127.0.0.1", "login_port": port, "login_user": "joe", "login_password": "old",
+            "update_password": "always", "password": "new", "tags": "administrator"});
+        let mut bench = Bench::new();
+        bench.run(true, &super::super::user::MODULE, args.clone()).result.expect("it works");
+        let seen = server.seen();
+        let put =
+            seen.iter().position(|request| request.starts_with("PUT ")).expect("another password");
+        let (old, new) = (STANDARD.encode("joe:old"), STANDARD.encode("joe:new"));
+        assert!(
+            seen[..=put].iter().all(|request| request.contains(&old))
+                && seen[put + 1..].iter().all(|request| request.contains(&new))
+        );
+        assert!(seen.len() > put + 1, "it is looked at afterwards");
+        // A login cannot remove its own administrator tag.
+        let said = bench.failure(&super::super::user::MODULE, merged(args, &json!({"tags": []})));
+        assert!(said.contains("would be no administrator any more"), "{said}");
+    }
+}

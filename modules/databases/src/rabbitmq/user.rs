@@ -1,0 +1,297 @@
+//! The `rabbitmq_user` module: manages RabbitMQ users and their permissions.
+
+use super::broker::tags;
+use super::{Broker, Listing, Order, State, text};
+use contract::module;
+use host::Host;
+use host::files::edit::lines;
+use protocol::change::{Action, Change};
+use protocol::choices;
+use protocol::outcome::{Failure, ModuleError, Outcome};
+use protocol::value::{Map, Value};
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
+
+const KIND: &str = "rabbitmq user";
+
+choices! { pub enum UpdatePassword { OnCreate = "on_create", Always = "always" } }
+
+arguments_with_broker! {
+    pub struct Args {
+        /// The user name.
+        user ["username", "name"]: String,
+        /// The user's password.
+        password: Option<String>,
+        /// Whether to set the password only for a new user (`on_create`), or also for an existing
+        /// one (`always`).
+        update_password: UpdatePassword = UpdatePassword::OnCreate,
+        /// Whether the user should exist.
+        state: State = State::Present,
+        /// The user's tags: `administrator`, `monitoring`, `policymaker` or `management`. All other
+        /// tags are removed.
+        tags: Vec<String> = Vec::new(),
+        /// The complete list of the user's permissions: `configure_priv`, `write_priv` and
+        /// `read_priv` for each `vhost`.
+        permissions: Vec<Map> {
+            /// The virtual host. Defaults to `/`.
+            vhost: Option<String>,
+            /// The resources that the user may create and delete.
+            configure_priv: Option<String>,
+            /// The resources that the user may write to.
+            write_priv: Option<String>,
+            /// The resources that the user may read from.
+            read_priv: Option<String>,
+        } = Vec::new(),
+        /// The complete list of the user's topic permissions: `write_priv` and `read_priv` for each
+        /// `vhost` and `exchange`.
+        topic_permissions: Vec<Map> {
+            /// The virtual host. Defaults to `/`.
+            vhost: Option<String>,
+            /// The exchange. Defaults to `amq.topic`.
+            exchange: Option<String>,
+            /// The topics that the user may write to.
+            write_priv: Option<String>,
+            /// The topics that the user may read from.
+            read_priv: Option<String>,
+        } = Vec::new(),
+        /// The virtual host that `configure_priv`, `write_priv` and `read_priv` apply to if
+        /// `permissions` is not set. Permissions in other virtual hosts are kept.
+        vhost: String = "/".to_string(),
+        /// A regular expression for the resources that the user may create and delete.
+        configure_priv: String = "^$".to_string(),
+        /// A regular expression for the resources that the user may write to.
+        write_priv: String = "^$".to_string(),
+        /// A regular expression for the resources that the user may read from.
+        read_priv: String = "^$".to_string(),
+        /// If true, delete the user and create it again.
+        force: bool = false,
+    }
+}
+
+module! {
+    name: "rabbitmq_user", collection: "community.rabbitmq", aliases: [], effects: World,
+    values: Lines,
+    doc: "Manages RabbitMQ users and their permissions. Passwords never appear on a command line.",
+    examples: [
+        r#"{"user": "joe", "password": "changeme", "configure_priv": ".*", "read_priv": ".*", "write_priv": ".*"}"#,
+        r#"{"user": "joe", "state": "absent"}"#,
+    ],
+}
+
+/// A user's settings on the broker, apart from the password.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+struct Account {
+    tags: BTreeSet<String>,
+    /// The configure, write and read permissions, by virtual host.
+    permissions: BTreeMap<String, [String; 3]>,
+    /// The write and read permissions, by virtual host and exchange.
+    topics: BTreeMap<String, BTreeMap<String, [String; 2]>>,
+}
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    // `rabbitmqctl` reads the password as a single line.
+    args.password.iter().try_for_each(|text| lines::one(text).map(drop))?;
+    let broker = &Broker::of(&args.node, args.interface(), host)?;
+    let name = args.user.as_str();
+    let shown_name = broker.named(name);
+    let outcome = Outcome::new().with("user", name).with("state", args.state.word());
+    let there = match host.remembered(KIND, &shown_name) {
+        Some(known) => serde_json::from_value(known.to_json()).ok(),
+        None => read_account(broker, name, host)?,
+    };
+    host.declare(KIND, &shown_name, args.state == State::Absent);
+    if args.state == State::Absent {
+        if there.is_some() {
+            let change = Change::new(Action::Delete, KIND, shown_name).field(
+                "state",
+                "present",
+                Value::Null,
+            );
+            host.make_so(change, Value::Null, |host| {
+                broker.tell(&[Order::DeleteUser(name)], host)
+            })?;
+        }
+        return Ok(outcome);
+    }
+    let mut orders = Vec::new();
+    let (action, before) = match there {
+        Some(account) if !args.force => (Action::Update, Some(account)),
+        // Deleting the login user would make it impossible to create that user again.
+        Some(account) if broker.is_login(name) => {
+            host.warn(format!("{name} logs in here, and is changed without being removed first"));
+            (Action::Update, Some(account))
+        }
+        Some(_) => {
+            orders.push(Order::DeleteUser(name));
+            (Action::Update, None)
+        }
+        None => (Action::Create, None),
+    };
+    let mut change = Change::new(action, KIND, shown_name);
+    let password = args.password.as_deref().unwrap_or_default();
+    match &before {
+        None => {
+            orders.push(Order::AddUser(name, password));
+            change = change.field("state", Value::Null, "present");
+        }
+        Some(_)
+            if args.update_password == UpdatePassword::Always
+                && (password.is_empty() || !broker.knows(name, password, host)?) =>
+        {
+            orders.push(Order::SetPassword(name, password));
+            change = change.field(
+                "password",
+                Value::str("(another one)").into_secret(),
+                Value::str(password).into_secret(),
+            );
+        }
+        Some(_) => {}
+    }
+    let before = before.unwrap_or_default();
+    let wanted = wanted(args, &before)?;
+    let rules = |account: &Account| account.tags.contains("administrator");
+    if broker.is_login(name) && rules(&before) && !rules(&wanted) {
+        let message = format!(
+            "{name}, who logs in here, would be no administrator any more, and nothing more could be done in that name"
+        );
+        return Err(Failure::new(message)
+            .hint("add `administrator` to `tags`, or log in as somebody else")
+            .into());
+    }
+    for (field, old, new) in [
+        ("tags", shown(&before.tags), shown(&wanted.tags)),
+        ("permissions", shown(&before.permissions), shown(&wanted.permissions)),
+        ("topic_permissions", shown(&before.topics), shown(&wanted.topics)),
+    ] {
+        if old != new {
+            change = change.field(field, old, new);
+        }
+    }
+    orders.extend(grants(name, &before, &wanted));
+    if orders.is_empty() {
+        return Ok(outcome);
+    }
+    host.make_so(change, shown(&wanted), |host| {
+        broker.tell(&orders, host)?;
+        let renewed = orders.iter().any(|order| matches!(order, Order::SetPassword(..)))
+            && broker.is_login(name);
+        let now = if renewed { broker.with_password(password) } else { broker.clone() };
+        match read_account(&now, name, host)? {
+            Some(now) if now == wanted => Ok(()),
+            now => Err(Failure::new(format!(
+                "the user {name} did not converge: the broker has {now:?}, not {wanted:?}"
+            ))
+            .into()),
+        }
+    })?;
+    Ok(outcome)
+}
+
+/// Serialises anything into a `Value`, by way of JSON.
+fn shown(value: &impl Serialize) -> Value {
+    serde_json::to_value(value).map(|json| Value::from_json(&json)).unwrap_or_default()
+}
+
+/// Reads a user's tags, permissions and topic permissions from the broker; `None` if there is no
+/// such user.
+fn read_account(
+    broker: &Broker,
+    name: &str,
+    host: &mut Host,
+) -> Result<Option<Account>, ModuleError> {
+    let users = broker.list(Listing::Users, host)?;
+    // `rabbitmqctl` and the management API use different keys for the user name.
+    let Some(user) =
+        users.iter().find(|user| ["user", "name"].iter().any(|key| text(user, key) == name))
+    else {
+        return Ok(None);
+    };
+    let mut account = Account { tags: tags(user).into_iter().collect(), ..Account::default() };
+    for item in broker.list(Listing::Permissions(name), host)? {
+        account.permissions.insert(
+            text(&item, "vhost"),
+            ["configure", "write", "read"].map(|field| text(&item, field)),
+        );
+    }
+    for item in broker.list(Listing::TopicPermissions(name), host)? {
+        let exchanges = account.topics.entry(text(&item, "vhost")).or_default();
+        exchanges
+            .insert(text(&item, "exchange"), ["write", "read"].map(|field| text(&item, field)));
+    }
+    Ok(Some(account))
+}
+
+/// Returns the account as the task wants it, keeping from `before` the permissions that the task
+/// does not replace.
+fn wanted(args: &Args, before: &Account) -> Result<Account, ModuleError> {
+    let given = |map: &Map, field: &str, otherwise: &str| {
+        map.get(field).map_or_else(|| otherwise.to_string(), ToString::to_string)
+    };
+    let mut wanted = Account {
+        tags: args.tags.iter().filter(|tag| !tag.is_empty()).cloned().collect(),
+        ..before.clone()
+    };
+    if args.permissions.is_empty() {
+        let own = [&args.configure_priv, &args.write_priv, &args.read_priv].map(Clone::clone);
+        wanted.permissions.insert(args.vhost.clone(), own);
+    } else {
+        wanted.permissions.clear();
+        for map in &args.permissions {
+            let vhost = given(map, "vhost", "/");
+            if wanted.permissions.contains_key(&vhost) {
+                return Err(ModuleError::failed(format!(
+                    "permissions: the vhost {vhost} is there twice"
+                )));
+            }
+            wanted.permissions.insert(
+                vhost,
+                ["configure_priv", "write_priv", "read_priv"].map(|field| given(map, field, "^$")),
+            );
+        }
+    }
+    if !args.topic_permissions.is_empty() {
+        wanted.topics.clear();
+        for map in &args.topic_permissions {
+            let exchanges = wanted.topics.entry(given(map, "vhost", "/")).or_default();
+            exchanges.insert(
+                given(map, "exchange", "amq.topic"),
+                ["write_priv", "read_priv"].map(|field| given(map, field, "^$")),
+            );
+        }
+    }
+    Ok(wanted)
+}
+
+/// Returns the broker commands that change a user's tags and permissions from `before` to `wanted`.
+fn grants<'a>(name: &'a str, before: &'a Account, wanted: &'a Account) -> Vec<Order<'a>> {
+    let mut orders = Vec::new();
+    if before.tags != wanted.tags {
+        orders.push(Order::SetTags(name, &wanted.tags));
+    }
+    for vhost in before.permissions.keys().filter(|vhost| !wanted.permissions.contains_key(*vhost))
+    {
+        orders.push(Order::Forbid(vhost, name));
+    }
+    for (vhost, rights) in &wanted.permissions {
+        if before.permissions.get(vhost) != Some(rights) {
+            orders.push(Order::Permit(vhost, name, rights));
+        }
+    }
+    for (vhost, exchanges) in &before.topics {
+        let kept = wanted.topics.get(vhost);
+        for exchange in exchanges
+            .keys()
+            .filter(|exchange| kept.is_none_or(|kept| !kept.contains_key(*exchange)))
+        {
+            orders.push(Order::ForbidTopic(vhost, name, exchange));
+        }
+    }
+    for (vhost, exchanges) in &wanted.topics {
+        for (exchange, rights) in exchanges {
+            if before.topics.get(vhost).and_then(|known| known.get(exchange)) != Some(rights) {
+                orders.push(Order::PermitTopic(vhost, name, exchange, rights));
+            }
+        }
+    }
+    orders
+}

@@ -1,0 +1,66 @@
+//! The `rabbitmq_vhost` module: manages RabbitMQ virtual hosts.
+
+use super::{Broker, Listing, Order, State, secured, settle, text};
+use contract::module;
+use host::Host;
+use host::system::settings::Setting;
+use protocol::outcome::{ModuleError, Outcome};
+use protocol::value::Value;
+use std::path::PathBuf;
+
+arguments_with_broker! {
+    pub struct Args {
+        /// The name of the virtual host.
+        name ["vhost"]: String,
+        /// Whether the virtual host should exist.
+        state: State = State::Present,
+        /// If true, enable message tracing.
+        tracing ["trace"]: bool = false,
+        /// The CA certificates to trust if `login_protocol` is `https`.
+        ca_cert: Option<PathBuf>,
+        /// The client certificate for the management API.
+        client_cert: Option<PathBuf>,
+        /// The private key for `client_cert`.
+        client_key: Option<PathBuf>,
+    }
+}
+
+module! {
+    name: "rabbitmq_vhost", collection: "community.rabbitmq", aliases: [], effects: World,
+    doc: "Manages the virtual hosts of a RabbitMQ broker.",
+    examples: [r#"{"name": "/test"}"#, r#"{"name": "/test", "state": "absent"}"#],
+}
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    let interface = secured(args.interface(), [&args.ca_cert, &args.client_cert, &args.client_key]);
+    let broker = &Broker::of(&args.node, interface, host)?;
+    let name = args.name.as_str();
+    let shown = broker.named(name);
+    let setting = |field| Setting { kind: "rabbitmq vhost", name: &shown, field };
+    let look = |host: &mut Host| {
+        let all = broker.list(Listing::Vhosts, host)?;
+        Ok::<_, ModuleError>(all.into_iter().find(|vhost| text(vhost, "name") == name))
+    };
+    let is_there = |host: &mut Host| Ok(look(host)?.map_or(Value::Null, |_| Value::str("present")));
+    let outcome = Outcome::new().with("name", name).with("state", args.state.word());
+    if args.state == State::Absent {
+        settle(broker, setting("state"), &Value::Null, is_there, Order::DeleteVhost(name), host)?;
+        return Ok(outcome);
+    }
+    settle(
+        broker,
+        setting("state"),
+        &Value::str("present"),
+        is_there,
+        Order::AddVhost(name),
+        host,
+    )?;
+    let traces = |host: &mut Host| {
+        Ok(Value::Bool(
+            look(host)?.is_some_and(|vhost| vhost.get("tracing").is_some_and(Value::truthy)),
+        ))
+    };
+    let order = Order::Trace { vhost: name, on: args.tracing };
+    settle(broker, setting("tracing"), &Value::Bool(args.tracing), traces, order, host)?;
+    Ok(outcome)
+}

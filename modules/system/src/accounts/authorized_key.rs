@@ -1,0 +1,380 @@
+//! The `authorized_key` module: manages the SSH keys that can log in as a user.
+
+use contract::{arguments, module};
+use host::Host;
+use host::clients::http::without_password;
+use host::files::edit::lines;
+use host::files::edit::lines::Lines;
+use host::files::encoding;
+use host::files::{Content, Desired, Entry, Mode};
+use host::formats::authorized_keys::Key;
+use host::ledger::{Part, PartKind};
+use protocol::arguments::Nullable;
+use protocol::choices;
+use protocol::outcome::{Failure, ModuleError, Outcome};
+use protocol::value::Value;
+use std::collections::HashSet;
+use std::path::{Path, PathBuf};
+
+choices! { pub enum State { Present = "present", Absent = "absent" } }
+
+arguments! {
+    pub struct Args {
+        /// The user whose authorized keys are managed.
+        user: String,
+        /// Public keys, one per line, or a URL that the host downloads them from. If `null`, the
+        /// task does nothing.
+        key: Nullable,
+        /// The file to edit instead of `~/.ssh/authorized_keys`.
+        path: Option<String>,
+        /// If true, create the file's directory and set its owner and permissions.
+        manage_dir: bool = true,
+        /// Whether to add or remove the keys.
+        state: State = State::Present,
+        /// Options to put before each key, e.g. `no-port-forwarding,from="10.0.1.1"`.
+        key_options: Option<String>,
+        /// If true, remove all other keys from the file. This can lock users out.
+        exclusive: bool = false,
+        /// Replaces the comment after each key.
+        comment: Option<String>,
+        /// If false, do not verify the TLS certificate when `key` is a URL (insecure).
+        validate_certs: bool = true,
+        /// If true, follow a symlink instead of replacing it.
+        follow: bool = false,
+    }
+}
+
+module! {
+    name: "authorized_key", collection: "ansible.posix", aliases: [], effects: Local,
+    foresight: Edits,
+    values: Lines,
+    doc: "Manages the SSH keys that can log in as a user. Comments in the file are preserved, and \
+          so are other keys unless `exclusive` is set.",
+    examples: [r#"{"user": "root", "key": "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIExample me@example.org"}"#],
+}
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    if args.key.is_null() {
+        return Ok(Outcome::new()
+            .with("user", args.user.as_str())
+            .with("key", Value::Null)
+            .with("state", args.state.word()));
+    }
+    let is_address =
+        ["http://", "https://", "file://"].iter().any(|scheme| args.key.starts_with(scheme));
+    let given = match is_address {
+        true => encoding::lossless(&host.download_from(&args.key, args.validate_certs)?),
+        false => args.key.to_string(),
+    };
+    let lines = given.lines().map(str::trim).filter(|l| !l.is_empty() && !l.starts_with('#'));
+    let keys = deduplicate(lines.map(|l| key(l, args)).collect::<Result<_, _>>()?);
+    let user = host.accounts().user(&args.user)?.ok_or_else(|| {
+        Failure::new(format!(
+            "Failed to lookup user {}: there is no such user on this host",
+            args.user
+        ))
+        .hint("create it first, with the module `user`")
+    })?;
+    let file = match &args.path {
+        Some(path) => host.expand_home(path),
+        None => Path::new(&user.entry.home).join(".ssh/authorized_keys"),
+    };
+    host.files().refuse_lure(&file)?;
+    let before = host.files().read(&file)?;
+    let there = Lines::of(before.as_deref().unwrap_or_default());
+    let has_none = keys.is_empty() && args.state == State::Present;
+    // Roles pass an empty list for users who have no key, so that is allowed. But a URL without
+    // keys is the wrong URL, and an empty list must not lock anyone out.
+    if has_none
+        && (is_address || args.exclusive && there.texts().any(|line| Key::parse(line).is_some()))
+    {
+        let from = if is_address {
+            format!("what is at {} holds", without_password(&args.key))
+        } else {
+            "argument `key` of `authorized_key` holds".into()
+        };
+        return Err(Failure::new(format!(
+            "{from} no key, though `state: present` says that there is one"
+        ))
+        .hint(
+            "is the list that it is made of empty? To remove keys, name them with `state: absent`",
+        )
+        .into());
+    }
+    let text = there.whole();
+    for key in keys.iter().filter(|_| args.state == State::Present) {
+        let name = if key.comment.is_empty() { &key.content } else { &key.comment };
+        host.declare_part(
+            &file,
+            &text,
+            &Part::new(PartKind::SshKey, &key.content, "SSH key", name),
+        )?;
+    }
+    let after = edit(there.clone(), &keys, args.state == State::Present, args.exclusive)?;
+    if after != there || (args.state == State::Present && before.is_none()) {
+        let group = host.accounts().primary_group_of(&user);
+        let group = host.names().group_id(&group)?.map(|_| group);
+        write(args, group, host, &file, before.is_none(), after.bytes())?;
+    }
+    let word = |word: &Option<String>| word.as_deref().map_or(Value::Null, Value::str);
+    let outcome = Outcome::new()
+        .with("user", args.user.as_str())
+        .with("key", &*args.key)
+        .with("keyfile", file.to_string_lossy().into_owned())
+        .with("path", word(&args.path))
+        .with("state", args.state.word())
+        .with("comment", word(&args.comment))
+        .with("key_options", word(&args.key_options))
+        .with("exclusive", args.exclusive)
+        .with("follow", args.follow)
+        .with("manage_dir", args.manage_dir)
+        .with("validate_certs", args.validate_certs);
+    // Add the file attributes that every module with a `path` returns.
+    if args.path.is_some() { host.describe(&file, outcome) } else { Ok(outcome) }
+}
+
+/// Writes the keys file and, with `manage_dir`, creates its directory. Sets the owner and mode 0600
+/// if the file is new (`fresh`) or `manage_dir` is on.
+fn write(
+    args: &Args,
+    group: Option<String>,
+    host: &mut Host,
+    file: &Path,
+    fresh: bool,
+    text: Vec<u8>,
+) -> Result<(), ModuleError> {
+    let owned = |entry: Entry, mode: u32| Desired {
+        entry: Some(entry),
+        owner: Some(args.user.clone()),
+        group: group.clone(),
+        mode: Some(Mode::Bits(mode)),
+        follow: args.follow,
+        ..Desired::default()
+    };
+    if args.manage_dir
+        && let Some(folder) = file.parent()
+    {
+        host.files()
+            .converge(folder, &Desired { follow: true, ..owned(Entry::Directory, 0o700) })?;
+    }
+    let content = Entry::File(Content::of(text));
+    let desired = if fresh || args.manage_dir {
+        owned(content, 0o600)
+    } else {
+        Desired { entry: Some(content), follow: args.follow, ..Desired::default() }
+    };
+    host.files().converge(&PathBuf::from(file), &desired).map(|_| ())
+}
+
+/// Parses a public key line and applies the task's `key_options` and `comment`. Fails if the result
+/// would not be read back as the same key.
+fn key(line: &str, args: &Args) -> Result<Key, ModuleError> {
+    let mut key = Key::parse(line).ok_or_else(|| {
+        Failure::new(format!("invalid key specified: {line}"))
+            .hint("a public key starts with its type, e.g. ssh-ed25519")
+    })?;
+    if let Some(options) = &args.key_options {
+        key.options = options.trim().to_string();
+    }
+    if let Some(comment) = &args.comment {
+        key.comment = comment.trim().to_string();
+    }
+    lines::one(&key.options)?;
+    lines::one(&key.comment)?;
+    // sshd uses the first thing that looks like a key and treats the rest as its comment.
+    match Key::parse(&key.text()).as_ref() == Some(&key) {
+        true => Ok(key),
+        false => Err(lines::refused(
+            &key.options,
+            "may hold no blank outside of quotes: what follows would count as the key",
+        )),
+    }
+}
+
+/// Removes duplicate keys. If duplicates differ in comment or options, the last one wins.
+fn deduplicate(mut keys: Vec<Key>) -> Vec<Key> {
+    keys.reverse();
+    let mut seen = HashSet::new();
+    keys.retain(|key| seen.insert(key.content.clone()));
+    keys.reverse();
+    keys
+}
+
+/// Returns the file's lines with `keys` added or updated if `present`, else removed. With `present`
+/// and `exclusive`, all other keys are removed.
+fn edit(
+    mut lines: Lines,
+    keys: &[Key],
+    present: bool,
+    exclusive: bool,
+) -> Result<Lines, ModuleError> {
+    let mut left: Vec<&Key> = keys.iter().collect();
+    lines.retain(|line| {
+        let Some(known) = Key::parse(line).filter(|_| !line.trim_start().starts_with('#')) else {
+            return true;
+        };
+        let Some(wanted) = keys.iter().find(|key| key.content == known.content) else {
+            return !(present && exclusive);
+        };
+        // Drop duplicates. A changed key moves to the end of the file, like a new one.
+        let stays =
+            present && known == *wanted && left.iter().any(|key| key.content == wanted.content);
+        left.retain(|key| !stays || key.content != wanted.content);
+        stays
+    });
+    for key in left.into_iter().filter(|_| present) {
+        lines.push(&key.text())?;
+    }
+    Ok(lines)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const FILE: &str =
+        "# mine\nssh-rsa AAA me@x\nfrom=\"10.0.0.1, 10.0.0.2\",no-pty ssh-ed25519 BBB\n";
+
+    fn keys(text: &str) -> Vec<Key> {
+        text.lines().map(|l| Key::parse(l).unwrap()).collect()
+    }
+
+    fn edit(text: &str, keys: &[Key], present: bool, exclusive: bool) -> String {
+        super::edit(Lines::read(text), keys, present, exclusive).unwrap().whole()
+    }
+
+    #[test]
+    fn what_is_written_reads_the_same() {
+        let mut chance = contract::test_support::Chance(3);
+        let pieces = [
+            "ssh-rsa", "sk-ssh-x", " ", "\t", "\"", "\\", "from=", ",", "AAAA", "#", "\u{e9}",
+            "\u{2003}",
+        ];
+        for _ in 0..5000 {
+            let line = chance.text(&pieces, 12);
+            if let Some(key) = Key::parse(&line) {
+                assert_eq!(Key::parse(&key.text()), Some(key), "{line:?}");
+            }
+        }
+    }
+
+    #[test]
+    fn keys_with_options() {
+        let key = Key::parse("from=\"a b\",no-pty ssh-ed25519 BBB you and me").unwrap();
+        assert_eq!(
+            (key.options.as_str(), key.content.as_str(), key.comment.as_str()),
+            ("from=\"a b\",no-pty", "BBB", "you and me")
+        );
+        let key = Key::parse(r#"command="say \"ssh-rsa X\"" ssh-rsa BBB"#).unwrap();
+        assert_eq!(
+            (key.options.as_str(), key.content.as_str()),
+            (r#"command="say \"ssh-rsa X\"""#, "BBB")
+        );
+        assert_eq!(Key::parse("nonsense"), None);
+    }
+
+    #[test]
+    fn a_file_that_holds_the_keys_stays_as_it_is() {
+        let mut bench = contract::test_support::Bench::new();
+        bench.write("k", "ssh-rsa AAA me\n");
+        bench.write("other.pub", "ssh-rsa CCC they\n");
+        let address = format!("file://{}", bench.path("other.pub").display());
+        let mut changed = |key: &str| {
+            let given = serde_json::json!({"user": "root", "path": bench.path("k"), "key": key, "manage_dir": false});
+            bench.apply(&MODULE, given).1.len()
+        };
+        assert_eq!((changed("ssh-rsa AAA me"), changed("ssh-rsa BBB you")), (0, 1));
+        assert_eq!((changed(&address), changed(&address)), (1, 0), "a file of the host");
+        let why = bench.failure(
+            &MODULE,
+            serde_json::json!({"user": "root", "key": "http://127.0.0.1:9/keys"}),
+        );
+        assert!(why.contains("refused"), "keys are fetched: {why}");
+    }
+
+    #[test]
+    fn edits() {
+        assert_eq!(edit(FILE, &keys("ssh-rsa AAA me@x"), true, false), FILE);
+        let changed = FILE.replace("ssh-rsa AAA me@x\n", "") + "ssh-rsa AAA you\n";
+        assert_eq!(edit(FILE, &keys("ssh-rsa AAA you"), true, false), changed);
+        assert_eq!(
+            edit("ssh-rsa AAA x\n", &keys("ssh-rsa BBB y\nssh-rsa AAA z"), true, false),
+            "ssh-rsa BBB y\nssh-rsa AAA z\n"
+        );
+        assert_eq!(
+            edit(FILE, &keys("ssh-rsa CCC z"), true, false),
+            format!("{FILE}ssh-rsa CCC z\n")
+        );
+        assert_eq!(
+            edit(FILE, &keys("ssh-ed25519 BBB"), false, false),
+            "# mine\nssh-rsa AAA me@x\n"
+        );
+        assert_eq!(edit(FILE, &keys("ssh-rsa CCC z"), true, true), "# mine\nssh-rsa CCC z\n");
+        assert_eq!(edit("", &keys("ssh-rsa CCC"), true, false), "ssh-rsa CCC\n");
+        assert_eq!(
+            deduplicate(keys("ssh-rsa A 1\nssh-rsa B 2\nssh-rsa A 3")),
+            keys("ssh-rsa B 2\nssh-rsa A 3")
+        );
+    }
+
+    #[test]
+    fn no_list_without_keys_locks_everybody_out() {
+        let mut bench = contract::test_support::Bench::new();
+        bench.write("k", "ssh-rsa AAA me\n");
+        bench.write("none.pub", "# nobody\n\n");
+        let file = format!("file://{}", bench.path("none.pub").display());
+        for key in ["", "\n", "# nobody", "[]", &file] {
+            for exclusive in [true, false] {
+                let given = serde_json::json!({"user": "root", "path": "/scratch/k", "key": key, "exclusive": exclusive, "manage_dir": false});
+                match exclusive || !matches!(key, "" | "\n" | "# nobody") {
+                    true => _ = bench.failure(&MODULE, given),
+                    false => assert_eq!(
+                        bench.apply(&MODULE, given).1.len(),
+                        0,
+                        "who adds none changes nothing"
+                    ),
+                }
+                assert_eq!(bench.read("k").as_deref(), Some("ssh-rsa AAA me\n"), "{key:?}");
+            }
+        }
+        // A new file cannot lock anyone out.
+        let new = serde_json::json!({"user": "root", "path": "/scratch/new", "key": "", "exclusive": true, "manage_dir": false});
+        bench.law(&MODULE, new);
+        assert_eq!(bench.read("new").as_deref(), Some(""));
+    }
+
+    #[test]
+    fn options_and_comments_add_no_key() {
+        let mut bench = contract::test_support::Bench::new();
+        for (argument, value) in [
+            ("key_options", "no-pty\nssh-rsa BBB you"),
+            ("key_options", "no-pty ssh-rsa BBB you"),
+            ("key_options", "command=\"x ssh-rsa BBB"),
+            ("comment", "me\nssh-rsa BBB you"),
+        ] {
+            let mut given = serde_json::json!({"user": "root", "path": "/scratch/k", "key": "ssh-rsa AAA me", "manage_dir": false});
+            given[argument] = value.into();
+            let why = bench.failure(&MODULE, given);
+            assert!(
+                why.starts_with(&format!("argument `{argument}` of `authorized_key` ")),
+                "{why}"
+            );
+            assert_eq!(bench.read("k"), None);
+        }
+    }
+
+    #[test]
+    fn links_are_followed_or_replaced() {
+        for follow in [true, false] {
+            let mut bench = contract::test_support::Bench::new();
+            bench.write("real", "ssh-rsa AAA me\n");
+            std::os::unix::fs::symlink(bench.path("real"), bench.path("link")).unwrap();
+            let given = serde_json::json!({
+                "user": "root", "path": "/scratch/link", "key": "ssh-rsa BBB you", "manage_dir": false, "follow": follow
+            });
+            bench.law(&MODULE, given);
+            assert_eq!(bench.path("link").is_symlink(), follow);
+            assert_eq!(bench.read("real").unwrap().contains("BBB"), follow);
+        }
+    }
+}

@@ -1,0 +1,242 @@
+//! The `htpasswd` module: manages users in web server password files.
+
+use crate::files::edit::lineinfile::parents;
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use contract::{arguments, module};
+use host::files::Content;
+use host::files::edit::lines::{field, one};
+use host::ledger::{Part, PartKind};
+use host::{Command, Host};
+use protocol::choices;
+use protocol::outcome::{Failure, ModuleError, Outcome};
+use sha1::{Digest, Sha1};
+use sha2::Sha256;
+use std::path::{Path, PathBuf};
+
+choices! { pub enum State { Present = "present", Absent = "absent" } }
+choices! {
+    pub enum Scheme {
+        Apr = "apr_md5_crypt", Md5 = "md5_crypt", Sha256 = "sha256_crypt" | "host_apache24" | "portable_apache24", Sha512 = "sha512_crypt",
+        Sha1 = "ldap_sha1" | "portable_apache22" | "host_apache22", Plaintext = "plaintext",
+    }
+}
+
+arguments! {
+    pub struct Args {
+        /// The password file.
+        path ["dest", "destfile"]: PathBuf,
+        /// The user name.
+        name ["username"]: String,
+        /// The user's password. Required for a new user.
+        password: Option<String>,
+        /// The algorithm used to hash the password.
+        hash_scheme ["crypt_scheme"]: Scheme = Scheme::Apr,
+        /// Whether to add or remove the user.
+        state: State = State::Present,
+        /// If true, create the file if it does not exist.
+        create: bool = true,
+    } with file attributes
+}
+
+module! {
+    name: "htpasswd", collection: "community.general", aliases: [], effects: Local,
+    foresight: Edits,
+    values: Lines,
+    doc: "Manages users in a web server password file. A password that matches the existing hash \
+          is not hashed again.",
+    examples: [
+        r#"{"path": "/scratch/passwords", "name": "me", "password": "secret", "hash_scheme": "ldap_sha1", "mode": "0640"}"#,
+        r#"{"path": "/scratch/passwords", "name": "me", "state": "absent"}"#,
+    ],
+}
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    if args.state != State::Absent && field(&args.name, |c| c == ':')?.is_empty() {
+        return Err(ModuleError::failed("the name of a user cannot be empty"));
+    }
+    let path = host.resolve(&args.path)?;
+    let exists = host.files().stat_followed(&path)?.is_some();
+    let shown = args.path.display();
+    let mut lines = host.lines(&path)?;
+    let found = lines.texts().enumerate().find_map(|(at, line)| {
+        Some((at, line.split_once(':').filter(|(user, _)| *user == args.name)?.1))
+    });
+    let there = found.map(|(at, hash)| (at, hash.to_string()));
+    if args.state == State::Absent {
+        if !exists {
+            return Ok(Outcome::new()
+                .with("msg", format!("{shown} not present"))
+                .warn(format!("{shown} does not exist")));
+        }
+        lines.retain(|line| line.split_once(':').is_none_or(|(user, _)| user != args.name));
+        let msg = if there.is_some() {
+            format!("Remove {}", args.name)
+        } else {
+            format!("{} not present", args.name)
+        };
+        host.edit(&path, Content::of(lines.bytes()), args.desired(), false, None)?;
+        return Ok(Outcome::new().with("msg", msg));
+    }
+    if !exists && !args.create {
+        return Err(Failure::new(format!("Destination {shown} does not exist")).into());
+    }
+    host.declare_part(
+        &path,
+        &lines.whole(),
+        &Part::new(PartKind::Password, &args.name, "password of", &args.name),
+    )?;
+    let msg = match (&args.password, &there) {
+        (None, None) => {
+            return Err(Failure::new("password is required when adding a new user").into());
+        }
+        (None, Some(_)) => format!("{} already present", args.name),
+        (Some(password), Some((_, hash))) if password_matches(one(password)?, hash, host)? => {
+            format!("{} already present", args.name)
+        }
+        (Some(password), _) => {
+            // Servers read a plaintext password only up to the first colon.
+            let password = if args.hash_scheme == Scheme::Plaintext {
+                field(password, |c| c == ':')?
+            } else {
+                one(password)?
+            };
+            let hash =
+                hash_password(args.hash_scheme, password, &salt(&path, &args.name, host)?, host)?;
+            let line = format!("{}:{hash}", args.name);
+            match &there {
+                Some((at, _)) => lines.set(*at, &line)?,
+                None => lines.push(&line)?,
+            }
+            let word = if there.is_some() { "Add/update" } else { "Add" };
+            format!("{word} {}", args.name)
+        }
+    };
+    if !exists {
+        parents(host, &path)?;
+    }
+    // Keep the password hashes out of plans and diffs.
+    host.with_hidden_content("(users with hashes of their passwords)", |host| {
+        host.edit(&path, Content::of(lines.bytes()), args.desired(), false, None)
+    })?;
+    Ok(Outcome::new().with("msg", msg))
+}
+
+/// Derives a salt from the machine id, the file's path and the user name, so that a plan shows the
+/// hash that apply writes.
+fn salt(path: &Path, name: &str, host: &mut Host) -> Result<String, ModuleError> {
+    let machine = host.files().read(Path::new("/etc/machine-id"))?.unwrap_or_default();
+    let mut digest = Sha256::new();
+    digest.update(machine);
+    digest.update(format!("\0{}\0{name}", path.display()));
+    Ok(STANDARD
+        .encode(digest.finalize())
+        .chars()
+        .filter(char::is_ascii_alphanumeric)
+        .take(8)
+        .collect())
+}
+
+fn hash_password(
+    scheme: Scheme,
+    password: &str,
+    salt: &str,
+    host: &mut Host,
+) -> Result<String, ModuleError> {
+    match scheme {
+        Scheme::Plaintext => Ok(password.to_string()),
+        Scheme::Sha1 => {
+            Ok(format!("{{SHA}}{}", STANDARD.encode(Sha1::digest(password.as_bytes()))))
+        }
+        Scheme::Apr => openssl_passwd("-apr1", password, salt, host),
+        Scheme::Md5 => openssl_passwd("-1", password, salt, host),
+        Scheme::Sha256 => openssl_passwd("-5", password, salt, host),
+        Scheme::Sha512 => openssl_passwd("-6", password, salt, host),
+    }
+}
+
+/// Hashes a password with `openssl passwd` and the scheme option `flag`, passing the password on
+/// stdin.
+fn openssl_passwd(
+    flag: &str,
+    password: &str,
+    salt: &str,
+    host: &mut Host,
+) -> Result<String, ModuleError> {
+    if !host.has_program("openssl") {
+        return Err(host.missing_program(
+            "openssl",
+            "install the package `openssl`, or choose `hash_scheme: ldap_sha1`",
+        ));
+    }
+    let command = Command {
+        stdin: Some(format!("{password}\n").into_bytes()),
+        ..Command::new(["openssl", "passwd", flag, "-salt", salt, "-stdin"])
+    };
+    Ok(host.query(&command)?.require("cannot hash the password")?.text().trim().to_string())
+}
+
+/// Returns true if `hash`, taken from the file, matches `password`.
+fn password_matches(password: &str, hash: &str, host: &mut Host) -> Result<bool, ModuleError> {
+    if let Some(digest) = hash.strip_prefix("{SHA}") {
+        return Ok(digest == STANDARD.encode(Sha1::digest(password.as_bytes())));
+    }
+    for (prefix, flag) in [("$apr1$", "-apr1"), ("$1$", "-1"), ("$5$", "-5"), ("$6$", "-6")] {
+        if let Some(salt) = hash.strip_prefix(prefix).and_then(|rest| rest.split('$').next()) {
+            // openssl cannot produce a hash with a custom number of rounds.
+            return Ok(
+                !salt.starts_with("rounds=") && openssl_passwd(flag, password, salt, host)? == hash
+            );
+        }
+    }
+    Ok(!hash.starts_with('$') && hash == password)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use contract::test_support::Bench;
+    use serde_json::json;
+
+    #[test]
+    fn users_and_passwords() {
+        let mut bench = Bench::new();
+        let given = |user: &str, password: &str, scheme: &str| json!({"path": "/scratch/p", "name": user, "password": password, "hash_scheme": scheme});
+        for (n, scheme) in
+            ["apr_md5_crypt", "sha256_crypt", "ldap_sha1", "plaintext"].iter().enumerate()
+        {
+            let (_, changes) = bench.law(&MODULE, given(&format!("u{n}"), "it's", scheme));
+            assert_eq!(changes.len(), 1, "{scheme}");
+            assert!(!format!("{changes:?}").contains("it's"), "no plan shows what is in the file");
+            assert!(
+                bench.apply(&MODULE, given(&format!("u{n}"), "it's", "apr_md5_crypt")).1.is_empty(),
+                "any hash that fits stays"
+            );
+        }
+        let text = bench.read("p").unwrap();
+        assert!(
+            text.starts_with("u0:$apr1$")
+                && text.contains("\nu2:{SHA}")
+                && text.ends_with("u3:it's\n"),
+            "{text}"
+        );
+        bench.law(&MODULE, given("u0", "other", "apr_md5_crypt"));
+        assert_eq!(bench.read("p").unwrap().lines().count(), 4);
+        bench.law(&MODULE, json!({"path": "/scratch/p", "name": "u1", "state": "absent"}));
+        assert!(!bench.read("p").unwrap().contains("u1:"));
+        assert!(
+            bench
+                .failure(&MODULE, json!({"path": "/scratch/p", "name": "new"}))
+                .contains("password is required")
+        );
+        assert!(
+            bench
+                .failure(
+                    &MODULE,
+                    json!({"path": "/scratch/none", "name": "a", "password": "b", "create": false})
+                )
+                .contains("does not exist")
+        );
+        bench.failure(&MODULE, json!({"path": "/scratch/p", "name": "a:b", "password": "b"}));
+    }
+}

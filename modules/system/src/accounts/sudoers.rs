@@ -1,0 +1,242 @@
+//! The `sudoers` module: manages sudo rules, one file per rule.
+
+use contract::{arguments, module};
+use host::Host;
+use host::files::edit::lines::{one, refused};
+use host::files::{Content, Desired, Entry, Mode};
+use protocol::choices;
+use protocol::outcome::{Failure, ModuleError, Outcome};
+use std::path::{Path, PathBuf};
+
+choices! { pub enum State { Present = "present", Absent = "absent" } }
+choices! { pub enum Validation { Absent = "absent", Detect = "detect", Required = "required" } }
+
+arguments! {
+    pub struct Args {
+        /// The name of the rule, which is also its file name.
+        name: String,
+        /// Whether the rule should exist.
+        state: State = State::Present,
+        /// The user who may run the commands.
+        user: Option<String>,
+        /// The group whose members may run the commands.
+        group: Option<String>,
+        /// The allowed commands, or `ALL` for any command.
+        commands: Option<Vec<String>>,
+        /// The host that the rule applies to.
+        host: String = "ALL".to_string(),
+        /// The user that the commands may run as.
+        runas: Option<String>,
+        /// If true, sudo does not ask for a password.
+        nopassword: bool = true,
+        /// If true, the user may preserve their environment.
+        setenv: bool = false,
+        /// If true, prevent the commands from running other programs.
+        noexec: bool = false,
+        /// The directory that contains the rule files.
+        sudoers_path: PathBuf = PathBuf::from("/etc/sudoers.d"),
+        /// When to check the rule with `visudo` before writing it: never (`absent`), if `visudo` is
+        /// installed (`detect`), or always (`required`).
+        validation: Validation = Validation::Detect,
+    }
+}
+
+module! {
+    name: "sudoers", collection: "community.general", aliases: [], effects: Local,
+    foresight: Declares,
+    values: Lines,
+    doc: "Manages sudo rules, one file per rule. Each rule is checked with `visudo` before it is \
+          written.",
+    examples: [
+        r#"{"name": "backup", "user": "backup", "commands": "/usr/local/bin/backup", "sudoers_path": "/scratch"}"#,
+        r#"{"name": "backup", "state": "absent", "sudoers_path": "/scratch"}"#,
+    ],
+}
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    let file = args.sudoers_path.join(&args.name);
+    if args.name.is_empty() || args.name.contains('/') {
+        return Err(ModuleError::failed(format!("`{}` cannot be the name of a file", args.name)));
+    }
+    if args.state == State::Absent {
+        host.files()
+            .converge(&file, &Desired { entry: Some(Entry::Absent), ..Desired::default() })?;
+        return Ok(Outcome::new());
+    }
+    let rule = rule(args)?;
+    let there = host.has_program("visudo");
+    if !there && args.validation == Validation::Required {
+        return Err(host.missing_program("visudo", "install the package `sudo`"));
+    }
+    if there && args.validation != Validation::Absent {
+        host.files().validate(rule.as_bytes(), "visudo -c -f %s").map_err(|halt| {
+            halt.returning(format!("Failed to validate sudoers rule: {}", rule.trim_end()))
+        })?;
+    }
+    let entry = Some(Entry::File(Content::of(rule.into_bytes())));
+    host.files()
+        .converge(&file, &Desired { entry, mode: Some(Mode::Bits(0o440)), ..Desired::default() })?;
+    let outcome = Outcome::new();
+    Ok(if args.name.contains('.') || args.name.ends_with('~') {
+        outcome.warn(ignored_file_warning(&file))
+    } else {
+        outcome
+    })
+}
+
+/// Returns the warning that sudo skips this file because of its name.
+fn ignored_file_warning(file: &Path) -> String {
+    format!(
+        "sudo does not read {}: it leaves out files with a dot in their name, or `~` at its end",
+        file.display()
+    )
+}
+
+/// Formats the rule as a sudoers line.
+fn rule(args: &Args) -> Result<String, ModuleError> {
+    // Whitespace would end the field, unless it is escaped or follows a comma in a list.
+    let plain = |text: &str| -> Result<(), ModuleError> {
+        let text = one(text)?.replace("\\\\", "").replace(", ", ",");
+        let ends =
+            text.match_indices(|c: char| c.is_whitespace() || matches!(c, '=' | '(' | ')' | '#'));
+        match ends
+            .into_iter()
+            .any(|(at, sign)| !(text[..at].ends_with('\\') || sign == "#" && at == 0))
+        {
+            true => Err(refused(
+                &text,
+                "has to be names alone: blanks and signs of sudoers(5) in them want a backslash",
+            )),
+            false => Ok(()),
+        }
+    };
+    [args.user.as_ref(), args.group.as_ref(), args.runas.as_ref(), Some(&args.host)]
+        .into_iter()
+        .flatten()
+        .try_for_each(|text| plain(text))?;
+    let who = match (&args.user, &args.group) {
+        (Some(_), Some(_)) => {
+            return Err(ModuleError::failed("parameters are mutually exclusive: user|group"));
+        }
+        (Some(user), None) => user.clone(),
+        (None, Some(group)) => format!("%{group}"),
+        (None, None) => {
+            return Err(Failure::new("the rule is for nobody")
+                .hint("say for whom: `user` or `group`")
+                .into());
+        }
+    };
+    let Some(commands) = args.commands.as_ref().filter(|commands| !commands.is_empty()) else {
+        return Err(ModuleError::failed(
+            "state is present but all of the following are missing: commands",
+        ));
+    };
+    commands.iter().try_for_each(|command| one(command).map(drop))?;
+    let whom = args.runas.as_ref().map_or_else(String::new, |whom| format!("({whom})"));
+    let tags = [(args.noexec, "NOEXEC:"), (args.nopassword, "NOPASSWD:"), (args.setenv, "SETENV:")];
+    let tags: String = tags.into_iter().filter(|(on, _)| *on).map(|(_, tag)| tag).collect();
+    Ok(format!(
+        "{who} {}={whom}{tags} {}\n",
+        args.host,
+        commands.iter().map(|one| command(one)).collect::<Vec<_>>().join(", ")
+    ))
+}
+
+/// Escapes the characters in a command's arguments that would end the command: `#` starts a
+/// comment, `:` another rule and `,` another command (sudoers(5), "Other special characters and
+/// reserved words"). Characters that are already escaped are left alone.
+fn command(text: &str) -> String {
+    // Tags and digests precede the program and contain colons that must not be escaped.
+    let program = text.find(['/', '^']).or_else(|| text.find("sudoedit")).unwrap_or(text.len());
+    let (front, arguments) = text
+        .split_at(text[program..].find(char::is_whitespace).map_or(text.len(), |at| program + at));
+    let mut out = front.to_string();
+    for (at, sign) in arguments.char_indices() {
+        let begins = |rest: &str| {
+            let rest = rest.trim_start();
+            rest.starts_with(|c: char| "/!^".contains(c) || c.is_ascii_uppercase())
+                || rest.starts_with("sudoedit")
+                || rest.starts_with("sha")
+        };
+        let ends = matches!(sign, '#' | ':') || sign == ',' && !begins(&arguments[at + 1..]);
+        let is_escaped = arguments[..at].chars().rev().take_while(|c| *c == '\\').count() % 2 == 1;
+        out.extend((ends && !is_escaped).then_some('\\'));
+        out.push(sign);
+    }
+    out
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use contract::test_support::Bench;
+    use serde_json::json;
+
+    #[test]
+    fn rules_are_written_as_sudo_reads_them() {
+        let mut bench = Bench::new();
+        for (args, rule) in [
+            (json!({"user": "bob", "commands": "/usr/bin/ls"}), "bob ALL=NOPASSWD: /usr/bin/ls\n"),
+            (
+                json!({"group": "adm", "commands": ["/bin/a", "ALL"], "runas": "ALL:ALL", "noexec": true, "setenv": true, "host": "web"}),
+                "%adm web=(ALL:ALL)NOEXEC:NOPASSWD:SETENV: /bin/a, ALL\n",
+            ),
+            (json!({"user": "bob", "commands": "ALL", "nopassword": false}), "bob ALL= ALL\n"),
+        ] {
+            let mut args = args;
+            args["name"] = "rule".into();
+            args["sudoers_path"] = "/scratch".into();
+            bench.law(&MODULE, args);
+            assert_eq!(bench.read("rule").as_deref(), Some(rule));
+        }
+        for (argument, value) in [
+            ("user", "bob ALL=(ALL) ALL #"),
+            ("user", "bob\neve"),
+            ("host", "web=ALL"),
+            ("commands", "ls\neve ALL=ALL"),
+        ] {
+            let mut args = json!({"name": "rule", "user": "bob", "commands": "ls", "sudoers_path": "/scratch"});
+            args[argument] = value.into();
+            let why = bench.failure(&MODULE, args);
+            assert!(why.starts_with(&format!("argument `{argument}` of `sudoers` ")), "{why}");
+        }
+        assert!(
+            bench
+                .failure(
+                    &MODULE,
+                    json!({"name": "r", "user": "bob", "commands": [], "sudoers_path": "/scratch"})
+                )
+                .contains("commands")
+        );
+        let nobody = json!({"name": "rule", "commands": "ALL", "sudoers_path": "/scratch"});
+        assert_eq!(bench.failure(&MODULE, nobody), "the rule is for nobody");
+    }
+
+    #[test]
+    fn arguments_of_commands_end_no_rule() {
+        for (given, written) in [
+            ("/bin/x a#b, c", r"/bin/x a\#b\, c"),
+            ("/bin/x --at=a:1 : ALL = ALL", r"/bin/x --at=a\:1 \: ALL = ALL"),
+            (r"/bin/x a\:b rw,noexec", r"/bin/x a\:b rw\,noexec"),
+            ("NOPASSWD: /bin/a b, !/bin/su", "NOPASSWD: /bin/a b, !/bin/su"),
+            ("sha224:0Gom+NsQ== /bin/ls", "sha224:0Gom+NsQ== /bin/ls"),
+            ("ALL", "ALL"),
+        ] {
+            assert_eq!(command(given), written);
+        }
+    }
+
+    #[test]
+    fn visudo_has_its_say_unless_it_is_not_asked() {
+        let mut bench = Bench::new();
+        bench.program("visudo", "#!/bin/sh\nexit 1\n");
+        let args = |validation: &str| json!({"name": "rule", "user": "bob", "commands": "ls", "sudoers_path": "/scratch", "validation": validation});
+        for validation in ["detect", "required"] {
+            let said = bench.failure(&MODULE, args(validation));
+            assert!(said.starts_with("`visudo -c -f %s` refuses"), "{said}");
+            assert_eq!(bench.read("rule"), None);
+        }
+        bench.apply(&MODULE, args("absent"));
+        assert!(bench.read("rule").is_some());
+    }
+}

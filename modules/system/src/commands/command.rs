@@ -1,0 +1,416 @@
+//! The `command` module: runs a program without a shell.
+
+use contract::{arguments, module};
+use host::files::encoding;
+use host::processes::environment::Moment;
+use host::processes::shell_words;
+use host::{Command, Host, Output};
+use protocol::outcome::{Failure, ModuleError, Outcome};
+use protocol::value::{Map, Value};
+use protocol::wildcard;
+use std::os::unix::ffi::OsStrExt;
+use std::path::{Path, PathBuf};
+use std::time::SystemTime;
+
+arguments! {
+    pub struct Args {
+        /// The free-form command line after the module name. It is split into words with shell
+        /// quoting rules, but without shell expansion.
+        _raw_params: Option<String>,
+        /// The command line to run.
+        cmd: Option<String>,
+        /// The program and its arguments as a list, which avoids word splitting.
+        argv: Option<Vec<Value>>,
+        /// The working directory for the command.
+        chdir: Option<String>,
+        /// A path or glob pattern. If it matches anything, the command is skipped.
+        creates: Option<String>,
+        /// A path or glob pattern. If it matches nothing, the command is skipped.
+        removes: Option<String>,
+        /// Data to pass to the program on standard input.
+        stdin: Option<String>,
+        /// If true, append a newline to `stdin`.
+        stdin_add_newline: bool = true,
+        /// If true, strip trailing newlines from the output.
+        strip_empty_ends: bool = true,
+        /// If true, expand `$NAME` and `~` in the arguments.
+        expand_argument_vars: bool = true,
+        /// Ignored with a warning, because no shell is used.
+        executable: Option<String>,
+        /// Ignored with a warning. Ansible removed this argument in 2.14.
+        warn: Option<Value>,
+    }
+}
+
+module! {
+    name: "command", collection: "ansible.builtin", aliases: [], effects: World, foresight: Declares,
+    doc: "Runs a program without a shell, so `|`, `>` and `*` have no special meaning. A plan \
+          cannot predict the command's effects. With `creates` or `removes`, both plan and apply \
+          skip the command if it is not needed.",
+    examples: [
+        r#"{"_raw_params": "uname -r"}"#,
+        r#"{"argv": ["/usr/bin/loom", "init"], "chdir": "/opt/loom", "creates": "/opt/loom/genesis.json"}"#,
+    ],
+}
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    let (mut argv, shown) = line(args)?;
+    if let Some(executable) = &args.executable {
+        host.warn(format!("The parameter 'executable' is no longer supported with the 'command' module. Not using '{executable}'."));
+    }
+    if args.warn.is_some() {
+        host.warn(WARN.to_string());
+    }
+    let chdir = args.chdir.as_deref().map(|d| host.expand_home(d));
+    let conditions = Conditions {
+        creates: args.creates.as_deref(),
+        removes: args.removes.as_deref(),
+        chdir: chdir.as_deref(),
+    };
+    if let Some(why) = conditions.nothing_to_do(host)? {
+        return Ok(skipped(shown, why));
+    }
+    if args.expand_argument_vars {
+        for word in &mut argv {
+            *word = encoding::lossless(
+                host.expand_home(&expand_variables(word, host)).as_os_str().as_bytes(),
+            );
+        }
+    }
+    let stdin = input(args.stdin.as_deref(), args.stdin_add_newline);
+    run(host, shown, args.strip_empty_ends, |host| {
+        host.execute(&Command { cwd: chdir.clone(), stdin, of_task: true, ..Command::new(argv) })
+    })
+    .map_err(exited)
+}
+
+/// Ansible's error message for a missing command.
+pub(crate) const NO_COMMAND: &str = "one of the following is required: _raw_params, cmd, argv";
+
+/// The warning for the `warn` argument, which Ansible accepted until version 2.13.
+pub(crate) const WARN: &str = "the argument `warn` has no effect any more: leave it out";
+
+/// Returns the argv to run, from `argv`, `cmd` or the free-form line, and the same as the return
+/// value `cmd`.
+fn line(args: &Args) -> Result<(Vec<String>, Value), ModuleError> {
+    let argv = match (&args.argv, args.cmd.as_ref().or(args.raw_line())) {
+        (Some(_), Some(_)) => {
+            return Err(Failure::new("`command` takes either a line or `argv`, not both")
+                .with("msg", "parameters are mutually exclusive: _raw_params|cmd|argv")
+                .into());
+        }
+        (Some(list), None) => list.iter().map(|v| v.reveal().to_string()).collect(),
+        (None, Some(line)) => shell_words::split(line)
+            .map_err(|why| ModuleError::failed(format!("cannot split the line `{line}`: {why}")))?,
+        (None, None) => Vec::new(),
+    };
+    if argv.first().is_none_or(String::is_empty) {
+        return Err(Failure::new("no command given")
+            .hint("write it after `command:`, as `cmd`, or as a list `argv`")
+            .with("msg", NO_COMMAND)
+            .with("rc", 256)
+            .into());
+    }
+    let shown = Value::list(argv.iter().map(Value::str));
+    Ok((argv, shown))
+}
+
+impl Args {
+    /// Returns the free-form command line, unless it is missing or blank.
+    fn raw_line(&self) -> Option<&String> {
+        self._raw_params.as_ref().filter(|l| !l.trim().is_empty())
+    }
+}
+
+/// The conditions under which a command is skipped.
+pub(crate) struct Conditions<'a> {
+    /// A path or pattern that the command creates.
+    pub(crate) creates: Option<&'a str>,
+    /// A path or pattern that the command removes.
+    pub(crate) removes: Option<&'a str>,
+    /// The base directory for relative paths.
+    pub(crate) chdir: Option<&'a Path>,
+}
+
+/// Why a command was skipped, worded for `msg`, for `stdout` and for the `script` module.
+pub(crate) struct Reason {
+    message: String,
+    stdout: String,
+    pub(crate) of_script: String,
+}
+
+impl Conditions<'_> {
+    /// Returns why `creates` or `removes` skips the command, or `None` if it has to run. Checks the
+    /// files in plans too.
+    pub(crate) fn nothing_to_do(&self, host: &mut Host) -> Result<Option<Reason>, ModuleError> {
+        let did = if host.is_live() { "Did" } else { "Would" };
+        if let Some(creates) = self.creates
+            && self.exists(host, creates)?
+        {
+            let (message, stdout) = (
+                format!("{did} not run command since '{creates}' exists"),
+                format!("skipped, since {creates} exists"),
+            );
+            return Ok(Some(Reason {
+                message,
+                stdout,
+                of_script: format!("{creates} exists, matching creates option"),
+            }));
+        }
+        let guessed = host.taken();
+        if let Some(removes) = self.removes
+            && !self.exists(host, removes)?
+        {
+            // An earlier task may create the path, so plan to run the command. The change reports
+            // that assumption.
+            if host.taken() != guessed {
+                return Ok(None);
+            }
+            let message = format!("{did} not run command since '{removes}' does not exist");
+            let stdout = format!("skipped, since {removes} does not exist");
+            return Ok(Some(Reason {
+                message,
+                stdout,
+                of_script: format!("{removes} does not exist, matching removes option"),
+            }));
+        }
+        Ok(None)
+    }
+
+    /// Returns true if any path matches the glob pattern, which may begin with `~` or be relative
+    /// to `chdir`.
+    fn exists(&self, host: &mut Host, pattern: &str) -> Result<bool, ModuleError> {
+        let mut path = host.expand_home(pattern);
+        if path.is_relative() {
+            let base = self
+                .chdir
+                .map(Path::to_path_buf)
+                .or_else(|| std::env::current_dir().ok())
+                .unwrap_or_else(|| "/".into());
+            path = base.join(path);
+        }
+        Ok(!matches(host, &path)?.is_empty())
+    }
+}
+
+/// Expands a glob pattern with `*`, `?` and `[…]` to the paths that exist.
+pub(crate) fn matches(host: &mut Host, pattern: &Path) -> Result<Vec<PathBuf>, ModuleError> {
+    let magic = |name: &str| name.contains(['*', '?', '[']);
+    if !magic(&pattern.to_string_lossy()) {
+        return Ok(host
+            .files()
+            .stat(pattern)?
+            .map(|_| pattern.to_path_buf())
+            .into_iter()
+            .collect());
+    }
+    let mut found = vec![PathBuf::from("/")];
+    for part in pattern.components().skip(1) {
+        let name = part.as_os_str();
+        let part = name.to_string_lossy().into_owned();
+        let mut next = Vec::new();
+        for folder in found {
+            if magic(&part) {
+                let names = host.files().names(&folder).ok().flatten().unwrap_or_default();
+                let hidden = part.starts_with('.');
+                let fitting = |name: &str| {
+                    (hidden || !name.starts_with('.')) && wildcard::matches(&part, name)
+                };
+                next.extend(
+                    names
+                        .iter()
+                        .filter(|name| fitting(&name.to_string_lossy()))
+                        .map(|name| folder.join(name)),
+                );
+            } else if host.files().stat(&folder.join(name))?.is_some() {
+                next.push(folder.join(name));
+            }
+        }
+        found = next;
+    }
+    Ok(found)
+}
+
+/// Expands the environment variables `$NAME` and `${NAME}`; unset ones stay as written.
+fn expand_variables(word: &str, host: &Host) -> String {
+    let mut out = String::new();
+    let mut rest = word;
+    while let Some(at) = rest.find('$') {
+        out.push_str(&rest[..at]);
+        let after = &rest[at + 1..];
+        let braced = after
+            .strip_prefix('{')
+            .and_then(|t| t.split_once('}').map(|(name, _)| (name, name.len() + 2)));
+        let plain = after.len()
+            - after.trim_start_matches(|c: char| c.is_ascii_alphanumeric() || c == '_').len();
+        let (name, length) = braced.unwrap_or((&after[..plain], plain));
+        match host.variable(name).filter(|_| !name.is_empty()) {
+            Some(value) => out.push_str(&value),
+            None => out.push_str(&rest[at..at + 1 + length]),
+        }
+        rest = &after[length..];
+    }
+    out + rest
+}
+
+/// Returns the bytes for stdin; `add_newline` appends a newline unless the text ends with one.
+pub(crate) fn input(text: Option<&str>, add_newline: bool) -> Option<Vec<u8>> {
+    text.map(|t| {
+        let mut bytes = encoding::restored(t);
+        if add_newline && !t.ends_with('\n') {
+            bytes.push(b'\n');
+        }
+        bytes
+    })
+}
+
+/// Builds the result of a command that `creates` or `removes` skipped.
+pub(crate) fn skipped(cmd: Value, why: Reason) -> Outcome {
+    let mut outcome = Outcome::new()
+        .with("cmd", cmd)
+        .with("rc", 0)
+        .with("msg", why.message)
+        .with("stdout", why.stdout)
+        .with("stderr", "")
+        .with("start", Value::Null)
+        .with("end", Value::Null)
+        .with("delta", Value::Null);
+    outcome.skipped = true;
+    outcome
+}
+
+/// Rewords a "non-zero return code" failure as ansible-core does since 2.21; `script` and others
+/// keep the shorter message. Other errors pass through unchanged.
+pub(crate) fn exited(halt: ModuleError) -> ModuleError {
+    match halt {
+        ModuleError::Failed(mut failure) if failure.message == NON_ZERO => {
+            failure.message = format!("The command exited with a {NON_ZERO}.");
+            ModuleError::Failed(failure)
+        }
+        other => other,
+    }
+}
+
+const NON_ZERO: &str = "non-zero return code";
+
+/// Calls `execute` and builds the return values of Ansible's command modules (`rc`, `stdout`,
+/// `delta` …), failing on a non-zero exit code. They are unknown if `execute` returns `None`, as in
+/// a plan.
+pub(crate) fn run(
+    host: &mut Host,
+    cmd: Value,
+    strip: bool,
+    execute: impl FnOnce(&mut Host) -> Result<Option<Output>, ModuleError>,
+) -> Result<Outcome, ModuleError> {
+    let start = SystemTime::now();
+    let output = execute(host).map_err(|halt| could_not_start(halt, &cmd))?;
+    let end = SystemTime::now();
+    let Some(output) = output else {
+        return Ok(not_run(cmd));
+    };
+    let east = host.time_zone().0;
+    let clock = |t: SystemTime| {
+        Moment::at(t.duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default(), east).stamp()
+    };
+    let mut returns = texts(&output, strip);
+    returns.insert(Value::str("cmd"), cmd);
+    returns.insert(Value::str("rc"), output.code.into());
+    returns.insert(Value::str("start"), clock(start).into());
+    returns.insert(Value::str("end"), clock(end).into());
+    returns
+        .insert(Value::str("delta"), delta(end.duration_since(start).unwrap_or_default()).into());
+    host.redact_output(&mut returns);
+    if output.success() {
+        returns.insert(Value::str("msg"), "".into());
+        return Ok(Outcome { returns, ..Outcome::default() });
+    }
+    Err(Failure { returns, ..Failure::new(NON_ZERO) }.into())
+}
+
+/// Returns the result of a command that only the apply runs.
+fn not_run(cmd: Value) -> Outcome {
+    let unknown =
+        ["rc", "stdout", "stdout_lines", "stderr", "stderr_lines", "start", "end", "delta"];
+    unknown
+        .iter()
+        .fold(Outcome::new().with("cmd", cmd), |o, name| o.with_unknown(name))
+        .with("msg", "")
+}
+
+/// Replaces the result of a command that a plan has run with an unknown one, because the apply may
+/// get another.
+pub fn unknown_result(result: Result<Outcome, ModuleError>) -> Outcome {
+    let returns = match result {
+        Ok(outcome) => outcome.returns,
+        Err(ModuleError::Failed(failure)) => failure.returns,
+        Err(ModuleError::Unknown(_)) => Map::default(),
+    };
+    not_run(returns.get("cmd").cloned().unwrap_or_default())
+}
+
+/// Adds `cmd`, `rc` 2 and empty `stdout` and `stderr`, where missing, to the failure of a command
+/// that could not start.
+fn could_not_start(halt: ModuleError, cmd: &Value) -> ModuleError {
+    match halt {
+        ModuleError::Failed(mut failure) => {
+            for (name, value) in [
+                ("cmd", cmd.clone()),
+                ("rc", 2.into()),
+                ("stdout", "".into()),
+                ("stderr", "".into()),
+            ] {
+                failure.returns.entry(Value::str(name)).or_insert(value);
+            }
+            ModuleError::Failed(failure)
+        }
+        other => other,
+    }
+}
+
+/// Returns the return values `stdout` and `stderr`, without trailing newlines if `strip`. The
+/// receiver derives their `_lines`.
+pub(crate) fn texts(output: &Output, strip: bool) -> Map {
+    let mut returns = Map::default();
+    for (name, text) in [
+        ("stdout", encoding::lossless(&output.stdout)),
+        ("stderr", encoding::lossless(&output.stderr)),
+    ] {
+        let text = if strip { text.trim_end_matches(['\r', '\n']) } else { &text };
+        returns.insert(Value::str(name), text.into());
+    }
+    returns
+}
+
+/// Formats a duration like Python's `timedelta`: `0:00:01.002003`.
+fn delta(d: std::time::Duration) -> String {
+    let s = d.as_secs();
+    format!("{}:{:02}:{:02}.{:06}", s / 3600, s / 60 % 60, s % 60, d.subsec_micros())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn arguments_of_old_are_told_of() {
+        let mut bench = contract::test_support::Bench::new();
+        for module in [&MODULE, &crate::commands::shell::MODULE] {
+            bench.apply(module, serde_json::json!({"cmd": "true", "warn": false}));
+            assert_eq!(bench.host.take_warnings(), [WARN], "{}", module.name);
+        }
+    }
+
+    #[test]
+    fn output_as_ansible_returns_it() {
+        let output = Output {
+            stdout: b"a\nb\r\n\n".to_vec(),
+            stderr: b"\xff".to_vec(),
+            ..Output::default()
+        };
+        let returns = texts(&output, true);
+        assert_eq!(returns.get("stdout"), Some(&Value::str("a\nb")));
+        assert_eq!(returns.get("stderr"), Some(&Value::from(encoding::lossless(b"\xff"))));
+        assert_eq!(texts(&output, false).get("stdout"), Some(&Value::str("a\nb\r\n\n")));
+        assert_eq!(delta(std::time::Duration::from_millis(61_500)), "0:01:01.500000");
+    }
+}

@@ -1,0 +1,177 @@
+//! The `expect` module: runs an interactive program and answers its prompts.
+
+use crate::commands::command::{Conditions, run, skipped};
+use contract::{arguments, module};
+use host::formats::python_regex::{Flags, Pattern};
+use host::processes::prompts::{Dialogue, Question};
+use host::processes::shell_words;
+use host::{Command, Host};
+use protocol::outcome::{Failure, ModuleError, Outcome};
+use protocol::value::{Map, Value};
+use std::time::Duration;
+
+arguments! {
+    pub struct Args {
+        /// The program and its arguments. They are split with shell quoting rules, but no shell is
+        /// used.
+        command: String,
+        /// Maps regular expressions that match prompts to their answers. A list gives one answer
+        /// for each occurrence of the prompt.
+        responses: Map,
+        /// The working directory for the command.
+        chdir: Option<String>,
+        /// A path or glob pattern. If it matches anything, the command is skipped.
+        creates: Option<String>,
+        /// A path or glob pattern. If it matches nothing, the command is skipped.
+        removes: Option<String>,
+        /// How many seconds to wait for the next prompt or for the program to exit. A negative
+        /// value waits indefinitely.
+        timeout: i64 = 30,
+        /// If true, echo the answers in the output.
+        echo: bool = false,
+    }
+}
+
+module! {
+    name: "expect", collection: "ansible.builtin", aliases: [], effects: World,
+    doc: "Runs a program in a pseudo-terminal and answers its prompts. A plan cannot predict the \
+          command's effects. With `creates` or `removes`, both plan and apply skip the command if \
+          it is not needed.",
+    examples: [
+        r#"{"command": "passwd app", "responses": {"(?i)password": "MySekretPa$$word"}}"#,
+        r#"{"command": "/srv/app/setup", "creates": "/srv/app/done", "responses": {"Question": ["first", "second"]}, "timeout": 60}"#,
+    ],
+}
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    if args.command.trim().is_empty() {
+        return Err(Failure::new("no command given").with("rc", 256).into());
+    }
+    let shown = Value::str(&args.command);
+    let chdir = args.chdir.as_deref().map(|d| host.expand_home(d));
+    let conditions = Conditions {
+        creates: args.creates.as_deref(),
+        removes: args.removes.as_deref(),
+        chdir: chdir.as_deref(),
+    };
+    if let Some(why) = conditions.nothing_to_do(host)? {
+        return Ok(skipped(shown, why));
+    }
+    let argv = shell_words::split(&args.command).map_err(|why| {
+        ModuleError::failed(format!("cannot split the line `{}`: {why}", args.command))
+    })?;
+    let dialogue = Dialogue {
+        questions: args
+            .responses
+            .iter()
+            .map(|(pattern, answer)| question(&pattern.to_string(), answer))
+            .collect::<Result<_, _>>()?,
+        echo: args.echo,
+        patience: u64::try_from(args.timeout).ok().map(Duration::from_secs),
+    };
+    let mut late = false;
+    let done = run(host, shown, true, |host| {
+        let ended =
+            host.converse(&Command { cwd: chdir.clone(), ..Command::new(argv) }, &dialogue)?;
+        late = ended.as_ref().is_some_and(|ended| ended.late);
+        Ok(ended.map(|ended| ended.output))
+    });
+    // A terminal has no separate stderr.
+    let alone = |returns: &mut Map| {
+        returns.retain(|name, _| !name.as_str().is_some_and(|name| name.starts_with("stderr")))
+    };
+    match done {
+        Ok(mut outcome) => {
+            alone(&mut outcome.returns);
+            Ok(outcome)
+        }
+        Err(ModuleError::Failed(mut failure)) => {
+            alone(&mut failure.returns);
+            if late {
+                failure.message = "command exceeded timeout".into();
+                failure.hint = Some("it asked something that `responses` does not have, or takes longer than `timeout`".into());
+                failure.returns.insert(Value::str("rc"), Value::Null);
+            }
+            Err(ModuleError::Failed(failure))
+        }
+        Err(unknown) => Err(unknown),
+    }
+}
+
+/// Compiles one entry of `responses`: the prompt's regular expression `shown`, with one answer for
+/// every time or a list of answers to give in turn.
+fn question(shown: &str, answer: &Value) -> Result<Question, ModuleError> {
+    let pattern = Pattern::new(shown, Flags { dotall: true, ..Flags::default() })
+        .map_err(ModuleError::failed)?;
+    let (answers, always) = match answer.reveal() {
+        Value::List(list) => (list.iter().map(|one| one.reveal().to_string()).collect(), false),
+        one => (vec![one.to_string()], true),
+    };
+    Ok(Question { pattern, answers, always, shown: shown.to_string() })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use contract::test_support::{Bench, merged, returned};
+    use serde_json::json;
+
+    #[test]
+    fn asks_and_is_answered() {
+        let mut bench = Bench::new();
+        let line = |script: &str, more: serde_json::Value| {
+            merged(
+                json!({"command": format!("/bin/sh -c '{script}'"), "responses": {"(?i)name:": "bob"}}),
+                &more,
+            )
+        };
+        let hello = r#"printf "Name: "; read n; echo "hi $n""#;
+        let (outcome, changes) = bench.apply(&MODULE, line(hello, json!({})));
+        assert_eq!(returned(&outcome, "stdout"), "Name: hi bob");
+        assert_eq!(
+            (returned(&outcome, "rc"), returned(&outcome, "stderr"), changes.len()),
+            ("0".into(), "(none)".into(), 1)
+        );
+        let (outcome, _) = bench.apply(&MODULE, line(hello, json!({"echo": true})));
+        assert_eq!(returned(&outcome, "stdout"), "Name: bob\r\nhi bob");
+        let thrice = r#"for i in 1 2 3; do printf "Q: "; read n; echo "<$n>"; done"#;
+        let said = bench.failure(&MODULE, line(thrice, json!({"responses": {"Q:": ["a", "b"]}})));
+        assert!(said.starts_with("No remaining responses for 'Q:', output was 'Q: <a>"), "{said}");
+        let (outcome, _) = bench.apply(
+            &MODULE,
+            line(thrice, json!({"responses": {"Q:": ["a", "b", "c"], "never": "x"}})),
+        );
+        assert!(returned(&outcome, "stdout").ends_with("Q: <c>"));
+        let (outcome, _) = bench.apply(&MODULE, line("test -t 0 && tty", json!({})));
+        assert!(returned(&outcome, "stdout").starts_with("/dev/pts/"));
+        let (outcome, _) = bench.apply(&MODULE, line("sleep 60 & echo done", json!({})));
+        assert_eq!(returned(&outcome, "stdout"), "done");
+    }
+
+    #[test]
+    fn ends_and_refuses() {
+        let mut bench = Bench::new();
+        for (args, message) in [
+            (json!({"command": "sh -c 'exit 3'", "responses": {}}), "non-zero return code"),
+            (
+                json!({"command": "sleep 60", "responses": {"x": "y"}, "timeout": 1}),
+                "command exceeded timeout",
+            ),
+            (
+                json!({"command": "/nowhere/program", "responses": {}}),
+                "cannot run `/nowhere/program`",
+            ),
+            (json!({"command": " ", "responses": {}}), "no command given"),
+            (json!({"command": "ls", "responses": {"(": "x"}}), "is not a regular expression"),
+        ] {
+            let said = bench.failure(&MODULE, args.clone());
+            assert!(said.contains(message), "{args}: {said}");
+        }
+        let (outcome, changes) =
+            bench.law(&MODULE, json!({"command": "ls", "responses": {}, "creates": "/etc/passwd"}));
+        assert!(outcome.skipped && changes.is_empty());
+        let planned =
+            bench.run(false, &MODULE, json!({"command": "touch /scratch/x", "responses": {}}));
+        assert_eq!((planned.changes.len(), bench.read("x")), (1, None));
+    }
+}

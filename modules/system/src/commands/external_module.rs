@@ -1,0 +1,298 @@
+//! The `foreign` module: runs an Ansible module, in any language, sent by the controller.
+
+use host::processes::external_program::Program;
+use host::{Host, Output};
+use protocol::change::{Action, Change};
+use protocol::outcome::{Failure, ModuleError, Outcome};
+use protocol::value::{Map, Value};
+
+protocol::choices! {
+    pub enum Kind {
+        /// A Python module that imports `ansible.module_utils`, which is sent with it.
+        Packed = "packed",
+        /// Reads its arguments from a JSON file.
+        Json = "json",
+        /// Has its arguments substituted into its source.
+        Inserted = "inserted",
+        /// Reads its arguments from a file of `name='value'` pairs.
+        Pairs = "pairs",
+    }
+}
+
+contract::arguments! {
+    pub struct Args {
+        /// The module's name.
+        module: String,
+        /// The module's arguments.
+        arguments: Map = Map::default(),
+        /// The SHA-256 of the module's file. Set by `engine`.
+        _blob: Option<String>,
+        /// How the module receives its arguments. Set by `engine`.
+        _kind: Kind = Kind::Json,
+        /// The SHA-256 of the Python library that the module imports. Set by `engine`.
+        _support: Option<String>,
+        /// The Python package that the module belongs to. Set by `engine`.
+        _package: String = "ansible.modules".into(),
+        /// The host's Python interpreter. Set by `engine`.
+        _interpreter: Option<String>,
+        /// True if the module supports check mode, so that a plan may run it. Set by `engine`.
+        _aware: bool = false,
+        /// True if the run is a plan, where a module that skips check mode has an unknown result.
+        /// Set by `engine`.
+        _plans: bool = false,
+    }
+}
+
+contract::module! {
+    name: "foreign", collection: "engine", aliases: [], effects: World,
+    doc: "Runs a module, written in any language, from a `library` directory, a collection or an \
+          installed ansible-core. Tasks do not use `foreign` directly; they call such a module by \
+          its own name.",
+    examples: [r#"{"module": "greet", "arguments": {"name": "you"}}"#],
+}
+
+/// Result keys that describe the module's status and are not ordinary return values.
+const STATUS_KEYS: [&str; 6] = ["changed", "failed", "skipped", "warnings", "diff", "exception"];
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    let Some(blob) = &args._blob else {
+        return Err(Failure::new(format!("the module `{}` did not come along", args.module))
+            .hint("call it by its own name")
+            .into());
+    };
+    let source = host.content(blob)?.into_vec();
+    let support = args._support.as_ref().map(|hash| host.content(hash)).transpose()?;
+    let mut arguments = args.arguments.clone();
+    // The controller cannot know when an apply dry-runs the module, so set check mode here.
+    if let Some(check_mode) = arguments.get_mut("_ansible_check_mode").filter(|_| !host.is_live()) {
+        *check_mode = Value::Bool(true);
+    }
+    let json = Value::from(arguments).revealed().to_json();
+    let (source, arguments) = match args._kind {
+        Kind::Packed => (source, serde_json::json!({ "ANSIBLE_MODULE_ARGS": json }).to_string()),
+        Kind::Json => (source, json.to_string()),
+        Kind::Inserted => (inserted(&source, &json.to_string()), json.to_string()),
+        Kind::Pairs => (source, pairs(&args.arguments)),
+    };
+    let program = Program {
+        name: &args.module,
+        source: &source,
+        arguments: arguments.as_bytes(),
+        support: support.as_deref(),
+        package: &args._package,
+        python: args._interpreter.as_deref(),
+    };
+    let open = || {
+        ["changed", "msg"].iter().fold(Outcome::new(), |outcome, name| outcome.with_unknown(name))
+    };
+    // A module with `key=value` arguments never receives the check mode flag.
+    let supports_check_mode = args._aware && args._kind != Kind::Pairs;
+    let Some(output) = host.run_program(&program, supports_check_mode)? else { return Ok(open()) };
+    let outcome = parse_result(args, host, &output)?;
+    // A module without check mode support is skipped, which says nothing about what an apply would
+    // do:
+    // <https://docs.ansible.com/ansible/latest/playbook_guide/playbooks_checkmode.html>
+    if outcome.skipped && args._plans && !host.is_live() {
+        host.would_run(&args.module);
+        return Ok(open());
+    }
+    Ok(outcome)
+}
+
+/// Returns the module's source with `<<INCLUDE_ANSIBLE_MODULE_JSON_ARGS>>` replaced by the JSON of
+/// its arguments.
+fn inserted(source: &[u8], json: &str) -> Vec<u8> {
+    String::from_utf8_lossy(source)
+        .replace("<<INCLUDE_ANSIBLE_MODULE_JSON_ARGS>>", json)
+        .into_bytes()
+}
+
+/// Formats arguments as shell-quoted `name='value'` words, secrets revealed.
+fn pairs(arguments: &Map) -> String {
+    let word = |(name, value): (&Value, &Value)| {
+        format!("{name}='{}'", value.reveal().to_string().replace('\'', r"'\''"))
+    };
+    arguments.iter().map(word).collect::<Vec<_>>().join(" ")
+}
+
+/// Extracts the JSON object from a module's stdout, ignoring any text around it.
+fn extract_json_object(text: &str) -> Option<Map> {
+    let whole = |text: &str| Value::parse_json(text.trim()).ok()?.as_map().cloned();
+    let from_brace =
+        || text.find('{').and_then(|at| text.rfind('}').and_then(|end| whole(text.get(at..=end)?)));
+    whole(text)
+        .or_else(|| {
+            text.lines()
+                .rev()
+                .find_map(|line| whole(line).filter(|_| line.trim_start().starts_with('{')))
+        })
+        .or_else(from_brace)
+}
+
+/// Turns an external module's output into the task's outcome, recording its warnings and change.
+/// Fails if it reports failure or prints no JSON object.
+fn parse_result(args: &Args, host: &mut Host, output: &Output) -> Result<Outcome, ModuleError> {
+    let text = output.text();
+    let Some(result) = extract_json_object(&text) else {
+        let said = if output.stderr.is_empty() { text.clone() } else { output.errors() };
+        let last = said.trim_end().lines().last().unwrap_or_default().to_string();
+        return Err(Failure::new(format!(
+            "the module `{}` ended without a result (exit code {}): {last}",
+            args.module, output.code
+        ))
+        .with("module_stdout", text)
+        .with("module_stderr", output.errors())
+        .with("rc", output.code)
+        .with("msg", "MODULE FAILURE\nSee stdout/stderr for the exact error")
+        .into());
+    };
+    if let Some(rest) = text.rsplit('}').next().map(str::trim).filter(|rest| !rest.is_empty()) {
+        host.warn(format!("Module invocation had junk after the JSON data: {rest}"));
+    }
+    let flag = |name: &str| {
+        result.get(name).is_some_and(|value| {
+            <bool as protocol::arguments::FromValue>::from_value(value).unwrap_or(false)
+        })
+    };
+    for warning in result.get("warnings").and_then(Value::as_list).unwrap_or_default() {
+        host.warn(warning.to_string());
+    }
+    if flag("changed") {
+        host.record_reported(&args.module, change(args, &result));
+    }
+    let mut returns: Map = result
+        .iter()
+        .filter(|(key, _)| !key.as_str().is_some_and(|key| STATUS_KEYS.contains(&key)))
+        .map(|(k, v)| (k.clone(), v.clone()))
+        .collect();
+    if let Some(diff) = result.get("diff") {
+        returns.insert(Value::str("_diff"), diff.clone());
+    }
+    let failed = match result.get("failed") {
+        Some(_) => flag("failed"),
+        None => result.get("rc").and_then(Value::as_int).is_some_and(|rc| rc != 0),
+    };
+    if failed {
+        let message = result
+            .get("msg")
+            .map_or_else(|| format!("the module `{}` failed", args.module), ToString::to_string);
+        return Err(Failure { returns, ..Failure::new(message) }.into());
+    }
+    Ok(Outcome { returns, skipped: flag("skipped"), warnings: Vec::new() })
+}
+
+/// Builds the change that an external module reports, named by its argument `path`, `dest` or
+/// `name`, with its diff if it has one.
+fn change(args: &Args, result: &Map) -> Change {
+    let named = ["path", "dest", "name"]
+        .iter()
+        .find_map(|name| args.arguments.get(*name))
+        .map(|value| value.redacted().to_string());
+    let mut change = Change::new(Action::Update, &args.module, named.unwrap_or_default());
+    let diff =
+        result.get("diff").map(|diff| diff.as_list().and_then(<[Value]>::first).unwrap_or(diff));
+    if let Some(diff) = diff
+        && let (Some(before), Some(after)) = (diff.get("before"), diff.get("after"))
+    {
+        change = change.field("content", before.clone(), after.clone());
+    }
+    change
+}
+
+#[cfg(test)]
+mod tests {
+    use super::MODULE;
+    use contract::test_support::{Bench, returned};
+    use protocol::outcome::ModuleError;
+    use serde_json::json;
+
+    #[test]
+    fn runs_modules_of_every_kind() {
+        let mut bench = Bench::new();
+        let pairs = bench.blob(b"#!/bin/sh\n. \"$1\"\necho noise\necho \"{\\\"msg\\\": \\\"Hi, $name!\\\", \\\"changed\\\": true}\"\n");
+        let args = json!({"module": "greet", "arguments": {"name": "it's me"}, "_blob": pairs, "_kind": "pairs"});
+        let (outcome, changes) = bench.apply(&MODULE, args.clone());
+        assert_eq!((returned(&outcome, "msg"), changes.len()), ("Hi, it's me!".into(), 1));
+        let planned = bench.run(false, &MODULE, args);
+        assert!(planned.result.is_ok_and(|outcome| {
+            outcome.returns.get("msg").is_some_and(|msg| msg.first_unknown().is_some())
+        }));
+        let json_args =
+            bench.blob(b"#!/bin/sh\n# WANT_JSON\necho '{\"got\": '; cat \"$1\"; echo '}'\n");
+        let (outcome, changes) = bench
+            .apply(&MODULE, json!({"module": "echo", "arguments": {"a": [1]}, "_blob": json_args}));
+        assert_eq!((returned(&outcome, "got"), changes.len()), ("{'a': [1]}".into(), 0));
+        let inserted = bench.blob(b"#!/bin/sh\necho '<<INCLUDE_ANSIBLE_MODULE_JSON_ARGS>>'\n");
+        let (outcome, _) = bench.apply(
+            &MODULE,
+            json!({"module": "e", "arguments": {"b": "c"}, "_blob": inserted, "_kind": "inserted"}),
+        );
+        assert_eq!(returned(&outcome, "b"), "c");
+    }
+
+    #[test]
+    fn what_follows_a_result_is_told() {
+        let mut bench = Bench::new();
+        let talks = bench.blob(b"#!/bin/sh\necho first; echo '{\"changed\": false}'; echo last\n");
+        bench.apply(&MODULE, json!({"module": "t", "_blob": talks}));
+        assert_eq!(
+            bench.host.take_warnings(),
+            ["Module invocation had junk after the JSON data: last"]
+        );
+    }
+
+    #[test]
+    fn tells_failures() {
+        let mut bench = Bench::new();
+        let fails = bench
+            .blob(b"#!/bin/sh\necho '{\"failed\": true, \"msg\": \"no\", \"rc\": 3}'; exit 1\n");
+        let Err(ModuleError::Failed(failure)) =
+            bench.run(true, &MODULE, json!({"module": "f", "_blob": fails})).result
+        else {
+            panic!("it fails")
+        };
+        assert_eq!(
+            (failure.message.as_str(), failure.returns.get("rc").map(ToString::to_string)),
+            ("no", Some("3".into()))
+        );
+        let mute = bench.blob(b"#!/bin/sh\necho broken >&2; exit 4\n");
+        let said = bench.failure(&MODULE, json!({"module": "f", "_blob": mute}));
+        assert_eq!(said, "the module `f` ended without a result (exit code 4): broken");
+    }
+
+    #[test]
+    fn what_skips_check_mode_would_run() {
+        // Use a fresh host each time: once a command would run, later state is uncertain.
+        let run = |plans: bool| {
+            let mut bench = Bench::new();
+            let blob = bench.blob(b"#!/bin/sh\n# WANT_JSON\necho '{\"skipped\": true, \"msg\": \"does not support check mode\"}'\n");
+            bench.run(
+                false,
+                &MODULE,
+                json!({"module": "f", "_blob": blob, "_aware": true, "_plans": plans}),
+            )
+        };
+        let planned = run(true);
+        assert_eq!(
+            (planned.changes[0].action, planned.changes[0].name.as_str()),
+            (protocol::change::Action::Run, "f")
+        );
+        assert!(planned.result.is_ok_and(
+            |outcome| !outcome.skipped && outcome.returns["changed"].first_unknown().is_some()
+        ));
+        // In an apply, a check mode task is skipped, as in Ansible.
+        assert!(run(false).result.is_ok_and(|outcome| outcome.skipped));
+    }
+
+    #[test]
+    fn a_plan_runs_what_knows_of_plans() {
+        let mut bench = Bench::new();
+        let blob =
+            bench.blob(b"#!/bin/sh\n# WANT_JSON check_mode\necho '{\"changed\": true, \"diff\": {\"before\": \"a\", \"after\": \"b\"}}'\n");
+        let args =
+            json!({"module": "f", "arguments": {"name": "x"}, "_blob": blob, "_aware": true});
+        let planned = bench.run(false, &MODULE, args.clone());
+        let (_, changes) = bench.apply(&MODULE, args);
+        assert_eq!((planned.changes.len(), &planned.changes), (1, &changes));
+    }
+}

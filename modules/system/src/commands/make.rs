@@ -1,0 +1,121 @@
+//! The `make` module: builds Makefile targets.
+
+use host::{Command, Host};
+use protocol::outcome::{ModuleError, Outcome};
+use protocol::value::{Map, Value};
+
+contract::arguments! {
+    pub struct Args {
+        /// The directory to run `make` in.
+        chdir: String,
+        /// The target to build. Defaults to the Makefile's default target.
+        target: Option<String>,
+        /// A list of targets to build.
+        targets: Option<Vec<String>>,
+        /// Makefile variables to set. A variable without a value is passed as a bare name.
+        params: Option<Map>,
+        /// The Makefile, if it does not have a default name.
+        file: Option<String>,
+        /// The number of parallel jobs.
+        jobs: Option<u64>,
+        /// The `make` executable to use instead of the one in `PATH`.
+        make: Option<String>,
+    }
+}
+
+contract::module! {
+    name: "make", collection: "community.general", aliases: [], effects: World,
+    doc: "Builds Makefile targets that are out of date. Both plan and apply check them with \
+          `make --question`.",
+    examples: [r#"{"chdir": "/srv/app", "target": "install", "params": {"PREFIX": "/usr/local"}}"#],
+}
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    if args.target.is_some() && args.targets.is_some() {
+        return Err(ModuleError::failed("parameters are mutually exclusive: target|targets"));
+    }
+    let folder = host.expand_home(&args.chdir);
+    let question = Command { cwd: Some(folder.clone()), ..Command::new(words(args, true)) };
+    let command = Command { cwd: Some(folder.clone()), ..Command::new(words(args, false)) };
+    let outcome = Outcome::new()
+        .with("chdir", folder.display().to_string())
+        .with("command", command.line())
+        .with("file", args.file.clone())
+        .with("jobs", args.jobs.map_or(Value::Null, Value::from))
+        .with("target", args.target.clone())
+        .with(
+            "targets",
+            args.targets
+                .clone()
+                .map(|targets| Value::list(targets.into_iter().map(Value::from)))
+                .unwrap_or(Value::Null),
+        )
+        .with("params", args.params.clone().map_or(Value::Null, Value::from));
+    let asked = host.query(&question)?;
+    if asked.success() {
+        return Ok(outcome
+            .with("stdout", asked.text().trim_end())
+            .with("stderr", asked.errors().trim_end()));
+    }
+    let Some(output) = host.execute(&command)? else {
+        return Ok(["stdout", "stderr"]
+            .iter()
+            .fold(outcome, |outcome, name| outcome.with_unknown(name)));
+    };
+    let output = output.require("`make` failed")?;
+    Ok(outcome.with("stdout", output.text().trim_end()).with("stderr", output.errors().trim_end()))
+}
+
+/// Builds the argv of `make`; `question` adds `--question`, which only checks whether the targets
+/// are up to date.
+fn words(args: &Args, question: bool) -> Vec<String> {
+    let mut words = vec![args.make.clone().unwrap_or_else(|| "make".into())];
+    if question {
+        words.push("--question".into());
+    }
+    if let Some(jobs) = args.jobs {
+        words.extend(["-j".into(), jobs.to_string()]);
+    }
+    if let Some(file) = &args.file {
+        words.extend(["-f".into(), file.clone()]);
+    }
+    words.extend(args.target.clone());
+    words.extend(args.targets.clone().unwrap_or_default());
+    let given = |(name, value): (&Value, &Value)| match value {
+        Value::Null => name.to_string(),
+        value => format!("{name}={}", value.reveal()),
+    };
+    words.extend(args.params.iter().flatten().map(given));
+    words
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use contract::test_support::Bench;
+    use protocol::arguments::Arguments;
+    use serde_json::json;
+
+    #[test]
+    fn writes_the_line() {
+        let given = Value::from_json(
+            &json!({"chdir": "/x", "targets": ["a", "b"], "params": {"V": 1, "Q": null}, "jobs": 2, "file": "M"}),
+        );
+        let args = Args::parse("make", given.as_map().expect("an object")).expect("valid");
+        assert_eq!(words(&args, true).join(" "), "make --question -j 2 -f M a b V=1 Q");
+    }
+
+    #[test]
+    fn makes_what_is_not_up_to_date() {
+        let mut bench = Bench::new();
+        // A fake `make`, which test machines may lack: the target `made` is up to date once it
+        // exists.
+        bench.program(
+            "make",
+            "#!/bin/sh\ncase \"$1\" in --question) test -e made ;; *) touch made ;; esac\n",
+        );
+        let (_, changes) = bench
+            .law(&MODULE, json!({"chdir": "/scratch", "make": "/scratch/make", "target": "made"}));
+        assert_eq!((changes.len(), bench.read("made").as_deref()), (1, Some("")));
+    }
+}

@@ -1,0 +1,80 @@
+//! The `script` module: runs a script from the playbook's directory on the host.
+
+use crate::commands::command::{Conditions, run, skipped};
+use contract::{arguments, module};
+use host::Host;
+use host::processes::shell_words;
+use protocol::outcome::{Failure, ModuleError, Outcome};
+use protocol::value::Value;
+
+arguments! {
+    pub struct Args {
+        /// The script and its arguments, in free form after the module name.
+        _raw_params: Option<String>,
+        /// The script and its arguments.
+        cmd: Option<String>,
+        /// The SHA-256 of the script's content. Set by `engine`.
+        _blob: Option<String>,
+        /// The script's file name. Set by `engine`.
+        _source_name: Option<String>,
+        /// The working directory for the script.
+        chdir: Option<String>,
+        /// A path or glob pattern. If it matches anything, the script is skipped.
+        creates: Option<String>,
+        /// A path or glob pattern. If it matches nothing, the script is skipped.
+        removes: Option<String>,
+        /// The interpreter that runs the script.
+        executable: Option<String>,
+        /// If true, decrypt a Vault-encrypted script before sending it to the host.
+        decrypt: bool = true,
+    }
+}
+
+module! {
+    name: "script", collection: "ansible.builtin", aliases: [], effects: World, foresight: Declares,
+    doc: "Runs a script from the playbook's directory on the host, with arguments. The host only \
+          needs the interpreter named in the script's shebang line.",
+    examples: [
+        r#"{"_raw_params": "setup.sh --fast", "creates": "/opt/done"}"#,
+        r#"{"cmd": "setup.sh", "decrypt": false}"#,
+    ],
+}
+
+/// Ansible's error message for a missing script.
+pub const NO_SCRIPT: &str = "one of the following is required: _raw_params, cmd";
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    let line = args.cmd.as_ref().or(args._raw_params.as_ref()).filter(|l| !l.trim().is_empty());
+    let line = line.ok_or_else(|| {
+        Failure::new("no script given")
+            .hint("write its path after `script:` or as `cmd`")
+            .with("msg", NO_SCRIPT)
+    })?;
+    let words = shell_words::split(line)
+        .map_err(|why| ModuleError::failed(format!("cannot split the line `{line}`: {why}")))?;
+    let name = args
+        ._source_name
+        .as_deref()
+        .or(words.first().map(String::as_str))
+        .unwrap_or("script")
+        .to_string();
+    let chdir = args.chdir.as_deref().map(|d| host.expand_home(d));
+    let conditions = Conditions {
+        creates: args.creates.as_deref(),
+        removes: args.removes.as_deref(),
+        chdir: chdir.as_deref(),
+    };
+    if let Some(why) = conditions.nothing_to_do(host)? {
+        let said = why.of_script.clone();
+        return Ok(skipped(Value::str(line), why).with("msg", said));
+    }
+    let blob = args
+        ._blob
+        .as_deref()
+        .ok_or_else(|| ModuleError::failed(format!("the script {name} did not come along")))?;
+    let interpreter =
+        shell_words::split(args.executable.as_deref().unwrap_or_default()).unwrap_or_default();
+    run(host, Value::str(line), false, |host| {
+        host.execute_script(&name, blob, &interpreter, words.get(1..).unwrap_or_default(), chdir)
+    })
+}

@@ -1,0 +1,78 @@
+//! The `shell` module: runs a command line in a shell.
+
+use crate::commands::command::{Conditions, NO_COMMAND, WARN, exited, input, run, skipped};
+use contract::{arguments, module};
+use host::{Command, Host};
+use protocol::outcome::{Failure, ModuleError, Outcome};
+use protocol::value::Value;
+
+arguments! {
+    pub struct Args {
+        /// The free-form command line after the module name.
+        _raw_params: Option<String>,
+        /// The command line to run.
+        cmd: Option<String>,
+        /// The working directory for the command.
+        chdir: Option<String>,
+        /// A path or glob pattern. If it matches anything, the command is skipped.
+        creates: Option<String>,
+        /// A path or glob pattern. If it matches nothing, the command is skipped.
+        removes: Option<String>,
+        /// The absolute path of the shell.
+        executable: Option<String>,
+        /// Data to pass to the shell on standard input.
+        stdin: Option<String>,
+        /// If true, append a newline to `stdin`.
+        stdin_add_newline: bool = true,
+        /// If true, strip trailing newlines from the output.
+        strip_empty_ends: bool = true,
+        /// Rejected, because the shell expands variables itself. Only `command` supports this
+        /// argument.
+        expand_argument_vars: Option<Value>,
+        /// Ignored with a warning. Ansible removed this argument in 2.14.
+        warn: Option<Value>,
+    }
+}
+
+module! {
+    name: "shell", collection: "ansible.builtin", aliases: [], effects: World, foresight: Declares,
+    doc: "Runs a command line in a shell (`/bin/sh -c`). A plan cannot predict the command's \
+          effects. With `creates` or `removes`, both plan and apply skip the command if it is not \
+          needed.",
+    examples: [r#"{"_raw_params": "dmesg | tail -1 > /tmp/last", "creates": "/tmp/last"}"#],
+}
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    if args.expand_argument_vars.is_some() {
+        return Err(Failure::new("`shell` has no argument `expand_argument_vars`")
+            .hint("a shell expands its line by itself; quote what it must not expand")
+            .with("msg", "Unsupported parameters for (shell) module: expand_argument_vars")
+            .into());
+    }
+    if args.warn.is_some() {
+        host.warn(WARN.to_string());
+    }
+    let Some(line) =
+        args.cmd.as_ref().or(args._raw_params.as_ref()).filter(|l| !l.trim().is_empty())
+    else {
+        return Err(Failure::new("no command given")
+            .hint("write it after `shell:` or as `cmd`")
+            .with("msg", NO_COMMAND)
+            .with("rc", 256)
+            .into());
+    };
+    let chdir = args.chdir.as_deref().map(|d| host.expand_home(d));
+    let conditions = Conditions {
+        creates: args.creates.as_deref(),
+        removes: args.removes.as_deref(),
+        chdir: chdir.as_deref(),
+    };
+    if let Some(why) = conditions.nothing_to_do(host)? {
+        return Ok(skipped(Value::str(line), why));
+    }
+    let shell = args.executable.as_deref().unwrap_or("/bin/sh");
+    let stdin = input(args.stdin.as_deref(), args.stdin_add_newline);
+    let command = Command { cwd: chdir.clone(), stdin, ..Command::new([shell, "-c", line]) };
+    run(host, Value::str(line), args.strip_empty_ends, |host| host.execute(&command))
+        .map_err(exited)
+}

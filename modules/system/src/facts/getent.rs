@@ -1,0 +1,214 @@
+//! The `getent` module: queries the host's name service databases.
+
+use contract::{arguments, module};
+use host::overlay::makers::HostObject;
+use host::{Command, Host};
+use protocol::outcome::{Failure, ModuleError, Outcome};
+use protocol::value::{Map, Value};
+use std::path::Path;
+
+arguments! {
+    pub struct Args {
+        /// The database to query, e.g. `passwd`, `group` or `hosts`.
+        database: String,
+        /// The key to look up. If omitted, all entries are returned.
+        key: Option<String>,
+        /// If true, fail if the key is not found.
+        fail_key: bool = true,
+        /// The name service to query, e.g. `files`.
+        service: Option<String>,
+        /// The field separator. Defaults to `:` or whitespace, depending on the database.
+        split: Option<String>,
+    }
+}
+
+module! {
+    name: "getent", collection: "ansible.builtin", aliases: [], effects: Local,
+    foresight: Reads,
+    tells_facts: true,
+    doc: "Queries one of the host's name service databases and returns the entries as the fact \
+          `getent_DATABASE`.",
+    examples: [r#"{"database": "passwd", "key": "root"}"#],
+}
+
+const MISSING: &str = "One or more supplied key could not be found in the database.";
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    if args.split.as_deref() == Some("") {
+        return Err(
+            Failure::new("Invalid split value. The value must be a non-empty string").into()
+        );
+    }
+    let mut argv = vec!["getent".to_string()];
+    argv.extend(args.service.iter().flat_map(|s| ["-s".to_string(), s.clone()]));
+    argv.extend(["--".into(), args.database.clone()]);
+    argv.extend(args.key.clone());
+    let output = host.query(&Command::new(argv))?;
+    let key = args.key.as_deref().unwrap_or_default();
+    let name = format!("getent_{}", args.database);
+    let mut found = entries(&output.text(), &args.database, args.split.as_deref());
+    if !host.is_live() && matches!(output.code, 0 | 2) && !predict(args, host, &mut found)? {
+        let unknown = || Value::unknown(name.as_str());
+        // A lookup by name has a known key, even if its fields are unknown.
+        let facts = args
+            .key
+            .as_deref()
+            .filter(|key| key.parse::<u32>().is_err())
+            .map_or_else(unknown, |key| Value::map([(key, unknown())]));
+        return Ok(Outcome::new().with("ansible_facts", Value::map([(name.as_str(), facts)])));
+    }
+    let code = match output.code {
+        0 | 2 if args.key.is_some() && !host.is_live() => {
+            if found.is_empty() {
+                2
+            } else {
+                0
+            }
+        }
+        code => code,
+    };
+    let facts = match code {
+        0 => found,
+        2 if !args.fail_key => Map::from_iter([(Value::str(key), Value::Null)]),
+        1 => {
+            return Err(Failure::new("Missing arguments, or database unknown.")
+                .hint(format!("see `getent {}`", args.database))
+                .into());
+        }
+        2 => return Err(Failure::new(MISSING).into()),
+        3 => return Err(Failure::new("Enumeration not supported on this database.").into()),
+        _ => {
+            return Err(output
+                .require("getent failed")
+                .err()
+                .unwrap_or_else(|| ModuleError::failed("getent failed")));
+        }
+    };
+    let outcome = Outcome::new().with("ansible_facts", Value::map([(name, Value::from(facts))]));
+    Ok(if code == 2 { outcome.with("msg", MISSING) } else { outcome })
+}
+
+/// Applies a plan's changes to the host's current entries. Returns false if the entries are only
+/// known after apply.
+fn predict(args: &Args, host: &mut Host, found: &mut Map) -> Result<bool, ModuleError> {
+    let file = Path::new("/etc").join(if args.database.starts_with("ahosts") {
+        "hosts"
+    } else {
+        &args.database
+    });
+    if host.overlay().changed_paths().any(|path| path == file) {
+        return Ok(false);
+    }
+    let kind = match args.database.as_str() {
+        "passwd" | "shadow" => "user",
+        "group" | "gshadow" => "group",
+        _ => return Ok(true),
+    };
+    let is_asked =
+        |name: &str| args.key.as_deref().is_none_or(|key| key == name) || found.contains_key(name);
+    let planned: Vec<String> = host
+        .foreseen(kind)
+        .into_iter()
+        .map(|(name, _)| name)
+        .filter(|name| is_asked(name))
+        .collect();
+    for name in &planned {
+        match planned_fields(&args.database, name, host)? {
+            Some(fields) => found.insert(Value::str(name), fields),
+            None => found.shift_remove(name.as_str()),
+        };
+    }
+    if kind == "group" && !host.foreseen("user").is_empty() {
+        found.values_mut().for_each(|fields| *fields = with_unknown_members(fields));
+    }
+    Ok(match args.key.as_deref() {
+        Some(key) if found.is_empty() && planned.is_empty() => {
+            let account =
+                if kind == "user" { HostObject::User(key) } else { HostObject::Group(key) };
+            let may_get_number = key.parse::<u32>().is_ok() && !host.foreseen(kind).is_empty();
+            !may_get_number && host.may_still_come(account).is_none()
+        }
+        Some(_) => true,
+        None => !host.overlay().installs_packages(),
+    })
+}
+
+/// Returns the fields of an account that the plan creates or changes, or `None` if it removes the
+/// account.
+fn planned_fields(
+    database: &str,
+    name: &str,
+    host: &mut Host,
+) -> Result<Option<Value>, ModuleError> {
+    let number = |id: Option<u32>, what: &str| {
+        id.map_or_else(|| Value::unknown(format!("{what} of {name}")), |id| id.to_string().into())
+    };
+    let unknown = Value::unknown(format!("the {database} entry of {name}"));
+    Ok(match database {
+        "passwd" => host.accounts().user(name)?.map(|user| {
+            let (uid, gid) = (
+                (!user.planned).then_some(user.entry.uid),
+                (!user.planned_group).then_some(user.entry.gid),
+            );
+            let (comment, home, shell) =
+                (user.entry.comment.into(), user.entry.home.into(), user.entry.shell.into());
+            Value::list(["x".into(), number(uid, "uid"), number(gid, "gid"), comment, home, shell])
+        }),
+        "shadow" => host.accounts().user(name)?.map(|_| unknown),
+        "group" => host
+            .accounts()
+            .group(name)?
+            .map(|group| Value::list(["x".into(), number(group.gid, "gid"), unknown])),
+        _ => host.accounts().group(name)?.map(|_| unknown),
+    })
+}
+
+/// Returns the fields of a group with the last one, its members, unknown.
+fn with_unknown_members(fields: &Value) -> Value {
+    match fields.as_list().and_then(<[Value]>::split_last) {
+        Some((_, others)) => {
+            Value::list(others.iter().cloned().chain([Value::unknown("the members of a group")]))
+        }
+        None => fields.clone(),
+    }
+}
+
+/// Parses the output of `getent` into a map from each line's first field to a list of its other
+/// fields.
+fn entries(text: &str, database: &str, split: Option<&str>) -> Map {
+    let colons = ["passwd", "shadow", "group", "gshadow"].contains(&database);
+    let mut found = Map::default();
+    for line in text.lines() {
+        let fields: Vec<&str> = match split.or(colons.then_some(":")) {
+            Some(separator) => line.split(separator).collect(),
+            None => line.split_whitespace().collect(),
+        };
+        if let Some((key, rest)) = fields.split_first() {
+            found.insert(Value::str(key), Value::list(rest.iter().map(Value::str)));
+        }
+    }
+    found
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use contract::test_support::Bench;
+    use serde_json::json;
+
+    #[test]
+    fn databases() {
+        let found = Value::from(entries("root:x:0:0:root:/root:/bin/bash\n", "passwd", None));
+        assert_eq!(
+            found.get("root").map(Value::to_string).as_deref(),
+            Some("['x', '0', '0', 'root', '/root', '/bin/bash']")
+        );
+        let found = Value::from(entries("10.0.0.1        a b\n", "hosts", None));
+        assert_eq!(found.to_string(), "{'10.0.0.1': ['a', 'b']}");
+    }
+    #[test]
+    fn nothing_separates_no_fields() {
+        let said = Bench::new().failure(&MODULE, json!({"database": "group", "split": ""}));
+        assert_eq!(said, "Invalid split value. The value must be a non-empty string");
+    }
+}

@@ -1,0 +1,216 @@
+//! The `acl` module: manages access control list entries of files and directories.
+
+use host::{Command, Host};
+use protocol::change::{Action, Change};
+use protocol::outcome::{Failure, ModuleError, Outcome};
+use protocol::value::Value;
+use std::path::PathBuf;
+
+protocol::choices! {
+    pub enum State { Present = "present", Absent = "absent", Query = "query" }
+}
+
+protocol::choices! {
+    pub enum Etype { User = "user", Group = "group", Mask = "mask", Other = "other" }
+}
+
+protocol::choices! {
+    pub enum Mask { Default = "default", Mask = "mask", NoMask = "no_mask" }
+}
+
+contract::arguments! {
+    pub struct Args {
+        /// The file or directory.
+        path ["name"]: PathBuf,
+        /// Whether the entry should exist. `query` only returns the current list.
+        state: State = State::Query,
+        /// The user or group that the entry applies to.
+        entity: String = String::new(),
+        /// The type of the entry.
+        etype: Option<Etype>,
+        /// The permissions: any of the letters `rwxX`, or `-`.
+        permissions: Option<String>,
+        /// The whole entry in `setfacl` syntax: `[default:]user:name:rwx`.
+        entry: Option<String>,
+        /// If true, manage the directory's default ACL, which new files inherit.
+        default: bool = false,
+        /// If true, also apply to everything in the directory.
+        recursive ["recurse"]: bool = false,
+        /// If true, follow a symlink at `path`.
+        follow: bool = true,
+        /// When to recalculate the mask: by `setfacl`'s own rules (`default`), always (`mask`) or
+        /// never (`no_mask`).
+        recalculate_mask: Mask = Mask::Default,
+        /// Must be false: NFSv4 ACLs are not supported.
+        use_nfsv4_acls: bool = false,
+    }
+}
+
+contract::module! {
+    name: "acl", collection: "ansible.posix", aliases: [], effects: World,
+    doc: "Sets and removes entries of access control lists. Needs `setfacl` and `getfacl` on the host.",
+    examples: [r#"{"path": "/srv/app", "entity": "web", "etype": "user", "permissions": "rx", "state": "present"}"#],
+}
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    if args.use_nfsv4_acls {
+        let failure = Failure::new("access control lists of NFSv4 are not supported");
+        return Err(failure.hint("call `nfs4_setfacl` by `command`").into());
+    }
+    if host.files().stat_followed(&args.path)?.is_none() {
+        return Err(ModuleError::failed("Path not found or not accessible."));
+    }
+    let mut msg = "current acl".to_string();
+    if args.state != State::Query {
+        let entry = entry(args)?;
+        msg = format!("{} is {}", entry.trim_start_matches("default:"), args.state.word());
+        let option = if args.state == State::Present { "-m" } else { "-x" };
+        let tested = host.query(&Command::new(words(args, &["--test", option, &entry])))?;
+        let tested = tested.require("`setfacl` refuses the entry")?;
+        // `setfacl --test` prints `*` for an unchanged list.
+        if tested.text().lines().any(|line| !line.trim_end().ends_with("*,*")) {
+            let (before, after) = if args.state == State::Present {
+                (None, Some(entry.clone()))
+            } else {
+                (Some(entry.clone()), None)
+            };
+            let change = Change::new(Action::Update, "acl", args.path.display().to_string())
+                .field("entry", before, after);
+            host.carry_out(change, &[Command::new(words(args, &[option, &entry]))])?;
+        }
+    }
+    let listed = host.query(&Command::new(list(args)))?.text();
+    // Blank lines separate the files.
+    let lines = listed.trim_end().lines().map(|line| Value::str(line.trim()));
+    Ok(Outcome::new().with("acl", Value::list(lines)).with("msg", msg))
+}
+
+/// Returns the `getfacl` command line that prints the ACLs that the task is about.
+fn list(args: &Args) -> Vec<String> {
+    let default = args.default
+        || args
+            .entry
+            .as_ref()
+            .is_some_and(|entry| entry.starts_with("default:") || entry.starts_with("d:"));
+    let flags =
+        [(default, "--default"), (args.recursive, "--recursive"), (!args.follow, "--physical")];
+    let own = ["getfacl", "--omit-header", "--absolute-names"];
+    let words = own
+        .into_iter()
+        .chain(flags.into_iter().filter_map(|(given, flag)| given.then_some(flag)))
+        .map(str::to_string);
+    words.chain([args.path.display().to_string()]).collect()
+}
+
+/// Returns the `setfacl` command line with the task's flags, the arguments `own` and the path.
+fn words(args: &Args, own: &[&str]) -> Vec<String> {
+    let mut words = vec!["setfacl".to_string()];
+    words.extend(args.recursive.then(|| "--recursive".to_string()));
+    words.extend((!args.follow).then(|| "--physical".to_string()));
+    words.extend(match args.recalculate_mask {
+        Mask::Default => None,
+        Mask::Mask => Some("--mask".to_string()),
+        Mask::NoMask => Some("--no-mask".to_string()),
+    });
+    words.extend(own.iter().map(ToString::to_string));
+    words.push(args.path.display().to_string());
+    words
+}
+
+/// Builds the ACL entry for `setfacl` from `entry`, or from `etype`, `entity` and `permissions`.
+/// Fails if those options conflict.
+fn entry(args: &Args) -> Result<String, ModuleError> {
+    let wrong = |message: &str| Err(Failure::new(message).into());
+    let removes = args.state == State::Absent;
+    if let Some(entry) = &args.entry {
+        if args.etype.is_some() || args.permissions.is_some() || !args.entity.is_empty() {
+            return wrong(
+                "'entry' MUST NOT be set when 'entity', 'etype' or 'permissions' are set.",
+            );
+        }
+        let prefix = if args.default && !entry.starts_with("default:") && !entry.starts_with("d:") {
+            "default:"
+        } else {
+            ""
+        };
+        // An entry to remove has no permissions: `[default:]user:name`.
+        let parts = if entry.starts_with("default:") || entry.starts_with("d:") { 3 } else { 2 };
+        let entry = if removes {
+            entry.splitn(parts + 1, ':').take(parts).collect::<Vec<_>>().join(":")
+        } else {
+            entry.clone()
+        };
+        return Ok(format!("{prefix}{entry}"));
+    }
+    let Some(etype) = args.etype else {
+        return wrong(
+            "'etype' MUST be set to 'user', 'group', 'mask' or 'other', or 'entry' be given.",
+        );
+    };
+    let default = if args.default { "default:" } else { "" };
+    let named = format!("{default}{}:{}", etype.word(), args.entity);
+    match &args.permissions {
+        Some(_) if removes => wrong("'permissions' MUST NOT be set when 'state=absent'."),
+        Some(permissions) => Ok(format!("{named}:{permissions}")),
+        None if removes => Ok(named),
+        None => wrong("'permissions' MUST be set when 'state=present'."),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use protocol::arguments::Arguments;
+    use serde_json::json;
+
+    #[test]
+    fn writes_entries() {
+        for (given, expected) in [
+            (
+                json!({"etype": "user", "entity": "joe", "permissions": "rx", "state": "present"}),
+                Ok("user:joe:rx"),
+            ),
+            (
+                json!({"etype": "group", "entity": "a", "permissions": "r", "state": "present", "default": true}),
+                Ok("default:group:a:r"),
+            ),
+            (json!({"etype": "user", "entity": "joe", "state": "absent"}), Ok("user:joe")),
+            (
+                json!({"entry": "user:joe:rw-", "state": "present", "default": true}),
+                Ok("default:user:joe:rw-"),
+            ),
+            (
+                json!({"entry": "group:a b:rw-", "state": "absent", "default": true}),
+                Ok("default:group:a b"),
+            ),
+            (json!({"entry": "d:user:joe:r", "state": "absent"}), Ok("d:user:joe")),
+            (json!({"entry": "user:joe", "state": "absent"}), Ok("user:joe")),
+            (
+                json!({"etype": "user", "state": "present"}),
+                Err("'permissions' MUST be set when 'state=present'."),
+            ),
+        ] {
+            let mut given = given;
+            given["path"] = "/x".into();
+            let value = Value::from_json(&given);
+            let args = Args::parse("acl", value.as_map().expect("an object")).expect("valid");
+            let found = entry(&args).map_err(|halt| match halt {
+                ModuleError::Failed(failure) => failure.message,
+                ModuleError::Unknown(why) => why,
+            });
+            assert_eq!(found.as_deref().map_err(String::as_str), expected, "{given}");
+        }
+    }
+
+    #[test]
+    fn lists_what_the_task_is_about() {
+        let given = Value::from_json(
+            &json!({"path": "/x", "default": true, "recursive": true, "follow": false}),
+        );
+        let args = Args::parse("acl", given.as_map().expect("an object")).expect("valid");
+        assert_eq!(
+            list(&args).join(" "),
+            "getfacl --omit-header --absolute-names --default --recursive --physical /x"
+        );
+    }
+}

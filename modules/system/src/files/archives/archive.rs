@@ -1,0 +1,401 @@
+//! Parses tar archives, plain or compressed, and zip archives into lists of members.
+
+pub mod create;
+#[cfg(test)]
+mod names;
+mod pack;
+mod remove;
+
+// Keeps the import path from release 0.1.0, which external programs may use.
+#[doc(hidden)]
+pub use crate::compat::files_archives_archive::*;
+use host::files::content::large_content::{Gathering, LargeContent};
+use host::{Command, Host};
+use protocol::outcome::{Failure, ModuleError};
+use std::collections::BTreeMap;
+use std::ffi::OsStr;
+use std::io::{Cursor, Read};
+use std::os::unix::ffi::OsStrExt;
+use std::path::{Component, Path, PathBuf};
+
+/// The maximum unpacked size of an archive. Anything larger is treated as a decompression bomb.
+const MAX_UNPACKED_BYTES: u64 = 64 << 30;
+/// The maximum length of a symlink target.
+const MAX_LINK_TARGET_BYTES: u64 = 4096;
+
+/// A parsed archive.
+#[derive(Debug)]
+pub struct Archive {
+    /// The format, by Ansible's handler name: `TgzArchive`, `ZipArchive`, …
+    pub handler: &'static str,
+    /// The members, in archive order.
+    pub members: Vec<Member>,
+}
+
+/// One member of an archive.
+#[derive(Debug, Clone, PartialEq)]
+pub struct Member {
+    /// The path, without a leading slash and without `..`.
+    pub path: PathBuf,
+    /// The file type and content.
+    pub kind: Kind,
+    /// Permission bits.
+    pub mode: u32,
+    /// The owner, if the archive records it.
+    pub owner: Option<Owner>,
+    /// The modification time, if the archive records it with a known time zone.
+    pub modified: Option<f64>,
+}
+
+/// The owner of a member.
+#[derive(Debug, Clone, PartialEq)]
+#[expect(missing_docs, reason = "the words say it")]
+pub struct Owner {
+    pub user: String,
+    pub uid: u64,
+    pub group: String,
+    pub gid: u64,
+}
+
+/// The type of a member.
+#[derive(Debug, Clone, PartialEq)]
+pub enum Kind {
+    /// A file with this content.
+    File(LargeContent),
+    /// A directory.
+    Directory,
+    /// A symbolic link to this target.
+    Link(PathBuf),
+    /// A hard link to this member.
+    Hard(PathBuf),
+}
+
+/// The result of unpacking some data.
+#[derive(Debug)]
+pub enum Unpacked {
+    /// An archive.
+    Archive(Archive),
+    /// A single file, decompressed if it was compressed.
+    File(LargeContent),
+}
+
+/// Decompresses and parses an archive or a single file, detecting the format by magic bytes, not by
+/// name. `what` names it in errors.
+///
+/// # Errors
+/// The data is damaged, a member's path escapes the destination, or the host lacks a needed
+/// program.
+pub fn unpack(bytes: LargeContent, what: &str, host: &mut Host) -> Result<Unpacked, ModuleError> {
+    unpack_with_names(bytes, what, host, &mut Vec::new())
+}
+
+/// Like [`unpack`], and appends the name of each member to `stored_names`, exactly as the archive
+/// has it.
+pub(super) fn unpack_with_names(
+    bytes: LargeContent,
+    what: &str,
+    host: &mut Host,
+    stored_names: &mut Vec<PathBuf>,
+) -> Result<Unpacked, ModuleError> {
+    if bytes.starts_with(b"PK\x03\x04") || bytes.starts_with(b"PK\x05\x06") {
+        return Ok(Unpacked::Archive(Archive {
+            handler: "ZipArchive",
+            members: zip(bytes, what, stored_names)?,
+        }));
+    }
+    let damaged = |e: std::io::Error| ModuleError::failed(format!("{what} is damaged: {e}"));
+    let (handler, plain) = match &*bytes {
+        [0x1f, 0x8b, ..] => {
+            ("TgzArchive", whole(flate2::read::MultiGzDecoder::new(&*bytes)).map_err(damaged)?)
+        }
+        [0xfd, b'7', b'z', b'X', b'Z', 0, ..] => (
+            "TarXzArchive",
+            whole(liblzma::read::XzDecoder::new_multi_decoder(&*bytes)).map_err(damaged)?,
+        ),
+        [0x28, 0xb5, 0x2f, 0xfd, ..] => (
+            "TarZstdArchive",
+            zstd::stream::read::Decoder::new(&*bytes).and_then(whole).map_err(damaged)?,
+        ),
+        [b'B', b'Z', b'h', ..] => ("TarBzipArchive", bunzip(bytes, what, host)?),
+        _ => ("TarArchive", bytes),
+    };
+    if is_tar(&plain) {
+        return Ok(Unpacked::Archive(Archive {
+            handler,
+            members: tar(&plain, what, stored_names)?,
+        }));
+    }
+    Ok(Unpacked::File(plain))
+}
+
+/// Reads a stream to its end, cutting it off at `MAX_UNPACKED_BYTES` bytes.
+fn whole(reader: impl Read) -> std::io::Result<LargeContent> {
+    LargeContent::read(reader.take(MAX_UNPACKED_BYTES))
+}
+
+fn bunzip(bytes: LargeContent, what: &str, host: &mut Host) -> Result<LargeContent, ModuleError> {
+    let command = Command { stdin: Some(bytes.into_vec()), ..Command::new(["bzip2", "-dc"]) };
+    match host.query(&command) {
+        Ok(output) => Ok(output.require(&format!("unpacking {what} with bzip2"))?.stdout.into()),
+        Err(_) => Err(Failure::new(format!(
+            "{what} is packed with bzip2, which this host does not have"
+        ))
+        .hint("install the package bzip2 before, or use an archive packed with gzip, xz or zstd")
+        .into()),
+    }
+}
+
+/// Returns true for a tar archive, detected by its magic string or, in the oldest format, by its
+/// header checksum.
+fn is_tar(bytes: &[u8]) -> bool {
+    let Some(header) = bytes.get(..512) else { return false };
+    if &header[257..262] == b"ustar" {
+        return true;
+    }
+    let text = String::from_utf8_lossy(&header[148..156]);
+    let stored = u32::from_str_radix(text.trim_matches(['\0', ' ']), 8).ok();
+    let sum = header
+        .iter()
+        .enumerate()
+        .map(|(at, byte)| if (148..156).contains(&at) { 32 } else { u32::from(*byte) })
+        .sum::<u32>();
+    header[0] != 0 && stored == Some(sum)
+}
+
+/// Makes a member's path relative by dropping a leading `/` and any `.`; fails if it contains `..`.
+pub(super) fn inside(path: &Path, what: &str) -> Result<PathBuf, ModuleError> {
+    let mut out = PathBuf::new();
+    for part in path.components() {
+        match part {
+            Component::Normal(name) => out.push(name),
+            Component::CurDir | Component::RootDir => {}
+            Component::ParentDir | Component::Prefix(_) => {
+                return Err(ModuleError::failed(format!(
+                    "{what} holds {}, which leads out of its folder",
+                    path.display()
+                )));
+            }
+        }
+    }
+    Ok(out)
+}
+
+/// Parses an uncompressed tar archive into its members, skipping devices and FIFOs and refusing
+/// path traversal.
+fn tar(
+    bytes: &LargeContent,
+    what: &str,
+    stored_names: &mut Vec<PathBuf>,
+) -> Result<Vec<Member>, ModuleError> {
+    let damaged = |e: std::io::Error| ModuleError::failed(format!("{what} is damaged: {e}"));
+    let mut members = Vec::new();
+    for entry in tar::Archive::new(Cursor::new(&**bytes)).entries().map_err(damaged)? {
+        let mut entry = entry.map_err(damaged)?;
+        let stored_name = entry.path().map_err(damaged)?.into_owned();
+        let path = inside(&stored_name, what)?;
+        let target = entry
+            .link_name()
+            .map_err(damaged)?
+            .map(|target| target.into_owned())
+            .unwrap_or_default();
+        let header = entry.header();
+        let text =
+            |name: Result<Option<&str>, _>| name.ok().flatten().unwrap_or_default().to_string();
+        let owner = Owner {
+            user: text(header.username().map_err(drop)),
+            uid: header.uid().map_err(damaged)?,
+            group: text(header.groupname().map_err(drop)),
+            gid: header.gid().map_err(damaged)?,
+        };
+        let mode = header.mode().map_err(damaged)? & 0o7777;
+        let modified = header.mtime().ok().map(|seconds| seconds as f64);
+        let kind = match header.entry_type() {
+            tar::EntryType::Directory => Kind::Directory,
+            tar::EntryType::Symlink => Kind::Link(target),
+            tar::EntryType::Link => Kind::Hard(inside(&target, what)?),
+            tar::EntryType::Regular | tar::EntryType::Continuous => {
+                let (start, size) = (entry.raw_file_position() as usize, entry.size() as usize);
+                let end = start.checked_add(size).filter(|end| *end <= bytes.len());
+                Kind::File(bytes.part(
+                    start..end.ok_or_else(|| damaged(std::io::ErrorKind::UnexpectedEof.into()))?,
+                ))
+            }
+            // A sparse file's holes take no space in the archive, but are expanded here.
+            tar::EntryType::GNUSparse if entry.size() > MAX_UNPACKED_BYTES => {
+                return Err(ModuleError::failed(format!(
+                    "{what} is damaged: {} claims to have {} bytes",
+                    path.display(),
+                    entry.size()
+                )));
+            }
+            tar::EntryType::GNUSparse => {
+                Kind::File(LargeContent::read(&mut entry).map_err(damaged)?)
+            }
+            // Devices and FIFOs are never extracted.
+            _ => continue,
+        };
+        stored_names.push(stored_name);
+        members.push(Member { path, kind, mode, owner: Some(owner), modified });
+    }
+    check_symlinks(members, what)
+}
+
+/// Extracts the members of a zip archive, refusing path traversal.
+fn zip(
+    bytes: LargeContent,
+    what: &str,
+    stored_names: &mut Vec<PathBuf>,
+) -> Result<Vec<Member>, ModuleError> {
+    let damaged =
+        |e: zip::result::ZipError| ModuleError::failed(format!("{what} cannot be unpacked: {e}"));
+    let mut archive = zip::ZipArchive::new(Cursor::new(bytes.clone())).map_err(damaged)?;
+    // `all` holds the concatenated contents of all files.
+    let (mut all, mut parts, mut members) = (Gathering::default(), Vec::new(), Vec::new());
+    for number in 0..archive.len() {
+        let mut file = archive.by_index(number).map_err(damaged)?;
+        let stored_name = zip_member_name(&file, &bytes).map_err(damaged)?;
+        let path = inside(&stored_name, what)?;
+        stored_names.push(stored_name);
+        let mode = file.unix_mode().filter(|mode| mode & 0o777 != 0).map(|mode| mode & 0o7777);
+        let (directory, link, start) = (file.is_dir(), file.is_symlink(), all.length());
+        let broken = |e: std::io::Error| ModuleError::failed(format!("{what} is damaged: {e}"));
+        let kind = match (directory, link) {
+            (true, _) => Kind::Directory,
+            (false, true) => Kind::Link(PathBuf::from(
+                std::io::read_to_string((&mut file).take(MAX_LINK_TARGET_BYTES)).map_err(broken)?,
+            )),
+            (false, false) => {
+                std::io::copy(&mut (&mut file).take(MAX_UNPACKED_BYTES), &mut all)
+                    .map_err(broken)?;
+                Kind::File(LargeContent::default())
+            }
+        };
+        parts.push(start..all.length());
+        let mode = mode.unwrap_or(if directory { 0o755 } else { 0o644 });
+        members.push(Member { path, kind, mode, owner: None, modified: None });
+    }
+    let all =
+        all.finish().map_err(|e| ModuleError::failed(format!("{what} cannot be unpacked: {e}")))?;
+    for (member, part) in members.iter_mut().zip(parts) {
+        if let Kind::File(content) = &mut member.kind {
+            *content = all.part(part);
+        }
+    }
+    check_symlinks(members, what)
+}
+
+/// Returns a member's name: the raw bytes if it was packed on Unix or is valid UTF-8, otherwise the
+/// decoded text.
+fn zip_member_name<R: Read>(
+    file: &zip::read::ZipFile<'_, R>,
+    archive: &[u8],
+) -> zip::result::ZipResult<PathBuf> {
+    // The upper byte of "version made by" in the central header identifies the system (APPNOTE.TXT,
+    // 4.4.2).
+    let header = usize::try_from(file.central_header_start())
+        .ok()
+        .and_then(|start| archive.get(start..)?.strip_prefix(b"PK\x01\x02"));
+    let system = header.and_then(|header| header.get(1));
+    let raw = file.name_raw();
+    match system == Some(&3) || std::str::from_utf8(raw).is_ok() {
+        true => Ok(PathBuf::from(OsStr::from_bytes(raw))),
+        false => Ok(PathBuf::from(file.name()?.as_ref())),
+    }
+}
+
+/// Refuses an archive whose members reach through one of its own symlinks. Returns the members,
+/// with hard links to symlinks turned into symlinks.
+pub(super) fn check_symlinks(
+    mut members: Vec<Member>,
+    what: &str,
+) -> Result<Vec<Member>, ModuleError> {
+    let target = |member: &Member| {
+        if let Kind::Link(target) = &member.kind {
+            Some((member.path.clone(), target.clone()))
+        } else {
+            None
+        }
+    };
+    let links: BTreeMap<PathBuf, PathBuf> = members.iter().filter_map(target).collect();
+    for member in &mut members {
+        let path = member.path.display();
+        let refuse = |beneath: &Path| {
+            ModuleError::failed(format!(
+                "{what} holds {path} beneath {}, which is a link",
+                beneath.display()
+            ))
+        };
+        let is_link = |path: &&Path| links.contains_key(*path);
+        if let Some(link) = member.path.ancestors().skip(1).find(is_link) {
+            return Err(refuse(link));
+        }
+        // The directory's owner and mode would be applied to the symlink's target.
+        if member.kind == Kind::Directory && links.contains_key(&member.path) {
+            return Err(ModuleError::failed(format!(
+                "{what} holds {path} both as a folder and as a link"
+            )));
+        }
+        if let Kind::Hard(other) = &member.kind {
+            if let Some(link) = other.ancestors().skip(1).find(is_link) {
+                return Err(refuse(link));
+            }
+            // A hard link to a symlink is another name for the symlink, not for its target.
+            if let Some(target) = links.get(other) {
+                member.kind = Kind::Link(target.clone());
+            }
+        }
+    }
+    Ok(members)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use contract::test_support::{Bench, tarball};
+
+    #[test]
+    fn tells_formats_by_their_beginning() {
+        let mut bench = Bench::new();
+        let tar = tarball(&[("d/", "", 0o755), ("d/f", "text", 0o600)]);
+        let packed = |level: &[u8]| zstd::stream::encode_all(level, 1).unwrap();
+        for (bytes, handler) in [(tar.clone(), "TarArchive"), (packed(&tar), "TarZstdArchive")] {
+            let Unpacked::Archive(archive) = unpack(bytes.into(), "x", &mut bench.host).unwrap()
+            else {
+                panic!("an archive")
+            };
+            assert_eq!((archive.handler, archive.members.len()), (handler, 2));
+            assert_eq!(archive.members[1].kind, Kind::File("text".into()));
+        }
+        assert!(
+            matches!(unpack(packed(b"plain").into(), "x", &mut bench.host).unwrap(), Unpacked::File(plain) if *plain == *b"plain")
+        );
+        assert!(unpack(b"\x1f\x8bbroken".to_vec().into(), "x", &mut bench.host).is_err());
+    }
+
+    #[test]
+    fn nothing_leads_out() {
+        for path in ["../x", "a/../../x"] {
+            assert!(inside(Path::new(path), "x").is_err());
+        }
+        assert_eq!(inside(Path::new("/./a/b"), "x").unwrap(), Path::new("a/b"));
+        let member = |path: &str, kind| Member {
+            path: path.into(),
+            kind,
+            mode: 0o644,
+            owner: None,
+            modified: None,
+        };
+        let after_link = |path: &str, kind| {
+            check_symlinks(vec![member("l", Kind::Link("/etc".into())), member(path, kind)], "x")
+        };
+        for (path, kind) in
+            [("l/x", Kind::Directory), ("l", Kind::Directory), ("h", Kind::Hard("l/shadow".into()))]
+        {
+            assert!(after_link(path, kind).is_err(), "{path}");
+        }
+        assert_eq!(
+            after_link("h", Kind::Hard("l".into())).unwrap()[1].kind,
+            Kind::Link("/etc".into())
+        );
+    }
+}

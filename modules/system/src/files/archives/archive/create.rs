@@ -1,0 +1,451 @@
+//! The `archive` module: packs files and directories on the host into an archive.
+
+use super::pack::{compressed, tar, zip};
+use super::{Kind, Member, Owner, Unpacked, remove, unpack};
+use crate::commands::command::matches as paths_of;
+use contract::{arguments, module};
+use host::Host;
+use host::files::content::large_content::LargeContent;
+use host::files::{Content, FileKind, Stat, shown_path};
+use host::system::mount_table::is_one;
+use protocol::choices;
+use protocol::outcome::{Failure, ModuleError, Outcome};
+use protocol::value::Value;
+use protocol::wildcard;
+use std::collections::HashSet;
+use std::ffi::OsStr;
+use std::os::unix::ffi::OsStrExt;
+use std::path::{Path, PathBuf};
+
+choices! { pub enum Format { Bz2 = "bz2", Gz = "gz", Tar = "tar", Xz = "xz", Zip = "zip" } }
+
+arguments! {
+    pub struct Args {
+        /// The paths or glob patterns to archive.
+        path: Vec<PathBuf>,
+        /// The archive to create. Required for directories and multiple files. For a single file,
+        /// defaults to its path with `format` appended as an extension.
+        dest: Option<PathBuf>,
+        /// The archive or compression format.
+        format: Format = Format::Gz,
+        /// Paths or glob patterns to remove from the list in `path`.
+        exclude_path: Vec<PathBuf> = Vec::new(),
+        /// Glob patterns for member names to leave out of the archive.
+        exclusion_patterns: Vec<String> = Vec::new(),
+        /// If true, put a single file in an archive instead of only compressing it.
+        force_archive: bool = false,
+        /// If true, delete the source files after archiving them. Excluded files are kept.
+        remove: bool = false,
+    } with file attributes
+}
+
+module! {
+    name: "archive", collection: "community.general", aliases: [], effects: Local,
+    doc: "Packs files and directories on the host into a tar archive (plain, gzip, xz or bzip2) \
+          or a zip archive. A single file is only compressed. An existing archive with the same \
+          contents is left unchanged. Zip archives are built in memory.",
+    examples: [
+        r#"{"path": "/etc/hostname", "dest": "/scratch/hostname.gz"}"#,
+        r#"{"path": ["/etc/passwd", "/etc/group"], "dest": "/scratch/accounts.tgz", "mode": "0600"}"#,
+        r#"{"path": "/etc/passwd", "dest": "/scratch/x.zip", "format": "zip"}"#,
+    ],
+}
+
+/// The paths to archive.
+#[derive(Debug, Default)]
+struct Sources {
+    expanded: Vec<PathBuf>,
+    excluded: Vec<PathBuf>,
+    targets: Vec<PathBuf>,
+    missing: Vec<PathBuf>,
+    /// The directory that member names are relative to, with a trailing slash.
+    root: Vec<u8>,
+    /// True if there is a single file that is only compressed.
+    single: bool,
+}
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    let sources = Sources::of(args, host)?;
+    let dest = match &args.dest {
+        Some(dest) => host.resolve(dest)?,
+        None if sources.single
+            || sources.expanded.len() == 1
+                && !args.force_archive
+                && !sources.has_folder(host)? =>
+        {
+            let first =
+                sources.expanded.first().map(|path| path.display().to_string()).unwrap_or_default();
+            PathBuf::from(format!("{first}.{}", args.format.word()))
+        }
+        None => {
+            return Err(ModuleError::failed(
+                "Error, must specify \"dest\" when archiving multiple files or trees",
+            ));
+        }
+    };
+    let Packed { members, left } = sources.members(args, &dest, host)?;
+    let there = host.files().stat_followed(&dest)?.is_some();
+    if args.remove {
+        sources.require_removable(&dest, host)?;
+    }
+    // If an earlier run archived and removed the files, the leftover directories must not replace
+    // the archive.
+    let done =
+        args.remove && there && members.iter().all(|(_, member)| member.kind == Kind::Directory);
+    if !sources.targets.is_empty() && !done {
+        let content = packed(args, &sources, &members, &dest, host)?;
+        host.edit(&dest, Content::of(content), args.desired(), false, None)?;
+        if args.remove {
+            remove::packed(&sources.targets, &members, &left, host)?;
+        }
+    } else if there {
+        host.files().converge(&dest, &args.desired())?;
+    }
+    let list =
+        |paths: &[PathBuf]| Value::list(paths.iter().map(|path| Value::from(shown_path(path))));
+    let state = match (sources.targets.is_empty(), there) {
+        (true, false) => "absent",
+        // The sources are gone, so detect the state from the file itself.
+        (true, true) => match unpack(
+            host.files().bulk(&dest)?.unwrap_or_default(),
+            &dest.display().to_string(),
+            host,
+        ) {
+            Ok(Unpacked::Archive(_)) => "archive",
+            _ => "compress",
+        },
+        (false, _) if !sources.missing.is_empty() => "incomplete",
+        (false, _) if sources.single => "compress",
+        (false, _) => "archive",
+    };
+    // Like Ansible, do not list the directories of a zip archive.
+    let told = members
+        .iter()
+        .filter(|(_, member)| args.format != Format::Zip || member.kind != Kind::Directory);
+    let archived: Vec<PathBuf> = told.map(|(path, _)| path.clone()).collect();
+    let outcome = Outcome::new()
+        .with("archived", list(&archived))
+        .with("arcroot", String::from_utf8_lossy(&sources.root).into_owned())
+        .with("dest", dest.display().to_string())
+        .with("dest_state", state)
+        .with("expanded_paths", list(&sources.expanded))
+        .with("expanded_exclude_paths", list(&sources.excluded))
+        .with("missing", list(&sources.missing));
+    if sources.targets.is_empty() && !there { Ok(outcome) } else { host.describe(&dest, outcome) }
+}
+
+impl Sources {
+    /// Expands the task's path patterns and sorts the results into existing, missing and excluded
+    /// paths. Fails if no path results, unless the archive exists already.
+    fn of(args: &Args, host: &mut Host) -> Result<Sources, ModuleError> {
+        let mut sources =
+            Sources { excluded: expanded(&args.exclude_path, host)?, ..Sources::default() };
+        sources.expanded = expanded(&args.path, host)?;
+        if let Some(dest) = &args.dest {
+            // Do not let a pattern match the archive from an earlier run.
+            let at = host.files().followed(dest)?;
+            for path in std::mem::take(&mut sources.expanded) {
+                let is_named = args.path.contains(&path);
+                if is_named
+                    || path.file_name() != at.file_name()
+                    || host.files().followed(&path)? != at
+                {
+                    sources.expanded.push(path);
+                }
+            }
+            if sources.expanded.is_empty() && host.files().stat(&at)?.is_some() {
+                return Ok(sources);
+            }
+        }
+        if sources.expanded.is_empty() {
+            let words: Vec<String> =
+                args.path.iter().map(|path| path.display().to_string()).collect();
+            let failure =
+                Failure::new(format!("Error, no source paths were found: {}", words.join(", ")));
+            return Err(failure.with("expanded_paths", Value::list([])).into());
+        }
+        for path in sources.expanded.clone() {
+            if sources.excluded.contains(&path) {
+                continue;
+            }
+            match host.files().stat(&without_trailing_slash(&path))? {
+                Some(_) => sources.targets.push(path),
+                None => sources.missing.push(path),
+            }
+        }
+        sources.root = root(&sources.expanded);
+        let several = args.path.len() > 1
+            || sources.expanded.len() > 1
+            || args.path.iter().any(|path| is_pattern(path));
+        let archives =
+            matches!(args.format, Format::Tar | Format::Zip) || args.force_archive || several;
+        sources.single = !archives && !sources.has_folder(host)?;
+        Ok(sources)
+    }
+
+    fn has_folder(&self, host: &mut Host) -> Result<bool, ModuleError> {
+        for target in &self.targets {
+            if host
+                .files()
+                .stat_followed(target)?
+                .is_some_and(|stat| stat.kind == FileKind::Directory)
+            {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    /// Collects the members, each with its path on the host. A directory is a member only if it is
+    /// inside a target.
+    fn members(&self, args: &Args, dest: &Path, host: &mut Host) -> Result<Packed, ModuleError> {
+        let mut all = Packed::default();
+        let dest = host.files().followed(dest)?;
+        for target in &self.targets {
+            let inside = match host.files().stat_followed(target)? {
+                Some(stat) if stat.kind == FileKind::Directory => below(target, host)?,
+                _ => vec![target.clone()],
+            };
+            for path in inside {
+                let bytes = path.as_os_str().as_bytes();
+                let name = bytes.strip_prefix(self.root.as_slice()).unwrap_or(bytes);
+                let name = Path::new(OsStr::from_bytes(
+                    &name[name.iter().take_while(|byte| **byte == b'/').count()..],
+                ));
+                let text = name.to_string_lossy();
+                let is_dest =
+                    path.file_name() == dest.file_name() && host.files().followed(&path)? == dest;
+                let wanted = !is_dest
+                    && !args
+                        .exclusion_patterns
+                        .iter()
+                        .any(|pattern| wildcard::matches(pattern, &text));
+                match if wanted {
+                    member(args.format == Format::Zip || self.single, &path, name, host)?
+                } else {
+                    None
+                } {
+                    Some(member) => all.members.push((path, member)),
+                    None => drop(all.left.insert(path)),
+                }
+            }
+        }
+        Ok(all)
+    }
+
+    /// Refuses to remove a directory that contains the archive or a mount point.
+    fn require_removable(&self, dest: &Path, host: &mut Host) -> Result<(), ModuleError> {
+        let dest = host.files().followed(dest)?;
+        for target in self.targets.iter().map(|target| without_trailing_slash(target)) {
+            let at = match (target.parent(), target.file_name()) {
+                (Some(above), Some(name)) => host.files().followed(above)?.join(name),
+                _ => host.files().followed(&target)?,
+            };
+            let is_folder =
+                host.files().stat(&at)?.is_some_and(|stat| stat.kind == FileKind::Directory);
+            if !is_folder
+                && host
+                    .files()
+                    .stat_followed(&at)?
+                    .is_some_and(|stat| stat.kind == FileKind::Directory)
+            {
+                let message = format!(
+                    "{} is a link to a folder: `remove` would take away the link alone",
+                    shown_path(&target)
+                );
+                return Err(Failure::new(message).hint("name the folder itself").into());
+            }
+            // The same directory can be visible at several paths.
+            if dest.starts_with(&at)
+                || is_folder && dest.ancestors().any(|above| is_one(above, &at))
+            {
+                let message = format!(
+                    "the archive {} would lie in {}, which `remove` takes away",
+                    dest.display(),
+                    shown_path(&target)
+                );
+                return Err(Failure::new(message)
+                    .hint("give `dest` another place, or leave `remove` out")
+                    .into());
+            }
+            host.files().require_no_mounts(&target)?;
+        }
+        Ok(())
+    }
+}
+
+/// The paths examined for an archive.
+#[derive(Debug, Default)]
+struct Packed {
+    /// The members, each with its path on the host.
+    members: Vec<(PathBuf, Member)>,
+    /// The skipped paths: excluded by the task, or sockets and devices.
+    left: HashSet<PathBuf>,
+}
+
+/// Strips trailing slashes, so that the path names a symlink itself and not its target.
+fn without_trailing_slash(path: &Path) -> PathBuf {
+    path.components().collect()
+}
+
+fn is_pattern(path: &Path) -> bool {
+    path.to_string_lossy().contains(['*', '?'])
+}
+
+/// Expands the glob patterns among `paths`; other paths are returned as they are.
+fn expanded(paths: &[PathBuf], host: &mut Host) -> Result<Vec<PathBuf>, ModuleError> {
+    let mut all = Vec::new();
+    for path in paths {
+        match is_pattern(path) {
+            true => all.extend(paths_of(host, path)?),
+            false => all.push(path.clone()),
+        }
+    }
+    Ok(all)
+}
+
+/// Returns the deepest parent directory that all `paths` share, with a trailing slash; empty if
+/// there is none.
+fn root(paths: &[PathBuf]) -> Vec<u8> {
+    let folder = |path: &'_ PathBuf| {
+        let bytes = path.as_os_str().as_bytes();
+        Some(bytes[..=bytes.iter().rposition(|byte| *byte == b'/')?].to_vec())
+    };
+    let folders: Vec<Vec<u8>> = paths.iter().filter_map(folder).collect();
+    let Some(first) = folders.first() else { return Vec::new() };
+    let shared =
+        |other: &Vec<u8>| first.iter().zip(other).take_while(|(one, other)| one == other).count();
+    let common = folders.iter().map(shared).min().unwrap_or(0);
+    let end = first[..common].iter().rposition(|byte| *byte == b'/').map_or(0, |at| at + 1);
+    first[..end].to_vec()
+}
+
+/// Lists all paths under a directory recursively, each directory before its content, without
+/// following symlinks.
+pub(super) fn below(folder: &Path, host: &mut Host) -> Result<Vec<PathBuf>, ModuleError> {
+    let mut all = Vec::new();
+    for name in host.files().names(folder)?.unwrap_or_default() {
+        let path = folder.join(name);
+        let is_folder =
+            host.files().stat(&path)?.is_some_and(|stat| stat.kind == FileKind::Directory);
+        all.push(path.clone());
+        if is_folder {
+            all.extend(below(&path, host)?);
+        }
+    }
+    Ok(all)
+}
+
+/// Reads `path` as the archive member `name`; with `follows`, a symlink to a file is dereferenced.
+/// `None` for sockets, devices and missing paths.
+fn member(
+    follows: bool,
+    path: &Path,
+    name: &Path,
+    host: &mut Host,
+) -> Result<Option<Member>, ModuleError> {
+    let stat = if follows { host.files().stat_followed(path)? } else { host.files().stat(path)? };
+    // A symlink to a directory is not traversed, so store the symlink itself.
+    let stat = match stat {
+        Some(stat) if follows && stat.kind == FileKind::Directory => host.files().stat(path)?,
+        stat => stat,
+    };
+    let Some(stat) = stat else { return Ok(None) };
+    let gone = || Failure::new(format!("{} cannot be read: it is gone", path.display()));
+    let kind = match stat.kind {
+        FileKind::File => Kind::File(host.files().bulk(path)?.ok_or_else(gone)?),
+        FileKind::Directory => Kind::Directory,
+        FileKind::Link => Kind::Link(stat.target.clone().unwrap_or_default()),
+        _ => return Ok(None),
+    };
+    let owner = owner(&stat, host)?;
+    Ok(Some(Member {
+        path: name.to_path_buf(),
+        kind,
+        mode: stat.mode & 0o7777,
+        owner: Some(owner),
+        modified: Some(stat.times.1.floor()),
+    }))
+}
+
+fn owner(stat: &Stat, host: &mut Host) -> Result<Owner, ModuleError> {
+    Ok(Owner {
+        user: host.user_name(stat.uid)?.unwrap_or_default(),
+        uid: stat.uid.into(),
+        group: host.group_name(stat.gid)?.unwrap_or_default(),
+        gid: stat.gid.into(),
+    })
+}
+
+/// Returns the desired content of `dest`: its current bytes if it already has the same members,
+/// otherwise a newly packed archive.
+fn packed(
+    args: &Args,
+    sources: &Sources,
+    members: &[(PathBuf, Member)],
+    dest: &Path,
+    host: &mut Host,
+) -> Result<LargeContent, ModuleError> {
+    let there = match host.files().stat_followed(dest)? {
+        Some(stat) if stat.kind == FileKind::File => host.files().bulk(dest)?,
+        _ => None,
+    };
+    let members: Vec<&Member> = members.iter().map(|(_, member)| member).collect();
+    if let Some(there) = there
+        // A file that cannot be unpacked is simply replaced.
+        && let Ok(old) = unpack(there.clone(), &dest.display().to_string(), host)
+        && holds(args, sources, &members, &old)
+    {
+        return Ok(there);
+    }
+    if sources.single {
+        let content = members.iter().find_map(|member| {
+            if let Kind::File(content) = &member.kind { Some(content.clone()) } else { None }
+        });
+        return compressed(args.format, content.unwrap_or_default(), host);
+    }
+    match args.format {
+        Format::Zip => zip(&members, host).map(LargeContent::from),
+        format => {
+            let tar = tar(&members)
+                .map_err(|e| Failure::new(format!("cannot pack {}: {e}", dest.display())))?;
+            compressed(format, tar, host)
+        }
+    }
+}
+
+/// Returns true if the existing archive `old` holds exactly these members, in the wanted archive
+/// format.
+fn holds(args: &Args, sources: &Sources, members: &[&Member], old: &Unpacked) -> bool {
+    let old = match old {
+        Unpacked::File(content) => {
+            return sources.single
+                && matches!(members, [Member { kind: Kind::File(own), .. }] if own == content);
+        }
+        Unpacked::Archive(old) => old,
+    };
+    let handler = match args.format {
+        Format::Gz => "TgzArchive",
+        Format::Xz => "TarXzArchive",
+        Format::Bz2 => "TarBzipArchive",
+        Format::Tar => "TarArchive",
+        Format::Zip => "ZipArchive",
+    };
+    // Zip archives store neither owners nor exact times.
+    let same = |one: &Member, other: &Member| {
+        let exact = args.format == Format::Zip
+            || one.owner == other.owner && one.modified == other.modified && one.mode == other.mode;
+        one.path == other.path && one.kind == other.kind && exact
+    };
+    let mut ours: Vec<&Member> = members.to_vec();
+    let mut theirs: Vec<&Member> = old.members.iter().collect();
+    ours.sort_by(|a, b| a.path.cmp(&b.path));
+    theirs.sort_by(|a, b| a.path.cmp(&b.path));
+    !sources.single
+        && old.handler == handler
+        && ours.len() == theirs.len()
+        && ours.iter().zip(theirs).all(|(one, other)| same(one, other))
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,143 @@
+//! Fuzz tests with malformed archives: for any input, the readers terminate and nothing is written
+//! outside the destination.
+
+use super::{Unpacked, unpack};
+use contract::test_support::{Bench, tarball};
+use serde_json::json;
+use std::io::Write;
+
+/// A deterministic pseudo-random number generator (SplitMix64).
+struct Rng(u64);
+
+impl Rng {
+    fn next(&mut self) -> u64 {
+        self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
+        let mixed = (self.0 ^ (self.0 >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
+        let mixed = (mixed ^ (mixed >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
+        mixed ^ (mixed >> 31)
+    }
+    /// Returns a pseudo-random number in `0..end`, or 0 if `end` is 0.
+    fn below(&mut self, end: usize) -> usize {
+        (self.next() % end.max(1) as u64) as usize
+    }
+    /// Picks a pseudo-random item of `all`.
+    fn of<T: Copy>(&mut self, all: &[T]) -> T {
+        all[self.below(all.len())]
+    }
+}
+
+const NAMES: [&[u8]; 14] = [
+    b"a",
+    b"a/b",
+    b"../out",
+    b"/out",
+    b"a/../../out",
+    b"l",
+    b"l/out",
+    b"l/../out",
+    b"./a/./c",
+    b"caf\xe9",
+    b"a//b/",
+    b"..",
+    b"h",
+    b"long/long/long/long/long",
+];
+
+/// Builds a random tar archive with escaping member names, links to other places and wrong sizes.
+fn odd_tar(numbers: &mut Rng) -> Vec<u8> {
+    let mut bytes = Vec::new();
+    for _ in 0..=numbers.below(5) {
+        let mut header = tar::Header::new_gnu();
+        let name = numbers.of(&NAMES);
+        header.as_old_mut().name[..name.len()].copy_from_slice(name);
+        let target = numbers.of(&NAMES);
+        header.as_old_mut().linkname[..target.len()].copy_from_slice(target);
+        header.as_old_mut().linkflag = [numbers.of(b"0125340SLKxg7V")];
+        let content = vec![b'x'; numbers.below(700)];
+        header.set_size(if numbers.below(4) == 0 {
+            numbers.next() >> numbers.below(60)
+        } else {
+            content.len() as u64
+        });
+        header.set_mode(numbers.next() as u32 & 0o7777);
+        header.set_uid(0);
+        header.set_gid(0);
+        header.set_mtime(numbers.next() >> 30);
+        header.set_cksum();
+        bytes.extend_from_slice(header.as_bytes());
+        bytes.extend_from_slice(&content);
+        bytes.resize(bytes.len().next_multiple_of(512), 0);
+    }
+    bytes.extend([0; 1024]);
+    bytes
+}
+
+/// Builds a random zip archive with hostile member names and symlinks that point outside it.
+fn odd_zip(numbers: &mut Rng) -> Vec<u8> {
+    let mut writer = zip::ZipWriter::new(std::io::Cursor::new(Vec::new()));
+    for at in 0..=numbers.below(4) {
+        let name = format!("{}{at}", String::from_utf8_lossy(numbers.of(&NAMES)));
+        let options = zip::write::SimpleFileOptions::default();
+        let made = match numbers.below(3) {
+            0 => writer.add_symlink(name, "../..", options),
+            1 => writer.add_directory(name, options),
+            _ => writer.start_file(name, options).and_then(|()| Ok(writer.write_all(b"content")?)),
+        };
+        // The writer refuses some names.
+        let _ = made;
+    }
+    writer.finish().expect("an archive").into_inner()
+}
+
+/// Randomly changes, duplicates or truncates some bytes.
+fn damage(bytes: &mut Vec<u8>, numbers: &mut Rng) {
+    for _ in 0..numbers.below(4) {
+        let at = numbers.below(bytes.len());
+        match numbers.below(6) {
+            0 => bytes.truncate(at),
+            1 => bytes.extend_from_within(at..),
+            _ => {
+                let byte = numbers.next() as u8;
+                bytes.get_mut(at).into_iter().for_each(|old| *old = byte);
+            }
+        }
+    }
+}
+
+#[test]
+fn readers_come_to_an_end_and_stay_inside() {
+    let mut numbers = Rng(7);
+    let good = tarball(&[("d/", "", 0o755), ("d/f", "text", 0o600)]);
+    for round in 0..400 {
+        let mut bytes = match round % 3 {
+            0 => odd_tar(&mut numbers),
+            1 => odd_zip(&mut numbers),
+            _ => good.clone(),
+        };
+        damage(&mut bytes, &mut numbers);
+        let mut bench = Bench::new();
+        if let Ok(Unpacked::Archive(archive)) = unpack(bytes.clone().into(), "x", &mut bench.host) {
+            let leads_out = |path: &std::path::Path| {
+                path.is_absolute()
+                    || path.components().any(|part| part == std::path::Component::ParentDir)
+            };
+            assert!(
+                archive.members.iter().all(|member| !leads_out(&member.path)),
+                "round {round}: {archive:?}"
+            );
+        }
+        if round % 4 < 2 {
+            bench.write("a", &bytes);
+            bench.write("in/kept", "kept");
+            let given = json!({"src": "/scratch/a", "remote_src": true, "dest": "/scratch/in"});
+            // Whether it succeeds does not matter here.
+            let _ = bench.run(true, &crate::files::archives::unarchive::MODULE, given);
+            let outside: Vec<String> = bench
+                .tree()
+                .into_iter()
+                .filter(|line| !line.starts_with("in/") && !line.starts_with("a "))
+                .collect();
+            assert_eq!(outside, [""; 0], "round {round}");
+        }
+    }
+}

@@ -1,0 +1,495 @@
+//! The `unarchive` module: extracts an archive into a directory.
+
+mod name_pattern;
+mod options;
+mod selection;
+mod transform;
+
+use crate::files::archives::archive::{Kind, Member, Owner, Unpacked, unpack_with_names};
+use host::Host;
+use host::clients::http::{Request, without_password};
+use host::files::content::large_content::LargeContent;
+use host::files::{Content, Desired, Entry, FileKind, Mode};
+use options::Options;
+use protocol::outcome::{Failure, ModuleError, Outcome};
+use protocol::value::Value;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+contract::arguments! {
+    pub struct Args {
+        /// The archive: a path on the controller or, with `remote_src`, a path on the host or a
+        /// URL.
+        src: Option<String>,
+        /// The directory to extract into. It must exist.
+        dest: PathBuf,
+        /// The opposite of `remote_src`, accepted for compatibility.
+        copy: bool = true,
+        /// If true, `src` is a path on the host or a URL.
+        remote_src: bool = false,
+        /// If this file exists, the task is skipped.
+        creates: Option<PathBuf>,
+        /// If true, return the names of the members as `files`.
+        list_files: bool = false,
+        /// Names or patterns of members to skip.
+        exclude: Vec<String> = Vec::new(),
+        /// Names or patterns of the only members to extract.
+        include: Vec<String> = Vec::new(),
+        /// If true, keep existing files that are newer than those in the archive.
+        keep_newer: bool = false,
+        /// Options of tar or unzip, and names of members. Supported are `--strip-components`,
+        /// `--transform`, `--one-top-level`, `--exclude`, `--add-file`, `--wildcards` and the other
+        /// matching options, `--skip-old-files`, `--keep-newer-files`, `--keep-directory-symlink`,
+        /// `--no-overwrite-dir`, `--no-same-owner`, `--no-same-permissions`, `--numeric-owner` and
+        /// `--touch`; for zip, `-j`, `-n` and `-C`.
+        extra_opts: Vec<String> = Vec::new(),
+        /// If false, do not verify the server's TLS certificate (insecure).
+        validate_certs: bool = true,
+        /// Accepted but ignored: archives are read whole.
+        io_buffer_size: u64 = 65536,
+        /// If true, decrypt a Vault-encrypted `src`.
+        decrypt: bool = true,
+        /// The SHA-256 of the archive. Set by `engine`.
+        blob as "_blob": Option<String>,
+        /// The archive's name. Set by `engine`.
+        source_name as "_source_name": Option<String>,
+    } with file attributes
+}
+
+contract::module! {
+    name: "unarchive", collection: "ansible.builtin", aliases: [], effects: World,
+    foresight: Declares,
+    doc: "Extracts a tar archive (plain, gzip, xz, zstd or bzip2) or a zip archive into a \
+          directory. Only files that differ are written.",
+    examples: [r#"{"src": "/nowhere.tar.gz", "dest": "/scratch", "remote_src": true, "creates": "/etc/passwd"}"#],
+}
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    if let Some(path) = &args.creates
+        && host.files().stat_followed(path)?.is_some()
+    {
+        let mut outcome =
+            Outcome::new().with("msg", format!("skipped, since {} exists", path.display()));
+        outcome.skipped = true;
+        return Ok(outcome);
+    }
+    if !args.include.is_empty() && !args.exclude.is_empty() {
+        return Err(ModuleError::failed("parameters are mutually exclusive: include|exclude"));
+    }
+    let what = without_password(source(args));
+    let bytes = bytes(args, host)?;
+    host.suppose_directory(&args.dest);
+    if host.files().stat_followed(&args.dest)?.is_none_or(|stat| stat.kind != FileKind::Directory) {
+        return Err(Failure::new(format!(
+            "dest '{}' must be an existing dir",
+            args.dest.display()
+        ))
+        .hint("make it with `file: state=directory` before")
+        .into());
+    }
+    let mut stored_names = Vec::new();
+    let Unpacked::Archive(archive) = unpack_with_names(bytes, &what, host, &mut stored_names)?
+    else {
+        return Err(Failure::new(format!("{what} is not an archive"))
+            .hint("tar, plain or packed with gzip, xz, zstd or bzip2, and zip can be unpacked")
+            .into());
+    };
+    let is_zip = archive.handler == "ZipArchive";
+    let options = Options::parse(&args.extra_opts, is_zip, &what)?;
+    let members =
+        selection::select_and_rename(archive.members, &stored_names, args, &options, &what)?;
+    let names: Vec<Value> = members.iter().map(|member| Value::str(name(member))).collect();
+    for member in members {
+        if member.kind == Kind::Directory
+            && !is_zip
+            && !options.keep_directory_symlinks
+            && !options.skip_existing
+        {
+            remove_blocking_link(&args.dest.join(&member.path), host)?;
+        }
+        extract_member(args, host, member, &options)?;
+    }
+    let outcome = Outcome::new()
+        .with("handler", archive.handler)
+        .with("dest", args.dest.display().to_string())
+        .with("src", what);
+    let outcome = if args.list_files { outcome.with("files", Value::list(names)) } else { outcome };
+    host.describe(&args.dest, outcome)
+}
+
+/// Returns the archive's name for messages and results.
+fn source(args: &Args) -> &str {
+    args.src.as_deref().or(args.source_name.as_deref()).unwrap_or("the archive")
+}
+
+/// Returns the archive's content: sent by the controller, downloaded from a URL, or read from a
+/// path on the host.
+fn bytes(args: &Args, host: &mut Host) -> Result<LargeContent, ModuleError> {
+    if let Some(hash) = &args.blob {
+        return host.content(hash);
+    }
+    let Some(src) = &args.src else {
+        return Err(ModuleError::failed("`unarchive` needs the argument `src`"));
+    };
+    if src.contains("://") {
+        let request = Request {
+            validate_certs: args.validate_certs,
+            timeout: Duration::from_secs(1800),
+            ..Request::get(src)
+        };
+        let answer = host.fetch(&request)?;
+        return match answer.status {
+            None | Some(200..300) => Ok(answer.body),
+            Some(status) => {
+                let message = format!(
+                    "Failure downloading {}: {status} {}",
+                    without_password(src),
+                    answer.reason
+                );
+                Err(host.premature(Failure::new(message).with("status_code", i64::from(status))))
+            }
+        };
+    }
+    let missing = || {
+        Failure::new(format!("Source '{src}' does not exist"))
+            .hint("with `remote_src: true`, `src` is a path on the host")
+            .into()
+    };
+    host.files().bulk(Path::new(src))?.ok_or_else(missing)
+}
+
+/// Returns a member's path as the result `files` lists it, with a trailing slash for a directory.
+fn name(member: &Member) -> String {
+    let slash = if member.kind == Kind::Directory { "/" } else { "" };
+    format!("{}{slash}", member.path.display())
+}
+
+/// Removes a symlink at the path of a directory member, as tar does; unzip extracts into the link's
+/// target instead.
+fn remove_blocking_link(path: &Path, host: &mut Host) -> Result<(), ModuleError> {
+    if host.files().stat(path)?.is_some_and(|stat| stat.kind == FileKind::Link) {
+        host.files()
+            .converge(path, &Desired { entry: Some(Entry::Absent), ..Desired::default() })?;
+    }
+    Ok(())
+}
+
+/// Writes one member beneath `dest` with its mode and owner, creating missing parents. Skips it if
+/// an option protects the existing file.
+fn extract_member(
+    args: &Args,
+    host: &mut Host,
+    member: Member,
+    options: &Options,
+) -> Result<(), ModuleError> {
+    let path = args.dest.join(&member.path);
+    let keeps_existing = options.skip_existing
+        || options.keep_directory_attributes && member.kind == Kind::Directory;
+    if keeps_existing && host.files().stat(&path)?.is_some() {
+        return host.declare_path(&path);
+    }
+    if (args.keep_newer || options.keep_newer)
+        && let (Some(stat), Some(modified)) = (host.files().stat(&path)?, member.modified)
+        && stat.times.1 > modified
+        && stat.kind == FileKind::File
+    {
+        return host.declare_path(&path);
+    }
+    // Only directories follow symlinks, as a zip archive's directories may.
+    let mut desired =
+        Desired { follow: member.kind == Kind::Directory, packed: true, ..args.desired() };
+    if let Some(owner) = member
+        .owner
+        .as_ref()
+        .filter(|_| !options.ignore_owner && rustix::process::geteuid().is_root())
+    {
+        inherit_owner(host, &mut desired, owner, options.numeric_owner)?;
+    }
+    if !matches!(member.kind, Kind::Link(_)) {
+        // A symbolic mode is applied on top of the mode in the archive.
+        let stored = if options.apply_umask { member.mode & 0o755 } else { member.mode };
+        let bits = desired
+            .mode
+            .as_ref()
+            .map(|mode| mode.apply(stored, member.kind == Kind::Directory, 0o022));
+        desired.mode = Some(Mode::Bits(bits.unwrap_or(stored)));
+    }
+    desired.entry = Some(match member.kind {
+        Kind::Directory => Entry::Directory,
+        Kind::File(content) => {
+            desired.times.1 = member.modified.filter(|_| !options.ignore_times);
+            Entry::File(Content::of(content))
+        }
+        Kind::Link(target) => {
+            desired.mode = None;
+            Entry::Link(target)
+        }
+        Kind::Hard(target) => {
+            desired = Desired::default();
+            Entry::Hard(args.dest.join(target))
+        }
+    });
+    // Many archives list files without their parent directories.
+    if let Some(folder) = path.parent()
+        && host.files().stat_followed(folder)?.is_none()
+    {
+        host.files().converge(
+            folder,
+            &Desired { entry: Some(Entry::Directory), mode: None, ..args.desired() },
+        )?;
+    }
+    host.files().converge(&path, &desired)?;
+    Ok(())
+}
+
+/// Fills in the owner and group that the task left unset from the archive: by name if the host
+/// knows it and `is_numeric` is false, else by id.
+fn inherit_owner(
+    host: &mut Host,
+    desired: &mut Desired,
+    owner: &Owner,
+    is_numeric: bool,
+) -> Result<(), ModuleError> {
+    if desired.owner.is_none() {
+        let known =
+            !is_numeric && !owner.user.is_empty() && host.names().user_id(&owner.user)?.is_some();
+        desired.owner = Some(if known { owner.user.clone() } else { owner.uid.to_string() });
+    }
+    if desired.group.is_none() {
+        let known = !is_numeric
+            && !owner.group.is_empty()
+            && host.names().group_id(&owner.group)?.is_some();
+        desired.group = Some(if known { owner.group.clone() } else { owner.gid.to_string() });
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use contract::test_support::{Bench, Server, returned, tarball};
+    use serde_json::json;
+
+    fn archive() -> Vec<u8> {
+        tarball(&[
+            ("top/", "", 0o755),
+            ("top/bin/", "", 0o755),
+            ("top/bin/run", "#!", 0o755),
+            ("top/README", "hi", 0o644),
+        ])
+    }
+
+    #[test]
+    fn a_symbolic_mode_changes_that_of_the_archive() {
+        let mut bench = Bench::new();
+        let blob = bench.blob(&archive());
+        bench.law(
+            &MODULE,
+            json!({"src": "a.tar", "_blob": blob, "dest": "/scratch", "mode": "u+rwX,g-r,o="}),
+        );
+        assert_eq!(
+            bench.tree(),
+            ["top/ 710", "top/README 600 hi", "top/bin/ 710", "top/bin/run 710 #!"]
+        );
+    }
+
+    #[test]
+    fn unpacks_what_differs() {
+        let mut bench = Bench::new();
+        let blob = bench.blob(&archive());
+        let args = json!({"src": "a.tar", "_blob": blob, "dest": "/scratch", "list_files": true});
+        let (outcome, changes) = bench.law(&MODULE, args.clone());
+        assert_eq!(
+            bench.tree(),
+            ["top/ 755", "top/README 644 hi", "top/bin/ 755", "top/bin/run 755 #!"]
+        );
+        assert_eq!((changes.len(), returned(&outcome, "handler")), (4, "TarArchive".into()));
+        assert_eq!(
+            returned(&outcome, "files"),
+            "['top/', 'top/bin/', 'top/bin/run', 'top/README']"
+        );
+        bench.write("top/README", "edited");
+        let (_, changes) = bench.law(&MODULE, args);
+        assert_eq!(changes.len(), 1, "{changes:#?}");
+    }
+
+    #[test]
+    fn strips_and_chooses() {
+        let mut bench = Bench::new();
+        bench.write("a.tar", archive());
+        let path = json!("/scratch/a.tar");
+        bench.write("out/x", "");
+        bench.law(
+            &MODULE,
+            json!({"src": path, "remote_src": true, "dest": "/scratch/out", "extra_opts": ["--strip-components=1"], "exclude": ["bin"]}),
+        );
+        assert_eq!(
+            (bench.read("out/README").as_deref(), bench.read("out/bin/run")),
+            (Some("hi"), None)
+        );
+        bench.law(&MODULE, json!({"src": path, "remote_src": true, "dest": "/scratch/out", "include": ["top/bin"], "mode": "0700"}));
+        assert!(bench.read("out/top/bin/run").is_some() && bench.read("out/top/README").is_none());
+        assert!(
+            bench
+                .failure(&MODULE, json!({"src": path, "remote_src": true, "dest": "/scratch/out", "extra_opts": "--to-command=x"}))
+                .contains("not understood")
+        );
+        assert!(
+            bench
+                .failure(&MODULE, json!({"src": path, "remote_src": true, "dest": "/scratch/no"}))
+                .ends_with("must be an existing dir")
+        );
+        assert!(
+            bench
+                .failure(
+                    &MODULE,
+                    json!({"src": "/scratch/no", "remote_src": true, "dest": "/scratch"})
+                )
+                .ends_with("does not exist")
+        );
+        let (outcome, _) = bench.law(&MODULE, json!({"src": "/no", "remote_src": true, "dest": "/scratch", "creates": "/scratch/out"}));
+        assert!(outcome.skipped);
+    }
+
+    #[test]
+    fn makes_folders_that_the_archive_does_not_list() {
+        let mut bench = Bench::new();
+        let blob = bench.blob(&tarball(&[("a/b/c", "hi", 0o640)]));
+        bench.law(&MODULE, json!({"src": "a.tar", "_blob": blob, "dest": "/scratch"}));
+        assert_eq!(bench.tree(), ["a/ 755", "a/b/ 755", "a/b/c 640 hi"]);
+    }
+
+    #[test]
+    fn folders_take_the_place_of_links() {
+        let mut bench = Bench::new();
+        let blob = bench.blob(&archive());
+        bench.write("elsewhere/x", "");
+        std::os::unix::fs::symlink("elsewhere", bench.path("top")).expect("linked");
+        bench.law(&MODULE, json!({"src": "a.tar", "_blob": blob, "dest": "/scratch"}));
+        assert_eq!(
+            (bench.read("top/README").as_deref(), bench.read("elsewhere/README")),
+            (Some("hi"), None)
+        );
+    }
+
+    #[test]
+    fn downloads_archives() {
+        let server = Server::start(&[("/plain", "200 OK", "not an archive")]);
+        let mut bench = Bench::new();
+        let args =
+            json!({"src": format!("{}/plain", server.url), "dest": "/scratch", "remote_src": true});
+        assert!(bench.failure(&MODULE, args).ends_with("is not an archive"));
+    }
+
+    /// Lists paths and symlink targets below a directory.
+    fn listing(bench: &mut Bench, directory: &str) -> Vec<String> {
+        let find = host::Command::new([
+            "find",
+            &bench.path(directory).display().to_string(),
+            "-printf",
+            "%P %y %l\\n",
+        ]);
+        let mut lines: Vec<String> =
+            bench.host.query(&find).unwrap().text().lines().map(String::from).collect();
+        lines.sort();
+        lines
+    }
+
+    #[test]
+    fn extra_opts_extract_what_gnu_tar_does() {
+        let mut bench = Bench::new();
+        for name in [
+            "app-1.2/bin/app",
+            "app-1.2/doc/a.md",
+            "app-1.2/doc/old/B.md",
+            "app-1.2/.git/HEAD",
+            "app-1.2/a b+c",
+        ] {
+            bench.write(&format!("tree/{name}"), name);
+        }
+        std::os::unix::fs::symlink("bin/app", bench.path("tree/app-1.2/link")).unwrap();
+        let scratch = bench.path("").display().to_string();
+        let tar = |bench: &mut Bench, words: &[&str]| {
+            let words = ["tar"].iter().chain(words).map(|word| word.replace("/scratch/", &scratch));
+            bench.host.query(&host::Command::new(words)).unwrap().success()
+        };
+        assert!(tar(&mut bench, &["-cf", "/scratch/plain.tar", "-C", "/scratch/tree", "app-1.2"]));
+        assert!(tar(&mut bench, &["-cf", "/scratch/dot.tar", "-C", "/scratch/tree", "."]));
+        let cases: [(&str, &[&str]); 20] = [
+            ("plain", &["--strip-components=2", "--wildcards", "*/bin/app"]),
+            ("plain", &["app-1.2/doc"]),
+            ("plain", &["--no-anchored", "app", "--strip-components", "1"]),
+            ("plain", &["--add-file=app-1.2/a b+c"]),
+            ("plain", &["--wildcards", "--no-wildcards-match-slash", "*/*/*.md"]),
+            ("plain", &["--exclude=*.md", "--exclude=.git"]),
+            ("plain", &["--ignore-case", "--exclude", "b.MD"]),
+            ("plain", &["--anchored", "--exclude=doc"]),
+            ("plain", &["--one-top-level"]),
+            ("plain", &["--one-top-level=app-1.2"]),
+            ("plain", &["--transform", "s/^app-1.2/app/"]),
+            ("plain", &["--transform=s,^,opt/,S"]),
+            ("plain", &["--xform", r"s|^\([^/]*\)-[[:digit:].]\+|\1_&|;s/A/x/ig"]),
+            ("plain", &["--transform", r"s/(doc|bin)(\/|$)/\1s\2/x", "--strip-components=1"]),
+            ("plain", &["--transform", "s/a b+c/d/", "--transform", "flags=r;s/p/q/g"]),
+            ("dot", &["--strip-components=1"]),
+            ("dot", &["--transform", r"s,^\./app-1.2,app,"]),
+            ("dot", &["./app-1.2/bin"]),
+            ("plain", &["missing"]),
+            ("plain", &["*/bin/app"]),
+        ];
+        for (number, (archive, options)) in cases.into_iter().enumerate() {
+            let (ours, theirs, src) = (
+                format!("ours{number}"),
+                format!("theirs{number}"),
+                format!("/scratch/{archive}.tar"),
+            );
+            [&ours, &theirs]
+                .iter()
+                .for_each(|directory| bench.write(&format!("{directory}/kept"), ""));
+            let args = json!({"src": src, "remote_src": true, "dest": format!("/scratch/{ours}"), "extra_opts": options});
+            if tar(
+                &mut bench,
+                &[&["-xf", &src, "-C", &format!("/scratch/{theirs}")], options].concat(),
+            ) {
+                bench.law(&MODULE, args);
+            } else {
+                assert!(
+                    bench.failure(&MODULE, args).contains("Not found in archive"),
+                    "{options:?}"
+                );
+            }
+            assert_eq!(listing(&mut bench, &ours), listing(&mut bench, &theirs), "{options:?}");
+        }
+    }
+
+    #[test]
+    fn new_names_stay_inside_dest() {
+        let mut bench = Bench::new();
+        let blob = bench.blob(&archive());
+        for option in ["--transform=s,^top,..,", "--one-top-level=../x"] {
+            let args =
+                json!({"src": "a.tar", "_blob": blob, "dest": "/scratch", "extra_opts": [option]});
+            assert!(bench.failure(&MODULE, args).contains("leads out"), "{option}");
+        }
+    }
+
+    #[test]
+    fn zip_archives_are_flattened_and_existing_files_kept() {
+        let mut writer = zip::ZipWriter::new(std::io::Cursor::new(Vec::new()));
+        writer.add_directory("top", zip::write::SimpleFileOptions::default()).unwrap();
+        for name in ["top/bin/new", "top/old"] {
+            writer.start_file(name, zip::write::SimpleFileOptions::default()).unwrap();
+        }
+        let mut bench = Bench::new();
+        let blob = bench.blob(&writer.finish().unwrap().into_inner());
+        bench.write("old", "mine");
+        bench.law(
+            &MODULE,
+            json!({"src": "a.zip", "_blob": blob, "dest": "/scratch", "extra_opts": ["-j", "-n"]}),
+        );
+        assert_eq!(
+            (bench.tree().len(), bench.read("new").as_deref(), bench.read("old").as_deref()),
+            (2, Some(""), Some("mine"))
+        );
+    }
+}

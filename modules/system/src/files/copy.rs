@@ -1,0 +1,413 @@
+//! The `copy` module: copies a file or directory tree from the controller or from elsewhere on the
+//! host, or writes inline content.
+
+mod tree;
+
+use host::Host;
+use host::files::{Content, Desired, Entry, FileKind, Flags, Mode};
+use host::formats::digest;
+use protocol::arguments::{FromValue, Kind};
+use protocol::byte_text;
+use protocol::change::Change;
+use protocol::listing::Listing;
+use protocol::outcome::{Failure, ModuleError, Outcome};
+use protocol::value::{Map, Value};
+use serde::Serialize;
+use serde_json::ser::Formatter;
+use std::io::Write;
+use std::os::unix::ffi::OsStrExt;
+use std::path::{Path, PathBuf};
+
+/// An explicit mode, or the source's mode.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum CopyMode {
+    /// Use the source's mode.
+    Preserve,
+    /// Use this mode.
+    Exactly(Mode),
+}
+
+impl FromValue for CopyMode {
+    const KIND: Kind = Mode::KIND;
+
+    fn from_value(value: &Value) -> Result<Self, String> {
+        match value.as_str() {
+            Some("preserve") => Ok(CopyMode::Preserve),
+            _ => Mode::from_value(value).map(CopyMode::Exactly),
+        }
+    }
+    fn blank() -> Self {
+        CopyMode::Preserve
+    }
+}
+
+contract::arguments! {
+    pub struct Args {
+        /// The destination path. If it ends with `/` or is a directory, the file is copied into it
+        /// under its own name.
+        dest: PathBuf,
+        /// The file or directory to copy, on the controller or, with `remote_src`, on the host. If
+        /// a directory ends with `/`, only its contents are copied; otherwise the directory itself
+        /// is.
+        src: Option<String>,
+        /// The file's content, instead of `src`. Dictionaries and lists are written as JSON.
+        content: Option<Value>,
+        /// If true, back up the file before replacing it.
+        backup: bool = false,
+        /// If true, replace a file whose content differs. If false, only create the file if it is
+        /// missing.
+        force ["thirsty"]: bool = true,
+        /// If true, `src` is on the host.
+        remote_src: bool = false,
+        /// The expected SHA-1 of the content.
+        checksum: Option<String>,
+        /// A command that validates the new content before it is installed. `%s` is replaced with
+        /// the path of the file to check.
+        validate: Option<String>,
+        /// The permissions of created directories.
+        directory_mode: Option<Mode>,
+        /// If true and `dest` is a symlink, write to its target instead of replacing the link.
+        follow: bool = false,
+        /// If true, follow symlinks inside `src`. By default, symlinks on the controller are
+        /// followed and symlinks on the host are copied as links.
+        local_follow: Option<bool>,
+        /// If true, decrypt a Vault-encrypted `src`.
+        decrypt: bool = true,
+        /// The permissions: an octal string (`"0644"`), a symbolic mode (`u+rwx,g-w`), or
+        /// `preserve` to use the source's.
+        mode: Option<CopyMode>,
+        /// The owner, as a name or UID.
+        owner: Option<String>,
+        /// The group, as a name or GID.
+        group: Option<String>,
+        /// The user part of the SELinux context. Ignored on hosts without SELinux.
+        seuser: Option<String>,
+        /// The role part of the SELinux context. Ignored on hosts without SELinux.
+        serole: Option<String>,
+        /// The type part of the SELinux context. Ignored on hosts without SELinux.
+        setype: Option<String>,
+        /// The level part of the SELinux context. Ignored on hosts without SELinux.
+        selevel: Option<String>,
+        /// File attributes in `chattr` syntax: letters after `+`, `-` or `=`. Without an operator,
+        /// exactly these attributes are set.
+        attributes ["attr"]: Option<Flags>,
+        /// If true, write the file in place if it cannot be replaced atomically, e.g. because a
+        /// container engine has mounted it. This is unsafe: a failure can leave the file half
+        /// written. Defaults to `ANSIBLE_UNSAFE_WRITES`.
+        unsafe_writes: Option<bool>,
+        /// The hash of the content to write. Set by `engine`.
+        blob as "_blob": Option<String>,
+        /// The file name to use if `dest` is a directory. Set by `engine`.
+        source_name as "_source_name": Option<String>,
+        /// A directory's entries, each with `path`, `kind` (`file`, `directory` or `link`), and
+        /// `blob`, `mode` or `target`. Set by `engine`.
+        tree as "_tree": Option<Vec<Map>>,
+        /// A directory's entries as a listing. Set by `engine`.
+        listing as "_listing": Option<Listing>,
+        /// The source's mode. Set by `engine`.
+        source_mode as "_mode": Option<Mode>,
+        /// True if the content must not be shown. Set by `engine`.
+        secret as "_secret": bool = false,
+    }
+}
+
+contract::module! {
+    name: "copy", collection: "ansible.builtin", aliases: [], effects: Local,
+    foresight: Declares,
+    doc: "Copies a file or a directory to the host, or writes content given in the task.",
+    examples: [
+        r#"{"dest": "/scratch/motd", "content": "Hello\n", "mode": "0644"}"#,
+        r#"{"dest": "/scratch/config.json", "content": {"port": 9999}, "backup": true}"#,
+        r#"{"dest": "/scratch/passwd", "src": "/etc/passwd", "remote_src": true, "mode": "preserve"}"#,
+    ],
+}
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    if args.src.is_some() && args.content.is_some() {
+        return Err(ModuleError::failed(
+            "`src` and `content` exclude each other: give one of them",
+        ));
+    }
+    if let Some(listing) = &args.listing {
+        return tree::put_listed(args, host, listing);
+    }
+    if let Some(tree) = &args.tree {
+        let items = tree.iter().map(tree::Item::sent).collect::<Result<Vec<_>, _>>()?;
+        return tree::put_all(args, host, &args.dest, items);
+    }
+    if let Some(content) = &args.content {
+        return copy_one_file(
+            args,
+            host,
+            Content::of(content_bytes(content)?),
+            args.source_name.as_deref(),
+            None,
+        );
+    }
+    if let Some(blob) = &args.blob {
+        return copy_one_file(
+            args,
+            host,
+            Content::Blob(blob.clone()),
+            args.source_name.as_deref(),
+            args.source_mode.clone(),
+        );
+    }
+    match &args.src {
+        Some(src) if args.remote_src => copy_remote_src(args, host, src),
+        Some(src) => Err(Failure::new(format!("the content of {src} was not sent to the host"))
+            .hint("`remote_src: true` copies a file that is on the host")
+            .into()),
+        None => Err(ModuleError::failed("`copy` needs `src` or `content`")),
+    }
+}
+
+/// Formats JSON on one line as Python does, with a space after commas and colons.
+struct Spaced;
+
+impl Formatter for Spaced {
+    fn begin_array_value<W: ?Sized + Write>(
+        &mut self,
+        out: &mut W,
+        first: bool,
+    ) -> std::io::Result<()> {
+        if first { Ok(()) } else { out.write_all(b", ") }
+    }
+    fn begin_object_key<W: ?Sized + Write>(
+        &mut self,
+        out: &mut W,
+        first: bool,
+    ) -> std::io::Result<()> {
+        if first { Ok(()) } else { out.write_all(b", ") }
+    }
+    fn begin_object_value<W: ?Sized + Write>(&mut self, out: &mut W) -> std::io::Result<()> {
+        out.write_all(b": ")
+    }
+}
+
+/// Returns the bytes to write for `content`: JSON for a dictionary or list, else its text. Secrets
+/// are revealed.
+fn content_bytes(content: &Value) -> Result<Vec<u8>, ModuleError> {
+    match content.reveal() {
+        v @ (Value::Map(_) | Value::List(_)) => {
+            let mut text = Vec::new();
+            let mut writer = serde_json::Serializer::with_formatter(&mut text, Spaced);
+            let written = v.revealed().to_json().serialize(&mut writer);
+            written.map_err(|e| {
+                ModuleError::failed(format!("`content` cannot be written as JSON: {e}"))
+            })?;
+            Ok(text)
+        }
+        v => Ok(byte_text::restored(&v.to_string())),
+    }
+}
+
+fn ends_with_slash(path: &Path) -> bool {
+    path.as_os_str().as_bytes().ends_with(b"/")
+}
+
+/// Returns the path that a single file is written to: `dest`, or `name` beneath it if it is a
+/// directory. Creates missing directories if `dest` has a trailing slash.
+fn resolve_dest(args: &Args, host: &mut Host, name: Option<&str>) -> Result<PathBuf, ModuleError> {
+    let is_directory = host
+        .files()
+        .stat_followed(&args.dest)?
+        .is_some_and(|stat| stat.kind == FileKind::Directory);
+    if !is_directory && !ends_with_slash(&args.dest) {
+        let parent = args.dest.parent().unwrap_or(Path::new("/"));
+        if host.files().stat_followed(parent)?.is_none() {
+            return Err(Failure::new(format!(
+                "Destination directory {} does not exist",
+                parent.display()
+            ))
+            .hint("make it with `file: state=directory`, or end `dest` with `/`")
+            .into());
+        }
+        return followed(args, host, args.dest.clone());
+    }
+    let Some(name) = name else {
+        return Err(Failure::new("can not use content with a dir as dest")
+            .hint(format!("name a file beneath {}", args.dest.display()))
+            .into());
+    };
+    let mut missing = Vec::new();
+    for parent in args.dest.ancestors().filter(|_| !is_directory) {
+        if parent.as_os_str().is_empty() || host.files().stat_followed(parent)?.is_some() {
+            break;
+        }
+        missing.push(parent);
+    }
+    for parent in missing.into_iter().rev() {
+        host.files().converge(parent, &directories(args))?;
+    }
+    followed(args, host, args.dest.join(name))
+}
+
+/// Resolves symlinks in `path` if `follow` is set. A dangling link is returned as it is, so that it
+/// gets replaced.
+fn followed(args: &Args, host: &mut Host, path: PathBuf) -> Result<PathBuf, ModuleError> {
+    match args.follow && host.files().stat_followed(&path)?.is_some() {
+        true => host.resolve(&path),
+        false => Ok(path),
+    }
+}
+
+/// Returns the attributes for created directories.
+fn directories(args: &Args) -> Desired {
+    Desired {
+        entry: Some(Entry::Directory),
+        owner: args.owner.clone(),
+        group: args.group.clone(),
+        mode: args.directory_mode.clone(),
+        follow: true,
+        ..Desired::default()
+    }
+}
+
+/// Returns the file attributes that the task asks for; `original` is the source's mode, used by
+/// `mode: preserve`.
+fn attributes(args: &Args, original: Option<Mode>) -> Desired {
+    let mode = match &args.mode {
+        Some(CopyMode::Exactly(mode)) => Some(mode.clone()),
+        Some(CopyMode::Preserve) => original,
+        None => None,
+    };
+    Desired {
+        owner: args.owner.clone(),
+        group: args.group.clone(),
+        mode,
+        follow: args.follow,
+        secret: args.secret,
+        in_place: args.unsafe_writes,
+        flags: args.attributes,
+        ..Desired::default()
+    }
+}
+
+/// Writes one file, honouring `checksum`, `force`, `backup` and `validate`. `name` and `original`
+/// are the source's file name and mode.
+fn copy_one_file(
+    args: &Args,
+    host: &mut Host,
+    content: Content,
+    name: Option<&str>,
+    original: Option<Mode>,
+) -> Result<Outcome, ModuleError> {
+    if let Some(expected) = &args.checksum {
+        let bytes = match &content {
+            Content::Bytes(bytes) => bytes.clone(),
+            Content::Blob(hash) => host.content(hash)?,
+        };
+        let found = digest::hex("sha1", &bytes).unwrap_or_default();
+        if !found.eq_ignore_ascii_case(expected) {
+            return Err(Failure::new(
+                "Copied file does not match the expected checksum. Transfer failed.",
+            )
+            .with("checksum", found)
+            .with("expected_checksum", expected.as_str())
+            .into());
+        }
+    }
+    let dest = resolve_dest(args, host, name)?;
+    let src = args.src.clone().or_else(|| name.map(str::to_string));
+    let mut outcome = Outcome::new().with("dest", dest.display().to_string()).with("src", src);
+    if !args.force && host.files().stat(&dest)?.is_some() {
+        host.declare_path(&dest)?;
+        return host.describe(&dest, outcome.with("msg", "file already exists"));
+    }
+    if let Some(stat) = host.files().stat_followed(&dest)?
+        && stat.kind == FileKind::Directory
+    {
+        return Err(ModuleError::failed(format!(
+            "{} is a directory, a file cannot take its place",
+            dest.display()
+        )));
+    }
+    // Compute both digests now, so that a large file is read only once. Read errors are reported
+    // below, where the digests are used.
+    if !host.unseen {
+        let _ = host.files().digests(&dest, &[digest::CONTENT, "sha1"]);
+    }
+    // `dest` has already been resolved if `follow` is set.
+    let desired = Desired { follow: false, ..attributes(args, original) };
+    let kept = host.edit(&dest, content, desired, args.backup, args.validate.as_deref())?;
+    outcome = host.with_copy(outcome, kept);
+    let writes = |change: &Change| change.fields.iter().any(|field| field.name == "content");
+    if !host.changes().iter().any(writes) {
+        outcome = outcome.with("path", dest.display().to_string());
+    }
+    // Computing the digests takes longer than writing the file, so skip them if the result is
+    // unused.
+    let outcome = if host.unseen { outcome } else { with_digests(host, &dest, outcome)? };
+    host.describe(&dest, outcome)
+}
+
+/// Adds the file's SHA-1 to the result as `checksum`, and its MD5 as `md5sum` if the task changed
+/// something.
+fn with_digests(host: &mut Host, path: &Path, outcome: Outcome) -> Result<Outcome, ModuleError> {
+    let (fields, algorithms) = (["checksum", "md5sum"], ["sha1", "md5"]);
+    let wanted = if host.changed() { 2 } else { 1 };
+    let digests = match host.files().digests(path, &algorithms[..wanted]) {
+        // The content is too large to be sent for a plan.
+        Err(ModuleError::Unknown(why)) => vec![Value::unknown(why); wanted],
+        found => found?.into_iter().flatten().map(Value::from).collect(),
+    };
+    Ok(fields
+        .into_iter()
+        .zip(digests)
+        .fold(outcome, |outcome, (field, digest)| outcome.with(field, digest)))
+}
+
+/// Refuses to copy a directory into itself, because each run would copy the previous copy one level
+/// deeper.
+fn refuse_copy_into_itself(host: &mut Host, source: &Path, dest: &Path) -> Result<(), ModuleError> {
+    let (from, to) = (host.files().followed(source)?, host.files().followed(dest)?);
+    if to == from || !to.starts_with(&from) {
+        return Ok(());
+    }
+    Err(ModuleError::failed(format!(
+        "cannot copy {} into itself: {} lies in it",
+        source.display(),
+        dest.display()
+    )))
+}
+
+/// Copies a file or directory that is already on the host (`remote_src: true`).
+fn copy_remote_src(args: &Args, host: &mut Host, src: &str) -> Result<Outcome, ModuleError> {
+    let path = PathBuf::from_value(&Value::str(src))
+        .map_err(|why| ModuleError::failed(format!("argument `src` of `copy` {why}")))?;
+    let Some(stat) = host.files().stat_followed(&path)? else {
+        return Err(Failure::new(format!("Source {src} not found"))
+            .hint("with `remote_src: true`, `src` is a path on the host")
+            .into());
+    };
+    if stat.kind == FileKind::Directory {
+        refuse_copy_into_itself(host, &path, &args.dest)?;
+    }
+    let name = path.file_name().map(|name| name.to_string_lossy().into_owned());
+    if !matches!(stat.kind, FileKind::Directory | FileKind::File) {
+        return Err(ModuleError::failed(format!("Cannot copy invalid source '{src}': not a file")));
+    }
+    if stat.kind == FileKind::File {
+        host.inherit_secrecy(&path);
+        let bytes = host.files().bulk(&path)?.unwrap_or_default();
+        let mode = host.files().plain_mode(&path, &stat)?;
+        return copy_one_file(
+            args,
+            host,
+            Content::of(bytes),
+            name.as_deref(),
+            Some(Mode::Bits(mode)),
+        );
+    }
+    let dest = match name {
+        Some(name) if !src.ends_with('/') => args.dest.join(name),
+        _ => args.dest.clone(),
+    };
+    let mut items = Vec::new();
+    tree::walk(host, &path, Path::new(""), args.local_follow.unwrap_or(false), &mut items)?;
+    tree::put_all(args, host, &dest, items)
+}
+
+#[cfg(test)]
+mod tests;

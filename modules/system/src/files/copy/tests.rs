@@ -1,0 +1,252 @@
+//! Tests for `copy.rs`.
+
+use super::*;
+use contract::test_support::{Bench, returned};
+use protocol::listing::{Listed, ListedKind, ListingBuilder};
+use serde_json::json;
+use std::os::unix::fs::PermissionsExt;
+
+#[test]
+fn writes_content_and_json() {
+    let mut bench = Bench::new();
+    let (outcome, changes) =
+        bench.law(&MODULE, json!({"dest": "/scratch/a", "content": "x", "mode": "0600"}));
+    assert_eq!(returned(&outcome, "checksum"), "11f6ad8ec52a2984abaafd7c3b516503785c2072");
+    assert_eq!(
+        (returned(&outcome, "mode"), returned(&outcome, "size"), changes.len()),
+        ("0600".into(), "1".into(), 1)
+    );
+    bench.law(&MODULE, json!({"dest": "/scratch/b", "content": {"a": [1, true]}}));
+    assert_eq!(bench.read("b").as_deref(), Some(r#"{"a": [1, true]}"#));
+}
+
+#[test]
+fn a_plan_does_without_what_is_much() {
+    let mut bench = Bench::new();
+    let much: Vec<u8> = (0..9 << 20).map(|at: u32| (at >> 8) as u8).collect();
+    let blob = bench.blob(&much);
+    let args =
+        json!({"dest": "/scratch/much", "src": "much", "_blob": blob, "_source_name": "much"});
+    let planned = bench.run(false, &MODULE, args.clone()).result.unwrap();
+    assert_eq!(returned(&planned, "md5sum"), "(known after apply)");
+    assert_eq!(returned(&planned, "size"), "9437184");
+    let later = bench.run(
+        false,
+        &MODULE,
+        json!({"dest": "/scratch/again", "src": "/scratch/much", "remote_src": true}),
+    );
+    assert!(
+        matches!(later.result, Err(ModuleError::Unknown(why)) if why.contains("only apply sends"))
+    );
+    let (outcome, changes) = bench.law(&MODULE, args);
+    assert_eq!(changes[0].fields[1].after.to_string(), format!("blake3:{blob} (9437184 bytes)"));
+    assert_eq!(returned(&outcome, "checksum").len(), 40);
+    assert!(std::fs::read(bench.path("much")).unwrap() == much);
+}
+
+#[test]
+fn much_takes_the_place_of_a_file_as_little_does() {
+    let mut bench = Bench::new();
+    let much = vec![7; 9 << 20];
+    let blob = bench.blob(&much);
+    for written in ["usual", "unsafe"] {
+        let file = format!("{written}/file");
+        bench.write(&file, "old");
+        let there = bench.path(&file);
+        std::fs::set_permissions(&there, PermissionsExt::from_mode(0o640)).unwrap();
+        let args = json!({"dest": there, "src": "much", "_blob": blob, "_source_name": "much", "unsafe_writes": written == "unsafe"});
+        bench.law(&MODULE, args);
+        assert!(std::fs::read(&there).unwrap() == much);
+        assert_eq!(std::fs::metadata(&there).unwrap().permissions().mode() & 0o7777, 0o640);
+        assert_eq!(
+            std::fs::read_dir(bench.path(written)).unwrap().count(),
+            1,
+            "nothing is left beside it"
+        );
+    }
+}
+
+#[test]
+fn a_folder_is_not_copied_into_itself() {
+    let mut bench = Bench::new();
+    bench.write("a/b/c", "x");
+    let why = bench.failure(
+        &MODULE,
+        json!({"src": "/scratch/a/", "dest": "/scratch/a/b/copy/", "remote_src": true}),
+    );
+    assert!(why.starts_with("cannot copy "), "{why}");
+    bench.law(&MODULE, json!({"src": "/scratch/a/", "dest": "/scratch/ab", "remote_src": true}));
+    assert_eq!(bench.read("ab/b/c").as_deref(), Some("x"));
+}
+
+#[test]
+fn copies_no_devices() {
+    let mut bench = Bench::new();
+    let why = bench
+        .failure(&MODULE, json!({"src": "/dev/null", "dest": "/scratch/x", "remote_src": true}));
+    assert_eq!(why, "Cannot copy invalid source '/dev/null': not a file");
+}
+
+#[test]
+fn goes_beneath_directories() {
+    let mut bench = Bench::new();
+    let blob = bench.blob(b"text");
+    let args = json!({"dest": "/scratch/d/e/", "_blob": blob, "_source_name": "f", "src": "f", "directory_mode": "0700"});
+    bench.law(&MODULE, args);
+    assert_eq!(bench.read("d/e/f").as_deref(), Some("text"));
+    let (outcome, _) =
+        bench.law(&MODULE, json!({"dest": "/scratch/d", "_blob": blob, "_source_name": "g", "_mode": "0640", "mode": "preserve"}));
+    assert!(returned(&outcome, "dest").ends_with("/d/g"));
+    assert_eq!(returned(&outcome, "mode"), "0640");
+    assert_eq!(
+        bench.failure(&MODULE, json!({"dest": "/scratch/d", "content": "x"})),
+        "can not use content with a dir as dest"
+    );
+    assert!(
+        bench
+            .failure(&MODULE, json!({"dest": "/scratch/no/x", "content": "x"}))
+            .starts_with("Destination directory")
+    );
+}
+
+#[test]
+fn keeps_what_is_not_forced_and_checks_checksums() {
+    let mut bench = Bench::new();
+    bench.write("a", "old");
+    assert!(
+        bench
+            .apply(&MODULE, json!({"dest": "/scratch/a", "content": "new", "force": false}))
+            .1
+            .is_empty()
+    );
+    assert!(
+        bench
+            .failure(&MODULE, json!({"dest": "/scratch/a", "content": "new", "checksum": "00"}))
+            .contains("expected checksum")
+    );
+    let (outcome, _) =
+        bench.apply(&MODULE, json!({"dest": "/scratch/a", "content": "new", "backup": true}));
+    assert!(returned(&outcome, "backup_file").contains("/a."));
+    assert!(
+        bench
+            .run(
+                true,
+                &MODULE,
+                json!({"dest": "/scratch/a", "content": "x", "validate": "false %s"})
+            )
+            .result
+            .is_err()
+    );
+    assert_eq!(bench.read("a").as_deref(), Some("new"));
+}
+
+#[test]
+fn copies_trees() {
+    let mut bench = Bench::new();
+    bench.write("from/x/y", "1");
+    bench.law(&MODULE, json!({"dest": "/scratch/to", "src": "/scratch/from", "remote_src": true}));
+    assert_eq!(bench.read("to/from/x/y").as_deref(), Some("1"));
+    let blob = bench.blob(b"2");
+    let tree = json!([{"path": "p", "kind": "directory"}, {"path": "p/q", "blob": blob, "mode": "0600"}, {"path": "l", "kind": "link", "target": "p"}]);
+    bench.law(&MODULE, json!({"dest": "/scratch/tree", "_tree": tree, "mode": "preserve"}));
+    assert_eq!(bench.read("tree/l/q").as_deref(), Some("2"));
+    let out = json!([{"path": "../p", "kind": "directory"}]);
+    assert!(
+        bench
+            .failure(&MODULE, json!({"dest": "/scratch/tree", "_tree": out}))
+            .contains("leads out of it")
+    );
+}
+
+#[test]
+fn of_very_many_files_most_are_told_by_their_digests() {
+    let (mut bench, mut listing) = (Bench::new(), ListingBuilder::default());
+    listing.add(&Listed { path: "d".into(), mode: 0o755, kind: ListedKind::Directory });
+    bench.write("to/d/01500", "old\n");
+    for at in 0..2500 {
+        let text = format!("{at}\n");
+        let kind = ListedKind::File { hash: &bench.blob(text.as_bytes()), size: text.len() as u64 };
+        listing.add(&Listed { path: format!("d/{at:05}").into(), mode: 0o640, kind });
+    }
+    let listing = Value::from(listing.finish());
+    let (_, changes) = bench.law(
+        &MODULE,
+        json!({"dest": "/scratch/to", "_listing": listing.as_str(), "mode": "preserve"}),
+    );
+    let content = |name: &str| {
+        let change = changes.iter().find(|change| change.name.ends_with(name)).unwrap();
+        change.fields.iter().find(|field| field.name == "content").unwrap().after.to_string()
+    };
+    assert_eq!((changes.len(), content("/00999")), (2500, "999\n".into()));
+    assert!(
+        content("/01000").starts_with("blake3:") && content("/01000").ends_with("(5 bytes)"),
+        "{}",
+        content("/01000")
+    );
+    assert_eq!(bench.read("to/d/02499").as_deref(), Some("2499\n"));
+    // Later tasks in the plan can still read the files.
+    bench.host.forget();
+    bench
+        .run(false, &MODULE, json!({"dest": "/scratch/new", "_listing": listing.as_str()}))
+        .result
+        .unwrap();
+    let path = bench.path("new/d/02499");
+    assert_eq!(bench.host.files().read(&path).unwrap().as_deref(), Some(&b"2499\n"[..]));
+    // A single differing file still gets a full diff.
+    bench.write("to/d/02000", "mine\n");
+    let ran =
+        bench.run(false, &MODULE, json!({"dest": "/scratch/to", "_listing": listing.as_str()}));
+    assert_eq!(
+        (ran.changes.len(), ran.changes[0].fields[0].before.to_string()),
+        (1, "mine\n".into())
+    );
+}
+
+#[test]
+fn keeps_links_of_the_host_unless_following() {
+    let mut bench = Bench::new();
+    bench.write("from/f", "x");
+    std::os::unix::fs::symlink("f", bench.path("from/l")).unwrap();
+    bench.law(&MODULE, json!({"dest": "/scratch/a", "src": "/scratch/from/", "remote_src": true}));
+    bench.law(&MODULE, json!({"dest": "/scratch/b", "src": "/scratch/from/", "remote_src": true, "local_follow": true}));
+    assert!(bench.path("a/l").is_symlink() && !bench.path("b/l").is_symlink());
+    let nobody = json!({"dest": "/scratch/c", "src": "/scratch/from/", "remote_src": true, "owner": "65534", "follow": true});
+    if rustix::process::geteuid().is_root() {
+        bench.law(&MODULE, nobody);
+        let owner = |name: &str| {
+            std::os::unix::fs::MetadataExt::uid(
+                &std::fs::symlink_metadata(bench.path(name)).unwrap(),
+            )
+        };
+        assert_eq!((owner("c/l"), owner("c/f")), (65534, 65534));
+    }
+}
+
+#[test]
+fn tells_the_path_of_what_stays() {
+    let mut bench = Bench::new();
+    let given = json!({"dest": "/scratch/a", "content": "x"});
+    assert!(!bench.apply(&MODULE, given.clone()).0.returns.contains_key("path"));
+    assert!(returned(&bench.apply(&MODULE, given).0, "path").ends_with("/a"));
+}
+
+#[test]
+fn replaces_links_unless_following() {
+    let mut bench = Bench::new();
+    bench.write("target", "old");
+    std::os::unix::fs::symlink("target", bench.path("l")).unwrap();
+    bench.law(&MODULE, json!({"dest": "/scratch/l", "content": "new", "follow": true}));
+    std::os::unix::fs::symlink("gone", bench.path("dangling")).unwrap();
+    bench.law(&MODULE, json!({"dest": "/scratch/dangling", "content": "here", "follow": true}));
+    assert_eq!(
+        (bench.read("dangling").as_deref(), bench.read("gone")),
+        (Some("here"), None),
+        "what leads nowhere is replaced"
+    );
+    assert_eq!(bench.read("target").as_deref(), Some("new"));
+    bench.law(&MODULE, json!({"dest": "/scratch/l", "content": "newer"}));
+    assert_eq!(
+        (bench.read("target").as_deref(), bench.read("l").as_deref()),
+        (Some("new"), Some("newer"))
+    );
+}

@@ -1,0 +1,664 @@
+//! The `ini_file` module: manages options in an INI file.
+
+mod entries;
+
+use crate::files::edit::lineinfile::{parents, read_text};
+use entries::{Entry, read};
+use host::Host;
+use host::files::edit::lines::{bare, field, one, refused};
+use host::files::{Content, Desired, FileKind, Mode};
+use host::ledger::Part;
+use indexmap::IndexSet;
+use protocol::arguments::FromValue;
+use protocol::outcome::{Failure, ModuleError, Outcome};
+use protocol::value::{Map, Value};
+use std::path::{Path, PathBuf};
+
+protocol::choices! {
+    pub enum State { Present = "present", Absent = "absent" }
+}
+
+contract::arguments! {
+    pub struct Args {
+        /// The file to edit.
+        path ["dest"]: PathBuf,
+        /// The section name, without brackets. If omitted, the task applies to the options before
+        /// the first section.
+        section: Option<String>,
+        /// Selects among several sections with the same name by the options they contain. Each item
+        /// has `option`, and `value` or `values`. If no section matches, one is created with these
+        /// options.
+        section_has_values: Vec<Map> {
+            /// The name of an option.
+            option: String,
+            /// The option's value.
+            value: Option<String>,
+            /// The option's values, if it occurs several times.
+            values: Option<Vec<String>>,
+        } = Vec::new(),
+        /// The option's name. If omitted, the task applies to the section itself.
+        option: Option<String>,
+        /// The option's value.
+        value: Option<String>,
+        /// A list of values. The option is written once for each value.
+        values: Option<Vec<String>>,
+        /// Whether the option or section should exist.
+        state: State = State::Present,
+        /// If true, remove other occurrences of the option.
+        exclusive: bool = true,
+        /// If true, write `option=value` without spaces.
+        no_extra_spaces: bool = false,
+        /// If true, do not rewrite a line that differs only in the spaces around `=`.
+        ignore_spaces: bool = false,
+        /// If true, allow an option without a value.
+        allow_no_value: bool = false,
+        /// If true, create the file if it does not exist.
+        create: bool = true,
+        /// If true, back up the file before changing it.
+        backup: bool = false,
+        /// If true, replace a commented-out line of the option instead of adding a new line.
+        modify_inactive_option: bool = true,
+        /// If true and `path` is a symlink, edit its target. If false, replace the link with a
+        /// regular file.
+        follow: bool = false,
+    } with file attributes
+}
+
+contract::module! {
+    name: "ini_file", collection: "community.general", aliases: [], effects: Local,
+    foresight: Edits,
+    values: Lines,
+    doc: "Sets or removes an option in a section of an INI file, leaving the rest of the file \
+          unchanged.",
+    examples: [
+        r#"{"path": "/scratch/app.ini", "section": "server", "option": "port", "value": "9999", "mode": "0644"}"#,
+        r#"{"path": "/scratch/app.ini", "section": "peers", "option": "peer", "values": ["a", "b"]}"#,
+        r#"{"path": "/scratch/none.ini", "section": "old", "state": "absent", "create": false}"#,
+    ],
+}
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    if args.value.is_some() && args.values.is_some() {
+        return Err(ModuleError::failed("parameters are mutually exclusive: value|values"));
+    }
+    let given = args.values.clone().unwrap_or_else(|| args.value.clone().into_iter().collect());
+    let values: Vec<String> = given.into_iter().collect::<IndexSet<_>>().into_iter().collect();
+    if args.state == State::Present && values.is_empty() && !args.allow_no_value {
+        return Err(Failure::new(
+            "Parameter 'value(s)' must be defined if state=present and allow_no_value=False.",
+        )
+        .hint("`allow_no_value: true` writes the option, or the section, alone")
+        .into());
+    }
+    if args.state == State::Present
+        && args.exclusive
+        && args.option.is_some()
+        && args.values.as_ref().is_some_and(Vec::is_empty)
+    {
+        return Err(Failure::new(
+            "argument `values` of `ini_file` is an empty list, and `exclusive` would remove every value that is there",
+        )
+        .hint("is what it is made of empty? `state: absent` removes them")
+        .into());
+    }
+    let had = args
+        .section_has_values
+        .iter()
+        .map(SectionCondition::read)
+        .collect::<Result<Vec<_>, _>>()?;
+    if args.state == State::Absent {
+        let section = args
+            .section
+            .as_deref()
+            .map_or_else(|| "above all sections".to_string(), |section| format!("in [{section}]"));
+        host.in_words(|| {
+            args.option.as_ref().map_or_else(
+                || format!("without what is {section}"),
+                |option| format!("without `{option}` {section}"),
+            )
+        });
+    }
+    let path = if args.follow { host.resolve(&args.path)? } else { args.path.clone() };
+    let before = read_text(host, &path, &args.path, "utf-8")?;
+    let outcome = Outcome::new().with("path", args.path.display().to_string());
+    if before.is_none() {
+        if args.state == State::Absent {
+            return Ok(outcome.with("msg", "OK"));
+        }
+        if !args.create {
+            return Err(Failure::new(format!(
+                "Destination {} does not exist!",
+                args.path.display()
+            ))
+            .with("rc", 257)
+            .into());
+        }
+        parents(host, &path)?;
+    }
+    // A byte order mark would hide the first section.
+    let there = before.as_deref().unwrap_or_default();
+    let (mark, there) = there.split_at(there.len() - there.trim_start_matches('\u{feff}').len());
+    let (entries, message) = apply_edit(args, &had, read(there), &values)?;
+    // Without `exclusive`, the task does not own the option's other values.
+    if let Some(option) = args
+        .option
+        .as_deref()
+        .filter(|_| args.state == State::Present && args.exclusive && had.is_empty())
+    {
+        host.declare_part(
+            &path,
+            there,
+            &Part::setting(args.section.as_deref().filter(|name| !name.is_empty()), option),
+        )?;
+    }
+    let text: String = std::iter::once(mark)
+        .chain(entries.iter().flat_map(|entry| &entry.lines).map(String::as_str))
+        .collect();
+    let content = Content::of(host::files::encoding::restored(&text));
+    let link = host.files().stat(&path)?.filter(|stat| stat.kind == FileKind::Link);
+    let kept = match (link, before) {
+        (Some(_), Some(before)) if before == text => {
+            host.files().converge(&path, &Desired { follow: true, ..args.desired() })?;
+            None
+        }
+        (Some(_), _) => {
+            let desired = in_place_of_link(args.desired(), &path, host)?;
+            host.edit(&path, content, desired, args.backup, None)?
+        }
+        (None, _) => host.edit(&path, content, args.desired(), args.backup, None)?,
+    };
+    let outcome = outcome.with("msg", message);
+    let outcome = host.with_copy(outcome, kept);
+    host.describe(&path, outcome)
+}
+
+/// Returns the attributes for a file that replaces a symlink: mode, owner and group default to
+/// those of the link's target.
+fn in_place_of_link(
+    desired: Desired,
+    path: &Path,
+    host: &mut Host,
+) -> Result<Desired, ModuleError> {
+    let desired = Desired { follow: false, ..desired };
+    let Some(target) = host.files().stat_followed(path)? else { return Ok(desired) };
+    Ok(Desired {
+        mode: desired.mode.or(Some(Mode::Bits(target.mode))),
+        owner: desired.owner.or_else(|| Some(target.uid.to_string())),
+        group: desired.group.or_else(|| Some(target.gid.to_string())),
+        ..desired
+    })
+}
+
+/// An option that distinguishes a section from others with the same name.
+struct SectionCondition {
+    option: String,
+    values: Vec<String>,
+}
+
+impl SectionCondition {
+    /// Parses one item of `section_has_values`.
+    fn read(given: &Map) -> Result<SectionCondition, ModuleError> {
+        let wrong = |why: String| ModuleError::failed(format!("section_has_values: {why}"));
+        let of = |key: &str| given.get(key).filter(|value| !matches!(value, Value::Null));
+        let option =
+            of("option").ok_or_else(|| wrong("each needs an `option`".into()))?.to_string();
+        let one = of("value").map(|value| vec![value.to_string()]);
+        let values = one.or(of("values").map(Vec::from_value).transpose().map_err(wrong)?);
+        Ok(SectionCondition { option, values: values.unwrap_or_default() })
+    }
+
+    /// Returns true if the entries set this option, not commented out, to each of its values;
+    /// without values, to anything.
+    fn is_in(&self, entries: &[Entry]) -> bool {
+        let has = |wanted: Option<&str>| {
+            let mut settings = entries.iter().filter_map(|entry| entry.option.as_ref());
+            settings.any(|there| {
+                !there.inactive
+                    && there.name == self.option
+                    && (wanted.is_none() || there.value.as_deref() == wanted)
+            })
+        };
+        if self.values.is_empty() {
+            has(None)
+        } else {
+            self.values.iter().all(|value| has(Some(value)))
+        }
+    }
+}
+
+/// Returns the start and exclusive end of the body of the first section that has this name and all
+/// options of `had`. Without a section, that of the entries before the first heading.
+fn range(
+    entries: &[Entry],
+    section: Option<&str>,
+    had: &[SectionCondition],
+) -> Option<(usize, usize)> {
+    let to_next = |start: usize| {
+        let end = entries[start..]
+            .iter()
+            .position(|entry| entry.heading().is_some())
+            .map_or(entries.len(), |offset| start + offset);
+        (start, end)
+    };
+    let Some(section) = section else { return Some(to_next(0)) };
+    let starts = entries
+        .iter()
+        .enumerate()
+        .filter(|(_, entry)| entry.heading() == Some(section.trim()))
+        .map(|(at, _)| to_next(at + 1));
+    starts.into_iter().find(|(start, end)| had.iter().all(|had| had.is_in(&entries[*start..*end])))
+}
+
+/// Formats an option's line, honouring `no_extra_spaces`, with the line ending `end`. Refuses a
+/// name or value that would not parse back.
+fn line(args: &Args, name: &str, value: Option<&str>, end: &str) -> Result<Entry, ModuleError> {
+    let begins = name.starts_with(['[', '#', ';']);
+    if field(name, |c| c == '=')?.trim().is_empty() || begins {
+        return Err(refused(
+            name,
+            "cannot be the name of an option: it would read as something else",
+        ));
+    }
+    let text = match value.map(one).transpose()? {
+        Some(value) if args.no_extra_spaces => format!("{name}={value}{end}"),
+        Some(value) => format!("{name} = {value}{end}"),
+        None => format!("{name}{end}"),
+    };
+    Ok(Entry::line(text))
+}
+
+type Edited = (Vec<Entry>, &'static str);
+
+/// Applies the task to the parsed entries, given with the file's line ending. Returns the new
+/// entries and the result's `msg`.
+fn apply_edit(
+    args: &Args,
+    had: &[SectionCondition],
+    (mut entries, end): Edited,
+    values: &[String],
+) -> Result<Edited, ModuleError> {
+    let section = args.section.as_deref().filter(|section| !section.is_empty());
+    if entries.is_empty() && args.state == State::Present {
+        // Start a new file with a blank line, as Ansible does.
+        entries.push(Entry::line(end.to_string()));
+    }
+    let found = range(&entries, section, had);
+    let Some(name) = &args.option else {
+        return Ok(match (args.state, found, section) {
+            (State::Absent, Some((start, end)), Some(_)) => {
+                entries.drain(start - 1..end);
+                (entries, "section removed")
+            }
+            (State::Present, None, Some(section)) => {
+                open(&mut entries, section, end)?;
+                (entries, "only section added")
+            }
+            _ => (entries, "OK"),
+        });
+    };
+    let wanted: Vec<Option<&str>> = if values.is_empty() {
+        vec![None]
+    } else {
+        values.iter().map(|value| Some(value.as_str())).collect()
+    };
+    let (start, until) = match (found, args.state) {
+        (Some(range), _) => range,
+        (None, State::Absent) => return Ok((entries, "OK")),
+        (None, State::Present) => {
+            open(&mut entries, section.unwrap_or_default(), end)?;
+            for had in had.iter().filter(|had| had.option != *name) {
+                let values = if had.values.is_empty() {
+                    vec![None]
+                } else {
+                    had.values.iter().map(|value| Some(value.as_str())).collect()
+                };
+                values.into_iter().try_for_each(|value| {
+                    line(args, &had.option, value, end).map(|line| entries.push(line))
+                })?;
+            }
+            let others = had
+                .iter()
+                .filter(|had| had.option == *name && !args.exclusive)
+                .flat_map(|had| &had.values);
+            let others =
+                others.filter(|value| !values.contains(value)).map(|value| Some(value.as_str()));
+            wanted.into_iter().chain(others).try_for_each(|value| {
+                line(args, name, value, end).map(|line| entries.push(line))
+            })?;
+            return Ok((entries, "section and option added"));
+        }
+    };
+    let mut missing = wanted.clone();
+    let (mut body, mut spare) = (Vec::new(), None);
+    let settings = entries[start..until].iter().filter_map(|entry| entry.option.as_ref());
+    let active: Vec<_> = settings
+        .filter(|there| !there.inactive && there.name == *name)
+        .map(|there| there.value.clone())
+        .collect();
+    // A comment that is only the option's name is documentation, unless the option is to have no
+    // value.
+    let is_replaceable = |there: &entries::Setting| {
+        args.modify_inactive_option
+            && args.exclusive
+            && there.inactive
+            && there.name == *name
+            && (there.value.is_some() || values.is_empty())
+    };
+    let mut message = "OK";
+    for entry in entries.drain(start..until).collect::<Vec<_>>() {
+        let Some(there) = entry.option.clone().filter(|there| there.name == *name) else {
+            body.push(entry);
+            continue;
+        };
+        let value = there.value.as_deref();
+        let same = missing.iter().position(|wanted| *wanted == value);
+        match (args.state, there.inactive, same) {
+            (State::Present, false, Some(at)) => {
+                missing.remove(at);
+                let new = if args.ignore_spaces {
+                    entry.clone()
+                } else {
+                    line(args, name, value, entry.end().unwrap_or(end))?
+                };
+                // The last line of a file may have no line ending.
+                let equal = entry.lines.concat() == bare(&new.lines.concat()) || new == entry;
+                message = if equal { message } else { "option changed" };
+                body.push(if equal { entry } else { new });
+            }
+            (State::Present, true, Some(at))
+                if args.modify_inactive_option && !active.contains(&there.value) =>
+            {
+                missing.remove(at);
+                message = "option changed";
+                body.push(line(args, name, value, entry.end().unwrap_or(end))?);
+            }
+            (State::Present, true, _) if is_replaceable(&there) => {
+                spare.get_or_insert(body.len());
+                body.push(entry);
+            }
+            (_, true, _) => body.push(entry),
+            (State::Absent, false, _) if !args.exclusive && !wanted.contains(&value) => {
+                body.push(entry)
+            }
+            (State::Present, false, None) if !args.exclusive => body.push(entry),
+            // The new value goes in this option's place. Keep the comments between its lines.
+            (_, false, _) => {
+                message = "option changed";
+                spare.get_or_insert(body.len());
+                body.extend(entry.comments());
+            }
+        }
+    }
+    if args.state == State::Present && !missing.is_empty() {
+        message =
+            if message == "OK" && spare.is_none() { "option added" } else { "option changed" };
+        // Insert before trailing comments, which may belong to the next section.
+        let at = spare
+            .unwrap_or(body.len() - body.iter().rev().take_while(|entry| entry.is_idle()).count());
+        let is_spare = |entry: &Entry| entry.option.as_ref().is_some_and(is_replaceable);
+        if spare.is_some() && body.get(at).is_some_and(is_spare) {
+            body.remove(at);
+        }
+        let new = missing
+            .into_iter()
+            .map(|value| line(args, name, value, end))
+            .collect::<Result<Vec<_>, _>>()?;
+        let above = if at == 0 { entries[..start].last_mut() } else { body.get_mut(at - 1) };
+        above.into_iter().for_each(|above| terminate_last_line(above, end));
+        body.splice(at..at, new);
+    }
+    entries.splice(start..start, body);
+    Ok((entries, message))
+}
+
+/// Adds a line ending to the entry's last line if it has none.
+fn terminate_last_line(entry: &mut Entry, end: &str) {
+    if let Some(last) = entry.lines.last_mut().filter(|last| !last.ends_with('\n')) {
+        last.push_str(end);
+    }
+}
+
+/// Appends a section's heading to the entries; `end` is the line ending.
+fn open(entries: &mut Vec<Entry>, section: &str, end: &str) -> Result<(), ModuleError> {
+    let heading = format!("[{}]{end}", field(section, |c| c == ']')?);
+    entries.last_mut().into_iter().for_each(|last| terminate_last_line(last, end));
+    entries.push(Entry::line(heading));
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use contract::test_support::{Bench, merged};
+    use serde_json::json;
+
+    #[test]
+    fn edits_options_in_their_sections() {
+        let ini = "x = 0\n[a]\n# port = 1\nhost = h\n\n[b]\nhost = h\n";
+        for (before, args, after) in [
+            ("", json!({"section": "a", "option": "o", "value": 1}), "\n[a]\no = 1\n"),
+            (
+                "[a]\nx=1\n;y=2\n",
+                json!({"section": "a", "option": "y", "value": "3", "modify_inactive_option": false}),
+                "[a]\nx=1\ny = 3\n;y=2\n",
+            ),
+            (
+                ini,
+                json!({"section": "a", "option": "port", "value": 2}),
+                "x = 0\n[a]\nport = 2\nhost = h\n\n[b]\nhost = h\n",
+            ),
+            (
+                ini,
+                json!({"section": "b", "option": "host", "value": "i"}),
+                "x = 0\n[a]\n# port = 1\nhost = h\n\n[b]\nhost = i\n",
+            ),
+            (
+                ini,
+                json!({"section": "a", "option": "new", "value": "1", "no_extra_spaces": true}),
+                "x = 0\n[a]\n# port = 1\nhost = h\nnew=1\n\n[b]\nhost = h\n",
+            ),
+            (
+                ini,
+                json!({"section": "a", "option": "host", "state": "absent"}),
+                "x = 0\n[a]\n# port = 1\n\n[b]\nhost = h\n",
+            ),
+            (ini, json!({"section": "a", "state": "absent"}), "x = 0\n[b]\nhost = h\n"),
+            (
+                ini,
+                json!({"option": "x", "value": "5"}),
+                "x = 5\n[a]\n# port = 1\nhost = h\n\n[b]\nhost = h\n",
+            ),
+            (
+                "[a]\np = 1\np = 2\n",
+                json!({"section": "a", "option": "p", "values": ["2", "3"]}),
+                "[a]\np = 3\np = 2\n",
+            ),
+            (
+                "[a]\np = 1\n",
+                json!({"section": "a", "option": "p", "values": ["2"], "exclusive": false}),
+                "[a]\np = 1\np = 2\n",
+            ),
+            (
+                "[a]\nx=1\n;y=2\n\n[b]\n",
+                json!({"section": "a", "option": "n", "value": "v"}),
+                "[a]\nx=1\nn = v\n;y=2\n\n[b]\n",
+            ),
+            (
+                "[a]\nx=1",
+                json!({"section": "b", "option": "n", "value": "v"}),
+                "[a]\nx=1\n[b]\nn = v\n",
+            ),
+            ("[a]\nx=1\n", json!({"section": "b", "allow_no_value": true}), "[a]\nx=1\n[b]\n"),
+            (
+                "\u{feff}[a]\nx=1\n",
+                json!({"section": "a", "option": "y", "value": "2"}),
+                "\u{feff}[a]\nx=1\ny = 2\n",
+            ),
+            (
+                "[a]\r\nx=1\r\ny=1",
+                json!({"section": "a", "option": "x", "value": "2"}),
+                "[a]\r\nx = 2\r\ny=1",
+            ),
+            (
+                "[a]\r\nx=1\r\ny=1",
+                json!({"section": "a", "option": "z", "value": ">2\n"}),
+                "[a]\r\nx=1\r\ny=1\r\nz = >2\r\n",
+            ),
+            (
+                "[a]\nx =\n  1\n  # why\n  2\n# y\ny=1\n",
+                json!({"section": "a", "option": "x", "value": "1"}),
+                "[a]\nx = 1\n  # why\n# y\ny=1\n",
+            ),
+            (
+                "[a]\nx=1 \\\n  --z=2\ny=1\n",
+                json!({"section": "a", "option": "x", "state": "absent"}),
+                "[a]\ny=1\n",
+            ),
+            (
+                "[a]\nx=1 \\\n  2\n",
+                json!({"section": "a", "option": "x", "value": "3", "exclusive": false}),
+                "[a]\nx=1 \\\n  2\nx = 3\n",
+            ),
+            (
+                "[ a ]\nx=1\n",
+                json!({"section": "a", "option": "x", "value": "2"}),
+                "[ a ]\nx = 2\n",
+            ),
+            (
+                "[a]\n; o\n;  Why\n;o = 1\n",
+                json!({"section": "a", "option": "o", "value": "2"}),
+                "[a]\n; o\n;  Why\no = 2\n",
+            ),
+            (
+                "[a]\n; o\nx=1\n",
+                json!({"section": "a", "option": "o", "value": "2"}),
+                "[a]\n; o\nx=1\no = 2\n",
+            ),
+            (
+                "[a]\no=1\n; o\n",
+                json!({"section": "a", "option": "o", "value": "2"}),
+                "[a]\no = 2\n; o\n",
+            ),
+            (
+                "[a]\n; o\nx=1\n",
+                json!({"section": "a", "option": "o", "allow_no_value": true}),
+                "[a]\no\nx=1\n",
+            ),
+            (
+                "[a]\n;;o=1\nx=1\n",
+                json!({"section": "a", "option": "o", "value": "2"}),
+                "[a]\n;;o=1\nx=1\no = 2\n",
+            ),
+            (
+                "[a]\n;o=1\nx=1\n",
+                json!({"section": "a", "option": "o", "value": "2", "exclusive": false}),
+                "[a]\n;o=1\nx=1\no = 2\n",
+            ),
+            (
+                "[a]\n;o=1\n;o=2\nx=1\n",
+                json!({"section": "a", "option": "o", "value": "2", "exclusive": false}),
+                "[a]\n;o=1\no = 2\nx=1\n",
+            ),
+            (
+                "[a]\n",
+                json!({"section": " a ", "option": "x", "values": ["2", "3", "2"]}),
+                "[a]\nx = 2\nx = 3\n",
+            ),
+        ] {
+            let mut bench = Bench::new();
+            bench.write("f", before);
+            let mut given = args.clone();
+            given["path"] = "/scratch/f".into();
+            bench.law(&MODULE, given);
+            assert_eq!(bench.read("f").as_deref(), Some(after), "{before:?} {args}");
+        }
+    }
+
+    #[test]
+    fn no_value_adds_a_line_or_a_section() {
+        let mut bench = Bench::new();
+        for (argument, value) in [
+            ("value", "1\nevil = 2"),
+            ("option", "x\ny"),
+            ("option", "[s] x"),
+            ("option", "x=1"),
+            ("section", "a]\n[b"),
+        ] {
+            let mut args =
+                json!({"path": "/scratch/f", "section": "a", "option": "x", "value": "1"});
+            args[argument] = value.into();
+            let why = bench.failure(&MODULE, args);
+            assert!(why.starts_with(&format!("argument `{argument}` of `ini_file` ")), "{why}");
+            assert_eq!(bench.read("f"), None);
+        }
+    }
+
+    #[test]
+    fn sections_are_told_by_what_they_have() {
+        let peers = "[p]\nz = 3\nz = 4\n\n[p]\nz = 9\n\n\n[c]\nk=1\n";
+        for (more, after) in [
+            (
+                json!({"option": "q", "value": "7", "section_has_values": [{"option": "z", "value": 9}]}),
+                peers.replace("9\n", "9\nq = 7\n"),
+            ),
+            (
+                json!({"option": "q", "value": "7", "section_has_values": [{"option": "z", "values": ["4", "3"]}]}),
+                peers.replace("4\n", "4\nq = 7\n"),
+            ),
+            (
+                json!({"option": "q", "value": "7", "section_has_values": [{"option": "z", "value": "8"}]}),
+                format!("{peers}[p]\nz = 8\nq = 7\n"),
+            ),
+            (
+                json!({"option": "z", "values": ["5", "8"], "exclusive": false, "section_has_values": [{"option": "z", "values": ["8", "7"]}]}),
+                format!("{peers}[p]\nz = 5\nz = 8\nz = 7\n"),
+            ),
+            (
+                json!({"state": "absent", "section_has_values": [{"option": "z", "value": "9"}]}),
+                peers.replace("[p]\nz = 9\n\n\n", ""),
+            ),
+            (
+                json!({"state": "absent", "section_has_values": [{"option": "z", "value": "8"}]}),
+                peers.to_string(),
+            ),
+        ] {
+            let mut bench = Bench::new();
+            bench.write("f", peers);
+            let given = merged(json!({"path": "/scratch/f", "section": "p"}), &more);
+            bench.law(&MODULE, given);
+            assert_eq!(bench.read("f").unwrap(), after, "{more}");
+        }
+        let mut bench = Bench::new();
+        bench.write("f", peers);
+        let wrong = json!({"path": "/scratch/f", "section": "p", "option": "q", "value": "1", "section_has_values": [{"name": "z"}]});
+        assert!(bench.failure(&MODULE, wrong).contains("has no option `name`"));
+    }
+
+    #[test]
+    fn links_stay_only_where_they_are_followed() {
+        for (follow, target, is_link) in
+            [(false, "[a]\nx=1\n", false), (true, "[a]\nx = 2\n", true)]
+        {
+            let mut bench = Bench::new();
+            bench.write("f", "[a]\nx=1\n");
+            std::fs::set_permissions(
+                bench.path("f"),
+                std::os::unix::fs::PermissionsExt::from_mode(0o600),
+            )
+            .unwrap();
+            std::os::unix::fs::symlink("f", bench.path("l")).unwrap();
+            let of = |value: &str| json!({"path": "/scratch/l", "section": "a", "option": "x", "value": value, "follow": follow, "no_extra_spaces": value == "1"});
+            assert_eq!(bench.law(&MODULE, of("1")).1, []);
+            assert!(bench.path("l").is_symlink());
+            bench.law(&MODULE, of("2"));
+            assert_eq!(
+                (bench.read("f").unwrap().as_str(), bench.path("l").is_symlink()),
+                (target, is_link)
+            );
+            let mode = std::os::unix::fs::PermissionsExt::mode(
+                &std::fs::metadata(bench.path("l")).unwrap().permissions(),
+            );
+            assert_eq!(mode & 0o777, 0o600);
+        }
+    }
+}

@@ -1,0 +1,580 @@
+//! The `lineinfile` module: ensures that a line is present in or absent from a text file.
+
+use host::Host;
+use host::files::edit::lines::{bare, end_of};
+use host::files::encoding;
+use host::files::{Content, FileKind};
+use host::formats::python_regex::{Flags, Pattern};
+use host::ledger::Part;
+use protocol::outcome::{Failure, ModuleError, Outcome};
+use std::borrow::Cow;
+use std::path::{Path, PathBuf};
+
+protocol::choices! {
+    pub enum State { Present = "present", Absent = "absent" }
+}
+
+contract::arguments! {
+    pub struct Args {
+        /// The file to edit.
+        path ["dest", "destfile", "name"]: PathBuf,
+        /// A regular expression for the line to find. `state: present` replaces the last matching
+        /// line; `state: absent` removes all matching lines.
+        regexp ["regex"]: Option<String>,
+        /// A literal string that the line to find contains.
+        search_string: Option<String>,
+        /// Whether the line should exist.
+        state: State = State::Present,
+        /// The line. A multi-line value is matched and written as consecutive lines. It gets the
+        /// file's line endings.
+        line ["value"]: Option<String>,
+        /// If true, replace `\1` and `\g<name>` in `line` with the groups of `regexp`. If `regexp`
+        /// does not match, the file is left unchanged.
+        backrefs: bool = false,
+        /// Insert a new line after the last line that matches this regular expression, at the end
+        /// of the file (`EOF`) or at its start (`BOF`).
+        insertafter: Option<String>,
+        /// Insert a new line before the last line that matches this regular expression, or at the
+        /// start of the file (`BOF`).
+        insertbefore: Option<String>,
+        /// If true, create the file if it does not exist.
+        create: bool = false,
+        /// If true, back up the file before changing it.
+        backup: bool = false,
+        /// If true, use the first matching line instead of the last.
+        firstmatch: bool = false,
+        /// A command that validates the new content before it is installed. `%s` is replaced with
+        /// the path of the file to check.
+        validate: Option<String>,
+        /// The file's character encoding.
+        encoding: String = "utf-8".to_string(),
+    } with file attributes
+}
+
+contract::module! {
+    name: "lineinfile", collection: "ansible.builtin", aliases: [], effects: Local,
+    foresight: Edits,
+    doc: "Ensures that a line is present in or absent from a text file.",
+    examples: [
+        r#"{"path": "/scratch/sshd_config", "regexp": "^#?PermitRootLogin", "line": "PermitRootLogin no", "create": true}"#,
+        r#"{"path": "/scratch/hosts", "line": "127.0.0.1 localhost", "insertbefore": "BOF", "create": true, "mode": "0644"}"#,
+        r#"{"path": "/scratch/none", "regexp": "^x", "state": "absent"}"#,
+    ],
+}
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    refuse_contradictions(args)?;
+    let caret =
+        " If this is desired, use '^' to match every line in the file and avoid this warning.";
+    for (given, name, advice) in
+        [(&args.regexp, "regular expression", caret), (&args.search_string, "search string", "")]
+    {
+        if given.as_deref() == Some("") {
+            host.warn(format!(
+                "The {name} is an empty string, which will match every line in the file. This may have unintended consequences, \
+                 such as replacing the last line in the file rather than appending.{advice}"
+            ));
+        }
+    }
+    let path = host.resolve(&args.path)?;
+    let stored = EncodedText::read(host, &path, &args.path, &args.encoding)?;
+    let before = stored.text.clone();
+    let lines = split(before.as_deref().unwrap_or_default());
+    let (after, message, found) = match (args.state, &before) {
+        (State::Absent, None) => {
+            return Ok(Outcome::new().with("msg", "file not present").with("found", 0));
+        }
+        (State::Present, None) if !args.create => {
+            return Err(Failure::new(format!(
+                "Destination {} does not exist !",
+                args.path.display()
+            ))
+            .hint("`create: true` makes the file")
+            .with("rc", 257)
+            .into());
+        }
+        (State::Present, _) => {
+            if args.backrefs {
+                host.in_words(|| {
+                    format!(
+                        "{} becomes {:?}",
+                        args.sought(),
+                        args.line.as_deref().unwrap_or_default()
+                    )
+                });
+            }
+            if let Some(part) = declared_part(args, &lines)? {
+                host.declare_part(&path, before.as_deref().unwrap_or_default(), &part)?;
+            }
+            let (after, message) = ensure_line(args, lines)?;
+            (after, message.to_string(), None)
+        }
+        (State::Absent, _) => {
+            host.in_words(|| format!("without {}", args.sought()));
+            let (after, found) = remove_lines(args, &lines)?;
+            (
+                after,
+                if found > 0 { format!("{found} line(s) removed") } else { String::new() },
+                Some(found),
+            )
+        }
+    };
+    if args.create && before.is_none() {
+        parents(host, &path)?;
+    }
+    let content = stored.bytes(&after.concat(), host)?;
+    let kept = host.edit(
+        &path,
+        Content::of(content),
+        args.desired(),
+        args.backup,
+        args.validate.as_deref(),
+    )?;
+    let kept = kept.map(|path| path.display().to_string()).unwrap_or_default();
+    let outcome = Outcome::new().with("msg", host.with_attributes(message)).with("backup", kept);
+    Ok(match found {
+        Some(found) => outcome.with("found", found),
+        None => outcome,
+    })
+}
+
+/// Returns the line that the task declares. There is none if `backrefs` matches nothing, or if the
+/// ledger cannot decode the file.
+fn declared_part(args: &Args, lines: &[String]) -> Result<Option<Part>, ModuleError> {
+    let text = args.line.as_deref().unwrap_or_default();
+    let is_searched = args.regexp.is_some() || args.search_string.is_some();
+    let (spot, filled) =
+        if is_searched { find(args, lines, text)? } else { (Position::Nowhere, None) };
+    let replaced = if let Position::At(at) = spot { Some(lines[at].as_str()) } else { None };
+    let has_line = encoding::is_utf8(&args.encoding) && (replaced.is_some() || !args.backrefs);
+    Ok(has_line.then(|| Part::lines(filled.as_deref().unwrap_or(text)).replacing(replaced)))
+}
+
+impl Args {
+    /// Describes the lines that the task searches for.
+    fn sought(&self) -> String {
+        match (&self.regexp, &self.search_string, &self.line) {
+            (Some(regexp), ..) => format!("lines that match `{regexp}`"),
+            (_, Some(text), _) => format!("lines that hold {text:?}"),
+            (_, _, line) => format!("the line {:?}", line.as_deref().unwrap_or_default()),
+        }
+    }
+}
+
+fn refuse_contradictions(args: &Args) -> Result<(), ModuleError> {
+    let both = |a: bool, b: bool, names: &str| match a && b {
+        true => Err(ModuleError::failed(format!("parameters are mutually exclusive: {names}"))),
+        false => Ok(()),
+    };
+    both(args.insertbefore.is_some(), args.insertafter.is_some(), "insertbefore|insertafter")?;
+    both(args.regexp.is_some(), args.search_string.is_some(), "regexp|search_string")?;
+    both(args.backrefs, args.search_string.is_some(), "backrefs|search_string")?;
+    match args.state {
+        State::Present if args.backrefs && args.regexp.is_none() => {
+            Err(ModuleError::failed("regexp is required with backrefs=true"))
+        }
+        State::Present if args.line.is_none() => {
+            Err(ModuleError::failed("line is required with state=present"))
+        }
+        State::Absent
+            if args.regexp.is_none() && args.search_string.is_none() && args.line.is_none() =>
+        {
+            Err(ModuleError::failed(
+                "one of line, search_string, or regexp is required with state=absent",
+            ))
+        }
+        _ => Ok(()),
+    }
+}
+
+/// A file's text, in the encoding that the task specifies.
+pub(crate) struct EncodedText<'a> {
+    /// The file's raw bytes, as a lossless string.
+    stored: Option<String>,
+    /// The decoded text, or `None` if the file does not exist.
+    pub(crate) text: Option<String>,
+    shown: &'a Path,
+    encoding: &'a str,
+}
+
+impl<'a> EncodedText<'a> {
+    /// Reads a file and decodes it from `encoding`; a missing file has no `text`. `shown` is the
+    /// path in messages.
+    pub(crate) fn read(
+        host: &mut Host,
+        path: &Path,
+        shown: &'a Path,
+        encoding: &'a str,
+    ) -> Result<EncodedText<'a>, ModuleError> {
+        let stored = read_text(host, path, shown, encoding)?;
+        let text = match &stored {
+            Some(stored) if !encoding::is_utf8(encoding) => {
+                let decoded = encoding::decode(&encoding::restored(stored), encoding, host);
+                Some(decoded.map_err(|why| encoding::misread(shown, encoding, why))?)
+            }
+            stored => stored.clone(),
+        };
+        Ok(EncodedText { stored, text, shown, encoding })
+    }
+
+    /// Encodes the edited text in the file's encoding; returns the original bytes if the text is
+    /// unchanged.
+    pub(crate) fn bytes(&self, after: &str, host: &mut Host) -> Result<Vec<u8>, ModuleError> {
+        match &self.stored {
+            // Encoding the text again might change the byte order.
+            Some(stored) if self.text.as_deref() == Some(after) => Ok(encoding::restored(stored)),
+            _ if encoding::is_utf8(self.encoding) => Ok(encoding::restored(after)),
+            _ => encoding::encode(after, self.encoding, host)
+                .map_err(|why| encoding::misread(self.shown, self.encoding, why)),
+        }
+    }
+}
+
+/// Reads a file's text, or returns `None` if it does not exist. `shown` is the path in messages.
+pub(crate) fn read_text(
+    host: &mut Host,
+    path: &Path,
+    shown: &Path,
+    encoding: &str,
+) -> Result<Option<String>, ModuleError> {
+    let Some(stat) = host.files().stat_followed(path)? else {
+        return Ok(None);
+    };
+    if stat.kind == FileKind::Directory {
+        return Err(Failure::new(format!("Path {} is a directory !", shown.display()))
+            .with("rc", 256)
+            .into());
+    }
+    if stat.kind == FileKind::CharDevice {
+        // A character device contains no text and cannot store any.
+        return Ok(Some(String::new()));
+    }
+    let bytes = host.files().read(path)?.unwrap_or_default();
+    if encoding::is_utf8(encoding) {
+        host::files::edit::lines::refuse_utf16(shown, &bytes)?;
+    }
+    Ok(Some(encoding::lossless(&bytes)))
+}
+
+/// Creates the missing parent directories of a new file.
+pub(crate) fn parents(host: &mut Host, path: &Path) -> Result<(), ModuleError> {
+    let parent = path.parent().filter(|p| !p.as_os_str().is_empty());
+    let Some(parent) = parent else { return Ok(()) };
+    if host.files().stat_followed(parent)?.is_none() {
+        parents(host, parent)?;
+        let directory = host::files::Desired {
+            entry: Some(host::files::Entry::Directory),
+            ..Default::default()
+        };
+        host.files().converge(parent, &directory)?;
+    }
+    Ok(())
+}
+
+/// Splits text into lines, keeping their line endings.
+pub(crate) fn split(text: &str) -> Vec<String> {
+    text.split_inclusive('\n').map(str::to_string).collect()
+}
+
+/// Normalises a line's CR LF ending to LF, so that `$` in a pattern matches at its end.
+pub(crate) fn plain(line: &str) -> Cow<'_, str> {
+    if line.ends_with("\r\n") { format!("{}\n", bare(line)).into() } else { line.into() }
+}
+
+fn compile(source: &str) -> Result<Pattern, ModuleError> {
+    Pattern::new(source, Flags::default()).map_err(ModuleError::failed)
+}
+
+/// Splits the `line` argument into lines, most often one; a trailing newline adds no empty line.
+fn wanted(text: &str) -> Vec<&str> {
+    text.strip_suffix('\n').unwrap_or(text).split('\n').collect()
+}
+
+/// Returns true if the `wanted` lines occur consecutively from index `at`, ignoring line endings.
+fn lines_match_at(lines: &[String], at: usize, wanted: &[&str]) -> bool {
+    lines.get(at..at + wanted.len()).is_some_and(|there| {
+        there.iter().zip(wanted).all(|(line, text)| bare(line) == bare_value(text))
+    })
+}
+
+/// Strips the trailing CR from a line of the `line` argument, which may itself end in CR LF.
+fn bare_value(text: &str) -> &str {
+    text.strip_suffix('\r').unwrap_or(text)
+}
+
+/// Appends the line ending `end` to each line; one that already ends in CR gets only LF.
+fn with_line_endings(wanted: &[&str], end: &str) -> Vec<String> {
+    wanted
+        .iter()
+        .map(|text| if text.ends_with('\r') { format!("{text}\n") } else { format!("{text}{end}") })
+        .collect()
+}
+
+/// Where the wanted line is, or where to insert it.
+enum Position {
+    /// Replace this line.
+    At(usize),
+    /// Insert before this line.
+    Before(usize),
+    /// No pattern matched.
+    Nowhere,
+}
+
+/// Replaces or inserts the line for `state: present`. Returns the new lines and the result's `msg`,
+/// empty if nothing changed.
+fn ensure_line(
+    args: &Args,
+    mut lines: Vec<String>,
+) -> Result<(Vec<String>, &'static str), ModuleError> {
+    let text = args.line.clone().unwrap_or_default();
+    let own = wanted(&text);
+    let end = end_of(&lines.concat());
+    let (spot, filled) = find(args, &lines, &text)?;
+    let at = match spot {
+        Position::At(at) => {
+            let filled = filled.as_deref().map(wanted);
+            let wanted = filled.as_ref().unwrap_or(&own);
+            let there = &lines[at][bare(&lines[at]).len()..];
+            let new = with_line_endings(wanted, if there.is_empty() { end } else { there });
+            // For a multi-line value, the match may be on any of its lines.
+            let stands = |from: usize| lines.get(from..from + new.len()) == Some(&new);
+            if (at.saturating_sub(new.len() - 1)..=at).any(stands) {
+                return Ok((lines, ""));
+            }
+            lines.splice(at..=at, new);
+            return Ok((lines, "line replaced"));
+        }
+        _ if args.backrefs => return Ok((lines, "")),
+        Position::Before(at) => {
+            // Do not repeat a line that is already at the insertion point.
+            let neighbour = if args.insertafter.is_some() && at < lines.len() {
+                at
+            } else {
+                at.saturating_sub(own.len())
+            };
+            let searched = args.regexp.is_some() || args.search_string.is_some();
+            if lines_match_at(&lines, neighbour, &own) && (args.insertafter.is_some() || !searched)
+            {
+                return Ok((lines, ""));
+            }
+            at
+        }
+        Position::Nowhere
+            if args.insertbefore.as_deref() == Some("BOF")
+                || args.insertafter.as_deref() == Some("BOF") =>
+        {
+            0
+        }
+        Position::Nowhere => lines.len(),
+    };
+    if at == lines.len()
+        && let Some(last) = lines.last_mut().filter(|last| !last.ends_with('\n'))
+    {
+        last.push_str(end);
+    }
+    lines.splice(at..at, with_line_endings(&own, end));
+    Ok((lines, "line added"))
+}
+
+/// Finds the line's position. With `backrefs`, also returns the line with its back-references
+/// expanded.
+fn find(
+    args: &Args,
+    lines: &[String],
+    line: &str,
+) -> Result<(Position, Option<String>), ModuleError> {
+    let pick = |matches: &mut dyn Iterator<Item = usize>| {
+        if args.firstmatch { matches.next() } else { matches.last() }
+    };
+    let numbered = || lines.iter().enumerate();
+    if let Some(regexp) = &args.regexp {
+        let pattern = compile(regexp)?;
+        if let Some(at) =
+            pick(&mut numbered().filter(|(_, l)| pattern.found(&plain(l))).map(|(i, _)| i))
+        {
+            let filled = match (args.backrefs, pattern.search(&plain(&lines[at]))) {
+                (true, Some(captures)) => {
+                    Some(pattern.expand(&captures, line).map_err(ModuleError::failed)?)
+                }
+                _ => None,
+            };
+            return Ok((Position::At(at), filled));
+        }
+    }
+    if let Some(text) = &args.search_string
+        && let Some(at) =
+            pick(&mut numbered().filter(|(_, l)| l.contains(text.as_str())).map(|(i, _)| i))
+    {
+        return Ok((Position::At(at), None));
+    }
+    let (anchor, step) = match (&args.insertafter, &args.insertbefore) {
+        (Some(after), _) if after != "EOF" && after != "BOF" => (Some(compile(after)?), 1),
+        (None, Some(before)) if before != "BOF" => (Some(compile(before)?), 0),
+        _ => (None, 0),
+    };
+    let own = wanted(line);
+    let (mut exact, mut near) = (None, None);
+    for (at, current) in numbered() {
+        if lines_match_at(lines, at, &own) {
+            exact = Some(at);
+        } else if anchor.as_ref().is_some_and(|anchor| anchor.found(&plain(current))) {
+            near = Some(at + step);
+            if args.firstmatch {
+                break;
+            }
+        }
+    }
+    Ok((exact.map(Position::At).or(near.map(Position::Before)).unwrap_or(Position::Nowhere), None))
+}
+
+/// Removes the matching lines for `state: absent`. Returns the remaining lines and how many were
+/// removed.
+fn remove_lines(args: &Args, lines: &[String]) -> Result<(Vec<String>, usize), ModuleError> {
+    let pattern = args.regexp.as_deref().map(compile).transpose()?;
+    let own = args.line.as_deref().map(wanted).unwrap_or_default();
+    let (mut kept, mut at) = (Vec::new(), 0);
+    while let Some(current) = lines.get(at) {
+        let goes = match (&pattern, &args.search_string) {
+            (Some(pattern), _) => usize::from(pattern.found(&plain(current))),
+            (None, Some(text)) => usize::from(current.contains(text.as_str())),
+            (None, None) if lines_match_at(lines, at, &own) => own.len(),
+            (None, None) => 0,
+        };
+        kept.extend((goes == 0).then(|| current.clone()));
+        at += goes.max(1);
+    }
+    let found = lines.len() - kept.len();
+    Ok((kept, found))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use contract::test_support::{Bench, merged, returned};
+    use serde_json::json;
+
+    fn edited(before: &str, args: serde_json::Value) -> (String, String) {
+        let mut bench = Bench::new();
+        bench.write("f", before);
+        let given = merged(json!({"path": "/scratch/f"}), &args);
+        let (outcome, _) = bench.apply(&MODULE, given.clone());
+        (bench.read("f").unwrap(), returned(&outcome, "msg"))
+    }
+
+    #[test]
+    fn keeps_the_encoding_of_a_file() {
+        let mut bench = Bench::new();
+        bench.write("f", b"caf\xe9\n");
+        bench.law(&MODULE, json!({"path": "/scratch/f", "regexp": "^caf\u{e9}", "line": "th\u{e9}", "encoding": "latin-1"}));
+        assert_eq!(std::fs::read(bench.path("f")).unwrap(), b"th\xe9\n");
+        bench.failure(
+            &MODULE,
+            json!({"path": "/scratch/f", "line": "\u{20ac}", "encoding": "latin-1"}),
+        );
+        bench.failure(&MODULE, json!({"path": "/scratch/f", "line": "x", "encoding": "no such"}));
+    }
+
+    #[test]
+    fn puts_lines_where_ansible_does() {
+        for (before, args, after, message) in [
+            ("", json!({"line": "x"}), "x\n", "line added"),
+            ("a", json!({"line": "x"}), "a\nx\n", "line added"),
+            ("a\nx\n", json!({"line": "x"}), "a\nx\n", ""),
+            ("a\nx", json!({"line": "x"}), "a\nx\n", "line replaced"),
+            ("a\nb\n", json!({"line": "x", "insertbefore": "BOF"}), "x\na\nb\n", "line added"),
+            ("a\nb\na\n", json!({"line": "x", "insertafter": "^a"}), "a\nb\na\nx\n", "line added"),
+            (
+                "a\nb\na\n",
+                json!({"line": "x", "insertafter": "^a", "firstmatch": true}),
+                "a\nx\nb\na\n",
+                "line added",
+            ),
+            ("a\nb\na\n", json!({"line": "x", "insertbefore": "^a"}), "a\nb\nx\na\n", "line added"),
+            ("a\nb\n", json!({"line": "x", "insertbefore": "^q"}), "a\nb\nx\n", "line added"),
+            ("a=1\na=2\n", json!({"line": "a=3", "regexp": "^a="}), "a=1\na=3\n", "line replaced"),
+            (
+                "a=1\na=2\n",
+                json!({"line": "a=3", "regexp": "^a=", "firstmatch": true}),
+                "a=3\na=2\n",
+                "line replaced",
+            ),
+            (
+                "a=1\n",
+                json!({"line": r"\1=2", "regexp": "^(a)=", "backrefs": true}),
+                "a=2\n",
+                "line replaced",
+            ),
+            ("a=1\n", json!({"line": r"\1=2", "regexp": "^(b)=", "backrefs": true}), "a=1\n", ""),
+            ("a=1\n", json!({"line": "b", "search_string": "a="}), "b\n", "line replaced"),
+            ("a\nb\na\n", json!({"state": "absent", "regexp": "^a$"}), "b\n", "2 line(s) removed"),
+            ("a\nab\n", json!({"state": "absent", "line": "a"}), "ab\n", "1 line(s) removed"),
+            (
+                "a=1\r\nb\r\n",
+                json!({"line": "a=2", "regexp": "^a=1$"}),
+                "a=2\r\nb\r\n",
+                "line replaced",
+            ),
+            ("a\r\nb", json!({"line": "c"}), "a\r\nb\r\nc\r\n", "line added"),
+            ("a\r\nb\r\n", json!({"line": "a"}), "a\r\nb\r\n", ""),
+            (
+                "a=1\r\n",
+                json!({"line": r"b\1", "regexp": "^a(.*)", "backrefs": true}),
+                "b=1\r\n",
+                "line replaced",
+            ),
+            ("a\n", json!({"line": "b\n"}), "a\nb\n", "line added"),
+            ("a\n", json!({"line": "b\nc\n"}), "a\nb\nc\n", "line added"),
+            ("b\nc\na\n", json!({"line": "b\nc"}), "b\nc\na\n", ""),
+            ("b=1\nc=1\na\n", json!({"line": "b=1\nc=1", "regexp": "^[bc]="}), "b=1\nc=1\na\n", ""),
+            (
+                "b=0\na\n",
+                json!({"line": "b=1\nc=1", "regexp": "^b="}),
+                "b=1\nc=1\na\n",
+                "line replaced",
+            ),
+            (
+                "b\nb\nc\na\n",
+                json!({"state": "absent", "line": "b\nc"}),
+                "b\na\n",
+                "2 line(s) removed",
+            ),
+        ] {
+            assert_eq!(
+                edited(before, args.clone()),
+                (after.to_string(), message.to_string()),
+                "{before:?} {args}"
+            );
+        }
+    }
+
+    #[test]
+    fn bytes_that_are_no_text_stay() {
+        let mut bench = Bench::new();
+        bench.write("f", b"caf\xe9\n");
+        bench.law(&MODULE, json!({"path": "/scratch/f", "line": "tea"}));
+        assert_eq!(std::fs::read(bench.path("f")).unwrap(), b"caf\xe9\ntea\n");
+    }
+
+    #[test]
+    fn makes_files_only_if_asked() {
+        let mut bench = Bench::new();
+        assert!(
+            bench
+                .failure(&MODULE, json!({"path": "/scratch/f", "line": "x"}))
+                .ends_with("does not exist !")
+        );
+        bench.law(
+            &MODULE,
+            json!({"path": "/scratch/d/f", "line": "x", "create": true, "mode": "0600"}),
+        );
+        assert_eq!(bench.read("d/f").as_deref(), Some("x\n"));
+        assert!(
+            bench
+                .failure(&MODULE, json!({"path": "/scratch/d", "line": "x"}))
+                .ends_with("is a directory !")
+        );
+        assert!(
+            bench.failure(&MODULE, json!({"path": "/scratch/d/f"})).contains("line is required")
+        );
+    }
+}

@@ -1,0 +1,296 @@
+//! The `filesize` module: creates or resizes a file, e.g. for swap or a file system image.
+
+use contract::{arguments, module};
+use host::files::{Content, Desired, Entry, FileKind};
+use host::{Command, Host};
+use protocol::change::{Action, Change};
+use protocol::outcome::{Failure, ModuleError, Outcome};
+use protocol::value::Value;
+use std::path::{Path, PathBuf};
+
+/// The default for `blocksize`, in bytes.
+const DEFAULT_BLOCK_BYTES: u64 = 4096;
+
+arguments! {
+    pub struct Args {
+        /// The file.
+        path: PathBuf,
+        /// The file size, as a number of blocks or with a unit. `10G` and `10GiB` use powers of
+        /// 1024; `10GB` uses powers of 1000.
+        size: Value,
+        /// The block size. Defaults to 4096 bytes, or to the unit of `size` if the size is not a
+        /// multiple of 4096.
+        blocksize: Option<Value>,
+        /// The file or device to read new content from.
+        source: PathBuf = PathBuf::from("/dev/zero"),
+        /// If true, discard the file's content and rewrite it on every run.
+        force: bool = false,
+        /// If true, create a sparse file, which uses no disk space until it is written to.
+        sparse: bool = false,
+    } with file attributes
+}
+
+module! {
+    name: "filesize", collection: "community.general", aliases: [], effects: Local,
+    doc: "Creates a file of a given size, or grows or shrinks an existing file in place, e.g. for \
+          swap or a file system image.",
+    examples: [r#"{"path": "/scratch/swapfile", "size": "1M", "mode": "0600"}"#, r#"{"path": "/scratch/disk", "size": "8TB", "sparse": true}"#],
+}
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    if args.force && args.sparse {
+        return Err(ModuleError::failed(
+            "parameters values are mutually exclusive: force=true|sparse=true",
+        ));
+    }
+    let given = args.blocksize.as_ref().map(|given| {
+        read(given, 1).and_then(|size| if size > 0 { Ok(size) } else { Err(UNREADABLE) })
+    });
+    let given = given.transpose().map_err(|why| match why {
+        FRACTION => invalid_size(
+            "blocksize",
+            args.blocksize.as_ref(),
+            "invalid blocksize value: bytes require an integer value",
+        ),
+        why => invalid_size("blocksize", args.blocksize.as_ref(), why),
+    })?;
+    let size = read(&args.size, given.unwrap_or(DEFAULT_BLOCK_BYTES))
+        .map_err(|why| invalid_size("size", Some(&args.size), why))?;
+    let block = given.unwrap_or_else(|| default_block_size(&args.size.to_string(), size));
+    let path = host.resolve(&args.path)?;
+    let there = host.files().stat(&path)?;
+    if let Some(stat) = there.as_ref().filter(|stat| stat.kind != FileKind::File) {
+        let failure = Failure::new(format!("{} exists but is not a regular file", path.display()));
+        return Err(failure.hint(format!("it is a {}", stat.kind.word())).into());
+    }
+    if there.is_none()
+        && host.files().stat_followed(path.parent().unwrap_or(Path::new("/")))?.is_none()
+    {
+        return Err(host.premature(Failure::new(
+            "parent directory of the file must exist prior to run this module",
+        )));
+    }
+    let shown = path.display().to_string();
+    let empty = there.is_none().then(|| Entry::File(Content::of(Vec::new())));
+    host.files().converge(&path, &Desired { entry: empty, ..args.desired() })?;
+    // A plan tracks only the file's size, not its content.
+    let before = match host.remembered("sized file", &shown).and_then(|size| size.as_int()) {
+        Some(planned) => planned as u64,
+        None => there.as_ref().map_or(0, |stat| stat.size),
+    };
+    let mut outcome = Outcome::new();
+    let steps = steps(args, &path, if args.force { 0 } else { before }, size, block);
+    if before != size || args.force || there.is_none() {
+        let made = || format!("truncate -s {size} -- {shown}");
+        outcome = outcome.with("cmd", steps.last().map_or_else(made, Command::line));
+    }
+    if before != size || args.force {
+        let after = if before == size {
+            Value::from(format!("{size} (written anew)"))
+        } else {
+            Value::from(size)
+        };
+        host.record(
+            Change::new(Action::Update, "file", shown.as_str()).field("size", before, after),
+        );
+        host.foresee("sized file", &shown, Value::from(size));
+        let doing = format!(
+            "creating file {shown} with size {} from source {}",
+            args.size,
+            args.source.display()
+        );
+        let done = host.carry_out_quietly(&steps);
+        done.map_err(|halt| {
+            halt.returning(format!("dd error while {doing}: see stderr for details"))
+        })?;
+        let length = if host.is_live() {
+            host.files().stat(&path)?.map_or(0, |stat| stat.size)
+        } else {
+            size
+        };
+        if length != size {
+            return Err(ModuleError::failed(format!(
+                "module error while {doing}: file is {length} bytes long"
+            )));
+        }
+    }
+    let sizes = Value::map([
+        ("blocks", Value::from(size / block)),
+        ("blocksize", Value::from(block)),
+        ("bytes", Value::from(size)),
+        ("iec", Value::from(format_size(size, 1024, "iB"))),
+        ("si", Value::from(format_size(size, 1000, "B"))),
+    ]);
+    let difference = size as i64 - before as i64;
+    let outcome = host.describe(
+        &path,
+        outcome.with("path", shown).with("filesize", sizes).with("size_diff", difference),
+    )?;
+    Ok(outcome.with("size", size))
+}
+
+/// Error messages for invalid sizes.
+const UNREADABLE: &str = "invalid size: not a number with a unit";
+const NO_UNIT: &str = "invalid size unit";
+const FRACTION: &str = "byte is the smallest unit and requires an integer value";
+
+/// Returns the error for the argument `name`, whose value is not a valid size.
+fn invalid_size(name: &str, given: Option<&Value>, why: &str) -> ModuleError {
+    let given = given.map(Value::to_string).unwrap_or_default();
+    let failure = Failure::new(format!("{name}: `{given}` is no size: {why}")).with("msg", why);
+    failure.hint("write a number with a unit: 512, 10M, 1.5GiB, 8GB").into()
+}
+
+/// Parses a size argument into bytes; a number without a unit counts blocks of `block` bytes.
+fn read(given: &Value, block: u64) -> Result<u64, &'static str> {
+    match given {
+        Value::List(_) | Value::Map(_) => Err("invalid value type: a size is a number or a text"),
+        given => bytes(&given.to_string(), block),
+    }
+}
+
+/// Returns the `truncate` and `dd` commands that resize the file from `from` to `size` bytes.
+fn steps(args: &Args, path: &Path, from: u64, size: u64, block: u64) -> Vec<Command> {
+    let shown = path.display().to_string();
+    let mut steps = Vec::new();
+    if args.sparse || from > size || args.force {
+        let size = if args.force { 0 } else { size };
+        steps.push(Command::new(["truncate", "-s", &size.to_string(), "--", &shown]));
+    }
+    if !args.sparse && from < size {
+        let count = size - from;
+        steps.push(Command::new([
+            "dd".to_string(),
+            format!("if={}", args.source.display()),
+            format!("of={shown}"),
+            format!("bs={}", block.max(1 << 20)),
+            format!("seek={from}"),
+            format!("count={count}"),
+            "iflag=fullblock,count_bytes".into(),
+            "oflag=seek_bytes".into(),
+            "conv=notrunc".into(),
+            "status=none".into(),
+        ]));
+    }
+    steps
+}
+
+/// Picks the block size if `blocksize` is not given: the first of `DEFAULT_BLOCK_BYTES`, the unit
+/// in `text` (1 MB at most) and 1 that divides `size`.
+fn default_block_size(text: &str, size: u64) -> u64 {
+    let unit = text.trim().trim_start_matches(|c: char| c.is_ascii_digit() || c == '.');
+    let unit = bytes(&format!("1{unit}"), DEFAULT_BLOCK_BYTES)
+        .unwrap_or(DEFAULT_BLOCK_BYTES)
+        .min(1_000_000);
+    [DEFAULT_BLOCK_BYTES, unit].into_iter().find(|block| size.is_multiple_of(*block)).unwrap_or(1)
+}
+
+/// Parses a size into bytes. A number without a unit counts blocks.
+fn bytes(text: &str, block: u64) -> Result<u64, &'static str> {
+    let text = text.trim();
+    let end = text.find(|c: char| !c.is_ascii_digit() && c != '.').unwrap_or(text.len());
+    let (number, unit) = (text[..end].parse::<f64>().map_err(|_| UNREADABLE)?, text[end..].trim());
+    let mut letters = unit.chars();
+    let factor = match letters.next() {
+        None => block as f64,
+        Some('B') if unit.len() == 1 => 1.0,
+        Some(letter) => {
+            let power = "KMGTPEZY".find(letter.to_ascii_uppercase()).ok_or(NO_UNIT)? as i32 + 1;
+            let base: f64 = match letters.as_str() {
+                "" | "iB" | "ib" => 1024.0,
+                "B" | "b" => 1000.0,
+                _ => return Err(NO_UNIT),
+            };
+            base.powi(power)
+        }
+    };
+    if factor == 1.0 && number.fract() != 0.0 {
+        return Err(FRACTION);
+    }
+    let size = number * factor;
+    if (0.0..1.8e19).contains(&size) {
+        Ok(size.round() as u64)
+    } else {
+        Err("invalid size: too large")
+    }
+}
+
+/// Formats a human-readable size, such as `1.5 GiB`. `base` is 1000 or 1024, and `ending` follows
+/// the unit's letter.
+fn format_size(size: u64, base: u64, ending: &str) -> String {
+    let (mut number, mut power) = (size as f64, 0);
+    while number >= base as f64 && power < 8 {
+        number /= base as f64;
+        power += 1;
+    }
+    let letters = if base == 1000 { " kMGTPEZY" } else { " KMGTPEZY" };
+    let unit =
+        if power == 0 { "B".to_string() } else { format!("{}{ending}", &letters[power..=power]) };
+    match power {
+        0 => format!("{size} {unit}"),
+        _ => format!("{:?} {unit}", (number * 100.0).round() / 100.0),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use contract::test_support::{Bench, merged};
+    use serde_json::json;
+
+    #[test]
+    fn sizes_in_words() {
+        for (text, size) in [
+            ("512", Ok(2_097_152)),
+            ("440B", Ok(440)),
+            ("1.5KiB", Ok(1536)),
+            ("2GB", Ok(2_000_000_000)),
+            ("1g", Ok(1 << 30)),
+            ("1x", Err(NO_UNIT)),
+            ("1b", Err(NO_UNIT)),
+            ("1.5B", Err(FRACTION)),
+            ("", Err(UNREADABLE)),
+        ] {
+            assert_eq!(bytes(text, 4096), size, "{text}");
+        }
+        assert_eq!(
+            (format_size(3 << 30, 1024, "iB"), format_size(1500, 1000, "B")),
+            ("3.0 GiB".into(), "1.5 kB".into())
+        );
+        let blocks = |text: &str| {
+            default_block_size(text, bytes(text, DEFAULT_BLOCK_BYTES).unwrap_or_default())
+        };
+        assert_eq!(
+            ["3", "1M", "100kB", "5GB", "9B", "1KiB"].map(blocks),
+            [4096, 4096, 1000, 1_000_000, 1, 1024]
+        );
+    }
+
+    #[test]
+    fn files_grow_and_shrink_where_they_are() {
+        let mut bench = Bench::new();
+        let length =
+            |bench: &Bench| std::fs::metadata(bench.path("f")).map(|file| file.len()).unwrap_or(0);
+        bench.write("f", "begins so");
+        for (size, wanted) in [("3K", 3072), ("4B", 4), ("10B", 10)] {
+            bench.law(&MODULE, json!({"path": "/scratch/f", "size": size}));
+            assert_eq!(length(&bench), wanted);
+        }
+        assert_eq!(bench.read("f").as_deref(), Some("begi\0\0\0\0\0\0"));
+        for (more, why) in [
+            (json!({"size": "1M", "source": "/dev/null"}), "file is 0 bytes long"),
+            (json!({"size": "1M", "source": "/dev/missing"}), "No such file"),
+            (json!({"size": {"bytes": 1}}), "invalid value type"),
+            (json!({"size": 1, "blocksize": "1.5"}), "bytes require an integer value"),
+        ] {
+            let given = merged(json!({"path": "/scratch/wrong"}), &more);
+            let said = bench.failure(&MODULE, given);
+            assert!(said.contains(why), "{said}");
+        }
+        bench.law(
+            &MODULE,
+            json!({"path": "/scratch/new", "size": "1M", "sparse": true, "mode": "0600"}),
+        );
+        assert!(bench.tree().iter().any(|line| line.starts_with("new 600")));
+    }
+}

@@ -1,0 +1,167 @@
+//! The `slurp` module: returns a file's content as Base64.
+
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use flate2::Compression;
+use flate2::write::ZlibEncoder;
+use host::Host;
+use host::files::FileKind;
+use protocol::outcome::{Failure, ModuleError, Outcome};
+use protocol::value::Value;
+use std::io::Write;
+use std::path::PathBuf;
+
+contract::arguments! {
+    pub struct Args {
+        /// The file to read.
+        src ["path"]: PathBuf,
+        /// If true, return the content as Base64. If false, return it as text, which requires a
+        /// UTF-8 file.
+        armor: bool = true,
+        /// The offset of the first byte to read, if a large file is transferred in chunks. Set by
+        /// `engine`.
+        from as "_from": u64 = 0,
+        /// The maximum number of bytes to read. Set by `engine`.
+        most as "_most": Option<u64>,
+        /// If true, compress the content if that makes it smaller, and report this as `packed`. Set
+        /// by `engine`.
+        packs as "_packs": bool = false,
+    }
+}
+
+contract::module! {
+    name: "slurp", collection: "ansible.builtin", aliases: [], effects: Local,
+    foresight: Reads,
+    doc: "Reads a file on the host and returns it as Base64 in `content`. Use the `b64decode` \
+          filter to decode it.",
+    examples: [r#"{"src": "/etc/passwd"}"#],
+}
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    let shown = args.src.display().to_string();
+    if !host.may_read(&args.src) {
+        return Err(Failure::new(format!("File is not readable: {shown}"))
+            .hint("this user may not: does it need `become: true`?")
+            .into());
+    }
+    let through_file =
+        args.src.parent().map(|parent| host.files().stat_followed(parent)).transpose()?.flatten();
+    if through_file.is_some_and(|stat| stat.kind != FileKind::Directory) {
+        return Err(ModuleError::failed(format!(
+            "Unable to slurp file: {shown}: a part of the path is a file, not a directory"
+        )));
+    }
+    match host.files().stat_followed(&args.src)? {
+        None => return Err(Failure::new(format!("File not found: {shown}")).into()),
+        Some(stat) if stat.kind == FileKind::Directory => {
+            return Err(ModuleError::failed(format!(
+                "Source is a directory and must be a file: {shown}"
+            )));
+        }
+        Some(_) => {}
+    }
+    let is_secret = host.holds_secret(&args.src);
+    let marked = |content: String| {
+        if is_secret { Value::from(content).into_secret() } else { Value::from(content) }
+    };
+    if !args.armor {
+        let content = String::from_utf8(host.files().read(&args.src)?.unwrap_or_default());
+        let hint = "leave out `armor: false`, and read `content` by `b64decode`";
+        let content = content
+            .map_err(|_| Failure::new(format!("{shown} is not text in UTF-8")).hint(hint))?;
+        return Ok(Outcome::new()
+            .with("source", shown)
+            .with("encoding", "utf-8")
+            .with("content", marked(content)));
+    }
+    let outcome = Outcome::new().with("source", shown).with("encoding", "base64");
+    let Some(most) = args.most else {
+        return Ok(outcome.with(
+            "content",
+            marked(STANDARD.encode(host.files().read(&args.src)?.unwrap_or_default())),
+        ));
+    };
+    let part = host.files().part(&args.src, args.from, most)?;
+    let outcome = match args.packs.then(|| packed(&part)).flatten() {
+        Some(packed) => outcome.with("content", STANDARD.encode(packed)).with("packed", true),
+        None => outcome.with("content", STANDARD.encode(part)),
+    };
+    // Return the size and checksum only with the first chunk.
+    if args.from > 0 {
+        return Ok(outcome);
+    }
+    let size = host.files().stat_followed(&args.src)?.map(|stat| stat.size);
+    Ok(outcome.with("size", size).with("checksum", host.files().digest(&args.src, "sha1")?))
+}
+
+/// Compresses content with zlib (RFC 1950); `None` unless that saves more than a sixteenth.
+fn packed(content: &[u8]) -> Option<Vec<u8>> {
+    let mut encoder = ZlibEncoder::new(Vec::new(), Compression::fast());
+    let packed = encoder.write_all(content).and_then(|()| encoder.finish()).ok()?;
+    (packed.len() < content.len() / 16 * 15).then_some(packed)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::MODULE;
+    use contract::test_support::{Bench, returned};
+    use serde_json::json;
+
+    #[test]
+    fn reads_files_only() {
+        let mut bench = Bench::new();
+        bench.write("f", [0, 255]);
+        assert_eq!(
+            returned(&bench.law(&MODULE, json!({"src": "/scratch/f"})).0, "content"),
+            "AP8="
+        );
+        assert!(
+            bench
+                .failure(&MODULE, json!({"src": "/scratch/f", "armor": false}))
+                .ends_with("is not text in UTF-8")
+        );
+        bench.write("text", "a\n");
+        assert_eq!(
+            returned(
+                &bench.law(&MODULE, json!({"src": "/scratch/text", "armor": false})).0,
+                "content"
+            ),
+            "a\n"
+        );
+        assert!(
+            bench.failure(&MODULE, json!({"src": "/scratch/no"})).starts_with("File not found: ")
+        );
+        assert!(
+            bench.failure(&MODULE, json!({"src": "/scratch"})).starts_with("Source is a directory")
+        );
+        assert!(
+            bench
+                .failure(&MODULE, json!({"src": "/scratch/f/x"}))
+                .starts_with("Unable to slurp file")
+        );
+    }
+    #[test]
+    fn only_what_shrinks_comes_compressed() {
+        let mut bench = Bench::new();
+        let noise: Vec<u8> = (0..1000_u64)
+            .flat_map(|n| n.wrapping_mul(0x9E37_79B9_7F4A_7C15).wrapping_pow(3).to_le_bytes())
+            .collect();
+        bench.write("text", "a line\n".repeat(1000));
+        bench.write("noise", &noise);
+        bench.write("empty", "");
+        let mut asked = |name: &str, packs: bool| {
+            let args = json!({"src": format!("/scratch/{name}"), "_from": 0, "_most": 1 << 20, "_packs": packs});
+            let outcome = bench.apply(&MODULE, args).0;
+            let is_packed = outcome.returns.contains_key("packed");
+            (is_packed, returned(&outcome, "content").len())
+        };
+        assert!(
+            matches!(asked("text", true), (true, ..500))
+                && matches!(asked("text", false), (false, 7000..))
+        );
+        assert_eq!(
+            (asked("noise", true), asked("empty", true).0),
+            ((false, noise.len().div_ceil(3) * 4), false)
+        );
+    }
+}

@@ -1,0 +1,407 @@
+//! The `synchronize` module: synchronizes directories with rsync, which runs on the source side.
+
+use contract::{arguments, module};
+use host::{Command, Host};
+use protocol::change::{Action, Change};
+use protocol::choices;
+use protocol::outcome::{Failure, ModuleError, Outcome};
+use protocol::value::Value;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+choices! { pub enum Mode { Push = "push", Pull = "pull" } }
+
+/// The prefix of each line in rsync's output that reports a change.
+const CHANGE_PREFIX: &str = "<<CHANGED>>";
+/// The maximum number of changes that are reported individually.
+const MAX_REPORTED_CHANGES: usize = 500;
+
+arguments! {
+    pub struct Args {
+        /// The source path.
+        src: String,
+        /// The destination path.
+        dest: String,
+        /// `push` copies from the controller to the host; `pull` copies from the host to the
+        /// controller.
+        mode: Mode = Mode::Push,
+        /// If true, copy directories recursively and preserve symlinks, permissions, times, owner,
+        /// group and devices.
+        archive: bool = true,
+        /// If true, delete files in `dest` that are not in `src`.
+        delete: bool = false,
+        /// If true, compare files by checksum instead of size and modification time.
+        checksum: bool = false,
+        /// If true, compress data in transit.
+        compress: bool = true,
+        /// If true, only update existing files and create no new ones.
+        existing_only: bool = false,
+        /// If true, move all updated files into place at the end of the transfer.
+        delay_updates: bool = true,
+        /// If true, copy directories without their contents.
+        dirs: bool = false,
+        /// If true, copy directories recursively. Defaults to the value of `archive`.
+        recursive: Option<bool>,
+        /// If true, copy symlinks as symlinks. Defaults to the value of `archive`.
+        links: Option<bool>,
+        /// If true, copy the targets of symlinks instead of the links.
+        copy_links: bool = false,
+        /// If true, preserve permissions. Defaults to the value of `archive`.
+        perms: Option<bool>,
+        /// If true, preserve modification times. Defaults to the value of `archive`.
+        times: Option<bool>,
+        /// If true, preserve the owner. Defaults to the value of `archive`.
+        owner: Option<bool>,
+        /// If true, preserve the group. Defaults to the value of `archive`.
+        group: Option<bool>,
+        /// If true, keep a partially transferred file if the transfer is interrupted.
+        partial: bool = false,
+        /// Directories to hard-link identical files from instead of copying them.
+        link_dest: Option<Vec<String>>,
+        /// Additional rsync options.
+        rsync_opts: Vec<String> = Vec::new(),
+        /// The rsync command on the remote side.
+        rsync_path: Option<String>,
+        /// How many seconds rsync waits for data before it aborts.
+        rsync_timeout: u64 = 0,
+        /// The SSH port.
+        dest_port: Option<u16>,
+        /// The SSH private key.
+        private_key: Option<String>,
+        /// If true, log in as the user from the inventory.
+        set_remote_user: bool = true,
+        /// Accepted but ignored: the connection's own SSH options are always used.
+        use_ssh_args: bool = false,
+        /// Accepted but ignored: the run's existing connection is always used.
+        ssh_connection_multiplexing: bool = false,
+        /// Accepted but ignored: the host key is checked as for any other connection.
+        verify_host: bool = false,
+        /// The address of the remote side, or unset if both sides are local. Set by `engine`.
+        remote as "_remote": Option<String>,
+        /// The remote shell command that reaches the remote side. Set by `engine`.
+        shell as "_shell": Option<String>,
+        /// The rsync command on the remote side. Set by `engine`.
+        far as "_far": Option<String>,
+    }
+}
+
+module! {
+    name: "synchronize", collection: "ansible.posix", aliases: [], effects: World,
+    doc: "Synchronizes a directory from the controller to a host, or the reverse, with rsync over \
+          SSH. A plan uses rsync's dry run to list every file that would change.",
+    examples: [
+        r#"{"src": "site/", "dest": "/srv/www", "delete": true, "rsync_opts": ["--exclude=.git"]}"#,
+        r#"{"mode": "pull", "src": "/var/log/app/", "dest": "logs/"}"#,
+    ],
+}
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    if !host.has_program("rsync") {
+        return Err(host.missing_program(
+            "rsync",
+            "install rsync where the files come from, and on the other side",
+        ));
+    }
+    if args.link_dest.iter().flatten().any(|other| Path::new(&args.dest).starts_with(other)) {
+        let failure =
+            Failure::new("`link_dest` holds `dest`: what is copied would be linked into itself");
+        return Err(failure.hint("name a folder beside `dest`").into());
+    }
+    if args.mode == Mode::Push || args.remote.is_none() {
+        host.require_unaffected_by_plan(Path::new(&args.src))?;
+    }
+    let argv = argv(args);
+    let run = |argv: Vec<String>| Command {
+        timeout: Some(Duration::from_secs(24 * 3600)),
+        ..Command::new(argv)
+    };
+    let look = run(argv
+        .iter()
+        .take(1)
+        .cloned()
+        .chain(["--dry-run".to_string()])
+        .chain(argv.iter().skip(1).cloned())
+        .collect());
+    let would = host.query(&look)?;
+    if !would.success() {
+        let failure = Failure::new(would.errors().trim().to_string())
+            .with("rc", would.code)
+            .with("cmd", look.line());
+        // An earlier task may still provide the directory, rsync or the connection.
+        return Err(host.premature(failure.hint("rsync has to be on both sides")));
+    }
+    let said = would.text();
+    let lines: Vec<&str> = said
+        .lines()
+        .filter_map(|line| line.strip_prefix(CHANGE_PREFIX))
+        .filter(|line| tells(line))
+        .collect();
+    if args.delete && args.remote.is_none() {
+        require_no_mounts(args, &lines, host)?;
+    }
+    for line in lines.iter().take(MAX_REPORTED_CHANGES) {
+        host.record(change(line, &args.dest));
+    }
+    if lines.len() > MAX_REPORTED_CHANGES {
+        let more = format!("{} more beneath {}", lines.len() - MAX_REPORTED_CHANGES, args.dest);
+        host.record(Change::new(Action::Update, "file", more));
+    }
+    let shown = |text: &str| text.replace(CHANGE_PREFIX, "");
+    let command = run(argv);
+    let outcome = Outcome::new().with("cmd", command.line()).with("rc", 0);
+    if lines.is_empty() {
+        return Ok(outcome.with("msg", shown(&said)).with("stdout_lines", Value::list([])));
+    }
+    match host.perform(&command)? {
+        Some(output) => {
+            let text = shown(&output.require("rsync failed")?.text());
+            let list = Value::list(text.lines().map(Value::str));
+            Ok(outcome.with("msg", text).with("stdout_lines", list))
+        }
+        None => Ok(outcome
+            .with("msg", shown(&said))
+            .with("stdout_lines", Value::list(lines.iter().map(Value::str)))),
+    }
+}
+
+/// Fails if the deletions among rsync's dry-run `lines` would hit a file system mounted beneath the
+/// local `dest`.
+fn require_no_mounts(args: &Args, lines: &[&str], host: &mut Host) -> Result<(), ModuleError> {
+    let dest = host
+        .files()
+        .followed(&std::path::absolute(&args.dest).unwrap_or_else(|_| args.dest.clone().into()))?;
+    let mounts: Vec<PathBuf> =
+        host.mounts_within(&dest).into_iter().filter(|mount| *mount != dest).collect();
+    for line in lines.iter().filter(|line| line.starts_with("*deleting") && !mounts.is_empty()) {
+        let gone = PathBuf::from(change(line, &dest.display().to_string()).name);
+        if let Some(mount) =
+            mounts.iter().find(|mount| gone.starts_with(mount) || mount.starts_with(&gone))
+        {
+            let message = format!(
+                "`delete` would remove {}, and something is mounted at {}",
+                gone.display(),
+                mount.display()
+            );
+            return Err(host.unless_prevented(
+                Failure::new(message)
+                    .hint("unmount it first, or leave it out with `rsync_opts: [--exclude=…]`"),
+            ));
+        }
+    }
+    Ok(())
+}
+
+/// Builds the rsync command line from the task's arguments.
+fn argv(args: &Args) -> Vec<String> {
+    let mut argv = vec!["rsync".to_string()];
+    let mut flag = |on: bool, flag: &str| argv.extend(on.then(|| flag.to_string()));
+    flag(args.delay_updates, "--delay-updates");
+    flag(true, "-F");
+    flag(args.compress, "--compress");
+    flag(args.rsync_timeout > 0, &format!("--timeout={}", args.rsync_timeout));
+    flag(args.delete, "--delete-after");
+    flag(args.existing_only, "--existing");
+    flag(args.checksum, "--checksum");
+    flag(args.copy_links, "--copy-links");
+    flag(args.archive, "--archive");
+    flag(args.dirs, "--dirs");
+    flag(args.partial, "--partial");
+    for (given, name) in [
+        (args.recursive, "recursive"),
+        (args.links, "links"),
+        (args.perms, "perms"),
+        (args.times, "times"),
+        (args.owner, "owner"),
+        (args.group, "group"),
+    ] {
+        match (given, args.archive) {
+            (Some(true), false) => flag(true, &format!("--{name}")),
+            (Some(false), true) => flag(true, &format!("--no-{name}")),
+            _ => {}
+        }
+    }
+    for other in args.link_dest.iter().flatten() {
+        flag(true, "-H");
+        flag(true, &format!("--link-dest={other}"));
+    }
+    // rsync reports hard-linked files only with `-ii`, which also lists unchanged files.
+    flag(args.link_dest.is_some(), "-ii");
+    let there = if args.mode == Mode::Push { &args.dest } else { &args.src };
+    // Connect to an rsync daemon directly. Given a remote shell, rsync would start a new daemon
+    // through it.
+    let remote = args.remote.as_ref().filter(|_| !there.starts_with("rsync://"));
+    if let Some(shell) = args.shell.as_ref().filter(|_| remote.is_some()) {
+        flag(true, &format!("--rsh={shell}"));
+    }
+    if let Some(far) =
+        args.rsync_path.as_ref().or(args.far.as_ref()).filter(|_| !there.starts_with("rsync://"))
+    {
+        flag(true, &format!("--rsync-path={far}"));
+    }
+    if args.delete && remote.is_some() {
+        // Never delete inside file systems mounted beneath the destination. Pass the option only to
+        // the deleting side, so that the sender still crosses mount points. rsync garbles such
+        // options if both sides are local.
+        let [here, far] = if args.mode == Mode::Pull { [true, false] } else { [false, true] };
+        flag(here, "--one-file-system");
+        flag(here, "--remote-option=--no-one-file-system");
+        flag(far, "--remote-option=--one-file-system");
+    }
+    argv.extend(args.rsync_opts.iter().cloned());
+    argv.push(format!("--out-format={CHANGE_PREFIX}%i %n%L"));
+    argv.push("--".into());
+    let far = |path: &str| match remote {
+        Some(remote) => format!("{remote}:{path}"),
+        None => path.to_string(),
+    };
+    match args.mode {
+        Mode::Push => argv.extend([args.src.clone(), far(&args.dest)]),
+        Mode::Pull => argv.extend([far(&args.src), args.dest.clone()]),
+    }
+    argv
+}
+
+/// Returns true if the line reports a change. With `-ii`, rsync also lists unchanged files.
+fn tells(line: &str) -> bool {
+    let flags = line.split(' ').next().unwrap_or_default();
+    !(flags.starts_with('.') && flags.chars().skip(2).all(|c| c == '.'))
+}
+
+/// Parses a line of rsync's itemised output, such as `<f+++++++++ a/b`, into a change of a path
+/// beneath `dest`.
+fn change(line: &str, dest: &str) -> Change {
+    let (flags, name) = line.split_once(' ').unwrap_or((line, ""));
+    let name = name.trim_start();
+    let kind = match flags.chars().nth(1) {
+        Some('d') => "directory",
+        Some('L') => "link",
+        Some('D' | 'S') => "device",
+        _ => "file",
+    };
+    let below = name.trim_start_matches("./").trim_end_matches('/');
+    let alone = dest.rsplit('/').next() == Some(below) && !below.is_empty();
+    let path = if below.is_empty() || alone {
+        dest.to_string()
+    } else {
+        format!("{}/{below}", dest.trim_end_matches('/'))
+    };
+    if flags.starts_with("*deleting") {
+        let kind = if name.ends_with('/') { "directory" } else { "file" };
+        return Change::new(Action::Delete, kind, path).field("state", kind, Value::Null);
+    }
+    // A file that is hard-linked, or has the same attributes in `link_dest`, shows only its type.
+    if flags.ends_with("+++") || flags.len() == 2 {
+        return Change::new(Action::Create, kind, path).field("state", Value::Null, kind);
+    }
+    let names = [
+        ('c', "content"),
+        ('s', "content"),
+        ('t', "time"),
+        ('T', "time"),
+        ('p', "mode"),
+        ('o', "owner"),
+        ('g', "group"),
+        ('a', "acl"),
+        ('x', "attributes"),
+    ];
+    let mut change = Change::new(Action::Update, kind, path);
+    for (letter, name) in names {
+        if flags.chars().skip(2).any(|c| c == letter)
+            && !change.fields.iter().any(|f| f.name == name)
+        {
+            change = change.field(name, "(other)", "(as the source has it)");
+        }
+    }
+    change
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use protocol::arguments::Arguments;
+    use serde_json::json;
+
+    fn line(json: serde_json::Value) -> String {
+        argv(&Args::parse("synchronize", Value::from_json(&json).as_map().unwrap()).unwrap())
+            .join(" ")
+    }
+
+    #[test]
+    fn options_of_rsync() {
+        assert_eq!(
+            line(
+                json!({"src": "a/", "dest": "/b", "_remote": "h", "_shell": "ssh -p 2", "_far": "sudo rsync"})
+            ),
+            "rsync --delay-updates -F --compress --archive --rsh=ssh -p 2 --rsync-path=sudo rsync --out-format=<<CHANGED>>%i %n%L -- a/ h:/b"
+        );
+        assert_eq!(
+            line(
+                json!({"src": "/a", "dest": "b", "mode": "pull", "_remote": "h", "archive": false, "recursive": true, "delete": true,
+                "compress": false, "delay_updates": false, "rsync_opts": ["--exclude=x y"]})
+            ),
+            "rsync -F --delete-after --recursive --one-file-system --remote-option=--no-one-file-system --exclude=x y --out-format=<<CHANGED>>%i %n%L -- h:/a b"
+        );
+        assert!(
+            line(json!({"src": "a", "dest": "b", "perms": false, "times": true}))
+                .contains("--archive --no-perms --out")
+        );
+        assert_eq!(
+            line(
+                json!({"src": "a/", "dest": "rsync://b/c", "_remote": "h", "_shell": "ssh", "_far": "sudo rsync"})
+            ),
+            "rsync --delay-updates -F --compress --archive --out-format=<<CHANGED>>%i %n%L -- a/ rsync://b/c"
+        );
+    }
+
+    #[test]
+    fn what_lines_tell() {
+        let of = |line: &str| {
+            let change = change(line, "/srv/www");
+            let fields: Vec<String> = change.fields.iter().map(|f| f.name.clone()).collect();
+            format!("{:?} {} {} {}", change.action, change.kind, change.name, fields.join(","))
+        };
+        assert_eq!(of("<f+++++++++ a b/c"), "Create file /srv/www/a b/c state");
+        assert_eq!(of("cd+++++++++ d/"), "Create directory /srv/www/d state");
+        assert_eq!(of("<f.stpo..... x"), "Update file /srv/www/x content,time,mode,owner");
+        assert_eq!(of(".d..t...... ./"), "Update directory /srv/www time");
+        assert_eq!(of("*deleting   old/"), "Delete directory /srv/www/old state");
+        assert_eq!(of("hf          x"), "Create file /srv/www/x state");
+        assert_eq!(
+            [".f          x", ".d..t...... ./", "hf          x"].map(tells),
+            [false, true, true]
+        );
+        assert_eq!(of(">f..t...... www"), "Update file /srv/www time");
+    }
+
+    #[test]
+    fn folders_become_alike() {
+        let mut bench = contract::test_support::Bench::new();
+        if !bench.host.has_program("rsync") {
+            return;
+        }
+        bench.write("from/a", "1");
+        bench.write("from/sub/b", "2");
+        bench.write("to/old", "3");
+        let given = json!({"src": "/scratch/from/", "dest": "/scratch/to", "delete": true});
+        let (_, changes) = bench.law(&MODULE, given);
+        assert!(
+            changes.iter().any(|c| c.action == Action::Delete && c.name.ends_with("/to/old")),
+            "{changes:?}"
+        );
+        assert_eq!((bench.read("to/sub/b").as_deref(), bench.read("to/old")), (Some("2"), None));
+        let linked = json!({"src": "/scratch/from/", "dest": "/scratch/today", "link_dest": [bench.path("to")]});
+        bench.law(&MODULE, linked);
+        let inode = |name: &str| {
+            std::os::unix::fs::MetadataExt::ino(&std::fs::metadata(bench.path(name)).unwrap())
+        };
+        assert_eq!(inode("today/a"), inode("to/a"));
+        let within =
+            json!({"src": "/scratch/from/", "dest": "/scratch/to/x", "link_dest": ["/scratch/to"]});
+        assert!(bench.failure(&MODULE, within).contains("into itself"));
+        assert!(
+            bench
+                .failure(&MODULE, json!({"src": "/scratch/nothing", "dest": "/scratch/to"}))
+                .contains("No such file")
+        );
+    }
+}

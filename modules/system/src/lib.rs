@@ -1,0 +1,24 @@
+//! The modules that manage a host's operating system, grouped by subject.
+//!
+//! This is an internal crate with no stable interface. Other programs should use `modules`.
+#![cfg_attr(
+    test,
+    expect(
+        clippy::disallowed_methods,
+        reason = "tests inspect the real system, not only the test host"
+    )
+)]
+
+pub mod accounts;
+pub mod commands;
+mod compat;
+pub mod facts;
+pub mod files;
+pub mod network;
+pub mod packages;
+pub mod selinux;
+pub mod services;
+pub mod settings;
+pub mod source_control;
+pub mod storage;
+pub mod web;

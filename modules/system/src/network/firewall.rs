@@ -1,0 +1,110 @@
+//! The `firewall` module: opens or closes ports in whichever firewall the host runs.
+
+use contract::{arguments, module};
+use host::Host;
+use host::firewall::published::WHO_DECIDES;
+use host::firewall::{Backend, Opening};
+use protocol::choices;
+use protocol::outcome::{Failure, ModuleError, Outcome};
+
+choices! {
+    pub enum State { Present = "present" | "open" | "opened" | "enabled", Absent = "absent" | "closed" | "disabled" }
+}
+
+choices! {
+    pub enum Use { Auto = "auto", Firewalld = "firewalld", Ufw = "ufw", Nftables = "nftables" | "nft", Iptables = "iptables" }
+}
+
+arguments! {
+    pub struct Args {
+        /// Ports or port ranges, such as `22/tcp`, `46656-46658/tcp` or `53/udp`. The protocol
+        /// defaults to `tcp`.
+        ports ["port"]: Vec<String>,
+        /// Source addresses or networks to allow. Defaults to all sources.
+        sources ["source"]: Option<Vec<String>>,
+        /// Whether the ports should be open.
+        state: State = State::Present,
+        /// Make the change persist across reboots.
+        permanent: bool = true,
+        /// firewalld zone. Defaults to firewalld's default zone.
+        zone: Option<String>,
+        /// Firewall to configure. Defaults to the active one.
+        backend: Use = Use::Auto,
+    }
+}
+
+module! {
+    name: "firewall", collection: "engine", aliases: [], effects: World,
+    doc: "Opens or closes ports in the host's active firewall (firewalld, ufw, nftables or \
+          iptables), both immediately and for the next boot. If no firewall is active, every port \
+          is already open, so the module only warns. Ports that containers publish bypass the \
+          host's firewall: trying to close one fails, with a hint on how to restrict it.",
+    examples: [
+        r#"{"ports": ["9999/tcp", "46656-46658/tcp"]}"#,
+        r#"{"ports": "5432/tcp", "sources": ["10.0.0.0/8"]}"#,
+    ],
+}
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    let openings = openings(args)?;
+    let backend = match args.backend {
+        Use::Auto => host.firewall().detect()?,
+        Use::Firewalld => Some(Backend::Firewalld),
+        Use::Ufw => Some(Backend::Ufw),
+        Use::Nftables => Some(Backend::Nftables),
+        Use::Iptables => Some(Backend::Iptables),
+    };
+    let ports: Vec<String> = openings.iter().map(Opening::to_string).collect();
+    let outcome = Outcome::new()
+        .with("ports", ports)
+        .with("state", args.state.word())
+        .with("backend", backend.map(Backend::name));
+    let Some(backend) = backend else {
+        let told = "no firewall runs on this host; every port is open";
+        return Ok(outcome.with("msg", told).warn(told));
+    };
+    // Packets to published ports never reach the rules that this module writes.
+    let outcome = match host.published(&openings)? {
+        Some(port) if args.state == State::Absent && !host.refuses_for_containers()? => {
+            let failure = Failure::new(format!(
+                "{port} cannot be closed in {}: a container publishes it, which goes past that",
+                backend.name()
+            ));
+            return Err(failure.hint(WHO_DECIDES).into());
+        }
+        Some(port) => outcome.warn(format!(
+            "{} does not decide about {port}: a container publishes it; {WHO_DECIDES}",
+            backend.name()
+        )),
+        None => outcome,
+    };
+    host.firewall().converge(
+        backend,
+        &openings,
+        args.state == State::Present,
+        args.permanent,
+        args.zone.as_deref(),
+    )?;
+    Ok(outcome)
+}
+
+/// Parses `ports` and returns each distinct combination of a port and a source.
+fn openings(args: &Args) -> Result<Vec<Opening>, ModuleError> {
+    let sources: Vec<Option<&str>> = match args.sources.as_deref() {
+        None | Some([]) => vec![None],
+        Some(sources) => sources.iter().map(|s| Some(s.as_str())).collect(),
+    };
+    let mut openings: Vec<Opening> = Vec::new();
+    for port in &args.ports {
+        for source in &sources {
+            let opening = Opening::parse(port, *source).map_err(|why| {
+                Failure::new(format!("argument `ports` of `firewall`: {why}"))
+                    .hint("write `22/tcp` or `46656-46658/tcp`")
+            })?;
+            if !openings.contains(&opening) {
+                openings.push(opening);
+            }
+        }
+    }
+    Ok(openings)
+}

@@ -1,0 +1,425 @@
+//! The `firewalld` module: manages the services, ports and rules of firewalld zones.
+
+use contract::{arguments, module};
+use host::firewall::Opening;
+use host::firewall::published::WHO_DECIDES;
+use host::firewall::zones::INVALID_ZONE;
+use host::overlay::makers::HostObject;
+use host::system::settings::Setting;
+use host::{Command, Host};
+use protocol::choices;
+use protocol::outcome::{Failure, ModuleError, Outcome};
+use protocol::value::{Map, Value};
+
+choices! { pub enum State { Enabled = "enabled", Disabled = "disabled", Present = "present", Absent = "absent" } }
+choices! { pub enum Target { Default = "default", Accept = "ACCEPT", Drop = "DROP", Reject = "%%REJECT%%" } }
+
+arguments! {
+    pub struct Args {
+        /// `enabled` or `disabled` adds the setting to the zone or removes it. `present` and
+        /// `absent` apply to zones themselves and their targets.
+        state: State,
+        /// Zone to configure. Defaults to firewalld's default zone.
+        zone: Option<String>,
+        /// Name of a firewalld service.
+        service: Option<String>,
+        /// Port or port range with its protocol, such as `80/tcp` or `161-162/udp`.
+        port: Option<String>,
+        /// Name of a protocol.
+        protocol: Option<String>,
+        /// Port to forward, with `port`, `proto`, `toport` and optionally `toaddr`.
+        port_forward: Option<Vec<Map>> {
+            /// Incoming port or port range.
+            port: String,
+            /// Protocol to forward.
+            proto: String,
+            /// Port to forward to.
+            toport: String,
+            /// Address to forward to. Defaults to this host.
+            toaddr: Option<String>,
+        },
+        /// A firewalld rich rule.
+        rich_rule: Option<String>,
+        /// Source network to assign to the zone.
+        source: Option<String>,
+        /// Interface to assign to the zone.
+        interface: Option<String>,
+        /// ICMP type to block.
+        icmp_block: Option<String>,
+        /// Allow only the listed ICMP types instead of blocking them. `false` inverts `state`.
+        icmp_block_inversion: Option<bool>,
+        /// Enable masquerading. `false` inverts `state`.
+        masquerade: Option<bool>,
+        /// Enable forwarding within the zone. `false` inverts `state`.
+        forward: Option<bool>,
+        /// What to do with packets that match none of the zone's rules.
+        target: Option<Target>,
+        /// Change the permanent configuration instead of the runtime configuration.
+        permanent: bool = false,
+        /// With `permanent`, also change the runtime configuration.
+        immediate: bool = false,
+        /// Allow changing the permanent configuration while firewalld is not running.
+        offline: bool = false,
+        /// Seconds after which a runtime setting expires.
+        timeout: u64 = 0,
+    }
+}
+
+module! {
+    name: "firewalld", collection: "ansible.posix", aliases: [], effects: World,
+    foresight: Declares,
+    doc: "Manages the services, ports, rules, sources and interfaces of firewalld zones, in the \
+          runtime configuration, the permanent configuration or both.",
+    examples: [
+        r#"{"service": "https", "permanent": true, "immediate": true, "state": "enabled"}"#,
+        r#"{"port": "8081/tcp", "permanent": true, "state": "disabled"}"#,
+        r#"{"rich_rule": "rule service name=\"ftp\" audit limit value=\"1/m\" accept", "zone": "dmz", "permanent": true, "state": "enabled"}"#,
+    ],
+}
+
+/// One setting of a zone, as it follows `--add-`, `--remove-` and `--query-`.
+struct Item {
+    kind: &'static str,
+    value: Option<String>,
+    /// True if the meaning of `state` is inverted, so that `enabled` removes the setting.
+    turned: bool,
+}
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    let items = items(args)?;
+    let running = host.has_program("firewall-cmd")
+        && host.query(&Command::new(["firewall-cmd", "--state"]))?.success();
+    if !running && !args.offline {
+        return Err(match host.may_still_come(HostObject::Program("firewall-cmd")) {
+            Some(why) => ModuleError::Unknown(format!("firewalld ({why})")),
+            None => Failure::new("firewalld does not run on this host")
+                .hint("start it first, or give `offline: true`")
+                .into(),
+        });
+    }
+    let ports: Vec<Opening> =
+        args.port.iter().filter_map(|port| Opening::parse(port, None).ok()).collect();
+    let outcome = match host.published(&ports)? {
+        Some(port) => Outcome::new().warn(format!(
+            "firewalld does not decide about {port}: a container publishes it; {WHO_DECIDES}"
+        )),
+        None => Outcome::new(),
+    };
+    let program = if running { "firewall-cmd" } else { "firewall-offline-cmd" };
+    let permanent = args.permanent || !running;
+    let immediate = running && (args.immediate || !args.permanent);
+    let scopes = [(permanent, true), (immediate, false)];
+    for kept in scopes.into_iter().filter(|(wanted, _)| *wanted).map(|(_, kept)| kept) {
+        let own = FirewallCli { program, kept: kept && running, zone: args.zone.as_deref() };
+        for item in &items {
+            converge_item(args, &own, item, host)?;
+        }
+        if kept {
+            zone(args, &own, &items, host)?;
+        }
+    }
+    Ok(outcome)
+}
+
+/// The firewalld program and the options that all its calls share.
+struct FirewallCli<'a> {
+    program: &'a str,
+    kept: bool,
+    zone: Option<&'a str>,
+}
+
+impl FirewallCli<'_> {
+    /// Builds the firewalld command with these arguments, adding `--permanent` and `--zone` as
+    /// needed.
+    fn command(&self, words: &[String]) -> Command {
+        let kept = self.kept.then(|| "--permanent".to_string());
+        let zone = self.zone.map(|z| format!("--zone={z}"));
+        let argv = std::iter::once(self.program.to_string())
+            .chain(kept)
+            .chain(zone)
+            .chain(words.iter().cloned());
+        Command::new(argv)
+    }
+    /// Returns which configuration the commands act on: `permanent` or `runtime`.
+    fn place(&self) -> &'static str {
+        if self.kept || self.program == "firewall-offline-cmd" { "permanent" } else { "runtime" }
+    }
+}
+
+/// Adds the item to the zone or removes it, according to `state`, unless a query shows that nothing
+/// needs to change.
+fn converge_item(
+    args: &Args,
+    own: &FirewallCli<'_>,
+    item: &Item,
+    host: &mut Host,
+) -> Result<(), ModuleError> {
+    let there = Value::str("enabled");
+    let on = matches!(args.state, State::Enabled | State::Present) != item.turned;
+    let wanted = if on { there.clone() } else { Value::Null };
+    let word = |verb: &str| match &item.value {
+        Some(value) => format!("--{verb}-{}={value}", item.kind),
+        None => format!("--{verb}-{}", item.kind),
+    };
+    let look = own.command(&[word("query")]);
+    let observe = |host: &mut Host| {
+        let mut said = host.query(&look)?;
+        if let Some(zone) =
+            own.zone.filter(|_| said.code == INVALID_ZONE && own.program == "firewall-cmd")
+        {
+            host.bring_zone(zone)?;
+            said = host.query(&look)?;
+        }
+        Ok(if said.success() { there.clone() } else { Value::Null })
+    };
+    let act = |_: &Value| {
+        let timed = (args.timeout > 0 && own.place() == "runtime")
+            .then(|| format!("--timeout={}", args.timeout));
+        let verb = if wanted == Value::Null { "remove" } else { "add" };
+        vec![own.command(&[vec![word(verb)], timed.into_iter().collect()].concat())]
+    };
+    let zone = own.zone.unwrap_or("default zone");
+    let name = format!(
+        "{zone} {}{}",
+        item.kind,
+        item.value.as_ref().map(|v| format!(" {v}")).unwrap_or_default()
+    );
+    host.converge_setting(
+        Setting { kind: "firewalld", name: &name, field: own.place() },
+        &wanted,
+        observe,
+        act,
+    )
+    .map(|_| ())
+}
+
+/// Creates or deletes the zone itself if the task names nothing in it, or sets its `target`.
+fn zone(
+    args: &Args,
+    own: &FirewallCli<'_>,
+    items: &[Item],
+    host: &mut Host,
+) -> Result<(), ModuleError> {
+    let Some(zone) = own
+        .zone
+        .filter(|_| args.target.is_some() || matches!(args.state, State::Present | State::Absent))
+    else {
+        return Ok(());
+    };
+    let bare = FirewallCli { zone: None, program: own.program, kept: own.kept };
+    if items.is_empty() && args.target.is_none() {
+        let there = Value::str("present");
+        let wanted = if args.state == State::Present { there.clone() } else { Value::Null };
+        let list = bare.command(&["--get-zones".into()]);
+        let observe = |host: &mut Host| {
+            let said = host.query(&list)?.text();
+            Ok(if said.split_whitespace().any(|z| z == zone) { there.clone() } else { Value::Null })
+        };
+        let verb = if args.state == State::Present { "new" } else { "delete" };
+        let act = |_: &Value| vec![bare.command(&[format!("--{verb}-zone={zone}")])];
+        host.converge_setting(
+            Setting { kind: "firewalld zone", name: zone, field: "state" },
+            &wanted,
+            observe,
+            act,
+        )?;
+    }
+    if let Some(target) = args.target {
+        let wanted = Value::str(if matches!(args.state, State::Present | State::Enabled) {
+            target.word()
+        } else {
+            "default"
+        });
+        let look = own.command(&["--get-target".into()]);
+        let observe = |host: &mut Host| Ok(Value::str(host.query(&look)?.text().trim()));
+        let act = |_: &Value| vec![own.command(&[format!("--set-target={wanted}")])];
+        host.converge_setting(
+            Setting { kind: "firewalld zone", name: zone, field: "target" },
+            &wanted,
+            observe,
+            act,
+        )?;
+    }
+    Ok(())
+}
+
+/// Returns the zone setting that the task names (service, port, rich rule …), one at most. Fails on
+/// invalid combinations of options.
+fn items(args: &Args) -> Result<Vec<Item>, ModuleError> {
+    let mut items = Vec::new();
+    for (kind, value) in [
+        ("service", &args.service),
+        ("port", &args.port),
+        ("protocol", &args.protocol),
+        ("rich-rule", &args.rich_rule),
+        ("source", &args.source),
+        ("interface", &args.interface),
+        ("icmp-block", &args.icmp_block),
+    ] {
+        items.extend(value.iter().map(|v| Item { kind, value: Some(v.clone()), turned: false }));
+    }
+    for (kind, given) in [
+        ("masquerade", args.masquerade),
+        ("icmp-block-inversion", args.icmp_block_inversion),
+        ("forward", args.forward),
+    ] {
+        items.extend(given.map(|on| Item { kind, value: None, turned: !on }));
+    }
+    for forward in args.port_forward.iter().flatten() {
+        let of = |key: &str| forward.get(key).map(Value::to_string).filter(|v| !v.is_empty());
+        let (Some(port), Some(proto), Some(toport)) = (of("port"), of("proto"), of("toport"))
+        else {
+            return Err(ModuleError::failed("port_forward needs `port`, `proto` and `toport`"));
+        };
+        let to = of("toaddr").map(|a| format!(":toaddr={a}")).unwrap_or_default();
+        items.push(Item {
+            kind: "forward-port",
+            value: Some(format!("port={port}:proto={proto}:toport={toport}{to}")),
+            turned: false,
+        });
+    }
+    if items.len() > 1 {
+        return Err(Failure::new("can only operate on port, service, rich_rule, masquerade, icmp_block, icmp_block_inversion, interface, source or forward at once").into());
+    }
+    if let Some(port) = args.port.as_ref().filter(|p| !p.contains('/')) {
+        return Err(Failure::new("improper port format (missing protocol?)")
+            .hint(format!("write `{port}/tcp`"))
+            .into());
+    }
+    if items.is_empty() && args.zone.is_none() {
+        return Err(ModuleError::failed("nothing is named that a zone could have"));
+    }
+    if matches!(args.state, State::Present | State::Absent) && !items.is_empty() {
+        return Err(ModuleError::failed(
+            "absent and present state can only be used in zone level operations",
+        ));
+    }
+    if matches!(args.state, State::Present | State::Absent) && !args.permanent && !args.offline {
+        return Err(Failure::new("zones are made and removed in firewalld's files only")
+            .hint("set `permanent: true`")
+            .into());
+    }
+    if matches!(args.state, State::Enabled | State::Disabled)
+        && items.is_empty()
+        && args.target.is_none()
+    {
+        return Err(ModuleError::failed(
+            "zone operations need `state: present` or `state: absent`",
+        ));
+    }
+    Ok(items)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use contract::test_support::Bench;
+    use protocol::arguments::Arguments;
+    use serde_json::json;
+
+    fn args(json: serde_json::Value) -> Args {
+        Args::parse("firewalld", Value::from_json(&json).as_map().unwrap()).unwrap()
+    }
+
+    #[test]
+    fn words_of_items() {
+        for (given, expected) in [
+            (json!({"service": "https", "state": "enabled"}), "service https"),
+            (json!({"masquerade": true, "state": "enabled"}), "masquerade "),
+            (
+                json!({"port_forward": [{"port": 443, "proto": "tcp", "toport": 8443}], "state": "enabled"}),
+                "forward-port port=443:proto=tcp:toport=8443",
+            ),
+        ] {
+            let found = items(&args(given)).unwrap();
+            assert_eq!(
+                format!("{} {}", found[0].kind, found[0].value.clone().unwrap_or_default()),
+                expected
+            );
+        }
+        let words = FirewallCli { program: "firewall-cmd", kept: true, zone: Some("dmz") };
+        assert_eq!(
+            words.command(&["--query-port=1/tcp".into()]).line(),
+            "firewall-cmd --permanent --zone=dmz --query-port=1/tcp"
+        );
+    }
+
+    #[test]
+    fn refuses_as_documented() {
+        for (given, message) in [
+            (json!({"port": "80", "state": "enabled"}), "improper port format (missing protocol?)"),
+            (
+                json!({"port": "80/tcp", "state": "present"}),
+                "absent and present state can only be used in zone level operations",
+            ),
+        ] {
+            let Err(ModuleError::Failed(failure)) = items(&args(given)) else { panic!("accepted") };
+            assert_eq!(failure.message, message);
+        }
+        assert!(
+            items(&args(
+                json!({"zone": "x", "target": "DROP", "state": "enabled", "permanent": true})
+            ))
+            .is_ok()
+        );
+    }
+
+    /// A fake firewalld CLI. Files record whether firewalld is running and whether a port is open.
+    const FIREWALL: &str = r#"#!/bin/sh
+here=$(dirname "$0")
+case "$*" in
+  --state) [ -e "$here/runs" ] ;;
+  *--query-*) [ -e "$here/open" ] ;;
+  *) case "$*" in *--remove-*) rm "$here/open" ;; *) touch "$here/open" ;; esac; echo "$(basename "$0") $*" >>"$here/said" ;;
+esac
+"#;
+
+    #[test]
+    fn ports_are_open_for_a_while_or_while_firewalld_rests() {
+        let mut bench = Bench::new();
+        bench.program("firewall-cmd", FIREWALL);
+        bench.program("firewall-offline-cmd", FIREWALL);
+        bench.write("runs", "");
+        bench.apply(&MODULE, json!({"port": "80/tcp", "state": "enabled", "timeout": 60}));
+        for file in ["runs", "open"] {
+            std::fs::remove_file(bench.path(file)).unwrap();
+        }
+        let mut args = json!({"port": "80/tcp", "state": "enabled", "permanent": true});
+        assert_eq!(bench.failure(&MODULE, args.clone()), "firewalld does not run on this host");
+        args["offline"] = json!(true);
+        bench.apply(&MODULE, args);
+        bench.apply(
+            &MODULE,
+            json!({"masquerade": false, "state": "enabled", "permanent": true, "offline": true}),
+        );
+        let said = "firewall-cmd --add-port=80/tcp --timeout=60\nfirewall-offline-cmd --add-port=80/tcp\nfirewall-offline-cmd --remove-masquerade\n";
+        assert_eq!(bench.read("said").as_deref(), Some(said));
+    }
+
+    /// A fake `firewall-cmd` that has the zone `office` only after a reload, and a runtime-only
+    /// open port before it.
+    const RELOADS: &str = r#"#!/bin/sh
+here=$(dirname "$0")
+echo "$*" >>"$here/said"
+case "$*" in
+  "--permanent --get-zones") echo "public office" ;;
+  "--permanent --list-all-zones") printf 'public\n  ports: \n' ;;
+  --list-all-zones) printf 'public\n  ports: 1/tcp\n' ;;
+  --reload) touch "$here/loaded" ;;
+  --zone=office*) [ -e "$here/loaded" ] || exit 112; case "$*" in *--add-*) touch "$here/http" ;; *) [ -e "$here/http" ] ;; esac ;;
+  --zone=nowhere*) exit 112 ;;
+esac
+"#;
+
+    #[test]
+    fn zones_are_brought_into_force() {
+        let mut bench = Bench::new();
+        bench.program("firewall-cmd", RELOADS);
+        bench.apply(&MODULE, json!({"zone": "office", "service": "http", "state": "enabled"}));
+        let said = bench.read("said").unwrap();
+        let again = said.lines().skip_while(|line| *line != "--reload").nth(1);
+        assert_eq!(again, Some("--zone=public --add-port=1/tcp"), "{said}");
+        let nowhere = json!({"zone": "nowhere", "service": "http", "state": "enabled"});
+        assert_eq!(bench.failure(&MODULE, nowhere), "firewalld has no zone `nowhere`");
+    }
+}

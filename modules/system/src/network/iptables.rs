@@ -1,0 +1,633 @@
+//! The `iptables` module: manages iptables rules, policies and chains.
+
+use contract::{arguments, module};
+use host::system::settings::Setting;
+use host::{Command, Host, Output};
+use protocol::choices;
+use protocol::outcome::{Failure, ModuleError, Outcome};
+use protocol::value::{Map, Value};
+
+choices! { pub enum State { Present = "present", Absent = "absent" } }
+choices! { pub enum Family { V4 = "ipv4", V6 = "ipv6", Both = "both" } }
+choices! { pub enum Where { Append = "append", Insert = "insert" } }
+choices! { pub enum Policy { Accept = "ACCEPT", Drop = "DROP", Queue = "QUEUE", Return = "RETURN" } }
+choices! { pub enum Table { Filter = "filter", Nat = "nat", Mangle = "mangle", Raw = "raw", Security = "security" } }
+choices! { pub enum Syn { Ignore = "ignore", Match = "match", Negate = "negate" } }
+
+arguments! {
+    pub struct Args {
+        /// Table to operate on.
+        table: Table = Table::Filter,
+        /// Chain to operate on.
+        chain: Option<String>,
+        /// Whether the rule should exist.
+        state: State = State::Present,
+        /// Whether a new rule is appended to the chain or inserted.
+        action: Where = Where::Append,
+        /// Position of an inserted rule, starting at 1.
+        rule_num: Option<String>,
+        /// IP version that the rule applies to.
+        ip_version: Family = Family::V4,
+        /// Default policy of the chain, for packets that match no rule.
+        policy: Option<Policy>,
+        /// Delete every rule in the chain, or in the table if `chain` is omitted. This is
+        /// dangerous: it can expose the host or lock you out.
+        flush: bool = false,
+        /// Create the chain if it is missing. With `state: absent` and no rule, delete the chain.
+        chain_management: bool = false,
+        /// Protocol to match.
+        protocol: Option<String>,
+        /// Source address or network to match.
+        source: Option<String>,
+        /// Destination address or network to match.
+        destination: Option<String>,
+        /// TCP flags to match: `flags` lists those to examine, and `flags_set` those that must be
+        /// set.
+        tcp_flags: Option<Map> {
+            /// Flags to examine. `ALL` and `NONE` are also accepted.
+            flags: Option<Vec<String>>,
+            /// Flags that must be set. The other examined flags must be clear.
+            flags_set: Option<Vec<String>>,
+        },
+        /// Match extensions to load.
+        r#match as "match": Option<Vec<String>>,
+        /// Target of the rule, such as `ACCEPT` or `DROP`.
+        jump: Option<String>,
+        /// Chain in which processing continues.
+        goto: Option<String>,
+        /// Address to send copies of packets to, with `jump: TEE`.
+        gateway: Option<String>,
+        /// Prefix for log messages, with `jump: LOG`.
+        log_prefix: Option<String>,
+        /// Level of log messages, with `jump: LOG`.
+        log_level: Option<String>,
+        /// Incoming interface to match.
+        in_interface: Option<String>,
+        /// Outgoing interface to match.
+        out_interface: Option<String>,
+        /// Match only the second and later fragments of a packet.
+        fragment: Option<String>,
+        /// Initial values of the packet and byte counters.
+        set_counters: Option<String>,
+        /// Source port or port range to match.
+        source_port: Option<String>,
+        /// Destination port or port range to match.
+        destination_port: Option<String>,
+        /// List of destination ports or port ranges to match.
+        destination_ports: Option<Vec<String>>,
+        /// Port or port range to translate to.
+        to_ports: Option<String>,
+        /// Destination address to translate to, with `jump: DNAT`.
+        to_destination: Option<String>,
+        /// Source address to translate to, with `jump: SNAT`.
+        to_source: Option<String>,
+        /// Whether to match packets that have only the SYN flag set.
+        syn: Syn = Syn::Ignore,
+        /// DSCP value to set.
+        set_dscp_mark: Option<String>,
+        /// DSCP class to set.
+        set_dscp_mark_class: Option<String>,
+        /// Comment for the rule.
+        comment: Option<String>,
+        /// Connection states to match.
+        ctstate: Option<Vec<String>>,
+        /// Range of source addresses to match.
+        src_range: Option<String>,
+        /// Range of destination addresses to match.
+        dst_range: Option<String>,
+        /// Name of the ipset to match.
+        match_set: Option<String>,
+        /// Packet fields to compare with the ipset. Defaults to `src`.
+        match_set_flags: Option<String>,
+        /// Maximum average rate of matches.
+        limit: Option<String>,
+        /// Maximum initial burst of matches.
+        limit_burst: Option<String>,
+        /// Match packets sent by this user.
+        uid_owner: Option<String>,
+        /// Match packets sent by this group.
+        gid_owner: Option<String>,
+        /// Error to respond with when rejecting a packet.
+        reject_with: Option<String>,
+        /// ICMP type to match.
+        icmp_type: Option<String>,
+        /// Seconds to wait for the xtables lock.
+        wait: Option<String>,
+        /// Ignored. The module never resolves names when listing rules.
+        numeric: bool = false,
+    }
+}
+
+module! {
+    name: "iptables", collection: "ansible.builtin", aliases: [], effects: World,
+    foresight: Declares,
+    doc: "Manages iptables rules, policies and chains in the running kernel. Changes do not \
+          survive a reboot unless you save them separately.",
+    examples: [
+        r#"{"chain": "INPUT", "protocol": "tcp", "destination_port": "8080", "jump": "ACCEPT"}"#,
+        r#"{"chain": "INPUT", "policy": "DROP"}"#,
+    ],
+}
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    validate_args(args)?;
+    let programs: &[(&str, &str)] = match args.ip_version {
+        Family::V4 => &[("ipv4", "iptables")],
+        Family::V6 => &[("ipv6", "ip6tables")],
+        Family::Both => &[("ipv4", "iptables"), ("ipv6", "ip6tables")],
+    };
+    let rule = rule(args);
+    for (_, program) in programs {
+        if !host.has_program(program) {
+            return Err(host.missing_program(program, "install the package `iptables`"));
+        }
+        match (&args.chain, args.flush, args.policy) {
+            (_, true, _) => flush(args, program, host)?,
+            (Some(chain), _, Some(policy)) => set_policy(args, program, chain, policy, host)?,
+            (Some(chain), _, None) if rule.is_empty() && args.chain_management => {
+                converge_chain(args, program, chain, host)?
+            }
+            (Some(chain), _, None) => {
+                if args.chain_management && args.state == State::Present {
+                    converge_chain(args, program, chain, host)?;
+                }
+                if let Some(name) = empty_match_options(args, &rule).first() {
+                    host.warn(format!("`{name}` of `iptables` is empty: the rule of {chain} is for every packet{}", protocol_suffix(args)));
+                }
+                converge_rule(args, program, chain, &rule, host)?;
+            }
+            (None, _, _) => {}
+        }
+    }
+    let outcome = Outcome::new()
+        .with("ip_version", args.ip_version.word())
+        .with("table", args.table.word())
+        .with("chain", args.chain.clone())
+        .with("flush", args.flush)
+        .with("rule", rule.join(" "))
+        .with("state", args.state.word())
+        .with("chain_management", args.chain_management);
+    Ok(outcome)
+}
+
+/// Rejects missing, incomplete or conflicting options.
+fn validate_args(args: &Args) -> Result<(), ModuleError> {
+    if args.chain.is_none() && !args.flush {
+        return Err(ModuleError::failed("Either chain or flush parameter must be specified."));
+    }
+    if args.flush && args.policy.is_some() {
+        return Err(ModuleError::failed("parameters are mutually exclusive: flush|policy"));
+    }
+    let logs = args.jump.as_deref().is_some_and(|j| j.eq_ignore_ascii_case("LOG"));
+    if (args.log_prefix.is_some() || args.log_level.is_some()) && args.jump.is_some() && !logs {
+        return Err(ModuleError::failed(
+            "Logging options can only be used with the LOG jump target.",
+        ));
+    }
+    if let Some(flags) = args.tcp_flags.as_ref().filter(|flags| !flags.is_empty()) {
+        // Without both, the rule would match every TCP packet.
+        if listed(flags, "flags").is_empty() || !flags.contains_key("flags_set") {
+            let failure = Failure::new(
+                "`tcp_flags` needs `flags`, which are looked at, and `flags_set`, which of them are set",
+            );
+            return Err(failure.hint("write `NONE` where none is to be set").into());
+        }
+    }
+    let ports = args.destination_ports.as_ref().is_some_and(|p| !p.is_empty());
+    let known =
+        matches!(args.protocol.as_deref(), Some("tcp" | "udp" | "udplite" | "dccp" | "sctp"));
+    if ports && !known {
+        return Err(ModuleError::failed(
+            "destination_ports requires protocol to be one of: tcp, udp, udplite, dccp, sctp",
+        ));
+    }
+    Ok(())
+}
+
+fn command(args: &Args, program: &str, words: &[&str], rule: &[String]) -> Command {
+    let mut argv = vec![program.to_string(), "-t".into(), args.table.word().into()];
+    argv.extend(args.wait.iter().flat_map(|w| ["-w".to_string(), w.clone()]));
+    argv.extend(words.iter().map(|w| w.to_string()));
+    argv.extend(rule.iter().cloned());
+    Command::new(argv)
+}
+
+/// Appends or inserts the rule unless `iptables -C` finds it; for `state: absent`, deletes every
+/// copy of it.
+fn converge_rule(
+    args: &Args,
+    program: &str,
+    chain: &str,
+    rule: &[String],
+    host: &mut Host,
+) -> Result<(), ModuleError> {
+    let there = Value::str("present");
+    let wanted = if args.state == State::Present { there.clone() } else { Value::Null };
+    let name = format!("{program} -t {} {chain} {}", args.table.word(), rule.join(" "));
+    let look = command(args, program, &["-C", chain], rule);
+    let observe = |host: &mut Host| {
+        let said = host.query(&look)?;
+        if is_invalid_rule(&said) {
+            return said
+                .require(&format!("cannot set the state of the rule {name}: `iptables`"))
+                .map(|_| Value::Null);
+        }
+        Ok(if said.success() { there.clone() } else { Value::Null })
+    };
+    let act = |_: &Value| {
+        if args.state == State::Absent {
+            // The rule may exist several times, and each call deletes one copy.
+            let delete = command(args, program, &["-D", chain], rule);
+            let all = ["sh", "-c", "\"$@\" || exit; while \"$@\" 2>/dev/null; do :; done", "sh"]
+                .map(str::to_owned);
+            return vec![Command::new(all.into_iter().chain(delete.argv))];
+        }
+        let words: Vec<&str> = match args.action {
+            Where::Append => vec!["-A", chain],
+            Where::Insert => {
+                std::iter::once("-I").chain([chain]).chain(args.rule_num.as_deref()).collect()
+            }
+        };
+        vec![command(args, program, &words, rule)]
+    };
+    host.converge_setting(
+        Setting { kind: "rule", name: &name, field: "state" },
+        &wanted,
+        observe,
+        act,
+    )
+    .map(|_| ())
+}
+
+/// Returns true if iptables rejected the rule as invalid (exit code 2), rather than because of a
+/// missing chain, set, kernel module or permission, which an earlier task may still provide.
+fn is_invalid_rule(said: &Output) -> bool {
+    let misses = ["exist", "load", "No chain", "ermission", "root", "initialize"];
+    said.code == 2 && !misses.iter().any(|words| said.errors().contains(words))
+}
+
+/// Returns the match options that the task sets to an empty value, if nothing else narrows the
+/// rule, so that it matches every packet.
+fn empty_match_options(args: &Args, rule: &[String]) -> Vec<&'static str> {
+    let narrows = |word: &&String| {
+        word.starts_with('-')
+            && !matches!(
+                word.as_str(),
+                "-p" | "-j" | "-g" | "-m" | "--comment" | "--reject-with" | "-c"
+            )
+    };
+    if args.state == State::Absent || rule.iter().any(|word| narrows(&word)) {
+        return Vec::new();
+    }
+    let is_empty = |list: &Option<Vec<String>>| list.as_ref().is_some_and(Vec::is_empty);
+    let given = [
+        ("destination_ports", is_empty(&args.destination_ports)),
+        ("ctstate", is_empty(&args.ctstate)),
+        ("match", is_empty(&args.r#match)),
+        ("tcp_flags", args.tcp_flags.as_ref().is_some_and(Map::is_empty)),
+    ];
+    given.into_iter().filter(|(_, empty)| *empty).map(|(name, _)| name).collect()
+}
+
+/// Returns ` of PROTOCOL` for a warning's text, or nothing if the task names no protocol.
+fn protocol_suffix(args: &Args) -> String {
+    args.protocol.as_ref().map(|protocol| format!(" of {protocol}")).unwrap_or_default()
+}
+
+/// Creates or deletes the chain itself, according to `state`.
+fn converge_chain(
+    args: &Args,
+    program: &str,
+    chain: &str,
+    host: &mut Host,
+) -> Result<(), ModuleError> {
+    let there = Value::str("present");
+    let wanted = if args.state == State::Present { there.clone() } else { Value::Null };
+    let name = format!("{program} -t {} {chain}", args.table.word());
+    let look = command(args, program, &["-S", chain], &[]);
+    let observe = |host: &mut Host| {
+        Ok(if host.query(&look)?.success() { there.clone() } else { Value::Null })
+    };
+    let act = |_: &Value| {
+        vec![command(
+            args,
+            program,
+            &[if args.state == State::Present { "-N" } else { "-X" }, chain],
+            &[],
+        )]
+    };
+    host.converge_setting(
+        Setting { kind: "chain", name: &name, field: "state" },
+        &wanted,
+        observe,
+        act,
+    )
+    .map(|_| ())
+}
+
+fn set_policy(
+    args: &Args,
+    program: &str,
+    chain: &str,
+    policy: Policy,
+    host: &mut Host,
+) -> Result<(), ModuleError> {
+    let name = format!("{program} -t {} {chain}", args.table.word());
+    let look = command(args, program, &["-S", chain], &[]);
+    let observe = |host: &mut Host| {
+        let said = host.query(&look)?.require("cannot read the policy")?.text();
+        let line = said
+            .lines()
+            .find_map(|l| l.strip_prefix(&format!("-P {chain} ")).map(|p| Value::str(p.trim())));
+        Ok(line.unwrap_or(Value::Null))
+    };
+    let act = |_: &Value| vec![command(args, program, &["-P", chain, policy.word()], &[])];
+    host.converge_setting(
+        Setting { kind: "chain", name: &name, field: "policy" },
+        &Value::str(policy.word()),
+        observe,
+        act,
+    )
+    .map(|_| ())
+}
+
+fn flush(args: &Args, program: &str, host: &mut Host) -> Result<(), ModuleError> {
+    let of: Vec<&str> = args.chain.as_deref().into_iter().collect();
+    let name = format!("{program} -t {} {}", args.table.word(), of.join(""));
+    let look = command(args, program, &[&["-S"], of.as_slice()].concat(), &[]);
+    let observe = |host: &mut Host| {
+        let said = host.query(&look)?.text();
+        Ok(Value::from(
+            said.lines().filter(|l| l.starts_with("-A")).map(str::to_string).collect::<Vec<_>>(),
+        ))
+    };
+    let act = |_: &Value| vec![command(args, program, &[&["-F"], of.as_slice()].concat(), &[])];
+    let none = Value::from(Vec::<String>::new());
+    host.converge_setting(
+        Setting { kind: "chain", name: name.trim(), field: "rules" },
+        &none,
+        observe,
+        act,
+    )
+    .map(|_| ())
+}
+
+/// Returns the list `name` of the `tcp_flags` argument as strings; empty if it is missing.
+fn listed(flags: &Map, name: &str) -> Vec<String> {
+    flags
+        .get(name)
+        .and_then(Value::as_list)
+        .unwrap_or_default()
+        .iter()
+        .map(ToString::to_string)
+        .collect()
+}
+
+/// Returns the rule's command-line arguments, in the order in which iptables lists them.
+fn rule(args: &Args) -> Vec<String> {
+    let mut rule = Rule::default();
+    rule.option("-p", args.protocol.as_ref());
+    rule.option("-s", args.source.as_ref());
+    rule.option("-d", args.destination.as_ref());
+    for name in args.r#match.iter().flatten() {
+        rule.matches(name);
+    }
+    if let Some(flags) = args.tcp_flags.as_ref().filter(|flags| !flags.is_empty()) {
+        let [looked_at, set] = ["flags", "flags_set"].map(|name| listed(flags, name).join(","));
+        rule.words.extend([
+            "--tcp-flags".into(),
+            looked_at,
+            if set.is_empty() { "NONE".into() } else { set },
+        ]);
+    }
+    if args.jump.is_none() && args.reject_with.is_some() {
+        rule.option("-j", Some(&"REJECT".to_string()));
+    }
+    if args.jump.is_none() && (args.log_prefix.is_some() || args.log_level.is_some()) {
+        rule.option("-j", Some(&"LOG".to_string()));
+    }
+    rule.option("-j", args.jump.as_ref());
+    rule.option(
+        "--gateway",
+        args.gateway
+            .as_ref()
+            .filter(|_| args.jump.as_deref().is_some_and(|j| j.eq_ignore_ascii_case("TEE"))),
+    );
+    rule.option("--log-prefix", args.log_prefix.as_ref());
+    rule.option("--log-level", args.log_level.as_ref());
+    rule.option("--to-destination", args.to_destination.as_ref());
+    rule.several("--dports", "multiport", args.destination_ports.as_ref());
+    rule.option("--to-source", args.to_source.as_ref());
+    rule.option("-g", args.goto.as_ref());
+    rule.negated("-i", args.in_interface.as_ref());
+    rule.negated("-o", args.out_interface.as_ref());
+    rule.option("-f", args.fragment.as_ref());
+    rule.option("-c", args.set_counters.as_ref());
+    rule.negated("--source-port", args.source_port.as_ref());
+    rule.negated("--destination-port", args.destination_port.as_ref());
+    rule.option("--to-ports", args.to_ports.as_ref());
+    rule.option("--set-dscp", args.set_dscp_mark.as_ref());
+    rule.option("--set-dscp-class", args.set_dscp_mark_class.as_ref());
+    match args.syn {
+        Syn::Ignore => {}
+        Syn::Match => rule.words.push("--syn".into()),
+        Syn::Negate => rule.words.extend(["!".into(), "--syn".into()]),
+    }
+    rule.several("--ctstate", "conntrack", args.ctstate.as_ref());
+    rule.range("--src-range", args.src_range.as_ref());
+    rule.range("--dst-range", args.dst_range.as_ref());
+    if let Some(set) = &args.match_set {
+        rule.matches("set");
+        rule.words.extend([
+            "--match-set".into(),
+            set.clone(),
+            args.match_set_flags.clone().unwrap_or_else(|| "src".into()),
+        ]);
+    }
+    if args.limit.is_some() || args.limit_burst.is_some() {
+        rule.matches("limit");
+    }
+    rule.option("--limit", args.limit.as_ref());
+    rule.option("--limit-burst", args.limit_burst.as_ref());
+    if args.uid_owner.is_some() || args.gid_owner.is_some() {
+        rule.matches("owner");
+    }
+    rule.negated("--uid-owner", args.uid_owner.as_ref());
+    rule.negated("--gid-owner", args.gid_owner.as_ref());
+    rule.option("--reject-with", args.reject_with.as_ref());
+    let six = args.ip_version == Family::V6;
+    rule.option(if six { "--icmpv6-type" } else { "--icmp-type" }, args.icmp_type.as_ref());
+    if let Some(comment) = &args.comment {
+        rule.matches("comment");
+        rule.option("--comment", Some(comment));
+    }
+    rule.words
+}
+
+/// A rule under construction.
+#[derive(Default)]
+struct Rule {
+    words: Vec<String>,
+}
+
+impl Rule {
+    /// Appends `flag value` if there is a value. For a short flag, a leading `!` in the value
+    /// negates it.
+    fn option(&mut self, flag: &str, value: Option<&String>) {
+        if let Some(value) = value {
+            match value.strip_prefix('!') {
+                Some(rest) if flag.len() == 2 => {
+                    self.words.extend(["!".into(), flag.into(), rest.trim().to_string()])
+                }
+                _ => self.words.extend([flag.to_string(), value.clone()]),
+            }
+        }
+    }
+    /// Appends `flag value` if there is a value, as `! flag value` if the value begins with `!`.
+    fn negated(&mut self, flag: &str, value: Option<&String>) {
+        match value.and_then(|v| v.strip_prefix('!')) {
+            Some(rest) => self.words.extend(["!".into(), flag.into(), rest.trim().to_string()]),
+            None => self.option(flag, value),
+        }
+    }
+    /// Appends `-m name` unless the rule already loads that match extension.
+    fn matches(&mut self, name: &str) {
+        let known = self.words.windows(2).any(|w| w[0] == "-m" && w[1] == name);
+        if !known {
+            self.words.extend(["-m".to_string(), name.to_string()]);
+        }
+    }
+    /// Appends the match extension `name` and `flag` with the comma-joined values, if there are
+    /// any. Uses `--state` instead of conntrack if the rule has `-m state`.
+    fn several(&mut self, flag: &str, name: &str, values: Option<&Vec<String>>) {
+        if let Some(values) = values.filter(|v| !v.is_empty()) {
+            // The older `state` extension is equivalent to `conntrack`.
+            if !(name == "conntrack"
+                && self.words.windows(2).any(|w| w[0] == "-m" && w[1] == "state"))
+            {
+                self.matches(name);
+                self.words.extend([flag.to_string(), values.join(",")]);
+            } else {
+                self.words.extend(["--state".to_string(), values.join(",")]);
+            }
+        }
+    }
+    /// Appends `-m iprange` and `flag value` if there is a value.
+    fn range(&mut self, flag: &str, value: Option<&String>) {
+        if value.is_some() {
+            self.matches("iprange");
+            self.option(flag, value);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use protocol::arguments::Arguments;
+    use serde_json::json;
+
+    #[test]
+    fn rules_in_words() {
+        for (given, expected) in [
+            (
+                json!({"chain": "INPUT", "protocol": "tcp", "destination_port": 80, "jump": "ACCEPT"}),
+                "-p tcp -j ACCEPT --destination-port 80",
+            ),
+            (json!({"chain": "INPUT", "source": "8.8.8.8", "jump": "DROP"}), "-s 8.8.8.8 -j DROP"),
+            (
+                json!({"chain": "INPUT", "ctstate": "ESTABLISHED,RELATED", "jump": "ACCEPT"}),
+                "-j ACCEPT -m conntrack --ctstate ESTABLISHED,RELATED",
+            ),
+            (
+                json!({"chain": "INPUT", "protocol": "tcp", "destination_ports": ["80", "443", "8081:8083"], "jump": "ACCEPT", "comment": "web"}),
+                "-p tcp -j ACCEPT -m multiport --dports 80,443,8081:8083 -m comment --comment web",
+            ),
+            (
+                json!({"chain": "OUTPUT", "in_interface": "!lo", "uid_owner": "!root", "syn": "negate"}),
+                "! -i lo ! --syn -m owner ! --uid-owner root",
+            ),
+            (
+                json!({"chain": "INPUT", "reject_with": "tcp-reset", "protocol": "tcp"}),
+                "-p tcp -j REJECT --reject-with tcp-reset",
+            ),
+            (json!({"chain": "INPUT", "source": "!10.0.0.0/8"}), "! -s 10.0.0.0/8"),
+            (
+                json!({"chain": "INPUT", "protocol": "tcp", "tcp_flags": {"flags": "ALL", "flags_set": ["ACK", "RST"]}, "jump": "DROP"}),
+                "-p tcp --tcp-flags ALL ACK,RST -j DROP",
+            ),
+            (
+                json!({"chain": "INPUT", "tcp_flags": {"flags": "SYN,ACK", "flags_set": []}}),
+                "--tcp-flags SYN,ACK NONE",
+            ),
+            (json!({"chain": "INPUT", "tcp_flags": {}, "jump": "DROP"}), "-j DROP"),
+        ] {
+            let args = Args::parse("iptables", Value::from_json(&given).as_map().unwrap()).unwrap();
+            assert_eq!(rule(&args).join(" "), expected, "{given}");
+        }
+    }
+
+    #[test]
+    fn tells_which_rules_are_for_every_packet() {
+        for (given, told) in [
+            (
+                json!({"chain": "INPUT", "protocol": "tcp", "destination_ports": [], "jump": "ACCEPT"}),
+                "destination_ports",
+            ),
+            (json!({"chain": "INPUT", "ctstate": [], "jump": "DROP", "comment": "x"}), "ctstate"),
+            (
+                json!({"chain": "INPUT", "protocol": "tcp", "tcp_flags": {}, "jump": "DROP"}),
+                "tcp_flags",
+            ),
+            (json!({"chain": "INPUT", "ctstate": [], "source": "192.0.2.1", "jump": "DROP"}), ""),
+            (json!({"chain": "INPUT", "ctstate": [], "jump": "DROP", "state": "absent"}), ""),
+            (json!({"chain": "INPUT", "jump": "DROP"}), ""),
+        ] {
+            let args = Args::parse("iptables", Value::from_json(&given).as_map().unwrap()).unwrap();
+            assert_eq!(empty_match_options(&args, &rule(&args)).join(" "), told, "{given}");
+        }
+    }
+
+    #[test]
+    fn a_rule_that_iptables_cannot_read_never_will_be() {
+        for (words, is) in [
+            ("iptables v1.8.9 (nf_tables): host/network `' not found", true),
+            ("iptables v1.8.9 (nf_tables): invalid port/service `x' specified", true),
+            ("iptables v1.8.9 (nf_tables): Set shop doesn't exist.", false),
+            (
+                "iptables v1.8.9 (nf_tables): Couldn't load match `nosuch':No such file or directory",
+                false,
+            ),
+            ("iptables v1.8.7 (nf_tables): Chain 'SHOP' does not exist", false),
+        ] {
+            assert_eq!(
+                is_invalid_rule(&Output { code: 2, stderr: words.into(), ..Output::default() }),
+                is,
+                "{words}"
+            );
+        }
+        assert!(!is_invalid_rule(&Output {
+            code: 1,
+            stderr: "iptables: Bad rule (does a matching rule exist in that chain?).".into(),
+            ..Output::default()
+        }));
+    }
+
+    #[test]
+    fn refuses_what_cannot_be() {
+        let mut bench = contract::test_support::Bench::new();
+        assert_eq!(
+            bench.failure(&MODULE, json!({"jump": "DROP"})),
+            "Either chain or flush parameter must be specified."
+        );
+        for flags in [
+            json!({"flags": "ALL"}),
+            json!({"flags_set": "SYN"}),
+            json!({"flags": [], "flags_set": "SYN"}),
+        ] {
+            let said = bench
+                .failure(&MODULE, json!({"chain": "INPUT", "tcp_flags": flags, "jump": "DROP"}));
+            assert!(said.starts_with("`tcp_flags` needs `flags`"), "{said}");
+        }
+    }
+}

@@ -1,0 +1,586 @@
+//! The `nmcli` module: manages NetworkManager connections.
+
+mod options;
+
+use contract::{arguments, module};
+use host::files::edit::lines;
+use host::{Command, Host};
+use options::{OPTIONS, Row, Shape};
+use protocol::arguments as args;
+use protocol::arguments::{Argument, ArgumentError, Arguments};
+use protocol::change::{Action, Change};
+use protocol::choices;
+use protocol::outcome::{Failure, ModuleError, Outcome};
+use protocol::value::{Map, Value};
+use std::collections::BTreeMap;
+use std::sync::LazyLock;
+
+const KIND: &str = "connection";
+
+choices! { pub enum State { Present = "present", Absent = "absent", Up = "up", Down = "down" } }
+choices! { pub enum Slave { Bond = "bond", Bridge = "bridge", Team = "team", OvsPort = "ovs-port", Vrf = "vrf" } }
+choices! {
+    pub enum Kind {
+        Bond = "bond", BondSlave = "bond-slave", Bridge = "bridge", BridgeSlave = "bridge-slave", Dummy = "dummy", Ethernet = "ethernet",
+        Generic = "generic", Gre = "gre", Infiniband = "infiniband", Ipip = "ipip", Macvlan = "macvlan", Sit = "sit", Team = "team",
+        TeamSlave = "team-slave", Vlan = "vlan", Vxlan = "vxlan", Wifi = "wifi", Gsm = "gsm", Wireguard = "wireguard",
+        OvsBridge = "ovs-bridge", OvsPort = "ovs-port", OvsInterface = "ovs-interface", Vpn = "vpn", Vrf = "vrf", Loopback = "loopback",
+    }
+}
+
+arguments! {
+    pub struct Own {
+        /// Name of the connection.
+        conn_name: String,
+        /// Whether the connection should exist. `up` and `down` activate or deactivate it without
+        /// changing its settings.
+        state: State,
+        /// Connection type.
+        kind as "type": Option<Kind>,
+        /// Interface to bind to, or `*` for any. For a new connection, defaults to `conn_name`.
+        ifname: Option<String>,
+        /// Type of the `master` connection.
+        slave_type: Option<Slave>,
+        /// MAC address of the connection.
+        mac: Option<String>,
+        /// IPv4 routes, each with `ip`, `next_hop`, `metric`, and attributes such as `table`, `mtu`
+        /// and `onlink`.
+        routes4_extended: Vec<Map> = Vec::new(),
+        /// IPv6 routes, in the same form as `routes4_extended`.
+        routes6_extended: Vec<Map> = Vec::new(),
+        /// Additional Wi-Fi properties, under their NetworkManager names.
+        wifi: Map = Map::default(),
+        /// Wi-Fi security properties.
+        wifi_sec: Map = Map::default(),
+        /// Properties of a GSM connection.
+        gsm: Map = Map::default(),
+        /// Properties of a WireGuard connection.
+        wireguard: Map = Map::default(),
+        /// Properties of a MACVLAN connection.
+        macvlan: Map = Map::default(),
+        /// SR-IOV properties.
+        sriov: Map = Map::default(),
+        /// Settings of a VPN connection, such as `service-type`, `gateway` and `user`.
+        vpn: Map = Map::default(),
+        /// Reload NetworkManager's connection files after a change.
+        conn_reload: bool = false,
+        /// Ignored. A property that NetworkManager does not support always fails with its error
+        /// message.
+        ignore_unsupported_suboptions: bool = false,
+    }
+}
+
+/// A task's arguments: the module's own, and those that each map to one property.
+#[derive(Debug, Clone)]
+pub struct Args {
+    own: Own,
+    options: Vec<(&'static str, String)>,
+}
+
+impl Arguments for Args {
+    fn declared() -> &'static [Argument] {
+        static ALL: LazyLock<Vec<Argument>> = LazyLock::new(|| {
+            Own::declared().iter().copied().chain(OPTIONS.iter().map(Row::argument)).collect()
+        });
+        &ALL
+    }
+    fn parse(module: &str, given: &Map) -> Result<Args, ArgumentError> {
+        args::refuse_unknown(module, given, Self::declared())?;
+        let is_option =
+            |name: &Value| OPTIONS.iter().any(|Row(option, ..)| name.as_str() == Some(option));
+        let own = given
+            .iter()
+            .filter(|(name, _)| !is_option(name))
+            .map(|(name, value)| (name.clone(), value.clone()))
+            .collect();
+        let mut options = Vec::new();
+        for row in OPTIONS {
+            let Row(_, shape, property, default, _) = row;
+            let argument = row.argument();
+            let text = match shape {
+                Shape::Text => args::read::<String>(module, given, &argument)?,
+                Shape::Number => {
+                    args::read::<i64>(module, given, &argument)?.map(|number| number.to_string())
+                }
+                Shape::Flag => args::read::<bool>(module, given, &argument)?.map(flag),
+                Shape::List => args::read::<Vec<String>>(module, given, &argument)?
+                    .map(|items| items.join(",")),
+            };
+            options
+                .extend(text.or_else(|| default.map(str::to_string)).map(|text| (*property, text)));
+        }
+        Ok(Args { own: Own::parse(module, &own)?, options })
+    }
+}
+
+fn flag(on: bool) -> String {
+    if on { "yes" } else { "no" }.to_string()
+}
+
+module! {
+    name: "nmcli", collection: "community.general", aliases: [], effects: World,
+    doc: "Manages NetworkManager connection profiles and whether they are active, with `nmcli`. \
+          Properties that the task omits are left unchanged. Changes to an active connection take \
+          effect the next time it is activated.",
+    examples: [
+        r#"{"conn_name": "lan", "type": "ethernet", "ifname": "eth0", "ip4": "192.0.2.24/24", "gw4": "192.0.2.1", "state": "present"}"#,
+        r#"{"conn_name": "lan", "state": "absent"}"#,
+    ],
+}
+
+/// Connection properties, by name.
+type Properties = BTreeMap<String, String>;
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    if !host.has_program("nmcli") {
+        return Err(host.missing_program(
+            "nmcli",
+            "install the package `network-manager` or `NetworkManager`",
+        ));
+    }
+    let (own, name) = (&args.own, args.own.conn_name.as_str());
+    let there = match host.remembered(KIND, name) {
+        Some(planned) => planned.as_map().map(|map| {
+            map.iter().map(|(key, value)| (key.to_string(), value.to_string())).collect()
+        }),
+        None => read_properties(name, host)?,
+    };
+    let outcome = Outcome::new().with("conn_name", name).with("state", own.state.word());
+    match (own.state, there) {
+        (State::Absent, None) => {}
+        (State::Absent, Some(_)) => {
+            let change =
+                Change::new(Action::Delete, KIND, name).field("state", "present", Value::Null);
+            host.make_so(change, Value::Null, |host| {
+                host.carry_out_quietly(&[nmcli(["con", "delete", "id", name])])
+            })?;
+        }
+        (State::Present, there) => present(args, there, host)?,
+        (State::Up | State::Down, None) => {
+            return Err(host.premature(Failure::new(format!("there is no connection {name}"))));
+        }
+        (State::Up | State::Down, Some(there)) => set_up_or_down(own, there, host)?,
+    }
+    Ok(outcome)
+}
+
+fn nmcli<S: Into<String>>(words: impl IntoIterator<Item = S>) -> Command {
+    Command {
+        environment: vec![("LC_ALL".into(), "C".into())],
+        ..Command::new(std::iter::once("nmcli".into()).chain(words.into_iter().map(Into::into)))
+    }
+}
+
+/// Returns a connection's properties, including secrets, or `None` if it does not exist.
+fn read_properties(name: &str, host: &mut Host) -> Result<Option<Properties>, ModuleError> {
+    let output =
+        host.query(&nmcli(["--show-secrets", "--escape", "no", "-t", "con", "show", "id", name]))?;
+    match output.code {
+        0 => Ok(Some(
+            output
+                .text()
+                .lines()
+                .filter_map(|line| line.split_once(':'))
+                .map(|(key, value)| (key.into(), value.into()))
+                .collect(),
+        )),
+        10 => Ok(None),
+        _ => Err(host.premature(Failure::new(format!(
+            "NetworkManager does not answer: {}",
+            output.errors().trim()
+        )))),
+    }
+}
+
+/// Activates or deactivates the connection according to `state`, if needed. `there` holds its
+/// current properties.
+fn set_up_or_down(own: &Own, mut there: Properties, host: &mut Host) -> Result<(), ModuleError> {
+    let (name, up) = (own.conn_name.as_str(), own.state == State::Up);
+    let is_up = there.get("GENERAL.STATE").is_some_and(|state| state == "activated");
+    if is_up == up {
+        return Ok(());
+    }
+    let word = |up: bool| if up { "up" } else { "down" };
+    there.insert("GENERAL.STATE".into(), if up { "activated".into() } else { String::new() });
+    let change = Change::new(Action::Update, KIND, name).field("state", word(is_up), word(up));
+    host.make_so(change, to_planned_state(&there), |host| {
+        host.carry_out_quietly(&[nmcli(["con", word(up), "id", name])])
+    })
+}
+
+/// Converts properties to the state that a plan stores for later tasks.
+fn to_planned_state(properties: &Properties) -> Value {
+    Value::map(properties.iter().map(|(key, value)| (key, Value::str(value))))
+}
+
+/// Creates the connection or modifies the properties that differ from `there`, then verifies them.
+/// Secrets are passed on stdin.
+fn present(args: &Args, there: Option<Properties>, host: &mut Host) -> Result<(), ModuleError> {
+    let (own, name) = (&args.own, args.own.conn_name.as_str());
+    let wanted = wanted(args, there.as_ref());
+    let kind = own.kind.or_else(|| there.as_ref().map(|_| Kind::Generic));
+    let Some(kind) = kind else {
+        return Err(ModuleError::failed(
+            "state is present but all of the following are missing: type",
+        ));
+    };
+    let left = |there: Option<&Properties>| -> Properties {
+        let differs = |(key, value): &(&String, &String)| {
+            there.is_none_or(|there| {
+                plain(key, there.get(*key).map_or("", String::as_str)) != plain(key, value)
+            })
+        };
+        wanted.iter().filter(differs).map(|(key, value)| (key.clone(), value.clone())).collect()
+    };
+    let differing = left(there.as_ref());
+    if there.is_some() && differing.is_empty() {
+        return Ok(());
+    }
+    let mut change =
+        Change::new(if there.is_some() { Action::Update } else { Action::Create }, KIND, name);
+    for (key, value) in &differing {
+        let before = Value::from(
+            there
+                .as_ref()
+                .and_then(|there| there.get(key))
+                .filter(|text| !text.is_empty())
+                .cloned(),
+        );
+        let hide = |value: Value| {
+            if is_secret(key) && value != Value::Null { value.into_secret() } else { value }
+        };
+        change = change.field(key, hide(before), hide(Value::str(value)));
+    }
+    let (secrets, open): (Properties, Properties) =
+        differing.into_iter().partition(|(key, _)| is_secret(key));
+    let mut open: Vec<(String, String)> = open.into_iter().collect();
+    // Set `connection.*` first: a connection's master determines which other settings it has.
+    open.sort_by_key(|(key, _)| !key.starts_with("connection."));
+    let changes_some = !open.is_empty();
+    let pairs = open.into_iter().flat_map(|(key, value)| [key, value]);
+    let mut steps = Vec::new();
+    if there.is_none() {
+        let head = ["con", "add", "type", nm_type(kind), "con-name", name].map(str::to_string);
+        steps.push(nmcli(head.into_iter().chain(pairs)));
+    } else if changes_some {
+        steps.push(nmcli(
+            ["con", "modify", "id", name].map(str::to_string).into_iter().chain(pairs),
+        ));
+    }
+    secrets.values().try_for_each(|value| lines::one(value).map(drop))?;
+    if !secrets.is_empty() {
+        // The editor reads the secrets from stdin, which other users on the host cannot see.
+        let told: String =
+            secrets.iter().map(|(key, value)| format!("set {key} {value}\n")).collect();
+        steps.push(Command {
+            stdin: Some(format!("{told}save\nquit\n").into_bytes()),
+            ..nmcli(["con", "edit", "id", name])
+        });
+    }
+    steps.extend(own.conn_reload.then(|| nmcli(["con", "reload"])));
+    let becomes: Properties = there.into_iter().flatten().chain(wanted.clone()).collect();
+    host.make_so(change, to_planned_state(&becomes), |host| {
+        host.carry_out_quietly(&steps)?;
+        let there = read_properties(name, host)?.unwrap_or_default();
+        match left(Some(&there)).into_iter().next() {
+            None => Ok(()),
+            Some((key, _)) if is_secret(&key) => {
+                Err(ModuleError::failed(format!("the connection {name} did not converge: NetworkManager refuses {key}")))
+            }
+            Some((key, value)) => {
+                let is = there.get(&key).cloned().unwrap_or_default();
+                Err(ModuleError::failed(format!(
+                    "the connection {name} did not converge: {key} is `{is}`, not `{value}`, though nmcli did not complain"
+                )))
+            }
+        }
+    })
+}
+
+/// Returns NetworkManager's name for a connection type.
+fn nm_type(kind: Kind) -> &'static str {
+    match kind {
+        Kind::BondSlave | Kind::BridgeSlave | Kind::TeamSlave => "ethernet",
+        Kind::Gre | Kind::Ipip | Kind::Sit => "ip-tunnel",
+        other => other.word(),
+    }
+}
+
+/// Returns the name of the type's own group of properties, besides `connection`, `ipv4` and `ipv6`,
+/// e.g. `802-11-wireless`.
+fn setting(kind: Kind) -> &'static str {
+    match kind {
+        Kind::Wifi => "802-11-wireless",
+        other => nm_type(other),
+    }
+}
+
+fn is_secret(property: &str) -> bool {
+    let name = property.rsplit('.').next().unwrap_or_default();
+    let plain = name.ends_with("-flags") || name == "wep-key-type";
+    !plain
+        && (["psk", "pin", "password", "leap-password", "private-key"].contains(&name)
+            || name.starts_with("wep-key")
+            || name == "secrets")
+}
+
+/// Returns the properties that the task requests.
+fn wanted(args: &Args, there: Option<&Properties>) -> Properties {
+    let own = &args.own;
+    let slave = own.slave_type.map(Slave::word).or(match own.kind {
+        Some(Kind::BondSlave) => Some("bond"),
+        Some(Kind::BridgeSlave) => Some("bridge"),
+        Some(Kind::TeamSlave) => Some("team"),
+        _ => None,
+    });
+    let is_part = slave.is_some_and(|slave| slave != "vrf");
+    let fits = |property: &str| match property.split('.').next().unwrap_or_default() {
+        "connection" => true,
+        "ipv4" | "ipv6" => !is_part && !matches!(own.kind, Some(Kind::Vxlan)),
+        "bridge-port" => slave == Some("bridge"),
+        "802-3-ethernet" => {
+            !matches!(own.kind, Some(Kind::Wifi | Kind::Infiniband | Kind::Vpn | Kind::Gsm))
+        }
+        name => own.kind.is_some_and(|kind| setting(kind) == name),
+    };
+    let mut all = Properties::new();
+    // Keep bond options that the task omits.
+    let mut bond: Properties = there
+        .and_then(|there| there.get("bond.options"))
+        .into_iter()
+        .flat_map(|text| text.split(','))
+        .filter_map(|pair| pair.split_once('='))
+        .map(|(key, value)| (key.into(), value.into()))
+        .collect();
+    for (property, text) in args.options.iter().filter(|(property, _)| fits(property)) {
+        match property.split_once(' ') {
+            Some((_, option)) => drop(bond.insert(option.to_string(), text.clone())),
+            None => drop(all.insert((*property).to_string(), text.clone())),
+        }
+    }
+    if own.kind == Some(Kind::Bond) {
+        all.insert(
+            "bond.options".into(),
+            bond.iter().map(|(key, value)| format!("{key}={value}")).collect::<Vec<_>>().join(","),
+        );
+    }
+    if let Some(slave) = slave {
+        all.insert("connection.slave-type".into(), slave.into());
+    }
+    let vpn = own.kind == Some(Kind::Vpn);
+    let interface =
+        own.ifname.clone().or_else(|| (there.is_none() && !vpn).then(|| own.conn_name.clone()));
+    all.extend(interface.map(|name| {
+        ("connection.interface-name".to_string(), if name == "*" { String::new() } else { name })
+    }));
+    if let Some(mac) = &own.mac {
+        let property = match own.kind {
+            Some(Kind::Bridge) => "bridge.mac-address",
+            Some(Kind::Wifi) => "802-11-wireless.cloned-mac-address",
+            _ => "802-3-ethernet.cloned-mac-address",
+        };
+        all.insert(property.into(), mac.clone());
+    }
+    if let Some(kind @ (Kind::Gre | Kind::Ipip | Kind::Sit)) = own.kind {
+        all.insert("ip-tunnel.mode".into(), kind.word().into());
+    }
+    for (prefix, map, kind) in [
+        ("802-11-wireless", &own.wifi, Some(Kind::Wifi)),
+        ("802-11-wireless-security", &own.wifi_sec, Some(Kind::Wifi)),
+        ("gsm", &own.gsm, Some(Kind::Gsm)),
+        ("wireguard", &own.wireguard, Some(Kind::Wireguard)),
+        ("macvlan", &own.macvlan, Some(Kind::Macvlan)),
+        ("sriov", &own.sriov, own.kind),
+    ] {
+        // Ignore settings for other types, since one task may serve several types.
+        let heeded = map.iter().filter(|_| own.kind.is_none() || own.kind == kind);
+        all.extend(heeded.map(|(key, value)| (format!("{prefix}.{key}"), text(value))));
+    }
+    all.extend(vpn_properties(&own.vpn));
+    for (family, routes) in [("ipv4", &own.routes4_extended), ("ipv6", &own.routes6_extended)] {
+        if !routes.is_empty() {
+            all.insert(
+                format!("{family}.routes"),
+                routes.iter().map(route).collect::<Vec<_>>().join(","),
+            );
+        }
+        let alone = matches!(own.kind, Some(Kind::Dummy | Kind::Macvlan | Kind::Wireguard));
+        let method = if all.get(&format!("{family}.addresses")).is_some_and(|text| !text.is_empty())
+        {
+            Some("manual")
+        } else {
+            alone.then_some("disabled")
+        };
+        if let Some(method) = method.filter(|_| fits(family)) {
+            all.entry(format!("{family}.method")).or_insert_with(|| method.into());
+        }
+    }
+    all
+}
+
+/// Formats a value for nmcli: booleans as `yes` or `no`, lists comma-separated.
+fn text(value: &Value) -> String {
+    match value.reveal() {
+        Value::Bool(on) => flag(*on),
+        Value::List(items) => items.iter().map(ToString::to_string).collect::<Vec<_>>().join(","),
+        other => other.to_string(),
+    }
+}
+
+/// Converts the `vpn` argument into properties: most keys go into `vpn.data`, passwords into
+/// `vpn.secrets`.
+fn vpn_properties(vpn: &Map) -> Properties {
+    let (mut data, mut secrets, mut all) = (Vec::new(), Vec::new(), Properties::new());
+    for (key, value) in vpn {
+        match key.to_string().as_str() {
+            "service-type" => drop(all.insert("vpn.service-type".into(), text(value))),
+            "permissions" => drop(all.insert("connection.permissions".into(), text(value))),
+            key @ ("password" | "ipsec-psk") => secrets.push(format!("{key}={}", text(value))),
+            key => data.push(format!("{key}={}", text(value))),
+        }
+    }
+    all.extend((!data.is_empty()).then(|| ("vpn.data".to_string(), data.join(","))));
+    all.extend((!secrets.is_empty()).then(|| ("vpn.secrets".to_string(), secrets.join(","))));
+    all
+}
+
+/// Formats an item of `routes4_extended` or `routes6_extended` for nmcli:
+/// `10.2.0.0/16 10.1.1.9 100 mtu=1400 onlink=true`.
+fn route(route: &Map) -> String {
+    let plain = ["ip", "next_hop", "metric"];
+    let head = plain.iter().filter_map(|name| route.get(*name)).map(ToString::to_string);
+    let given = route.iter().filter(|(key, value)| {
+        !plain.contains(&key.to_string().as_str()) && !matches!(value, Value::Null)
+    });
+    let more = given.map(|(key, value)| format!("{key}={}", value.to_string().to_lowercase()));
+    head.chain(more).collect::<Vec<_>>().join(" ")
+}
+
+/// Normalises a property's value into a list of items, so that nmcli's spelling and the task's
+/// compare equal.
+fn plain(property: &str, text: &str) -> Vec<String> {
+    let word = |word: &str| {
+        let word = word.to_lowercase();
+        let (address, length) = word.split_once('/').unwrap_or((&word, ""));
+        if let Ok(address) = address.parse::<std::net::IpAddr>() {
+            let whole = if address.is_ipv4() { "32" } else { "128" };
+            return if length.is_empty() || length == whole {
+                address.to_string()
+            } else {
+                format!("{address}/{length}")
+            };
+        }
+        match (property, word.as_str()) {
+            (_, "true") => "yes".into(),
+            (_, "false") => "no".into(),
+            ("connection.permissions", word) => {
+                word.trim_start_matches("user:").trim_end_matches(':').into()
+            }
+            ("ipv6.ip6-privacy", "disabled") => "0".into(),
+            ("ipv6.ip6-privacy", "prefer-public-addr") => "1".into(),
+            ("ipv6.ip6-privacy", "prefer-temp-addr") => "2".into(),
+            ("ipv6.ip6-privacy", "unknown") => "-1".into(),
+            ("802-3-ethernet.mtu", "auto") => "0".into(),
+            _ => word,
+        }
+    };
+    if is_secret(property) || property.ends_with(".ssid") {
+        return vec![text.to_string()];
+    }
+    if property.ends_with(".routes") {
+        // NetworkManager reorders a route's attributes.
+        let sorted = |route: &str| {
+            let mut words: Vec<String> = route.split_whitespace().map(word).collect();
+            words.sort();
+            words.join(" ")
+        };
+        return text.split(',').map(sorted).filter(|route| !route.is_empty()).collect();
+    }
+    if property == "vpn.data" || property == "bond.options" {
+        // In `vpn.data`, nmcli prints spaces around `=`.
+        let mut pairs: Vec<String> =
+            text.split(',').map(|pair| pair.split_whitespace().map(word).collect()).collect();
+        pairs.sort();
+        return pairs;
+    }
+    text.split([',', ' ']).filter(|word| !word.is_empty()).map(word).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use contract::test_support::Bench;
+    use serde_json::json;
+
+    fn properties(given: serde_json::Value) -> String {
+        let given = Value::from_json(&given);
+        let args = Args::parse("nmcli", given.as_map().unwrap()).expect("valid");
+        wanted(&args, None)
+            .iter()
+            .filter(|(key, _)| !key.contains("ignore-auto"))
+            .map(|(key, value)| format!("{key}={value}\n"))
+            .collect()
+    }
+
+    #[test]
+    fn arguments_are_properties_of_their_type() {
+        let vlan = json!({"conn_name": "v", "type": "vlan", "vlanid": 5, "vlandev": "eth0", "ip4": "10.0.0.2", "stp": false, "state": "present"});
+        insta::assert_snapshot!(properties(vlan), @r"
+        connection.autoconnect=yes
+        connection.interface-name=v
+        ipv4.addresses=10.0.0.2
+        ipv4.may-fail=yes
+        ipv4.method=manual
+        ipv4.never-default=no
+        vlan.id=5
+        vlan.parent=eth0
+        ");
+        let part = json!({"conn_name": "p", "type": "bond-slave", "ifname": "eth0", "master": "b", "state": "present"});
+        insta::assert_snapshot!(properties(part), @r"
+        connection.autoconnect=yes
+        connection.interface-name=eth0
+        connection.master=b
+        connection.slave-type=bond
+        ");
+        let bond = json!({"conn_name": "b", "type": "bond", "mode": "802.3ad", "miimon": 100, "method4": "disabled", "state": "present"});
+        insta::assert_snapshot!(properties(bond), @r"
+        bond.options=miimon=100,mode=802.3ad
+        connection.autoconnect=yes
+        connection.interface-name=b
+        ipv4.may-fail=yes
+        ipv4.method=disabled
+        ipv4.never-default=no
+        ");
+    }
+
+    #[test]
+    fn values_are_the_same_in_other_words() {
+        for (property, one, other) in [
+            ("ipv4.addresses", "10.1.1.1/24, 10.1.1.2/32", "10.1.1.1/24,10.1.1.2"),
+            ("ipv6.addresses", "ABBE:0::CAFE/64", "abbe::cafe/64"),
+            ("802-3-ethernet.cloned-mac-address", "aa:bb:cc:00:11:22", "AA:BB:CC:00:11:22"),
+            ("bond.options", "mode=1,miimon=100", "miimon=100,mode=1"),
+            ("ipv6.ip6-privacy", "0", "disabled"),
+            (
+                "ipv4.routes",
+                "10.8.0.0/24 10.9.0.7 5 table=9 onlink=true, 10.7.0.0/24",
+                "10.8.0.0/24 10.9.0.7 5 onlink=true table=9,10.7.0.0/24",
+            ),
+            ("connection.permissions", "root", "user:root"),
+            ("vpn.data", "user=me,gateway=a", "gateway = a, user = me"),
+        ] {
+            assert_eq!(plain(property, one), plain(property, other), "{property}");
+        }
+        assert_ne!(
+            plain("802-11-wireless-security.psk", "Ab"),
+            plain("802-11-wireless-security.psk", "ab")
+        );
+    }
+
+    #[test]
+    fn wrong_arguments_are_named() {
+        let failure = Bench::new()
+            .failure(&MODULE, json!({"conn_name": "x", "state": "present", "ipv4": "10.0.0.1"}));
+        assert!(failure.contains("no argument `ipv4`"), "{failure}");
+    }
+}

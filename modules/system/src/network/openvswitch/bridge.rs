@@ -1,0 +1,166 @@
+//! The `openvswitch_bridge` module: manages Open vSwitch bridges.
+
+use super::Switch;
+use contract::{arguments, module};
+use host::Host;
+use host::processes::command::words;
+use host::system::settings::Setting;
+use protocol::change::{Action, Change};
+use protocol::choices;
+use protocol::outcome::{ModuleError, Outcome};
+use protocol::value::{Map, Value};
+
+choices! { pub enum State { Present = "present", Absent = "absent" } }
+
+arguments! {
+    pub struct Args {
+        /// Name of the bridge.
+        bridge: String,
+        /// Whether the bridge should exist.
+        state: State = State::Present,
+        /// Parent bridge, to create a fake bridge for one VLAN. Requires `vlan`.
+        parent: Option<String>,
+        /// VLAN ID within the parent bridge, from 0 to 4095.
+        vlan: Option<u64>,
+        /// Behaviour while the controller is unreachable: `standalone` or `secure`.
+        fail_mode: Option<String>,
+        /// External IDs of the bridge. IDs that are not listed are removed. If omitted, the IDs are
+        /// left unchanged.
+        external_ids: Option<Map>,
+        /// Additional value to set, as `TABLE RECORD COLUMN=VALUE`. This reports a change on every
+        /// run.
+        set: Option<String>,
+        /// Timeout for `ovs-vsctl`, in seconds.
+        timeout: u64 = 5,
+        /// Socket of the Open vSwitch database, such as `unix:/path/to/socket`.
+        database_socket: Option<String>,
+    }
+}
+
+module! {
+    name: "openvswitch_bridge", collection: "openvswitch.openvswitch", aliases: [], effects: World,
+    doc: "Manages Open vSwitch bridges.",
+    examples: [r#"{"bridge": "br-int", "fail_mode": "secure"}"#, r#"{"bridge": "br-int", "state": "absent"}"#],
+}
+
+const KIND: &str = "openvswitch bridge";
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    let name = args.bridge.as_str();
+    let switch = Switch { timeout: args.timeout, socket: args.database_socket.as_deref() };
+    let above: Vec<String> = match (&args.parent, args.vlan) {
+        (Some(parent), Some(vlan)) if vlan < 4096 => vec![parent.clone(), vlan.to_string()],
+        (Some(_), None) => {
+            return Err(ModuleError::failed("missing parameter(s) required by 'parent': vlan"));
+        }
+        (_, Some(vlan)) if vlan > 4095 => {
+            return Err(ModuleError::failed(format!("vlan: {vlan} is not between 0 and 4095")));
+        }
+        _ => Vec::new(),
+    };
+    let is_there = |host: &mut Host| match switch.ask(host, &["br-exists", name])? {
+        output if output.success() => Ok(Value::str("present")),
+        output if output.code == 2 => Ok(Value::Null),
+        output => output.require("cannot look for the bridge").map(|_| Value::Null),
+    };
+    let setting = |field| Setting { kind: KIND, name, field };
+    if args.state == State::Absent {
+        host.converge_setting(setting("state"), &Value::Null, is_there, |_| {
+            vec![switch.command(["del-br", name])]
+        })?;
+        return Ok(Outcome::new());
+    }
+    let make = || switch.command(["add-br".to_string(), name.to_string()].into_iter().chain(above));
+    host.converge_setting(setting("state"), &Value::str("present"), is_there, |_| vec![make()])?;
+    // A plan cannot query a bridge that it has yet to create.
+    let planned = host.remembered(KIND, &format!("{name} state")).is_some();
+    let ask = |host: &mut Host, verb: &str| match planned {
+        true => Ok(String::new()),
+        false => switch.answer(host, &[verb, name], "cannot look at the bridge"),
+    };
+    if let Some(mode) = &args.fail_mode {
+        let observe = |host: &mut Host| {
+            ask(host, "get-fail-mode")
+                .map(|text| if text.is_empty() { Value::Null } else { text.into() })
+        };
+        let step = switch.command(["set-fail-mode", name, mode]);
+        host.converge_setting(setting("fail_mode"), &Value::str(mode), observe, |_| vec![step])?;
+    }
+    if let Some(ids) = &args.external_ids {
+        let wanted = Value::map(
+            ids.iter().map(|(key, value)| (key.to_string(), Value::from(value.to_string()))),
+        );
+        let observe = |host: &mut Host| {
+            let text = ask(host, "br-get-external-id")?;
+            Ok(Value::map(
+                text.lines()
+                    .filter_map(|line| line.split_once('='))
+                    .map(|(key, value)| (key, Value::str(value))),
+            ))
+        };
+        let steps = |before: &Value| {
+            let gone = before
+                .as_map()
+                .into_iter()
+                .flat_map(Map::keys)
+                .filter(|key| !ids.contains_key(*key));
+            let gone =
+                gone.map(|key| switch.command(["br-set-external-id", name, &key.to_string()]));
+            let set = ids.iter().map(|(key, value)| {
+                switch.command(["br-set-external-id", name, &key.to_string(), &value.to_string()])
+            });
+            gone.chain(set).collect()
+        };
+        host.converge_setting(setting("external_ids"), &wanted, observe, steps)?;
+    }
+    if let Some(line) = &args.set {
+        let more = words(line).map_err(|why| ModuleError::failed(format!("set: {why}")))?;
+        let step = switch.command(["set".to_string()].into_iter().chain(more));
+        host.record(Change::new(Action::Update, KIND, name).field(
+            "set",
+            Value::Null,
+            line.as_str(),
+        ));
+        host.carry_out_quietly(&[step])?;
+    }
+    Ok(Outcome::new())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use contract::test_support::Bench;
+    use serde_json::json;
+
+    #[test]
+    fn a_bridge_within_another_with_notes() {
+        let mut bench = Bench::new();
+        let switch = r#"#!/bin/sh
+here=$(dirname "$0")
+case "$*" in
+  *br-exists*) [ -e "$here/made" ] || exit 2 ;;
+  *br-get-external-id*) cat "$here/ids" 2>/dev/null; exit 0 ;;
+  *) echo "$*" >>"$here/said"
+    case "$*" in *add-br*) touch "$here/made"; echo old=1 >"$here/ids" ;; *br-set-external-id*) echo a=b >"$here/ids" ;; esac ;;
+esac
+"#;
+        bench.program("ovs-vsctl", switch);
+        let args = json!({"bridge": "in", "parent": "out", "vlan": 7, "external_ids": {"a": "b"}, "set": "bridge in stp_enable=true",
+            "timeout": 9, "database_socket": "unix:/db"});
+        bench.apply(&MODULE, args);
+        let said = bench.read("said").unwrap();
+        for (line, wanted) in said.lines().zip([
+            "add-br in out 7",
+            "br-set-external-id in old",
+            "br-set-external-id in a b",
+            "set bridge in stp_enable=true",
+        ]) {
+            assert!(
+                line.ends_with(wanted) && line.contains("unix:/db") && line.contains('9'),
+                "{line}"
+            );
+        }
+        assert_eq!(said.lines().count(), 4);
+        assert!(bench.failure(&MODULE, json!({"bridge": "in", "parent": "out"})).contains("vlan"));
+    }
+}

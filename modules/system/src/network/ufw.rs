@@ -1,0 +1,420 @@
+//! The `ufw` module: manages the Uncomplicated Firewall.
+
+use contract::{arguments, module};
+use host::firewall::Opening;
+use host::firewall::published::WHO_DECIDES;
+use host::system::settings::Setting;
+use host::{Command, Host};
+use protocol::change::{Action, Change};
+use protocol::choices;
+use protocol::outcome::{ModuleError, Outcome};
+use protocol::value::Value;
+
+choices! { pub enum State { Enabled = "enabled", Disabled = "disabled", Reloaded = "reloaded", Reset = "reset" } }
+choices! { pub enum Policy { Allow = "allow", Deny = "deny", Reject = "reject" } }
+choices! { pub enum Rule { Allow = "allow", Deny = "deny", Limit = "limit", Reject = "reject" } }
+choices! { pub enum Direction { In = "in" | "incoming", Out = "out" | "outgoing", Routed = "routed" } }
+choices! {
+    pub enum Relative {
+        Zero = "zero", FirstIpv4 = "first-ipv4", LastIpv4 = "last-ipv4", FirstIpv6 = "first-ipv6", LastIpv6 = "last-ipv6",
+    }
+}
+choices! { pub enum Logging { On = "on" | "yes", Off = "off" | "no", Low = "low", Medium = "medium", High = "high", Full = "full" } }
+
+arguments! {
+    pub struct Args {
+        /// Enable or disable the firewall. `reloaded` and `reset` act on every run, and `reset`
+        /// deletes all rules.
+        state: Option<State>,
+        /// Default policy for packets that match no rule, in the given `direction`.
+        default ["policy"]: Option<Policy>,
+        /// Direction of the rule or default policy.
+        direction: Option<Direction>,
+        /// Logging level.
+        logging: Option<Logging>,
+        /// Action of the rule.
+        rule: Option<Rule>,
+        /// Log new connections that match the rule.
+        log: bool = false,
+        /// Apply the rule to forwarded packets.
+        route: bool = false,
+        /// Source address or network.
+        from_ip ["from", "src"]: String = "any".to_string(),
+        /// Source port.
+        from_port: Option<String>,
+        /// Destination address or network.
+        to_ip ["dest", "to"]: String = "any".to_string(),
+        /// Destination port.
+        to_port ["port"]: Option<String>,
+        /// Protocol to match.
+        proto ["protocol"]: Option<String>,
+        /// Application profile from `/etc/ufw/applications.d`.
+        name ["app"]: Option<String>,
+        /// Interface to match, in the rule's `direction`.
+        interface ["if"]: Option<String>,
+        /// Incoming interface to match.
+        interface_in ["if_in"]: Option<String>,
+        /// Outgoing interface to match.
+        interface_out ["if_out"]: Option<String>,
+        /// Delete the rule instead of adding it.
+        delete: bool = false,
+        /// Position at which to insert a new rule.
+        insert: Option<i64>,
+        /// What `insert` is relative to. With `zero`, 1 is the first rule. With the other values, 0
+        /// is the first or last IPv4 or IPv6 rule.
+        insert_relative_to: Relative = Relative::Zero,
+        /// Comment for the rule.
+        comment: Option<String>,
+    }
+}
+
+module! {
+    name: "ufw", collection: "community.general", aliases: [], effects: World,
+    foresight: Declares,
+    doc: "Manages the Uncomplicated Firewall (ufw): whether it is enabled, its default policies \
+          and its rules. Rule changes are detected with ufw's own dry run.",
+    examples: [
+        r#"{"state": "enabled", "policy": "allow"}"#,
+        r#"{"rule": "allow", "port": "80", "proto": "tcp"}"#,
+        r#"{"rule": "deny", "src": "10.0.0.0/8", "name": "OpenSSH", "delete": true}"#,
+    ],
+}
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    if args.state.is_none()
+        && args.default.is_none()
+        && args.rule.is_none()
+        && args.logging.is_none()
+    {
+        return Err(ModuleError::failed(
+            "one of the following is required: state, default, rule, logging",
+        ));
+    }
+    if args.direction == Some(Direction::Routed) && args.rule.is_some() {
+        return Err(ModuleError::failed(
+            "For rules, direction must be one of \"in\" and \"out\", or direction must not be specified.",
+        ));
+    }
+    if args.interface_in.is_some()
+        && args.interface_out.is_some()
+        && !args.route
+        && args.rule.is_some()
+    {
+        return Err(ModuleError::failed(
+            "Only route rules can combine interface_in and interface_out",
+        ));
+    }
+    if !host.has_program("ufw") {
+        return Err(host.missing_program("ufw", "install the package `ufw`"));
+    }
+    let ports =
+        args.to_port.as_deref().filter(|_| args.rule.is_some() && !args.route).unwrap_or_default();
+    let named: Vec<Opening> = openings(ports, args.proto.as_deref());
+    let outcome = match host.published(&named)? {
+        Some(port) => Outcome::new().warn(format!(
+            "ufw does not decide about {port}: a container publishes it; {WHO_DECIDES}"
+        )),
+        None => Outcome::new(),
+    };
+    // This order keeps the steps from interfering with each other.
+    if let Some(logging) = args.logging {
+        set_logging(logging, host)?;
+    }
+    if let Some(default) = args.default {
+        set_default(args, default, host)?;
+    }
+    if args.state == Some(State::Reset) {
+        act(args.state, &["ufw", "--force", "reset"], host)?;
+    }
+    if let Some(rule) = args.rule {
+        set_rule(args, rule, host)?;
+    }
+    match args.state {
+        Some(State::Enabled) => set_enabled(true, host)?,
+        Some(State::Disabled) => set_enabled(false, host)?,
+        Some(State::Reloaded) => act(args.state, &["ufw", "reload"], host)?,
+        _ => {}
+    }
+    Ok(outcome)
+}
+
+/// Parses the numeric ports of a rule, such as `80`, `80,443` or `8000:8010`.
+fn openings(ports: &str, protocol: Option<&str>) -> Vec<Opening> {
+    let protocols: &[&str] = match protocol {
+        None | Some("any") => &["tcp", "udp"],
+        Some(ref one) => std::slice::from_ref(one),
+    };
+    let each = ports.split(',').filter(|port| !port.is_empty());
+    each.flat_map(|port| {
+        protocols
+            .iter()
+            .filter_map(move |protocol| Opening::parse(&format!("{port}/{protocol}"), None).ok())
+    })
+    .collect()
+}
+
+/// Runs a ufw command (`reset`, `reload`) unconditionally and records it as a change.
+fn act(state: Option<State>, argv: &[&str], host: &mut Host) -> Result<(), ModuleError> {
+    let change = Change::new(Action::Update, "firewall", "ufw").field(
+        "state",
+        Value::Null,
+        state.map_or("", State::word),
+    );
+    host.carry_out(change, &[Command::new(argv.iter().copied())]).map(|_| ())
+}
+
+fn status(host: &mut Host) -> Result<String, ModuleError> {
+    let command = Command {
+        environment: vec![("LC_ALL".into(), "C".into())],
+        ..Command::new(["ufw", "status", "verbose"])
+    };
+    Ok(host.query(&command)?.require("cannot read the firewall's status")?.text())
+}
+
+/// Enables or disables the firewall, if needed.
+fn set_enabled(on: bool, host: &mut Host) -> Result<(), ModuleError> {
+    let word = |on: bool| Value::str(if on { "enabled" } else { "disabled" });
+    let observe = |host: &mut Host| Ok(word(status(host)?.contains("Status: active")));
+    let act =
+        |_: &Value| vec![Command::new(["ufw", "--force", if on { "enable" } else { "disable" }])];
+    host.converge_setting(
+        Setting { kind: "firewall", name: "ufw", field: "state" },
+        &word(on),
+        observe,
+        act,
+    )
+    .map(|_| ())
+}
+
+fn set_logging(logging: Logging, host: &mut Host) -> Result<(), ModuleError> {
+    // `on` means `low`, unless another level is already set.
+    let observe = move |host: &mut Host| {
+        let text = String::from_utf8_lossy(
+            &host.files().read("/etc/ufw/ufw.conf".as_ref())?.unwrap_or_default(),
+        )
+        .into_owned();
+        let level = text
+            .lines()
+            .find_map(|l| l.trim().strip_prefix("LOGLEVEL="))
+            .unwrap_or("off")
+            .trim_matches(['"', '\''])
+            .to_string();
+        Ok(Value::str(if logging == Logging::On && level != "off" { "on" } else { &level }))
+    };
+    let act = |_: &Value| vec![Command::new(["ufw", "logging", logging.word()])];
+    let wanted = Value::str(logging.word());
+    let settled = Setting { kind: "firewall", name: "ufw", field: "logging" };
+    host.converge_setting(settled, &wanted, observe, act).map(|_| ())
+}
+
+fn set_default(args: &Args, policy: Policy, host: &mut Host) -> Result<(), ModuleError> {
+    let (direction, key) = match args.direction {
+        None | Some(Direction::In) => ("incoming", "DEFAULT_INPUT_POLICY"),
+        Some(Direction::Out) => ("outgoing", "DEFAULT_OUTPUT_POLICY"),
+        Some(Direction::Routed) => ("routed", "DEFAULT_FORWARD_POLICY"),
+    };
+    let observe = |host: &mut Host| {
+        let text = String::from_utf8_lossy(
+            &host.files().read("/etc/default/ufw".as_ref())?.unwrap_or_default(),
+        )
+        .into_owned();
+        let value = text
+            .lines()
+            .find_map(|l| l.trim().strip_prefix(key)?.strip_prefix('='))
+            .unwrap_or_default();
+        Ok(Value::str(match value.trim_matches(['"', '\'']) {
+            "ACCEPT" => "allow",
+            "DROP" => "deny",
+            "REJECT" => "reject",
+            other => other,
+        }))
+    };
+    let act = |_: &Value| vec![Command::new(["ufw", "default", policy.word(), direction])];
+    let name = format!("ufw {direction}");
+    host.converge_setting(
+        Setting { kind: "firewall", name: &name, field: "default" },
+        &Value::str(policy.word()),
+        observe,
+        act,
+    )
+    .map(|_| ())
+}
+
+fn set_rule(args: &Args, rule: Rule, host: &mut Host) -> Result<(), ModuleError> {
+    let insert = match args.insert {
+        Some(insert) if args.insert_relative_to != Relative::Zero && !args.delete => {
+            let numbered = host.query(&Command {
+                environment: vec![("LC_ALL".into(), "C".into())],
+                ..Command::new(["ufw", "status", "numbered"])
+            })?;
+            place(
+                insert,
+                args.insert_relative_to,
+                &numbered.require("cannot read the firewall's rules")?.text(),
+            )
+        }
+        // ufw refuses a position past its last rule. Appending puts the rule as close to that
+        // position as it can be.
+        Some(insert) if !args.delete && host.is_live() => {
+            Some(insert).filter(|insert| *insert <= count_rules(host))
+        }
+        insert => insert,
+    };
+    let words = rule_words(&Args { insert, ..args.clone() }, rule);
+    let there = Value::str("present");
+    let wanted = if args.delete { Value::Null } else { there.clone() };
+    // Detect the rule with a dry run of adding it, since ufw lists rules in a different syntax than
+    // it accepts.
+    let mut dry = vec!["ufw".to_string(), "--dry-run".into()];
+    dry.extend(rule_words(&Args { delete: false, insert: None, ..args.clone() }, rule));
+    let look = Command { environment: vec![("LC_ALL".into(), "C".into())], ..Command::new(dry) };
+    let observe = |host: &mut Host| {
+        let said = host.query(&look)?.require("ufw refuses the rule")?;
+        let text = said.text() + &said.errors();
+        Ok(if text.contains("Skipping adding existing rule") { there.clone() } else { Value::Null })
+    };
+    let act = |_: &Value| vec![Command::new(line(args, &words))];
+    let name = rule_words(&Args { delete: false, insert: None, ..args.clone() }, rule).join(" ");
+    host.converge_setting(
+        Setting { kind: "firewall rule", name: &name, field: "state" },
+        &wanted,
+        observe,
+        act,
+    )
+    .map(|_| ())
+}
+
+/// Counts ufw's IPv4 and IPv6 rules. `ufw status` lists none while the firewall is inactive, so
+/// this reads the rule files.
+fn count_rules(host: &mut Host) -> i64 {
+    let mut count = 0;
+    for file in ["/etc/ufw/user.rules", "/etc/ufw/user6.rules"] {
+        // If the rules are stored elsewhere, let ufw validate the position.
+        let Ok(Some(rules)) = host.files().read(std::path::Path::new(file)) else {
+            return i64::MAX;
+        };
+        count += String::from_utf8_lossy(&rules)
+            .lines()
+            .filter(|line| line.starts_with("### tuple ###"))
+            .count() as i64;
+    }
+    count
+}
+
+/// Converts a relative `insert` into an absolute rule number, by the output of
+/// `ufw status numbered`, in which IPv4 rules come first. `None` if that is past the last rule.
+fn place(insert: i64, relative: Relative, numbered: &str) -> Option<i64> {
+    let rules = numbered.lines().filter(|line| line.trim_start().starts_with('['));
+    let (of_6, of_4): (Vec<&str>, Vec<&str>) =
+        rules.partition(|line| line.contains("(v6)") || line.contains("::"));
+    let (of_4, all) = (of_4.len() as i64, (of_4.len() + of_6.len()) as i64);
+    let from = match relative {
+        Relative::Zero => 0,
+        Relative::FirstIpv4 => 1,
+        Relative::LastIpv4 => of_4.max(1),
+        Relative::FirstIpv6 => of_4 + 1,
+        Relative::LastIpv6 => all.max(of_4 + 1),
+    };
+    Some((from + insert).max(1)).filter(|place| *place <= all)
+}
+
+/// Builds the command for a rule. Only deletion prompts for confirmation, and only then does ufw
+/// accept `--force`.
+fn line(args: &Args, words: &[String]) -> Vec<String> {
+    let force = args.delete.then(|| "--force".to_string());
+    std::iter::once("ufw".to_string()).chain(force).chain(words.iter().cloned()).collect()
+}
+
+/// Returns the rule as ufw arguments.
+fn rule_words(args: &Args, rule: Rule) -> Vec<String> {
+    let mut words: Vec<String> = Vec::new();
+    words.extend(args.route.then(|| "route".to_string()));
+    words.extend(args.delete.then(|| "delete".to_string()));
+    if let Some(place) = args.insert.filter(|_| !args.delete) {
+        words.extend(["insert".to_string(), place.to_string()]);
+    }
+    words.push(rule.word().into());
+    words.extend(args.direction.filter(|_| !args.route).map(|d| d.word().to_string()));
+    for (word, interface) in
+        [("", &args.interface), ("in", &args.interface_in), ("out", &args.interface_out)]
+    {
+        if let Some(interface) = interface {
+            words.extend((!word.is_empty()).then(|| word.to_string()));
+            words.extend(["on".to_string(), interface.clone()]);
+        }
+    }
+    words.extend(args.log.then(|| "log".to_string()));
+    words.extend(["from".to_string(), args.from_ip.clone()]);
+    words.extend(args.from_port.iter().flat_map(|p| ["port".to_string(), p.clone()]));
+    words.extend(["to".to_string(), args.to_ip.clone()]);
+    words.extend(args.to_port.iter().flat_map(|p| ["port".to_string(), p.clone()]));
+    words.extend(
+        args.proto.iter().filter(|p| *p != "any").flat_map(|p| ["proto".to_string(), p.clone()]),
+    );
+    words.extend(args.name.iter().flat_map(|n| ["app".to_string(), n.clone()]));
+    words.extend(
+        args.comment
+            .iter()
+            .filter(|_| !args.delete)
+            .flat_map(|c| ["comment".to_string(), c.clone()]),
+    );
+    words
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use protocol::arguments::Arguments;
+    use serde_json::json;
+
+    #[test]
+    fn places_count_from_where_the_task_says() {
+        let text = "Status: active\n\n     To   Action  From\n[ 1] 22  DENY IN  Anywhere\n[ 2] 23  DENY IN  Anywhere\n[ 3] 22 (v6)  DENY IN  Anywhere (v6)\n[ 4] 23 (v6) DENY IN  Anywhere (v6)\n";
+        for (insert, relative, wanted) in [
+            (0, Relative::FirstIpv4, Some(1)),
+            (0, Relative::LastIpv4, Some(2)),
+            (0, Relative::FirstIpv6, Some(3)),
+            (0, Relative::LastIpv6, Some(4)),
+            (1, Relative::LastIpv6, None),
+            (-5, Relative::LastIpv4, Some(1)),
+        ] {
+            assert_eq!(place(insert, relative, text), wanted, "{insert} {relative:?}");
+        }
+        assert_eq!(place(0, Relative::FirstIpv6, "Status: active\n"), None);
+    }
+
+    #[test]
+    fn rules_in_words() {
+        for (given, expected) in [
+            (
+                json!({"rule": "allow", "port": 80, "proto": "tcp"}),
+                "allow from any to any port 80 proto tcp",
+            ),
+            (
+                json!({"rule": "deny", "src": "10.0.0.0/8", "name": "OpenSSH", "delete": true}),
+                "delete deny from 10.0.0.0/8 to any app OpenSSH",
+            ),
+            (
+                json!({"rule": "allow", "interface": "eth0", "direction": "in", "to_port": "22", "insert": 1}),
+                "insert 1 allow in on eth0 from any to any port 22",
+            ),
+            (
+                json!({"rule": "allow", "route": true, "interface_in": "a", "interface_out": "b", "log": true, "comment": "c d"}),
+                "route allow in on a out on b log from any to any comment c d",
+            ),
+            (
+                json!({"rule": "reject", "from_ip": "10.0.0.0/8", "from_port": "53", "to_ip": "10.0.0.1", "proto": "udp"}),
+                "reject from 10.0.0.0/8 port 53 to 10.0.0.1 proto udp",
+            ),
+        ] {
+            let args = Args::parse("ufw", Value::from_json(&given).as_map().unwrap()).unwrap();
+            let words = rule_words(&args, args.rule.unwrap());
+            assert_eq!(words.join(" "), expected);
+            assert_eq!(
+                line(&args, &words).contains(&"--force".to_string()),
+                args.delete,
+                "ufw refuses it elsewhere"
+            );
+        }
+    }
+}

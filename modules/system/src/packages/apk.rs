@@ -1,0 +1,220 @@
+//! The `apk` module: manages Alpine packages.
+
+use crate::packages::apt::said;
+use crate::packages::package::State;
+use contract::{arguments, module};
+use host::Host;
+use host::packages::{Manager, Program};
+use protocol::outcome::{ModuleError, Outcome};
+use std::path::Path;
+
+arguments! {
+    pub struct Args {
+        /// The package names.
+        name: Option<Vec<String>>,
+        /// The desired state of the packages.
+        state: State = State::Present,
+        /// Repositories to use instead of the configured ones.
+        repository: Option<Vec<String>>,
+        /// If true, update the package index first. A plan leaves the host's index unchanged.
+        update_cache: bool = false,
+        /// If true, do not use the local cache.
+        no_cache: bool = false,
+        /// If true, `upgrade` replaces or downgrades packages whose installed version is no longer
+        /// in any repository.
+        available: bool = false,
+        /// If true, upgrade all installed packages.
+        upgrade: bool = false,
+        /// An additional world file that lists explicitly installed packages, read along with apk's
+        /// own.
+        world: String = "/etc/apk/world".to_string(),
+    }
+}
+
+/// apk's list of explicitly installed packages. Any other package is removed along with its last
+/// dependent.
+const WORLD: &str = "/etc/apk/world";
+
+module! {
+    name: "apk", collection: "community.general", aliases: [], effects: Local,
+    one_of: ["name", "update_cache", "upgrade"],
+    doc: "Installs, upgrades or removes Alpine packages, all in one transaction.",
+    examples: [r#"{"name": ["foo", "bar"], "update_cache": true}"#, r#"{"name": "foo", "state": "absent"}"#],
+}
+
+pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    if args.name.is_some() && args.upgrade {
+        return Err(ModuleError::failed("parameters are mutually exclusive: name|upgrade"));
+    }
+    if !host.has_program("apk") {
+        return Err(host.missing_program("apk", "the module `package` takes what the host has"));
+    }
+    let mut options: Vec<String> = args
+        .repository
+        .iter()
+        .flatten()
+        .flat_map(|r| ["--repository".to_string(), r.clone()])
+        .collect();
+    options
+        .extend((args.repository.is_some()).then(|| "--repositories-file=/dev/null".to_string()));
+    options.extend(args.no_cache.then(|| "--no-cache".to_string()));
+    let mut program = Program::new(Manager::Apk, options);
+    let mut packages = host.packages();
+    if args.update_cache {
+        packages.fetch_lists_with(&program)?;
+    }
+    let output = match &args.name {
+        Some(names) => {
+            if args.state != State::Absent {
+                let missing = packages.missing(&program, names)?;
+                let there: Vec<String> =
+                    names.iter().filter(|name| !missing.contains(name)).cloned().collect();
+                packages.keep_as(
+                    &program,
+                    &there,
+                    "explicit",
+                    |host| wanted(&args.world, host),
+                    &["add"],
+                )?;
+            }
+            packages.converge_with(&program, names, args.state.wanted())?
+        }
+        None if args.upgrade => {
+            program.of_command.extend(args.available.then(|| "--available".to_string()));
+            packages.upgrade_with(&program)?
+        }
+        None => None,
+    };
+    Ok(said(host, Outcome::new(), output))
+}
+
+/// Returns the explicitly installed packages: those in `/etc/apk/world` and in the world file
+/// `other`.
+fn wanted(other: &str, host: &mut Host) -> Result<Vec<String>, ModuleError> {
+    let mut all = Vec::new();
+    for list in [WORLD, other] {
+        let text = host.files().read(Path::new(list))?.unwrap_or_default();
+        all.extend(String::from_utf8_lossy(&text).split_whitespace().map(String::from));
+    }
+    Ok(all)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    /// Returns a mock package manager that offers a newer version once its index is updated.
+    fn mock_manager(fetch: &str, option: &str, installed: &str, newer: &str) -> String {
+        format!(
+            r#"#!/bin/sh
+here=$(dirname "$0")
+case "$*" in
+  *"{option} "*{fetch}*) echo aside >>"$here/said" ;;
+  *{fetch}*) echo fetched >>"$here/said" ;;
+  *"{option} "*) printf '{newer}\n' ;;
+  {installed}
+esac
+"#
+        )
+    }
+
+    fn versions(changes: &[protocol::change::Change]) -> Vec<String> {
+        changes
+            .iter()
+            .flat_map(|change| &change.fields)
+            .filter(|field| field.name == "version")
+            .map(|field| field.after.to_string())
+            .collect()
+    }
+
+    #[test]
+    fn a_plan_knows_what_new_lists_offer_and_leaves_the_old_ones() {
+        let managers = [
+            (
+                &MODULE,
+                "apk",
+                mock_manager(
+                    "update",
+                    "--cache-dir",
+                    "*info*) echo tool-1.0-r0 ;;",
+                    "tool-1.0-r0 < 1.1-r0",
+                ),
+                "1.1-r0",
+            ),
+            (
+                &crate::packages::pacman::MODULE,
+                "pacman",
+                mock_manager("-Sy", "--dbpath", "*-Q*) echo tool 1.0-1 ;;", "tool 1.0-1 -> 1.1-1"),
+                "1.1-1",
+            ),
+        ];
+        for (module, name, program, version) in managers {
+            let mut bench = contract::test_support::Bench::new();
+            bench.program(name, &program);
+            let mut args = json!({"name": "tool", "state": "latest", "update_cache": true});
+            for _ in 0..2 {
+                let ran = bench.run(false, module, args.clone());
+                ran.result.expect("planned");
+                assert_eq!(versions(&ran.changes), [format!("{version} or newer")], "{name}");
+                bench.host.forget();
+            }
+            assert_eq!(
+                bench.read("said").as_deref(),
+                Some("aside\n"),
+                "{name}: once, and not into the host's own"
+            );
+            args["update_cache"] = json!(false);
+            assert!(
+                versions(&bench.run(false, module, args).changes).is_empty(),
+                "{name}: without new lists there is none"
+            );
+        }
+    }
+
+    #[test]
+    fn packages_are_wanted_for_their_own_sake() {
+        let mut bench = contract::test_support::Bench::new();
+        // `dep` is installed as a dependency. Added packages are appended to the world file.
+        let apk = r#"#!/bin/sh
+here=$(dirname "$0")
+case "$*" in
+  "info -e -v -- dep") echo dep-1.0-r0 ;;
+  "info -e -v -- "*) grep -qx "$5" "$here/world" && echo "$5-1.0-r0" ;;
+  *"version -l <"*) printf 'Installed: Available:
+dep-1.0-r0 < 1.1-r0
+' ;;
+  *" add "*) echo "$@" >>"$here/said"; for name; do :; done; echo "$name" >>"$here/world" ;;
+  *) echo "$@" >>"$here/said" ;;
+esac
+"#;
+        bench.program("apk", apk);
+        bench.write("world", "other\n");
+        let told = |changes: Vec<protocol::change::Change>| {
+            let line = |change: protocol::change::Change| {
+                format!("{} {} {}", change.name, change.fields[0].name, change.fields[0].after)
+            };
+            changes.into_iter().map(line).collect::<Vec<_>>().join(", ")
+        };
+        let args = json!({"name": ["dep", "new"], "world": "/scratch/world", "repository": ["/a", "/b"], "no_cache": true});
+        let (_, changes) = bench.law(&MODULE, args);
+        assert!(told(changes).starts_with("dep reason explicit, new version "));
+        let said = bench.read("said").unwrap();
+        assert!(
+            said.contains("--no-interactive --repository /a --repository /b --repositories-file=/dev/null --no-cache add new\n"),
+            "{said}"
+        );
+        let (_, changes) = bench.apply(&MODULE, json!({"upgrade": true, "available": true}));
+        assert_eq!(told(changes), "dep version 1.1-r0");
+        assert!(bench.read("said").unwrap().ends_with("--no-interactive upgrade --available\n"));
+    }
+
+    #[test]
+    fn refuses_what_does_not_go_together() {
+        let mut bench = contract::test_support::Bench::new();
+        assert_eq!(
+            bench.failure(&MODULE, json!({"name": "x", "upgrade": true})),
+            "parameters are mutually exclusive: name|upgrade"
+        );
+    }
+}

@@ -1,0 +1,369 @@
+//! The `binary` module: installs a single program from the controller, the host or a URL.
+
+use crate::files::archives::archive::{Archive, Kind, Member, Unpacked, unpack};
+use crate::web::get_url::Checksum;
+use host::clients::http::{Request, without_password};
+use host::files::content::large_content::LargeContent;
+use host::files::{Content, Mode};
+use host::formats::python_regex::{Flags, Pattern};
+use host::{Command, Host};
+use protocol::outcome::{Failure, ModuleError, Outcome};
+use protocol::wildcard;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+contract::arguments! {
+    pub struct Args {
+        /// The program's name. It is installed under this name in `/usr/local/bin`.
+        name: Option<String>,
+        /// The path to install the program to, instead of `/usr/local/bin`.
+        path ["dest"]: Option<PathBuf>,
+        /// The program, or an archive that contains it, on the controller or, with `remote_src`, on
+        /// the host.
+        src: Option<String>,
+        /// If true, `src` is on the host.
+        remote_src: bool = false,
+        /// The URL of the program, or of an archive that contains it.
+        url: Option<String>,
+        /// The path or glob pattern of the program inside the archive. Defaults to the file with
+        /// the program's name.
+        member: Option<String>,
+        /// The expected checksum of the copied or downloaded file, as `ALGORITHM:HEX`.
+        checksum: Option<String>,
+        /// The desired version. If the installed program reports this version, nothing is copied or
+        /// downloaded.
+        version: Option<String>,
+        /// The arguments that make the program print its version.
+        version_command: Vec<String> = vec!["--version".to_string()],
+        /// A regular expression that extracts the version from the program's output. The first
+        /// group is used, or the whole match if there is none.
+        version_regex: Option<String>,
+        /// If true, back up the old program before replacing it.
+        backup: bool = false,
+        /// HTTP headers to send.
+        headers: Option<protocol::value::Map>,
+        /// If false, do not verify the server's TLS certificate (insecure).
+        validate_certs: bool = true,
+        /// The download timeout in seconds.
+        timeout: u64 = 1800,
+        /// The SHA-256 of the source file. Set by `engine`.
+        blob as "_blob": Option<String>,
+        /// The name of the source file. Set by `engine`.
+        source_name as "_source_name": Option<String>,
+        /// The mode of the source file. Set by `engine`.
+        source_mode as "_mode": Option<Mode>,
+    } with file attributes
+}
+
+contract::module! {
+    name: "binary", collection: "engine", aliases: [], effects: World,
+    foresight: Declares,
+    doc: "Installs a single program from a file or URL, extracting it from an archive if \
+          necessary. The old program is replaced atomically, so running processes keep using the \
+          old file. The mode defaults to 0755.",
+    examples: [r#"{"path": "/scratch/bin/true", "src": "/bin/true", "remote_src": true}"#],
+}
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    let path = match (&args.path, &args.name) {
+        (Some(path), _) => path.clone(),
+        (None, Some(name)) => Path::new("/usr/local/bin").join(name),
+        (None, None) => return Err(ModuleError::failed("`binary` needs `name` or `path`")),
+    };
+    let checksum = Checksum::parse(args.checksum.as_deref().unwrap_or_default())?;
+    let mut desired = args.desired();
+    desired.mode = Some(desired.mode.unwrap_or(Mode::Bits(0o755)));
+    let previous = installed_version(args, host, &path)?;
+    let mut outcome = Outcome::new()
+        .with("path", path.display().to_string())
+        .with("previous_version", previous.clone());
+    if args.version.is_some() && previous == args.version {
+        host.files().converge(&path, &desired)?;
+        return final_outcome(args, host, &path, outcome);
+    }
+    let bytes = bytes(args, host)?;
+    if let Some(checksum) = &checksum {
+        checksum.require(&bytes, source(args)).map_err(|failure| host.premature(failure))?;
+    }
+    let program = program(args, host, bytes, &path)?;
+    crate::files::edit::lineinfile::parents(host, &path)?;
+    let before = host.changed();
+    let kept = host.edit(&path, Content::of(program), desired, args.backup, None)?;
+    outcome = host.with_copy(outcome, kept);
+    if let (Some(version), false, false) = (&args.version, before, host.changed()) {
+        let said = previous.as_deref().unwrap_or("no version");
+        outcome = outcome.warn(format!(
+            "{} says {said}, not {version}, though it is what the task names: `version`, `version_command` or `version_regex` do not fit it",
+            path.display()
+        ));
+    }
+    final_outcome(args, host, &path, outcome)
+}
+
+/// Completes the result with the installed file's SHA-256, the wanted `version` and the file's
+/// attributes.
+fn final_outcome(
+    args: &Args,
+    host: &mut Host,
+    path: &Path,
+    outcome: Outcome,
+) -> Result<Outcome, ModuleError> {
+    // Hashing a large program is slow, so skip it if the result is unused.
+    let digest = if host.unseen { None } else { host.files().digest(path, "sha256")? };
+    host.describe(path, outcome.with("checksum", digest).with("version", args.version.clone()))
+}
+
+/// Runs the installed program and parses its version from the output. `None` if the task gives no
+/// `version`, or the program is missing, does not start or prints none.
+fn installed_version(
+    args: &Args,
+    host: &mut Host,
+    path: &Path,
+) -> Result<Option<String>, ModuleError> {
+    let Some(version) = &args.version else {
+        return Ok(None);
+    };
+    let source = match &args.version_regex {
+        Some(regex) => regex.clone(),
+        None => r"(?<![\w.])[vV]?(\d+(?:\.\d+)+(?:[-+.~]\w+)*)".to_string(),
+    };
+    let pattern = Pattern::new(&source, Flags { multiline: true, ..Flags::default() })
+        .map_err(ModuleError::failed)?;
+    if host.files().stat_followed(path)?.is_none() {
+        return Ok(None);
+    }
+    let argv =
+        std::iter::once(path.display().to_string()).chain(args.version_command.iter().cloned());
+    let command = Command { timeout: Some(Duration::from_secs(20)), ..Command::new(argv) };
+    // A program that fails to start has no version, so it is replaced.
+    let Ok(output) = host.query(&command) else {
+        return Ok(None);
+    };
+    let said = output.text() + "\n" + &output.errors();
+    // Accept the desired version if it appears as a word anywhere in the output.
+    let word = format!(r"(?<![\w.])[vV]?{}(?![\w.])", fancy_regex::escape(version));
+    if args.version_regex.is_none()
+        && Pattern::new(&word, Flags::default()).is_ok_and(|word| word.found(&said))
+    {
+        return Ok(Some(version.clone()));
+    }
+    let found =
+        pattern.search(&said).and_then(|captures| captures.get(1).or_else(|| captures.get(0)));
+    Ok(found.map(|version| version.as_str().trim().to_string()))
+}
+
+/// Returns the source's URL or file name for messages. A password in it is not yet redacted.
+fn source(args: &Args) -> &str {
+    args.url
+        .as_deref()
+        .or(args.src.as_deref())
+        .or(args.source_name.as_deref())
+        .unwrap_or("the program")
+}
+
+/// Returns the source's content: sent by the controller, downloaded from `url`, or read from `src`
+/// on the host.
+fn bytes(args: &Args, host: &mut Host) -> Result<LargeContent, ModuleError> {
+    match (&args.blob, &args.url, &args.src) {
+        (_, Some(_), Some(_)) => {
+            Err(ModuleError::failed("`src` and `url` exclude each other: give one of them"))
+        }
+        (Some(hash), ..) => host.content(hash),
+        (None, Some(url), None) => {
+            let headers = args
+                .headers
+                .iter()
+                .flatten()
+                .map(|(name, value)| (name.to_string(), value.to_string()))
+                .collect();
+            let timeout = Duration::from_secs(args.timeout);
+            let answer = host.fetch(&Request {
+                validate_certs: args.validate_certs,
+                timeout,
+                headers,
+                ..Request::get(url)
+            })?;
+            match answer.status {
+                None | Some(200..300) => Ok(answer.body),
+                Some(status) => {
+                    let message = format!(
+                        "{} cannot be downloaded: {status} {}",
+                        without_password(url),
+                        answer.reason
+                    );
+                    Err(host
+                        .premature(Failure::new(message).with("status_code", i64::from(status))))
+                }
+            }
+        }
+        (None, None, Some(src)) if args.remote_src => {
+            let missing = || ModuleError::failed(format!("{src} does not exist on the host"));
+            host.files().bulk(Path::new(src))?.ok_or_else(missing)
+        }
+        (None, None, Some(src)) => {
+            Err(ModuleError::failed(format!("{src} was not sent to the host")))
+        }
+        (None, None, None) => Err(ModuleError::failed("`binary` needs `src` or `url`")),
+    }
+}
+
+/// Returns the program's content, extracted from its archive or decompressed.
+fn program(
+    args: &Args,
+    host: &mut Host,
+    bytes: LargeContent,
+    path: &Path,
+) -> Result<LargeContent, ModuleError> {
+    let what = without_password(source(args));
+    match unpack(bytes, &what, host)? {
+        Unpacked::File(_) if args.member.is_some() => {
+            Err(Failure::new(format!("{what} is not an archive, so it has no members"))
+                .hint("leave out `member`")
+                .into())
+        }
+        Unpacked::File(program) => Ok(program),
+        Unpacked::Archive(archive) => select_member(args, archive, path, &what),
+    }
+}
+
+/// Returns the content of the archive's file that matches `member`, or else has the program's name.
+/// Fails unless there is exactly one.
+fn select_member(
+    args: &Args,
+    archive: Archive,
+    path: &Path,
+    what: &str,
+) -> Result<LargeContent, ModuleError> {
+    let name = args
+        .name
+        .clone()
+        .or_else(|| path.file_name().map(|name| name.to_string_lossy().into_owned()))
+        .unwrap_or_default();
+    let fits = |member: &Member| match &args.member {
+        Some(pattern) => {
+            wildcard::matches(pattern.trim_start_matches("./"), &member.path.display().to_string())
+        }
+        None => member.path.file_name().is_some_and(|file| file.to_string_lossy() == name),
+    };
+    let files = |member: &&Member| matches!(member.kind, Kind::File(_));
+    let found: Vec<&Member> =
+        archive.members.iter().filter(files).filter(|member| fits(member)).collect();
+    match found.as_slice() {
+        [Member { kind: Kind::File(content), .. }] => Ok(content.clone()),
+        several => {
+            let named = if several.is_empty() {
+                archive.members.iter().filter(files).collect()
+            } else {
+                several.to_vec()
+            };
+            let names: Vec<String> =
+                named.iter().take(8).map(|member| member.path.display().to_string()).collect();
+            let looked = args.member.clone().unwrap_or(name);
+            let message = match several.len() {
+                0 => format!("{what} holds no file {looked}"),
+                n => format!("{what} holds {n} files {looked}"),
+            };
+            Err(Failure::new(message)
+                .hint(format!("name one with `member`: {}", names.join(", ")))
+                .into())
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use contract::test_support::{Bench, Server, returned, tarball};
+    use serde_json::json;
+
+    #[test]
+    fn installs_out_of_archives() {
+        let mut bench = Bench::new();
+        let tar = tarball(&[
+            ("x-1.0/", "", 0o755),
+            ("x-1.0/x", "program", 0o644),
+            ("x-1.0/doc/y", "text", 0o644),
+        ]);
+        let blob = bench.blob(&tar);
+        let (outcome, _) =
+            bench.law(&MODULE, json!({"path": "/scratch/bin/x", "_blob": blob, "src": "x.tar"}));
+        assert_eq!(
+            (bench.read("bin/x").as_deref(), returned(&outcome, "mode")),
+            (Some("program"), "0755".into())
+        );
+        bench.law(
+            &MODULE,
+            json!({"path": "/scratch/bin/z", "_blob": blob, "member": "*/doc/*", "mode": "0700"}),
+        );
+        assert_eq!(bench.read("bin/z").as_deref(), Some("text"));
+        std::os::unix::fs::symlink("bin/z", bench.path("tool")).expect("made");
+        bench.law(&MODULE, json!({"path": "/scratch/tool", "_blob": blob, "member": "*/x"}));
+        assert_eq!(
+            (bench.read("bin/z").as_deref(), bench.path("tool").is_symlink()),
+            (Some("program"), true)
+        );
+        assert!(
+            bench
+                .failure(&MODULE, json!({"path": "/scratch/q", "_blob": blob}))
+                .ends_with("holds no file q")
+        );
+        assert!(
+            bench
+                .failure(&MODULE, json!({"path": "/scratch/q", "_blob": blob, "member": "*"}))
+                .contains("holds 2 files")
+        );
+        assert!(
+            bench
+                .failure(&MODULE, json!({"path": "/scratch/q", "_blob": blob, "checksum": format!("sha256:{}", "0".repeat(64))}))
+                .contains("did not match")
+        );
+        assert!(bench.failure(&MODULE, json!({"src": "x"})).contains("needs `name` or `path`"));
+    }
+
+    #[test]
+    fn asks_the_installed_program_first() {
+        let script =
+            |version: &str| format!("#!/bin/sh\necho tool version v{version} built today\n");
+        let new = script("1.10.0");
+        let server = Server::start(&[("/tool", "200 OK", &new)]);
+        let mut bench = Bench::new();
+        let args = json!({"path": "/scratch/tool", "url": format!("{}/tool", server.url), "version": "1.10.0"});
+        bench.law(&MODULE, args.clone());
+        // The plan and the first apply download, the second apply does not.
+        assert_eq!(server.seen().len(), 2);
+        bench.write("tool", script("1.1"));
+        let (outcome, _) = bench.apply(&MODULE, args);
+        assert_eq!(
+            (returned(&outcome, "previous_version"), returned(&outcome, "version")),
+            ("1.1".into(), "1.10.0".into())
+        );
+        assert_eq!(bench.read("tool"), Some(new.clone()));
+        let odd =
+            json!({"path": "/scratch/tool", "url": format!("{}/tool", server.url), "version": "3"});
+        let (outcome, changes) = bench.apply(&MODULE, odd);
+        assert!(
+            changes.is_empty() && outcome.warnings[0].contains("says 1.10.0, not 3"),
+            "{:?}",
+            outcome.warnings
+        );
+    }
+
+    #[test]
+    fn versions_in_a_programs_own_words() {
+        let script = |version: &str| {
+            format!("#!/bin/sh\n[ \"$1\" = about ] && echo release {version} of 2020.1\n")
+        };
+        let new = script("7");
+        let server = Server::start(&[("/tool", "200 OK", &new)]);
+        let mut bench = Bench::new();
+        bench.program("tool", script("6"));
+        let args = json!({
+            "path": "/scratch/tool", "url": format!("{}/tool", server.url), "version": "7", "version_command": ["about"],
+            "version_regex": r"release (\d+)", "backup": true, "timeout": 30,
+        });
+        let (outcome, _) = bench.law(&MODULE, args);
+        assert_eq!(returned(&outcome, "previous_version"), "6");
+        let kept = returned(&outcome, "backup_file");
+        assert_eq!(bench.read(kept.rsplit('/').next().unwrap_or_default()), Some(script("6")));
+    }
+}

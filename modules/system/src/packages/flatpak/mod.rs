@@ -1,0 +1,229 @@
+//! The `flatpak` module: manages Flatpak applications.
+
+pub mod remote;
+
+use contract::{arguments, module};
+use host::{Command, Host};
+use protocol::change::{Action, Change};
+use protocol::choices;
+use protocol::outcome::{Failure, ModuleError, Outcome};
+use protocol::value::Value;
+
+choices! { pub enum State { Present = "present", Absent = "absent", Latest = "latest" } }
+choices! { pub enum Method { System = "system", User = "user" } }
+
+impl Method {
+    /// Picks the resource kind for this scope: `whole` for a system-wide installation, `own` for a
+    /// user's.
+    fn kind(self, whole: &'static str, own: &'static str) -> &'static str {
+        if self == Method::System { whole } else { own }
+    }
+}
+
+arguments! {
+    pub struct Args {
+        /// Applications and runtimes, each as an ID (`org.gimp.GIMP`), an ID with a branch
+        /// (`org.gimp.GIMP//stable`), or the URL of a `flatpakref` file.
+        name: Vec<String>,
+        /// Whether the applications should be installed, up to date or removed.
+        state: State = State::Present,
+        /// The remote to install from. A `flatpakref` file specifies its own remote.
+        remote: String = "flathub".to_string(),
+        /// Whether to use the system-wide installation or the current user's.
+        method: Method = Method::System,
+        /// If true, do not install the required runtimes.
+        no_dependencies: bool = false,
+        /// The `flatpak` executable.
+        executable: String = "flatpak".to_string(),
+    }
+}
+
+module! {
+    name: "flatpak", collection: "community.general", aliases: [], effects: World,
+    doc: "Manages Flatpak applications, system-wide or for one user. Both plan and apply query \
+          the remotes for updates.",
+    examples: [r#"{"name": "org.gimp.GIMP"}"#, r#"{"name": ["org.inkscape.Inkscape"], "state": "latest", "method": "user"}"#],
+}
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    if !args.executable.contains('/') && !host.has_program(&args.executable) {
+        return Err(host.missing_program(&args.executable, "install the package `flatpak`"));
+    }
+    let kind = args.method.kind("flatpak", "user's flatpak");
+    let mut newer = None;
+    let mut lines = Vec::new();
+    for name in &args.name {
+        let wanted = Reference::of(name, args, host)?;
+        let there = match host.remembered(kind, &wanted.label) {
+            Some(planned) => planned.truthy(),
+            None => listed(args, &["list"], host)?.iter().any(|line| wanted.is(line)),
+        };
+        let (action, verb) = match (args.state, there) {
+            (State::Absent, true) => (Action::Delete, "uninstall"),
+            (State::Present | State::Latest, false) => (Action::Create, "install"),
+            (State::Latest, true) if host.is_settled(kind, &wanted.label) => {
+                if newer.is_none() {
+                    newer = Some(listed(args, &["remote-ls", "--updates"], host)?);
+                }
+                if !newer.iter().flatten().any(|line| wanted.is(line)) {
+                    continue;
+                }
+                (Action::Update, "update")
+            }
+            _ => continue,
+        };
+        let present = args.state != State::Absent;
+        let word = |there: bool| if there { Value::str("installed") } else { Value::Null };
+        let after = if action == Action::Update { Value::str("the newest") } else { word(present) };
+        let command = command(args, verb, &wanted);
+        lines.push(command.line());
+        let change =
+            Change::new(action, kind, wanted.label.as_str()).field("state", word(there), after);
+        host.make_so(change, Value::Bool(present), |host| {
+            host.carry_out_quietly(&[command])?;
+            if listed(args, &["list"], host)?.iter().any(|line| wanted.is(line)) != present {
+                return Err(Failure::new(format!(
+                    "{} did not converge, though flatpak reported no error",
+                    wanted.label
+                ))
+                .into());
+            }
+            Ok(())
+        })?;
+    }
+    let outcome = Outcome::new();
+    Ok(if lines.is_empty() { outcome } else { outcome.with("command", lines.join("; ")) })
+}
+
+/// A parsed entry of `name`.
+struct Reference {
+    /// The ID, without architecture and branch.
+    id: String,
+    branch: Option<String>,
+    /// The ID with architecture and branch, if known.
+    label: String,
+    /// The argument for `flatpak install`.
+    told: String,
+    /// True if `told` is the URL of a `flatpakref` file, which specifies its own remote.
+    is_address: bool,
+}
+
+impl Reference {
+    /// Parses a name of the task into id and branch; for a URL, downloads the `flatpakref` file and
+    /// reads them from it.
+    fn of(name: &str, args: &Args, host: &mut Host) -> Result<Reference, ModuleError> {
+        if !name.starts_with("http://") && !name.starts_with("https://") {
+            let mut parts = name.split('/');
+            let id = parts.next().unwrap_or_default().to_string();
+            let branch = parts.nth(1).filter(|branch| !branch.is_empty()).map(str::to_string);
+            return Ok(Reference {
+                id,
+                branch,
+                label: name.to_string(),
+                told: name.to_string(),
+                is_address: false,
+            });
+        }
+        // For a removal, the file may no longer exist. Fall back to its file name as the ID.
+        let text = match host.download(name) {
+            Ok(bytes) => String::from_utf8_lossy(&bytes).into_owned(),
+            Err(_) if args.state == State::Absent => String::new(),
+            Err(halt) => return Err(halt),
+        };
+        let value = |key: &str| {
+            text.lines()
+                .find_map(|line| line.strip_prefix(key))
+                .map(|value| value.trim().to_string())
+        };
+        let file = name.rsplit('/').next().unwrap_or(name).trim_end_matches(".flatpakref");
+        let id = value("Name=").unwrap_or_else(|| file.to_string());
+        let branch = value("Branch=");
+        let label = branch.as_ref().map_or_else(|| id.clone(), |branch| format!("{id}//{branch}"));
+        Ok(Reference { id, branch, label, told: name.to_string(), is_address: true })
+    }
+
+    /// Returns true if an `ID BRANCH` line of flatpak's listing has this id and, if one is given,
+    /// this branch.
+    fn is(&self, line: &str) -> bool {
+        let mut words = line.split_whitespace();
+        words.next() == Some(self.id.as_str())
+            && self.branch.as_ref().is_none_or(|branch| words.next() == Some(branch))
+    }
+}
+
+/// Builds a non-interactive `flatpak` command.
+fn command(args: &Args, verb: &str, what: &Reference) -> Command {
+    let mut argv = vec![
+        args.executable.clone(),
+        verb.to_string(),
+        format!("--{}", args.method.word()),
+        "--noninteractive".to_string(),
+    ];
+    argv.extend((args.no_dependencies && verb != "uninstall").then(|| "--no-deps".to_string()));
+    // Only `install` accepts URLs, which specify their own remote.
+    argv.extend((verb == "install" && !what.is_address).then(|| args.remote.clone()));
+    argv.push(if verb == "install" { &what.told } else { &what.label }.clone());
+    Command::new(argv)
+}
+
+/// Runs a listing subcommand of flatpak, such as `list`, and returns its `ID BRANCH` lines.
+fn listed(args: &Args, verb: &[&str], host: &mut Host) -> Result<Vec<String>, ModuleError> {
+    let method = format!("--{}", args.method.word());
+    let argv = [args.executable.as_str()]
+        .into_iter()
+        .chain(verb.iter().copied())
+        .chain([&method, "--columns=application,branch"]);
+    let output = host.query(&Command::new(argv))?.require("flatpak cannot list what there is")?;
+    Ok(output.text().lines().map(str::to_string).collect())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use contract::test_support::Bench;
+    use serde_json::json;
+
+    /// A mock `flatpak` that keeps a list of installed applications and logs its calls.
+    const FLATPAK: &str = r#"#!/bin/sh
+here=$(dirname "$0")
+case "$1" in
+  list) cat "$here/list"; exit ;;
+  remote-ls) cat "$here/newer"; exit ;;
+esac
+echo "$*" >>"$here/log"
+for last; do :; done
+case "$last" in *//*) branch=${last##*/} ;; *) branch=stable ;; esac
+case "$1" in
+  install) printf '%s\t%s\n' "${last%%/*}" $branch >>"$here/list" ;;
+  uninstall) : >"$here/list" ;;
+  update) : >"$here/newer" ;;
+esac
+"#;
+
+    #[test]
+    fn applications_come_are_renewed_and_go() {
+        let mut bench = Bench::new();
+        bench.program("flatpak", FLATPAK);
+        bench.write("list", "org.a.Base\t23\n");
+        bench.write("newer", "");
+        let mut does = |mut args: serde_json::Value| {
+            args["executable"] = json!("/scratch/flatpak");
+            let _ = std::fs::remove_file(bench.path("log"));
+            bench.law(&MODULE, args);
+            bench.read("log").unwrap_or_default()
+        };
+        let (all, one) = (json!({"name": ["org.a.Base", "org.a.App"]}), "org.a.App");
+        assert_eq!(does(all), "install --system --noninteractive flathub org.a.App\n");
+        assert_eq!(does(json!({"name": one, "state": "latest"})), "");
+        assert_eq!(
+            does(json!({"name": "org.a.Base//24"})),
+            "install --system --noninteractive flathub org.a.Base//24\n"
+        );
+        assert_eq!(
+            does(json!({"name": one, "state": "absent", "method": "user"})),
+            "uninstall --user --noninteractive org.a.App\n"
+        );
+        let more = json!({"name": one, "remote": "own", "no_dependencies": true, "method": "user"});
+        assert_eq!(does(more), "install --user --noninteractive --no-deps own org.a.App\n");
+    }
+}

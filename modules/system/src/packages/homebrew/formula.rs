@@ -1,0 +1,127 @@
+//! The `homebrew` module: manages Homebrew formulae.
+
+use super::{Brew, FOLDERS, Options, Wanted, told};
+use contract::{arguments, module};
+use host::Host;
+use protocol::choices;
+use protocol::outcome::{ModuleError, Outcome};
+
+choices! {
+    pub enum State {
+        Present = "present", Installed = "installed", Latest = "latest", Upgraded = "upgraded", Head = "head", Linked = "linked",
+        Unlinked = "unlinked", Absent = "absent", Removed = "removed", Uninstalled = "uninstalled",
+    }
+}
+
+arguments! {
+    pub struct Args {
+        /// The formula names. Use `user/tap/formula` for a formula from a tap.
+        name ["formula", "package", "pkg"]: Vec<String> = Vec::new(),
+        /// Whether the formulae should be installed, up to date, removed, or linked into Homebrew's
+        /// prefix. `head` builds from the latest source.
+        state: State = State::Present,
+        /// If true, run `brew update` first. A plan skips this.
+        update_homebrew: bool = false,
+        /// If true, upgrade all installed formulae.
+        upgrade_all ["upgrade"]: bool = false,
+        /// Options for `brew install`.
+        install_options ["options"]: Vec<String> = Vec::new(),
+        /// Options for `brew upgrade`.
+        upgrade_options: Vec<String> = Vec::new(),
+        /// Accepted but ignored: names always refer to formulae, even if a cask has the same name.
+        force_formula: bool = false,
+        /// The directories to search for `brew` before the task's `PATH`.
+        path: String = FOLDERS.to_string(),
+    }
+}
+
+module! {
+    name: "homebrew", collection: "community.general", aliases: [], effects: World,
+    doc: "Manages Homebrew formulae on macOS and Linux. Homebrew does not run as root, so set \
+          `become_user` to its owner. Tested against sample `brew` output, not on a Mac.",
+    examples: [r#"{"name": "jq"}"#, r#"{"name": ["git", "neovim"], "state": "latest", "update_homebrew": true}"#],
+}
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    let brew = Brew::find(&args.path, host)?;
+    if args.update_homebrew {
+        brew.update(host)?;
+    }
+    let (mut changed, mut unchanged) = (Vec::new(), Vec::new());
+    if args.upgrade_all {
+        changed = brew.upgrade_all("--formula", &args.upgrade_options, host)?;
+    }
+    let wanted = match args.state {
+        State::Present | State::Installed | State::Head => Wanted::Present,
+        State::Latest | State::Upgraded => Wanted::Latest,
+        State::Linked => Wanted::Linked,
+        State::Unlinked => Wanted::Unlinked,
+        State::Absent | State::Removed | State::Uninstalled => Wanted::Absent,
+    };
+    let mut install: Vec<String> =
+        args.install_options.iter().map(|option| dashed(option)).collect();
+    if args.state == State::Head {
+        install.push("--HEAD".into());
+    }
+    let upgrade: Vec<String> = args.upgrade_options.iter().map(|option| dashed(option)).collect();
+    let options = Options { install: &install, upgrade: &upgrade };
+    for name in &args.name {
+        let list = if brew.converge("--formula", name, wanted, &options, host)? {
+            &mut changed
+        } else {
+            &mut unchanged
+        };
+        list.push(name.clone());
+    }
+    Ok(told(changed, unchanged))
+}
+
+/// Prefixes an option with `--` unless it begins with a dash: most playbooks write options without
+/// them.
+pub(super) fn dashed(option: &str) -> String {
+    if option.starts_with('-') { option.to_owned() } else { format!("--{option}") }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::MODULE;
+    use crate::packages::homebrew::tests::BREW;
+    use contract::test_support::Bench;
+    use serde_json::json;
+
+    #[test]
+    fn formulae_come_are_renewed_linked_and_go() {
+        let mut bench = Bench::new();
+        bench.program("brew", BREW);
+        for (name, line) in [("jq", "- 1.7 no"), ("git", "2.40 2.44 yes"), ("old", "1 2 yes")] {
+            bench.write(&format!("packages/{name}"), line);
+        }
+        let mut does = |mut args: serde_json::Value| {
+            args["path"] = json!("/nowhere:/scratch");
+            let _ = std::fs::remove_file(bench.path("log"));
+            bench.law(&MODULE, args);
+            bench.read("log").unwrap_or_default()
+        };
+        assert_eq!(
+            does(json!({"name": ["jq", "git"], "install_options": ["quiet"]})),
+            "install --formula --quiet jq\n"
+        );
+        assert_eq!(
+            does(json!({"name": ["jq", "git"], "state": "latest", "upgrade_options": ["--force"]})),
+            "upgrade --formula --force git\n"
+        );
+        assert_eq!(does(json!({"name": "jq", "state": "unlinked"})), "unlink jq\n");
+        assert_eq!(does(json!({"name": "jq", "state": "linked"})), "link jq\n");
+        assert_eq!(does(json!({"upgrade_all": true})), "upgrade --formula\n");
+        assert_eq!(
+            does(json!({"name": ["jq", "nosuch"], "state": "absent"})),
+            "uninstall --formula jq\n"
+        );
+        assert_eq!(does(json!({"name": "jq", "state": "head"})), "install --formula --HEAD jq\n");
+        assert!(
+            bench
+                .failure(&MODULE, json!({"name": "nosuch", "path": "/scratch"}))
+                .contains("no formula called nosuch")
+        );
+    }
+}

@@ -1,0 +1,98 @@
+//! The `homebrew_tap` module: manages Homebrew taps.
+
+use super::{Brew, FOLDERS};
+use contract::{arguments, module};
+use host::Host;
+use host::system::settings::Setting;
+use protocol::choices;
+use protocol::outcome::{ModuleError, Outcome};
+use protocol::value::Value;
+
+choices! { pub enum State { Present = "present", Absent = "absent" } }
+
+arguments! {
+    pub struct Args {
+        /// The taps, as `user/repository`.
+        name ["tap"]: Vec<String>,
+        /// The repository URL, if it is not on GitHub. Only valid with a single tap.
+        url: Option<String>,
+        /// Whether the taps should be added or removed.
+        state: State = State::Present,
+        /// The directories to search for `brew` before the task's `PATH`.
+        path: String = FOLDERS.to_string(),
+    }
+}
+
+module! {
+    name: "homebrew_tap", collection: "community.general", aliases: [], effects: World,
+    doc: "Manages Homebrew taps, which are additional repositories of formulae and casks. Tested \
+          against sample `brew` output, not on a Mac.",
+    examples: [r#"{"name": "hashicorp/tap"}"#, r#"{"name": "shop/tools", "url": "https://git.example.org/shop/homebrew-tools.git"}"#],
+}
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    if args.url.is_some() && args.name.len() > 1 {
+        return Err(ModuleError::failed("`url` can only be given with a single tap"));
+    }
+    let brew = Brew::find(&args.path, host)?;
+    let there = Value::str("tapped");
+    for name in &args.name {
+        // `brew tap` lists names in lower case and without the `homebrew-` prefix.
+        let short = name.to_lowercase().replace("/homebrew-", "/");
+        let observe = |host: &mut Host| {
+            let listed =
+                host.query(&brew.look(&["tap"]))?.require("brew does not list its taps")?.text();
+            Ok(if listed.lines().any(|line| line.trim() == short) {
+                there.clone()
+            } else {
+                Value::Null
+            })
+        };
+        let present = args.state == State::Present;
+        let words = |_: &Value| {
+            let mut words = vec![if present { "tap" } else { "untap" }, name];
+            words.extend(args.url.as_deref().filter(|_| present));
+            vec![brew.act(&words)]
+        };
+        let wanted = if present { there.clone() } else { Value::Null };
+        host.converge_setting(
+            Setting { kind: "tap", name, field: "state" },
+            &wanted,
+            observe,
+            words,
+        )?;
+    }
+    Ok(Outcome::new())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::MODULE;
+    use crate::packages::homebrew::tests::BREW;
+    use contract::test_support::Bench;
+    use serde_json::json;
+
+    #[test]
+    fn taps_come_and_go() {
+        let mut bench = Bench::new();
+        bench.program("brew", BREW);
+        bench.write("taps", "homebrew/core\n");
+        let mut does = |mut args: serde_json::Value| {
+            args["path"] = json!("/scratch");
+            let _ = std::fs::remove_file(bench.path("log"));
+            bench.law(&MODULE, args);
+            bench.read("log").unwrap_or_default()
+        };
+        assert_eq!(does(json!({"name": "homebrew/homebrew-core"})), "");
+        assert_eq!(
+            does(json!({"name": "shop/tools", "url": "https://git.example.org/t.git"})),
+            "tap shop/tools https://git.example.org/t.git\n"
+        );
+        assert_eq!(does(json!({"name": "shop/tools", "state": "absent"})), "untap shop/tools\n");
+        assert!(
+            bench
+                .failure(&MODULE, json!({"name": ["a/b", "c/d"], "url": "x", "path": "/scratch"}))
+                .contains("single tap")
+        );
+    }
+}

@@ -1,0 +1,590 @@
+//! The `pip` module: manages Python packages, system-wide or in a virtual environment.
+
+use contract::{arguments, module};
+use host::overlay::makers::HostObject;
+use host::processes::shell_words;
+use host::system::settings::Setting;
+use host::{Command, Host};
+use protocol::choices;
+use protocol::outcome::{Failure, ModuleError, Outcome};
+use protocol::value::Value;
+use std::cmp::Ordering;
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+choices! { pub enum State { Present = "present", Absent = "absent", Latest = "latest", ForceReinstall = "forcereinstall" } }
+
+arguments! {
+    pub struct Args {
+        /// Package names, optionally with version specifiers (`bottle==0.11`), or version control
+        /// URLs.
+        name: Option<Vec<String>>,
+        /// The version to install, if `name` is a single package.
+        version: Option<String>,
+        /// A requirements file on the host.
+        requirements: Option<String>,
+        /// The directory of a virtual environment. It is created if it does not exist.
+        virtualenv: Option<PathBuf>,
+        /// If true, a new virtual environment can access the system's packages.
+        virtualenv_site_packages: bool = false,
+        /// The command that creates the virtual environment.
+        virtualenv_command: String = "virtualenv".to_string(),
+        /// The Python interpreter for a new virtual environment.
+        virtualenv_python: Option<String>,
+        /// The desired state of the packages.
+        state: State = State::Present,
+        /// Additional options for pip.
+        extra_args: Option<String>,
+        /// If true, install the packages in editable mode.
+        editable: bool = false,
+        /// The working directory for pip.
+        chdir: Option<PathBuf>,
+        /// The pip executable, e.g. `pip3.11`.
+        executable: Option<PathBuf>,
+        /// The umask for running pip and creating the virtual environment.
+        umask: Option<String>,
+        /// If true, allow pip to modify a Python installation that the distribution manages. This
+        /// can break system tools.
+        break_system_packages: bool = false,
+    }
+}
+
+module! {
+    name: "pip", collection: "ansible.builtin", aliases: [], effects: World,
+    foresight: Declares,
+    one_of: ["name", "requirements", "virtualenv"],
+    doc: "Manages Python packages with the host's pip. If a package has no pinned version, the \
+          version that pip chooses is known after apply.",
+    examples: [
+        r#"{"name": "bottle==0.12"}"#,
+        r#"{"requirements": "/my_app/requirements.txt", "virtualenv": "/my_app/venv", "virtualenv_command": "python3 -m venv"}"#,
+    ],
+}
+
+/// The resource kind and field name of this module's changes.
+const CHANGES: (&str, &str) = ("python package", "version");
+
+/// Resolves a relative `virtualenv` against `chdir`, where pip runs, so that all steps use the same
+/// directory.
+fn with_virtualenv_in_chdir(args: &Args) -> Args {
+    let resolved = args
+        .virtualenv
+        .as_ref()
+        .zip(args.chdir.as_ref())
+        .and_then(|(path, chdir)| std::path::absolute(chdir.join(path)).ok());
+    Args { virtualenv: resolved.or_else(|| args.virtualenv.clone()), ..args.clone() }
+}
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    validate_args(args)?;
+    let args = &with_virtualenv_in_chdir(args);
+    if let Some(folder) = &args.virtualenv {
+        make_environment(args, folder, host)?;
+    }
+    let mut specs = specs(args);
+    if let Some(file) = &args.requirements {
+        specs.extend(read_requirements(args, file, host)?);
+    }
+    let outcome = Outcome::new()
+        .with("name", args.name.clone())
+        .with("version", args.version.clone())
+        .with("requirements", args.requirements.clone())
+        .with("virtualenv", args.virtualenv.as_ref().map(|v| v.display().to_string()))
+        .with("state", args.state.word());
+    if specs.is_empty() {
+        return Ok(outcome);
+    }
+    let pip = pip(args, host)?;
+    // An environment that exists only in the plan has no packages and no pip to query.
+    let unborn = match &args.virtualenv {
+        Some(folder) => host.files().stat_followed(&folder.join("bin/pip"))?.is_none(),
+        None => false,
+    };
+    let before = match if unborn { Some(BTreeMap::new()) } else { installed(&pip, host)? } {
+        Some(before) => before,
+        None if host.supposes() => {
+            host.suppose_blank();
+            BTreeMap::new()
+        }
+        None => return Err(ModuleError::Unknown("what pip has installed".into())),
+    };
+    let steps = steps(args, &specs, &before, &pip, host)?;
+    let command = command(args, &pip, &specs)?;
+    let outcome = outcome.with("cmd", command.argv.clone());
+    if steps.is_empty() {
+        return Ok(outcome.with("stdout", "").with("stderr", ""));
+    }
+    let said =
+        host.converge_together(CHANGES, &steps, &command, &format!("{} failed", pip.join(" ")))?;
+    if said.is_some() {
+        verify(args, &specs, &pip, host)?;
+    }
+    Ok(match said {
+        Some(output) => outcome.with("stdout", output.text()).with("stderr", output.errors()),
+        None => outcome,
+    })
+}
+
+/// Rejects conflicting arguments.
+fn validate_args(args: &Args) -> Result<(), ModuleError> {
+    if args.name.is_some() && args.requirements.is_some() {
+        return Err(ModuleError::failed("parameters are mutually exclusive: name|requirements"));
+    }
+    if args.executable.is_some() && args.virtualenv.is_some() {
+        return Err(ModuleError::failed(
+            "parameters are mutually exclusive: executable|virtualenv",
+        ));
+    }
+    if args.state == State::Latest && args.version.is_some() {
+        return Err(ModuleError::failed("version is incompatible with state=latest"));
+    }
+    if args.version.is_some() && args.name.as_ref().is_some_and(|n| n.len() != 1) {
+        return Err(ModuleError::failed(
+            "'version' argument is ambiguous when installing multiple package distributions. Please specify version restrictions next to each package in 'name' argument.",
+        ));
+    }
+    Ok(())
+}
+
+/// Creates the virtual environment if it does not exist.
+fn make_environment(args: &Args, folder: &Path, host: &mut Host) -> Result<(), ModuleError> {
+    let activate = folder.join("bin/activate");
+    let there = Value::str("present");
+    let observe = |host: &mut Host| {
+        Ok(if host.files().stat_followed(&activate)?.is_some() {
+            there.clone()
+        } else {
+            Value::Null
+        })
+    };
+    let words =
+        host::processes::command::words(&args.virtualenv_command).map_err(ModuleError::failed)?;
+    let program = words.first().cloned().unwrap_or_default();
+    let name = folder.display().to_string();
+    let setting = Setting { kind: "virtual environment", name: &name, field: "state" };
+    if host.setting(setting, observe)? != Value::Null {
+        return Ok(());
+    }
+    if !program.contains('/') && !host.has_program(&program) {
+        return Err(host.missing_program(
+            &program,
+            "`virtualenv_command: python3 -m venv` needs no further program",
+        ));
+    }
+    let mut argv = words.clone();
+    argv.extend(args.virtualenv_site_packages.then(|| "--system-site-packages".to_string()));
+    if args.virtualenv_python.is_some()
+        && words.iter().any(|w| w == "venv" || w.ends_with("pyvenv"))
+    {
+        let message = "virtualenv_python should not be used when using the venv module or pyvenv as virtualenv_command";
+        return Err(Failure::new(message)
+            .hint("that Python is the one to call: `virtualenv_command: python3.11 -m venv`")
+            .into());
+    }
+    argv.extend(args.virtualenv_python.iter().map(|python| format!("-p{python}")));
+    argv.push(name.clone());
+    let command = under_umask(args, argv);
+    host.converge_setting(setting, &there, observe, |_| vec![command]).map(drop)
+}
+
+/// Returns the command line that runs pip: that of the virtualenv, `executable`, `pip3`, `pip` or
+/// `python3 -m pip`, in that order of preference.
+fn pip(args: &Args, host: &mut Host) -> Result<Vec<String>, ModuleError> {
+    if let Some(folder) = &args.virtualenv {
+        return Ok(vec![folder.join("bin/pip").display().to_string()]);
+    }
+    if let Some(executable) = &args.executable {
+        let name = executable.display().to_string();
+        if !name.contains('/') && !host.has_program(&name) {
+            return Err(match host.may_still_come(HostObject::Program(&name)) {
+                Some(why) => ModuleError::Unknown(format!("the program {name} ({why})")),
+                None => ModuleError::failed(format!(
+                    "Unable to find any of {name} to use.  pip needs to be installed."
+                )),
+            });
+        }
+        return Ok(vec![name]);
+    }
+    for name in ["pip3", "pip"] {
+        if host.has_program(name) {
+            return Ok(vec![name.to_string()]);
+        }
+    }
+    let module = ["python3", "-m", "pip"].map(String::from).to_vec();
+    if host.has_program("python3")
+        && host
+            .query_once(&Command::new(without_cwd_on_path(
+                [&module[..], &["--version".into()]].concat(),
+            )))?
+            .success()
+    {
+        return Ok(module);
+    }
+    Err(match host.may_still_come(HostObject::Program("pip3")) {
+        Some(why) => ModuleError::Unknown(format!("the program pip ({why})")),
+        None => Failure::new("Unable to find any of pip3, pip to use.  pip needs to be installed.")
+            .hint("install `python3-pip`")
+            .into(),
+    })
+}
+
+/// A parsed requirement.
+#[derive(Debug, Clone, PartialEq, Eq)]
+struct Spec {
+    written: String,
+    /// The normalised name that pip lists the package under; `None` for a URL or path.
+    name: Option<String>,
+    /// The version specifiers, as pairs of operator and version.
+    versions: Vec<(String, String)>,
+}
+
+impl Spec {
+    fn parse(text: &str) -> Spec {
+        let text = text.trim();
+        let plain = text.split(';').next().unwrap_or(text).trim();
+        if plain.contains("://") || plain.starts_with(['.', '/', '-']) {
+            return Spec { written: text.into(), name: None, versions: Vec::new() };
+        }
+        let end = plain
+            .find(|c: char| !(c.is_ascii_alphanumeric() || "-_.".contains(c)))
+            .unwrap_or(plain.len());
+        let (name, rest) = plain.split_at(end);
+        let rest = rest.trim_start();
+        let rest =
+            rest.strip_prefix('[').and_then(|r| r.split_once(']')).map_or(rest, |(_, after)| after);
+        let condition = |part: &str| {
+            let part = part.trim().trim_matches(['(', ')']);
+            let at = part.find(|c: char| !"<>=!~".contains(c))?;
+            (at > 0).then(|| (part[..at].to_string(), part[at..].trim().to_string()))
+        };
+        let versions = rest.split(',').filter_map(condition).collect();
+        Spec {
+            written: text.into(),
+            name: Some(normalize_name(name)).filter(|n| !n.is_empty()),
+            versions,
+        }
+    }
+
+    /// Returns true if `version` satisfies all the requirement's version specifiers.
+    fn accepts(&self, version: &str) -> bool {
+        self.versions.iter().all(|(sign, wanted)| {
+            // A local version label, as in `1.0+cpu`, is only compared if the specifier has one
+            // (PEP 440).
+            let is_local = wanted.contains('+') || sign == "===";
+            let version =
+                if is_local { version } else { version.split('+').next().unwrap_or(version) };
+            let order = compare(version, wanted.trim_end_matches(".*"));
+            let begins = || {
+                format!("{version}.").starts_with(&format!("{}.", wanted.trim_end_matches(".*")))
+            };
+            match sign.as_str() {
+                "==" if wanted.ends_with(".*") => begins(),
+                "==" => order.is_eq(),
+                "===" => version == wanted,
+                "!=" if wanted.ends_with(".*") => !begins(),
+                "!=" => order.is_ne(),
+                ">=" => order.is_ge(),
+                "<=" => order.is_le(),
+                ">" => order.is_gt(),
+                "<" => order.is_lt(),
+                "~=" => {
+                    let family = wanted.rsplit_once('.').map_or(wanted.as_str(), |(f, _)| f);
+                    order.is_ge() && format!("{version}.").starts_with(&format!("{family}."))
+                }
+                _ => false,
+            }
+        })
+    }
+}
+
+/// Normalises a project name according to PEP 503.
+fn normalize_name(name: &str) -> String {
+    name.to_lowercase()
+        .split(['-', '_', '.'])
+        .filter(|p| !p.is_empty())
+        .collect::<Vec<_>>()
+        .join("-")
+}
+
+/// Compares versions by their dotted numbers. A suffix makes a version older (`1.0rc1`), unless it
+/// is `post`.
+fn compare(a: &str, b: &str) -> Ordering {
+    let split = |v: &str| {
+        let end = v.find(|c: char| !(c.is_ascii_digit() || c == '.')).unwrap_or(v.len());
+        let mut numbers: Vec<u64> =
+            v[..end].split('.').filter(|p| !p.is_empty()).map(|p| p.parse().unwrap_or(0)).collect();
+        while numbers.last() == Some(&0) {
+            numbers.pop();
+        }
+        (numbers, v[end..].trim_start_matches(['.', '-', '_']).to_lowercase())
+    };
+    let rank = |rest: &str| match rest {
+        "" => 3,
+        r if r.starts_with("post") || r.starts_with('+') => 4,
+        r if r.starts_with("dev") => 0,
+        r if r.starts_with('a') => 1,
+        _ => 2,
+    };
+    let ((na, ra), (nb, rb)) = (split(a), split(b));
+    // Compare suffix numbers numerically: `rc10` is newer than `rc2`.
+    let parts = |rest: &str| {
+        let (word, number) =
+            rest.split_at(rest.find(|c: char| c.is_ascii_digit()).unwrap_or(rest.len()));
+        (
+            word.to_owned(),
+            number
+                .split(|c: char| !c.is_ascii_digit())
+                .next()
+                .and_then(|digits| digits.parse::<u64>().ok()),
+        )
+    };
+    na.cmp(&nb).then_with(|| (rank(&ra), parts(&ra), &ra).cmp(&(rank(&rb), parts(&rb), &rb)))
+}
+
+/// Parses `name` into requirements; `version` is applied if there is just one.
+fn specs(args: &Args) -> Vec<Spec> {
+    let mut specs = named(args.name.iter().flatten());
+    if let (Some(version), [only]) = (&args.version, specs.as_mut_slice()) {
+        let sign = if version.starts_with(['<', '>', '=', '!', '~']) { "" } else { "==" };
+        *only = Spec::parse(&format!("{}{sign}{version}", only.written));
+    }
+    specs
+}
+
+/// Parses requirement strings, rejoining one like `a>=1,<2` that was split at its comma.
+fn named<'a>(names: impl Iterator<Item = &'a String>) -> Vec<Spec> {
+    let mut specs: Vec<Spec> = Vec::new();
+    for name in names.filter(|n| !n.trim().is_empty()) {
+        // If `name` was a string, `a>=1,<2` has been split at its comma.
+        match specs.last_mut().filter(|_| name.trim().starts_with(['<', '>', '=', '!', '~'])) {
+            Some(last) => *last = Spec::parse(&format!("{},{}", last.written, name.trim())),
+            None => specs.push(Spec::parse(name)),
+        }
+    }
+    specs
+}
+
+/// Reads a requirements file on the host, skipping comments and `--` options. Lines that name no
+/// package (URLs, paths, `-e`) never count as satisfied.
+fn read_requirements(args: &Args, file: &str, host: &mut Host) -> Result<Vec<Spec>, ModuleError> {
+    let path = args.chdir.as_deref().unwrap_or(Path::new("/")).join(file);
+    let Some(content) = host.files().read(&path)? else {
+        return Err(Failure::new(format!(
+            "there is no file of requirements {} on the host",
+            path.display()
+        ))
+        .into());
+    };
+    let text = String::from_utf8_lossy(&content).into_owned();
+    let lines = text
+        .lines()
+        .map(|l| l.split(" #").next().unwrap_or(l).trim())
+        .filter(|l| !l.is_empty() && !l.starts_with('#'));
+    Ok(lines.filter(|l| !l.starts_with("--")).map(Spec::parse).collect())
+}
+
+/// Returns the version of each installed package, or `None` in a plan in which an earlier task may
+/// install pip.
+fn installed(
+    pip: &[String],
+    host: &mut Host,
+) -> Result<Option<BTreeMap<String, String>>, ModuleError> {
+    let argv =
+        [pip, &["list", "--format=freeze", "--disable-pip-version-check"].map(String::from)[..]]
+            .concat();
+    match host.query_once(&Command::new(without_cwd_on_path(argv))) {
+        Ok(output) => Ok(Some(parse_freeze(&output.require("pip cannot list packages")?.text()))),
+        Err(_) if host.may_still_come(HostObject::Program("pip3")).is_some() => Ok(None),
+        Err(halt) => Err(halt),
+    }
+}
+
+fn parse_freeze(text: &str) -> BTreeMap<String, String> {
+    text.lines()
+        .filter_map(|l| l.trim().split_once("=="))
+        .map(|(n, v)| (normalize_name(n), v.to_string()))
+        .collect()
+}
+
+/// Returns the packages that have to change, each as (pip command and package name, version before,
+/// version after); null means not installed.
+fn steps(
+    args: &Args,
+    specs: &[Spec],
+    before: &BTreeMap<String, String>,
+    pip: &[String],
+    host: &mut Host,
+) -> Result<Vec<(String, Value, Value)>, ModuleError> {
+    let outdated = match args.state {
+        State::Latest if !before.is_empty() => {
+            let words = ["list", "--outdated", "--format=json", "--disable-pip-version-check"]
+                .map(String::from);
+            let argv = [pip, &words[..], &sources(&extra(args)?)].concat();
+            let said = host
+                .query_once(&Command {
+                    cwd: args.chdir.clone(),
+                    ..Command::new(without_cwd_on_path(argv))
+                })?
+                .text();
+            let found: serde_json::Value = serde_json::from_str(&said).unwrap_or_default();
+            let text = |entry: &serde_json::Value, key: &str| {
+                entry[key].as_str().unwrap_or_default().to_string()
+            };
+            let list = found.as_array().cloned().unwrap_or_default();
+            list.iter()
+                .map(|entry| (normalize_name(&text(entry, "name")), text(entry, "latest_version")))
+                .collect()
+        }
+        _ => BTreeMap::new(),
+    };
+    let mut steps = Vec::new();
+    for spec in specs {
+        let shown = spec.name.clone().unwrap_or_else(|| spec.written.clone());
+        let key = format!("{} {shown}", pip.join(" "));
+        let planned = host
+            .setting(Setting { kind: "python package", name: &key, field: "version" }, |_| {
+                Ok(spec.name.as_ref().and_then(|n| before.get(n)).cloned().into())
+            })?;
+        let exact = spec
+            .versions
+            .iter()
+            .find(|(sign, v)| sign.starts_with("==") && !v.ends_with(".*"))
+            .map(|(_, v)| v.clone());
+        let chosen =
+            exact.map_or_else(|| Value::unknown(format!("version of {shown}")), Value::from);
+        let after = match (args.state, &planned) {
+            (State::Absent, Value::Null) => continue,
+            (State::Absent, _) => Value::Null,
+            (State::ForceReinstall, _) => chosen,
+            (_, Value::Unknown(_)) => continue,
+            (State::Latest, now)
+                if spec.name.as_ref().is_some_and(|n| outdated.contains_key(n)) =>
+            {
+                let newest = spec.name.as_ref().and_then(|n| outdated.get(n)).cloned();
+                if now.as_str() == newest.as_deref() { continue } else { newest.into() }
+            }
+            (_, Value::Null) => chosen,
+            (_, now) if now.as_str().is_some_and(|v| spec.accepts(v)) => continue,
+            _ => chosen,
+        };
+        steps.push((key, planned, after));
+    }
+    Ok(steps)
+}
+
+/// Splits `extra_args` into words as a shell would.
+fn extra(args: &Args) -> Result<Vec<String>, ModuleError> {
+    let words = shell_words::split(args.extra_args.as_deref().unwrap_or_default());
+    words.map_err(|why| ModuleError::failed(format!("cannot split `extra_args`: {why}")))
+}
+
+/// Extracts the options that select package sources, which `pip list` also accepts.
+fn sources(extra: &[String]) -> Vec<String> {
+    const FLAGS: [&str; 2] = ["--no-index", "--pre"];
+    const OPTIONS_WITH_VALUE: [&str; 9] = [
+        "-i",
+        "--index-url",
+        "--extra-index-url",
+        "-f",
+        "--find-links",
+        "--trusted-host",
+        "--proxy",
+        "--cert",
+        "--client-cert",
+    ];
+    let mut found = Vec::new();
+    let mut rest = extra.iter();
+    while let Some(word) = rest.next() {
+        let name = word.split('=').next().unwrap_or(word);
+        if FLAGS.contains(&name) || (OPTIONS_WITH_VALUE.contains(&name) && name != word) {
+            found.push(word.clone());
+        } else if OPTIONS_WITH_VALUE.contains(&name) {
+            found.extend([word.clone()].into_iter().chain(rest.next().cloned()));
+        }
+    }
+    found
+}
+
+fn command(args: &Args, pip: &[String], specs: &[Spec]) -> Result<Command, ModuleError> {
+    let mut argv = pip.to_vec();
+    let words: &[&str] = match args.state {
+        State::Present => &["install"],
+        State::Latest => &["install", "-U"],
+        State::ForceReinstall => &["install", "-U", "--force-reinstall"],
+        State::Absent => &["uninstall", "-y"],
+    };
+    argv.extend(words.iter().map(|w| w.to_string()));
+    argv.extend(args.break_system_packages.then(|| "--break-system-packages".to_string()));
+    argv.extend(extra(args)?);
+    match &args.requirements {
+        Some(file) => argv.extend(["-r".into(), file.clone()]),
+        None if args.state == State::Absent => {
+            argv.extend(specs.iter().map(|s| s.name.clone().unwrap_or_else(|| s.written.clone())))
+        }
+        None => argv.extend(specs.iter().flat_map(|s| {
+            args.editable.then(|| "-e".to_string()).into_iter().chain([s.written.clone()])
+        })),
+    }
+    Ok(under_umask(args, argv))
+}
+
+/// Runs a module like `-m`, but without searching the current directory, which other users may be
+/// able to write to.
+const AS_MODULE: &str = "import sys; sys.path[:] = filter(None, sys.path); import runpy; \
+                      runpy.run_module(sys.argv.pop(1), run_name='__main__', alter_sys=True)";
+
+/// Rewrites a `python -m MODULE` command line so that the current directory is not on `sys.path`;
+/// returns others unchanged.
+fn without_cwd_on_path(mut argv: Vec<String>) -> Vec<String> {
+    let is_python = argv.first().is_some_and(|program| {
+        program.rsplit('/').next().is_some_and(|name| name.starts_with("python"))
+    });
+    if is_python && argv.get(1).is_some_and(|word| word == "-m") {
+        argv.splice(1..2, ["-c".to_string(), AS_MODULE.to_string()]);
+    }
+    argv
+}
+
+/// Builds a command that runs `argv` in `chdir` with the task's `umask`.
+fn under_umask(args: &Args, argv: Vec<String>) -> Command {
+    let command = Command { cwd: args.chdir.clone(), ..Command::new(without_cwd_on_path(argv)) };
+    match &args.umask {
+        Some(umask) => {
+            let script = format!(
+                "umask {} && exec {}",
+                host::processes::command::quoted(umask),
+                command.line()
+            );
+            Command { argv: vec!["sh".into(), "-c".into(), script], ..command }
+        }
+        None => command,
+    }
+}
+
+/// Checks after pip has run that each named package is installed in an acceptable version, or gone
+/// for `state: absent`.
+fn verify(args: &Args, specs: &[Spec], pip: &[String], host: &mut Host) -> Result<(), ModuleError> {
+    let now = installed(pip, host)?.unwrap_or_default();
+    let wrong = |spec: &&Spec| {
+        let version = spec.name.as_ref().and_then(|n| now.get(n));
+        match args.state {
+            State::Absent => version.is_some(),
+            // An environment marker (`; python_version < "3"`) may exclude a package.
+            _ => {
+                spec.name.is_some()
+                    && !spec.written.contains(';')
+                    && !version.is_some_and(|v| spec.accepts(v))
+            }
+        }
+    };
+    match specs.iter().find(wrong) {
+        Some(spec) => Err(ModuleError::failed(format!(
+            "{} did not converge, though pip reported no error",
+            spec.written
+        ))),
+        None => Ok(()),
+    }
+}
+
+#[cfg(test)]
+mod tests;

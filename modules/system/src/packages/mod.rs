@@ -1,0 +1,16 @@
+//! Modules for system packages and standalone programs.
+
+pub mod apk;
+pub mod apt;
+pub mod binary;
+pub mod dnf;
+pub mod flatpak;
+pub mod homebrew;
+pub mod languages;
+pub mod later;
+pub mod package;
+pub mod pacman;
+pub mod selections;
+pub mod snap;
+pub mod sources;
+pub mod zypper;

@@ -1,0 +1,274 @@
+//! The `snap` module: manages snaps.
+
+use contract::{arguments, module};
+use host::{Command, Host};
+use protocol::change::{Action, Change};
+use protocol::choices;
+use protocol::outcome::{ModuleError, Outcome};
+use protocol::value::{Map, Value};
+use serde_json::Value as Json;
+
+const KIND: &str = "snap";
+
+choices! { pub enum State { Present = "present", Absent = "absent", Enabled = "enabled", Disabled = "disabled" } }
+
+arguments! {
+    pub struct Args {
+        /// Snap names, or paths of snap files on the host.
+        name: Vec<String>,
+        /// Whether the snaps should be installed, removed, enabled or disabled.
+        state: State = State::Present,
+        /// The channel to track, e.g. `stable` or `latest/edge`. Only valid with a single snap.
+        channel: Option<String>,
+        /// If true, install the snap with classic confinement, which disables its sandbox. Only
+        /// valid with a single snap.
+        classic: bool = false,
+        /// If true, allow installing unsigned snap files (insecure).
+        dangerous: bool = false,
+        /// Snap options, as `key=value` for all named snaps or `snap:key=value` for one.
+        options: Vec<String> = Vec::new(),
+    }
+}
+
+module! {
+    name: "snap", collection: "community.general", aliases: [], effects: World,
+    doc: "Manages snaps, their channels and their options. Tested against sample `snap` output, \
+          not on a real host.",
+    examples: [r#"{"name": "hello", "channel": "latest/edge"}"#, r#"{"name": ["hello", "core"], "options": ["hello:greeting=hi"]}"#],
+}
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    if args.name.len() > 1 && (args.classic || args.channel.is_some()) {
+        return Err(ModuleError::failed("classic and channel can only be used with a single snap"));
+    }
+    if !host.has_program("snap") {
+        return Err(host.missing_program("snap", "install the package `snapd`"));
+    }
+    let listed = host
+        .query(&Command::new(["snap", "list"]))?
+        .require("snap cannot list what is installed")?
+        .text();
+    let (mut installed, mut removed, mut options) = (Vec::new(), Vec::new(), Vec::new());
+    for given in &args.name {
+        let name = snap_name(given);
+        let before = match host.remembered(KIND, name) {
+            Some(planned) => planned,
+            None => parse(&listed, name),
+        };
+        let Some((step, after)) = step(args, given, &before)? else {
+            options.extend(set_options(args, name, host)?);
+            continue;
+        };
+        let action = match (&before, &after) {
+            (Value::Null, _) => Action::Create,
+            (_, Value::Null) => Action::Delete,
+            _ => Action::Update,
+        };
+        match action {
+            Action::Create => installed.push(name),
+            Action::Delete => removed.push(name),
+            _ => {}
+        }
+        let mut change = Change::new(action, KIND, name);
+        for field in ["channel", "state"] {
+            let [is, shall] =
+                [&before, &after].map(|all| all.get(field).cloned().unwrap_or_default());
+            if is != shall {
+                change = change.field(field, is, shall);
+            }
+        }
+        host.make_so(change, after, |host| host.carry_out_quietly(&[step]))?;
+        options.extend(set_options(args, name, host)?);
+    }
+    let mut outcome = Outcome::new();
+    for (name, list) in [("snaps_installed", installed), ("snaps_removed", removed)] {
+        outcome = if list.is_empty() {
+            outcome
+        } else {
+            outcome.with(name, Value::list(list.into_iter().map(Value::str)))
+        };
+    }
+    Ok(if options.is_empty() { outcome } else { outcome.with("options_changed", options) })
+}
+
+/// Returns the snap's name, taking it from the file name if `given` is a path like
+/// `NAME_REVISION.snap`.
+fn snap_name(given: &str) -> &str {
+    let file = given.strip_suffix(".snap").map(|path| path.rsplit('/').next().unwrap_or(path));
+    file.map_or(given, |file| file.split('_').next().unwrap_or(file))
+}
+
+/// Returns a snap's channel and enabled state from the output of `snap list`, or null if it is not
+/// installed.
+fn parse(listed: &str, name: &str) -> Value {
+    // The columns are name, version, revision, channel, publisher and notes.
+    let words = listed.lines().skip(1).map(|line| line.split_whitespace().collect::<Vec<_>>());
+    let Some(words) = words.into_iter().find(|words| words.first() == Some(&name)) else {
+        return Value::Null;
+    };
+    let disabled =
+        words.last().is_some_and(|notes| notes.split(',').any(|note| note == "disabled"));
+    state(words.get(3).copied().unwrap_or_default(), !disabled)
+}
+
+/// Builds the map of an installed snap's `channel` and `state`, `enabled` or `disabled`.
+fn state(channel: &str, enabled: bool) -> Value {
+    Value::map([
+        ("channel", Value::str(channel)),
+        ("state", Value::str(if enabled { "enabled" } else { "disabled" })),
+    ])
+}
+
+/// Returns the `snap` command that brings one snap into the wanted state, and its state afterwards;
+/// `None` if nothing is to do.
+fn step(args: &Args, given: &str, before: &Value) -> Result<Option<(Command, Value)>, ModuleError> {
+    let name = snap_name(given);
+    let channel = args.channel.as_ref().map(|channel| {
+        if channel.contains('/') { channel.clone() } else { format!("latest/{channel}") }
+    });
+    let is = |field: &str| before.get(field).and_then(Value::as_str).unwrap_or_default();
+    let mut argv = vec!["snap".to_string()];
+    let after = match (args.state, before) {
+        (State::Absent, Value::Null) => return Ok(None),
+        (State::Absent, _) => {
+            argv.push("remove".into());
+            Value::Null
+        }
+        (State::Enabled | State::Disabled, Value::Null) => {
+            return Err(ModuleError::failed(format!("the snap {name} is not installed")));
+        }
+        (State::Enabled | State::Disabled, _) => {
+            if is("state") == args.state.word() {
+                return Ok(None);
+            }
+            argv.push(if args.state == State::Enabled { "enable" } else { "disable" }.into());
+            state(is("channel"), args.state == State::Enabled)
+        }
+        (State::Present, _) => {
+            let missing = *before == Value::Null;
+            if !missing && channel.as_ref().is_none_or(|channel| channel == is("channel")) {
+                return Ok(None);
+            }
+            argv.push(if missing { "install" } else { "refresh" }.into());
+            argv.extend(args.classic.then(|| "--classic".to_string()));
+            argv.extend((missing && args.dangerous).then(|| "--dangerous".to_string()));
+            argv.extend(channel.iter().map(|channel| format!("--channel={channel}")));
+            let enabled = missing || is("state") == "enabled";
+            state(channel.as_deref().unwrap_or("latest/stable"), enabled)
+        }
+    };
+    argv.push(
+        if args.state == State::Present && *before == Value::Null { given } else { name }
+            .to_string(),
+    );
+    Ok(Some((Command::new(argv), after)))
+}
+
+/// Sets those of `options` that the snap does not have yet, and returns them as `snap:key=value`.
+fn set_options(args: &Args, name: &str, host: &mut Host) -> Result<Vec<String>, ModuleError> {
+    let mut wanted = Vec::new();
+    for option in &args.options {
+        let (key, value) = option.split_once('=').ok_or_else(|| {
+            ModuleError::failed(format!("options: {option:?} is not `key=value`"))
+        })?;
+        match key.split_once(':') {
+            Some((other, _)) if other != name => {}
+            Some((_, key)) => wanted.push((key, value)),
+            None => wanted.push((key, value)),
+        }
+    }
+    if wanted.is_empty() || args.state != State::Present {
+        return Ok(Vec::new());
+    }
+    let known = match host.remembered("snap settings", name) {
+        Some(planned) => planned.to_json(),
+        // A snap that this plan would install has no options yet, and `snap get` fails if there are
+        // none.
+        None if !host.is_settled(KIND, name) => Json::Null,
+        None => {
+            serde_json::from_slice(&host.query(&Command::new(["snap", "get", "-d", name]))?.stdout)
+                .unwrap_or_default()
+        }
+    };
+    let is = |key: &str| {
+        known
+            .get(key)
+            .or_else(|| key.split('.').try_fold(&known, |json, part| json.get(part)))
+            .map(words)
+    };
+    let missing: Vec<(&str, &str)> =
+        wanted.into_iter().filter(|(key, value)| is(key).as_deref() != Some(value)).collect();
+    if missing.is_empty() {
+        return Ok(Vec::new());
+    }
+    let mut change = Change::new(Action::Update, "snap settings", name);
+    for (key, value) in &missing {
+        change = change.field(key, is(key).map_or(Value::Null, Value::from), *value);
+    }
+    let set = missing.iter().map(|(key, value)| format!("{key}={value}"));
+    let command =
+        Command::new(["snap".to_string(), "set".into(), name.into()].into_iter().chain(set));
+    let mut becomes = Value::from_json(&known).as_map().cloned().unwrap_or_else(Map::default);
+    becomes.extend(missing.iter().map(|(key, value)| (Value::str(key), Value::str(value))));
+    host.make_so(change, becomes.into(), |host| host.carry_out_quietly(&[command]))?;
+    Ok(missing.iter().map(|(key, value)| format!("{name}:{key}={value}")).collect())
+}
+
+/// Formats a setting's value as in `snap set`: a string without quotes, anything else as JSON.
+fn words(json: &Json) -> String {
+    json.as_str().map_or_else(|| json.to_string(), str::to_string)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use protocol::arguments::Arguments;
+    use serde_json::json;
+
+    /// Sample output of `snap list`.
+    const LISTED: &str = "\
+Name         Version    Rev    Tracking         Publisher   Notes
+core22       20240111   1122   latest/stable    canonical✓  base
+hello-world  6.4        29     latest/stable    canonical✓  -
+lxd          5.0.2      27037  5.0/stable/…     canonical✓  disabled
+code         5c3e652f   152    latest/stable    vscode✓     classic
+";
+
+    #[test]
+    fn what_is_told_to_snap() {
+        for (given, told) in [
+            (json!({"name": "hello-world"}), ""),
+            (
+                json!({"name": "hello-world", "channel": "edge"}),
+                "snap refresh --channel=latest/edge hello-world",
+            ),
+            (json!({"name": "hello-world", "channel": "stable"}), ""),
+            (json!({"name": "hello-world", "state": "disabled"}), "snap disable hello-world"),
+            (json!({"name": "lxd", "state": "disabled"}), ""),
+            (json!({"name": "lxd", "state": "enabled"}), "snap enable lxd"),
+            (json!({"name": "code", "state": "absent"}), "snap remove code"),
+            (json!({"name": "none", "state": "absent"}), ""),
+            (json!({"name": "none", "classic": true}), "snap install --classic none"),
+            (
+                json!({"name": "/root/none_12.snap", "dangerous": true}),
+                "snap install --dangerous /root/none_12.snap",
+            ),
+            (json!({"name": "/root/hello-world_29.snap"}), ""),
+        ] {
+            let args = Args::parse("snap", Value::from_json(&given).as_map().unwrap()).unwrap();
+            let step =
+                step(&args, &args.name[0], &parse(LISTED, snap_name(&args.name[0]))).unwrap();
+            assert_eq!(
+                step.map(|(command, _)| command.line()).unwrap_or_default(),
+                told,
+                "{given}"
+            );
+        }
+        let args = Args::parse(
+            "snap",
+            Value::from_json(&json!({"name": "none", "state": "enabled"})).as_map().unwrap(),
+        )
+        .unwrap();
+        assert!(step(&args, "none", &Value::Null).is_err());
+    }
+}

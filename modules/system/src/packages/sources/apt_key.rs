@@ -1,0 +1,355 @@
+//! The `apt_key` module: manages the keys that apt trusts for all repositories.
+
+use contract::{arguments, module};
+use host::files::content::large_content::LargeContent;
+use host::files::{Content, Desired, Entry, Mode};
+use host::formats::openpgp::{Key, armored, keys, plain_id};
+use host::{Command, Host};
+use protocol::byte_text;
+use protocol::choices;
+use protocol::outcome::{Failure, ModuleError, Outcome};
+use protocol::value::Value;
+use std::path::{Path, PathBuf};
+
+choices! { pub enum State { Present = "present", Absent = "absent" } }
+
+arguments! {
+    pub struct Args {
+        /// The key ID: the full fingerprint, or its last 8 or 16 digits.
+        id: Option<String>,
+        /// The key data.
+        data: Option<String>,
+        /// A file on the host that contains the key.
+        file: Option<PathBuf>,
+        /// The URL to download the key from.
+        url: Option<String>,
+        /// The keyserver to fetch the key `id` from.
+        keyserver: Option<String>,
+        /// The keyring file. By default, keys are added to `/etc/apt/trusted.gpg` and also looked
+        /// up in `/etc/apt/trusted.gpg.d`. apt 2.9.24 and later no longer trust `trusted.gpg`, so
+        /// there a new key gets its own file in `trusted.gpg.d`.
+        keyring: Option<PathBuf>,
+        /// Whether to add or remove the key.
+        state: State = State::Present,
+        /// If false, do not verify the TLS certificate of `url` (insecure).
+        validate_certs: bool = true,
+    }
+}
+
+module! {
+    name: "apt_key", collection: "ansible.builtin", aliases: [], effects: Local,
+    foresight: Declares,
+    doc: "Manages the keys that apt trusts for all repositories. Needs neither gpg nor apt-key. \
+          Prefer giving each repository its own key, with `deb822_repository` or `signed-by`.",
+    examples: [
+        r#"{"id": "36A1D7869245C8950F966E92D8576A8BA88D21E9", "state": "absent"}"#,
+        r#"{"url": "https://example.com/key.asc", "keyring": "/etc/apt/trusted.gpg.d/example.gpg"}"#,
+    ],
+}
+
+const LEGACY_KEYRING: &str = "/etc/apt/trusted.gpg";
+const KEYRING_DIR: &str = "/etc/apt/trusted.gpg.d";
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    let given =
+        [args.data.is_some(), args.file.is_some(), args.url.is_some(), args.keyserver.is_some()];
+    if given.iter().filter(|g| **g).count() > 1 {
+        return Err(ModuleError::failed(
+            "parameters are mutually exclusive: data|file|keyserver|url",
+        ));
+    }
+    if let Some(id) = &args.id
+        && (plain_id(id).len() < 8 || !plain_id(id).chars().all(|c| c.is_ascii_hexdigit()))
+    {
+        return Err(ModuleError::failed(format!("Invalid key_id: {id}")));
+    }
+    let mut rings = rings(args, host)?;
+    let before = fingerprints(host, &rings)?;
+    let id = args.id.as_deref();
+    let mut given = None;
+    if args.state == State::Absent {
+        let Some(id) = id else {
+            return Err(ModuleError::failed("key is required to remove a key"));
+        };
+        for ring in &rings {
+            remove(host, ring, id)?;
+        }
+    } else if !(id.is_some() && has_key(host, &rings, id)?) {
+        given = match add(args, host, &mut rings) {
+            Err(ModuleError::Unknown(why)) if !host.is_live() => {
+                return plan_unknown_keys(args, host, &rings, why);
+            }
+            given => given?,
+        };
+    }
+    let after = fingerprints(host, &rings)?;
+    let outcome = Outcome::new().with("before", before).with("after", after.clone());
+    let long =
+        given.map(|fingerprint| fingerprint[fingerprint.len().saturating_sub(16)..].to_string());
+    let plain = id.map(plain_id).or(long).unwrap_or_default();
+    let last =
+        |n: usize| plain.get(plain.len().saturating_sub(n)..).unwrap_or_default().to_string();
+    Ok(outcome
+        .with("id", id.unwrap_or(&plain))
+        .with("fp", plain.as_str())
+        .with("key_id", last(16))
+        .with("short_id", last(8)))
+}
+
+/// For a plan that cannot fetch the keys yet: shows the keyring as written, with unknown results.
+/// Returns `ModuleError::Unknown` if it is not certain which keyring that is.
+fn plan_unknown_keys(
+    args: &Args,
+    host: &mut Host,
+    rings: &[PathBuf],
+    why: String,
+) -> Result<Outcome, ModuleError> {
+    let Some(ring) =
+        rings.first().filter(|ring| args.keyring.is_some() || *ring == Path::new(LEGACY_KEYRING))
+    else {
+        return Err(ModuleError::Unknown(why));
+    };
+    host.foresee_file(
+        ring,
+        Desired { mode: Some(Mode::Bits(0o644)), follow: true, ..Desired::default() },
+        "the keys that are fetched",
+    )?;
+    let open = ["before", "after", "id", "fp", "key_id", "short_id"]
+        .map(|name| (name, Value::unknown(name)));
+    Ok(open.into_iter().fold(Outcome::new(), |outcome, (name, value)| outcome.with(name, value)))
+}
+
+/// Returns the keyrings to search.
+fn rings(args: &Args, host: &mut Host) -> Result<Vec<PathBuf>, ModuleError> {
+    if let Some(ring) = &args.keyring {
+        return Ok(vec![ring.clone()]);
+    }
+    // Keys can still be removed from a keyring that apt no longer trusts.
+    let mut rings: Vec<PathBuf> = (args.state == State::Absent || trusts_legacy_keyring(host))
+        .then(|| LEGACY_KEYRING.into())
+        .into_iter()
+        .collect();
+    let names = host.files().list(Path::new(KEYRING_DIR))?.unwrap_or_default();
+    rings.extend(
+        names
+            .into_iter()
+            .filter(|n| n.ends_with(".gpg") || n.ends_with(".asc"))
+            .map(|n| Path::new(KEYRING_DIR).join(n)),
+    );
+    Ok(rings)
+}
+
+/// Returns true if apt still trusts `/etc/apt/trusted.gpg`, or cannot be queried. Checks for the
+/// setting `Dir::Etc::trusted`, which apt 2.9.24 removed (see its NEWS file).
+fn trusts_legacy_keyring(host: &mut Host) -> bool {
+    let ask = Command::new(["apt-config", "shell", "found", "Dir::Etc::trusted"]);
+    // Without apt, assume that the keyring is trusted.
+    host.query(&ask).map_or(true, |output| !output.success() || !output.text().trim().is_empty())
+}
+
+/// Returns the OpenPGP keys in a keyring file; none if it is missing or cannot be parsed.
+fn read(host: &mut Host, ring: &Path) -> Result<Vec<Key>, ModuleError> {
+    Ok(host.files().read(ring)?.and_then(|content| keys(&content)).unwrap_or_default())
+}
+
+fn fingerprints(host: &mut Host, rings: &[PathBuf]) -> Result<Vec<String>, ModuleError> {
+    let mut all = Vec::new();
+    for ring in rings {
+        all.extend(read(host, ring)?.into_iter().map(|k| k.fingerprint));
+    }
+    Ok(all)
+}
+
+/// Returns true if one of the keyrings holds the key `id`.
+fn has_key(host: &mut Host, rings: &[PathBuf], id: Option<&str>) -> Result<bool, ModuleError> {
+    for ring in rings {
+        if read(host, ring)?.iter().any(|key| id.is_some_and(|id| key.is(id))) {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
+/// Adds the task's keys that no keyring has yet to `keyring` or `trusted.gpg`, else to a new file
+/// that it prepends to `rings`. Returns the fingerprint of the first key given.
+fn add(
+    args: &Args,
+    host: &mut Host,
+    rings: &mut Vec<PathBuf>,
+) -> Result<Option<String>, ModuleError> {
+    let content = source(args, host)?;
+    let new = keys(&content).ok_or_else(|| {
+        Failure::new("the data given holds no key of OpenPGP").hint("is the address right?")
+    })?;
+    if let Some(id) = args.id.as_deref().filter(|id| !new.iter().any(|key| key.is(id))) {
+        return Err(
+            Failure::new(format!("the key given is not {id} but {}", new[0].fingerprint)).into()
+        );
+    }
+    let first = new.first().map(|key| key.fingerprint.clone());
+    let known = fingerprints(host, rings)?;
+    let more: Vec<u8> = new
+        .into_iter()
+        .filter(|key| !known.contains(&key.fingerprint))
+        .flat_map(|key| key.packets)
+        .collect();
+    if more.is_empty() {
+        return Ok(first);
+    }
+    let is_own = args.keyring.is_some()
+        || rings.first().is_some_and(|ring| ring == Path::new(LEGACY_KEYRING));
+    if !is_own {
+        let name = first
+            .as_deref()
+            .map_or("", |fingerprint| &fingerprint[fingerprint.len().saturating_sub(16)..]);
+        rings.insert(0, Path::new(KEYRING_DIR).join(format!("{name}.gpg")));
+    }
+    let ring = &rings[0];
+    if host
+        .files()
+        .read(ring)?
+        .is_some_and(|there| !there.trim_ascii().is_empty() && keys(&there).is_none())
+    {
+        let failure = Failure::new(format!(
+            "{} holds something else than keys of OpenPGP, which would be lost",
+            ring.display()
+        ));
+        return Err(failure
+            .hint(
+                "name another `keyring`; `gpg --export` turns a keybox into a file that apt reads",
+            )
+            .into());
+    }
+    let own: Vec<u8> =
+        read(host, ring)?.into_iter().flat_map(|key| key.packets).chain(more).collect();
+    write(host, ring, own)?;
+    Ok(first)
+}
+
+/// Removes the key `id` from a keyring, and deletes the file if no key is left.
+fn remove(host: &mut Host, ring: &Path, id: &str) -> Result<(), ModuleError> {
+    let all = read(host, ring)?;
+    let left: Vec<Key> = all.iter().filter(|key| !key.is(id)).cloned().collect();
+    if left.len() == all.len() {
+        return Ok(());
+    }
+    if left.is_empty() {
+        host.files()
+            .converge(ring, &Desired { entry: Some(Entry::Absent), ..Desired::default() })?;
+        return Ok(());
+    }
+    write(host, ring, left.into_iter().flat_map(|key| key.packets).collect())
+}
+
+fn write(host: &mut Host, ring: &Path, packets: Vec<u8>) -> Result<(), ModuleError> {
+    // apt distinguishes armored from binary keyrings by their extension (apt-key(8)).
+    let content = if ring.extension().is_some_and(|ending| ending == "asc") {
+        armored(&packets).into_bytes()
+    } else {
+        packets
+    };
+    let entry = Some(Entry::File(Content::of(content)));
+    host.files().converge(
+        ring,
+        &Desired { entry, mode: Some(Mode::Bits(0o644)), follow: true, ..Desired::default() },
+    )?;
+    Ok(())
+}
+
+/// Returns the key material from `data`, `file`, `url` or `keyserver`.
+fn source(args: &Args, host: &mut Host) -> Result<Vec<u8>, ModuleError> {
+    if let Some(data) = &args.data {
+        return Ok(byte_text::restored(data));
+    }
+    if let Some(file) = &args.file {
+        return host.files().read(file)?.ok_or_else(|| {
+            ModuleError::failed(format!("there is no file {} on the host", file.display()))
+        });
+    }
+    if let Some(url) = &args.url {
+        return host.download_from(url, args.validate_certs).map(LargeContent::into_vec);
+    }
+    match (&args.keyserver, &args.id) {
+        (Some(server), Some(id)) => host.download(&lookup(server, id)).map(LargeContent::into_vec),
+        (Some(_), None) => {
+            Err(ModuleError::failed("the argument `keyserver` needs the key's `id`"))
+        }
+        (None, _) => {
+            Err(Failure::new("missing what to add: give `data`, `file`, `url` or `keyserver`")
+                .into())
+        }
+    }
+}
+
+/// Returns the HTTPS URL at which a keyserver serves the key `id`.
+pub(crate) fn lookup(server: &str, id: &str) -> String {
+    let host = server
+        .split("://")
+        .last()
+        .unwrap_or(server)
+        .trim_end_matches('/')
+        .split(':')
+        .next()
+        .unwrap_or(server);
+    format!("https://{host}/pks/lookup?op=get&options=mr&search=0x{}", plain_id(id))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use contract::test_support::{Bench, returned};
+    use host::test_support::{ARMORED, FINGERPRINT};
+    use serde_json::json;
+
+    #[test]
+    fn keys_come_and_go_without_gpg() {
+        let mut bench = Bench::new();
+        let ring = "/scratch/ring.gpg";
+        let (outcome, changes) = bench.law(&MODULE, json!({"data": ARMORED, "keyring": ring}));
+        assert_eq!(changes.len(), 1);
+        let id = &FINGERPRINT.trim()[24..];
+        assert_eq!(returned(&outcome, "fp"), id);
+        let (_, changes) =
+            bench.law(&MODULE, json!({"id": id, "url": "http://no.example/x", "keyring": ring}));
+        assert!(changes.is_empty(), "what is there is not fetched");
+        let (outcome, _) =
+            bench.law(&MODULE, json!({"id": id, "state": "absent", "keyring": ring}));
+        assert_eq!(returned(&outcome, "after"), "[]");
+        assert_eq!(bench.read("ring.gpg"), None);
+    }
+
+    #[test]
+    fn keyrings_keep_the_form_that_their_names_promise_and_what_they_hold() {
+        let mut bench = Bench::new();
+        bench.law(&MODULE, json!({"data": ARMORED, "keyring": "/scratch/ring.asc"}));
+        assert_eq!(bench.read("ring.asc").as_deref().map(str::trim), Some(ARMORED.trim()));
+        bench.write("box.gpg", "a keybox");
+        let message =
+            bench.failure(&MODULE, json!({"data": ARMORED, "keyring": "/scratch/box.gpg"}));
+        assert!(message.ends_with("which would be lost"), "{message}");
+    }
+
+    #[test]
+    fn refuses_what_is_no_key_or_another() {
+        let mut bench = Bench::new();
+        let ring = "/scratch/ring.gpg";
+        assert_eq!(
+            bench.failure(&MODULE, json!({"data": "xx", "keyring": ring})),
+            "the data given holds no key of OpenPGP"
+        );
+        let message =
+            bench.failure(&MODULE, json!({"data": ARMORED, "id": "DEADBEEF", "keyring": ring}));
+        assert!(message.starts_with("the key given is not DEADBEEF but "), "{message}");
+        assert_eq!(
+            bench.failure(&MODULE, json!({"id": "nope", "state": "absent"})),
+            "Invalid key_id: nope"
+        );
+        let nobody = json!({"id": "DEADBEEF", "keyserver": "127.0.0.1:9", "validate_certs": false, "keyring": ring});
+        let message = bench.failure(&MODULE, nobody);
+        assert!(message.contains("refused"), "{message}");
+        assert_eq!(
+            lookup("hkp://keyserver.ubuntu.com:80", "0xab12"),
+            "https://keyserver.ubuntu.com/pks/lookup?op=get&options=mr&search=0xAB12"
+        );
+    }
+}

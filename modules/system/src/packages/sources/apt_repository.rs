@@ -1,0 +1,416 @@
+//! The `apt_repository` module: manages one-line apt sources.
+
+use contract::{arguments, module};
+use host::Host;
+use host::files::edit::lines::{one, word};
+use host::files::{Content, Desired, Entry, Mode};
+use host::formats::openpgp;
+use host::ledger::Part;
+use host::packages::{AptOptions, Retries};
+use protocol::choices;
+use protocol::outcome::{Failure, ModuleError, Outcome};
+use std::path::{Path, PathBuf};
+
+choices! { pub enum State { Present = "present", Absent = "absent" } }
+
+arguments! {
+    pub struct Args {
+        /// The source, as `deb http://… SUITE COMPONENT…` or `ppa:OWNER/NAME`.
+        repo: String,
+        /// Whether the source should exist.
+        state: State = State::Present,
+        /// The name of the file in `sources.list.d`, without `.list`. Defaults to a name derived
+        /// from the URL.
+        filename: Option<String>,
+        /// The permissions of a new file.
+        mode: Option<Mode>,
+        /// The release codename to use for a PPA.
+        codename: Option<String>,
+        /// If true, update the package lists after a change.
+        update_cache ["update-cache"]: bool = true,
+        /// How many times to retry updating the package lists.
+        update_cache_retries: u64 = 5,
+        /// The maximum delay between retries, in seconds.
+        update_cache_retry_max_delay: u64 = 12,
+        /// Accepted but ignored: apt verifies certificates itself.
+        validate_certs: bool = true,
+        /// Accepted but ignored: no Python libraries are needed.
+        install_python_apt: bool = true,
+    }
+}
+
+module! {
+    name: "apt_repository", collection: "ansible.builtin", aliases: [], effects: Local,
+    foresight: Declares,
+    values: Lines,
+    doc: "Manages a one-line apt source in a file in `/etc/apt/sources.list.d`. A source that \
+          already exists in any file is left there.",
+    examples: [
+        r#"{"repo": "deb http://archive.canonical.com/ubuntu hardy partner", "state": "present"}"#,
+        r#"{"repo": "ppa:nginx/stable", "codename": "jammy"}"#,
+    ],
+}
+
+const SOURCES_LIST: &str = "/etc/apt/sources.list";
+const SOURCES_DIR: &str = "/etc/apt/sources.list.d";
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    if args.repo.trim().is_empty() {
+        return Err(ModuleError::failed("Please set argument 'repo' to a non-empty value"));
+    }
+    let repo = one(&args.repo)?;
+    let (line, default) = match repo.strip_prefix("ppa:") {
+        Some(ppa) => resolve_ppa(args, ppa, host)?,
+        None => (repo.to_string(), file_name(repo)),
+    };
+    // Only validate a line that will be written.
+    let Some(source) =
+        Source::parse(&line).filter(|source| args.state == State::Absent || source.is_complete())
+    else {
+        return Err(ModuleError::failed(format!("Invalid repository string: {}", args.repo)));
+    };
+    let files = files(host)?;
+    let before = contents(host, &files)?;
+    let (added, removed) = match args.state {
+        State::Present => {
+            let name = args
+                .filename
+                .clone()
+                .map(|n| n.trim_end_matches(".list").to_string())
+                .unwrap_or(default);
+            let name = name
+                .chars()
+                .map(|c| if c.is_ascii_alphanumeric() || "._-".contains(c) { c } else { '_' })
+                .collect::<String>();
+            (
+                add(
+                    args,
+                    host,
+                    &source,
+                    &files,
+                    &Path::new(SOURCES_DIR).join(format!("{name}.list")),
+                )?,
+                Vec::new(),
+            )
+        }
+        State::Absent => (Vec::new(), remove(host, &source, &files)?),
+    };
+    if args.update_cache && host.changed() {
+        let retries = Retries {
+            times: args.update_cache_retries,
+            longest: args.update_cache_retry_max_delay,
+        };
+        let options = AptOptions { lock_timeout: 60, ..AptOptions::default() };
+        if let Err(why) = host.packages().fetch_lists(0, retries, &options, false) {
+            // Roll back, because an unreachable source would break every later update.
+            restore(host, &before, &added)?;
+            return Err(why);
+        }
+    }
+    let outcome = Outcome::new().with("repo", args.repo.as_str()).with("state", args.state.word());
+    Ok(outcome.with("sources_added", added).with("sources_removed", removed))
+}
+
+/// A parsed source line. `line` has normalised whitespace and no comment, for comparison.
+#[derive(Debug, Clone, PartialEq, Eq)]
+struct Source {
+    enabled: bool,
+    line: String,
+    comment: String,
+}
+
+impl Source {
+    /// Parses a `deb` or `deb-src` line of sources.list, also if commented out; `None` for any
+    /// other line.
+    fn parse(text: &str) -> Option<Source> {
+        let text = text.trim();
+        let (enabled, text) = match text.strip_prefix('#') {
+            Some(rest) => (false, rest.trim_start_matches(['#', ' ', '\t'])),
+            None => (true, text),
+        };
+        let (text, comment) = text.split_once(" #").unwrap_or((text, ""));
+        let line = text.split_whitespace().collect::<Vec<_>>().join(" ");
+        let is_source = matches!(line.split(' ').next(), Some("deb" | "deb-src"));
+        is_source.then(|| Source { enabled, line, comment: comment.trim().to_string() })
+    }
+
+    /// Returns true if the source has a URI, and a suite with components or an exact path.
+    fn is_complete(&self) -> bool {
+        let rest = self.line.split_once(' ').map_or("", |(_, rest)| rest);
+        let rest = match rest.strip_prefix('[') {
+            Some(options) => options.split_once(']').map_or("", |(_, rest)| rest.trim()),
+            None => rest,
+        };
+        let words: Vec<&str> = rest.split(' ').collect();
+        let exact = words.get(1).is_some_and(|suite| suite.ends_with('/'));
+        let whole = words.len() >= 3 || (words.len() == 2 && exact);
+        whole && words[0].contains(':')
+    }
+
+    /// Formats the source as an enabled line of sources.list, with its comment.
+    fn written(&self) -> String {
+        if self.comment.is_empty() {
+            self.line.clone()
+        } else {
+            format!("{} # {}", self.line, self.comment)
+        }
+    }
+}
+
+/// Returns `/etc/apt/sources.list` and the `.list` files in sources.list.d.
+fn files(host: &mut Host) -> Result<Vec<PathBuf>, ModuleError> {
+    let names = host.files().list(Path::new(SOURCES_DIR))?.unwrap_or_default();
+    let lists =
+        names.into_iter().filter(|n| n.ends_with(".list")).map(|n| Path::new(SOURCES_DIR).join(n));
+    Ok(std::iter::once(PathBuf::from(SOURCES_LIST)).chain(lists).collect())
+}
+
+/// Reads a file as lossy UTF-8; empty if it is missing.
+fn text(host: &mut Host, file: &Path) -> Result<String, ModuleError> {
+    let bytes = host.files().read(file)?.unwrap_or_default();
+    Ok(String::from_utf8_lossy(&bytes).into_owned())
+}
+
+/// Returns the content of each sources file that exists.
+fn contents(host: &mut Host, files: &[PathBuf]) -> Result<Vec<(PathBuf, Vec<u8>)>, ModuleError> {
+    let mut all = Vec::new();
+    for file in files {
+        all.extend(host.files().read(file)?.map(|content| (file.clone(), content)));
+    }
+    Ok(all)
+}
+
+/// Restores the sources files to their content in `before`, and deletes newly created ones.
+fn restore(
+    host: &mut Host,
+    before: &[(PathBuf, Vec<u8>)],
+    made: &[String],
+) -> Result<(), ModuleError> {
+    for path in
+        made.iter().map(Path::new).filter(|path| !before.iter().any(|(file, _)| file == path))
+    {
+        host.files()
+            .converge(path, &Desired { entry: Some(Entry::Absent), ..Desired::default() })?;
+    }
+    for (path, content) in before {
+        let entry = Some(Entry::File(Content::of(content.clone())));
+        host.files().converge(path, &Desired { entry, follow: true, ..Desired::default() })?;
+    }
+    Ok(())
+}
+
+/// Enables the source: uncomments it if it is commented out, otherwise appends it to the file
+/// `own`. Returns the file written, or nothing if the source was already enabled.
+fn add(
+    args: &Args,
+    host: &mut Host,
+    source: &Source,
+    files: &[PathBuf],
+    own: &Path,
+) -> Result<Vec<String>, ModuleError> {
+    let mut disabled = None;
+    for file in files {
+        let lines = host.lines(file)?;
+        for (at, line) in lines.texts().enumerate() {
+            match Source::parse(line).filter(|s| s.line == source.line) {
+                Some(found) if found.enabled => {
+                    return host
+                        .declare_part(file, &lines.whole(), &Part::lines(line))
+                        .map(|()| Vec::new());
+                }
+                Some(_) => disabled = disabled.or(Some((file.clone(), at))),
+                None => {}
+            }
+        }
+    }
+    let (file, lines) = match disabled {
+        Some((file, at)) => {
+            let mut lines = host.lines(&file)?;
+            host.declare_part(
+                &file,
+                &lines.whole(),
+                &Part::lines(&source.written()).replacing(lines.text(at)),
+            )?;
+            lines.set(at, &source.written())?;
+            (file, lines)
+        }
+        None => {
+            let mut lines = host.lines(own)?;
+            host.declare_part(own, &lines.whole(), &Part::lines(&source.written()))?;
+            lines.push(&source.written())?;
+            (own.to_path_buf(), lines)
+        }
+    };
+    let existed = host.files().stat_followed(&file)?.is_some();
+    let mode = args.mode.clone().filter(|_| !existed).or((!existed).then_some(Mode::Bits(0o644)));
+    let entry = Some(Entry::File(Content::of(lines.bytes())));
+    host.files().converge(&file, &Desired { entry, mode, follow: true, ..Desired::default() })?;
+    Ok(vec![file.display().to_string()])
+}
+
+/// Removes the source's enabled lines from all files, and deletes a file left empty, except
+/// sources.list. Returns the files deleted.
+fn remove(host: &mut Host, source: &Source, files: &[PathBuf]) -> Result<Vec<String>, ModuleError> {
+    let mut removed = Vec::new();
+    for file in files {
+        let old = host.lines(file)?;
+        let mut left = old.clone();
+        left.retain(|line| {
+            !Source::parse(line).is_some_and(|there| there.enabled && there.line == source.line)
+        });
+        if left == old {
+            continue;
+        }
+        let gone =
+            left.texts().all(|line| line.trim().is_empty()) && file != Path::new(SOURCES_LIST);
+        let entry = if gone { Entry::Absent } else { Entry::File(Content::of(left.bytes())) };
+        host.files()
+            .converge(file, &Desired { entry: Some(entry), follow: !gone, ..Desired::default() })?;
+        if gone {
+            removed.push(file.display().to_string());
+        }
+    }
+    Ok(removed)
+}
+
+/// Derives a file name from a source's URL, replacing every non-alphanumeric character with `_`.
+fn file_name(line: &str) -> String {
+    let address = line.split_whitespace().find(|w| w.contains("://")).unwrap_or(line);
+    let bare = address.split("://").last().unwrap_or(address);
+    let bare = bare.split_once('@').map_or(bare, |(_, host)| host).trim_end_matches('/');
+    bare.chars().map(|c| if c.is_ascii_alphanumeric() { c } else { '_' }).collect()
+}
+
+/// Returns a PPA's source line and default file name. For `state: present`, downloads and installs
+/// its signing key if that is missing.
+fn resolve_ppa(args: &Args, ppa: &str, host: &mut Host) -> Result<(String, String), ModuleError> {
+    let (owner, name) = ppa.split_once('/').unwrap_or((ppa, "ppa"));
+    let codename = match &args.codename {
+        Some(codename) => word(codename)?.to_string(),
+        None => {
+            let release = text(host, Path::new("/etc/os-release"))?;
+            let field = release
+                .lines()
+                .find_map(|l| l.strip_prefix("VERSION_CODENAME="))
+                .map(|v| v.trim_matches('"').to_string());
+            field.ok_or_else(|| {
+                Failure::new("the release of this host has no name").hint("give `codename`")
+            })?
+        }
+    };
+    let line =
+        format!("deb https://ppa.launchpadcontent.net/{owner}/{name}/ubuntu {codename} main");
+    let plain = |s: &str| {
+        s.chars().map(|c| if c.is_ascii_alphanumeric() { c } else { '_' }).collect::<String>()
+    };
+    let file = format!("ppa_{}_{}_{codename}", plain(owner), plain(name));
+    let ring =
+        PathBuf::from(format!("/etc/apt/trusted.gpg.d/{}_{}.gpg", plain(owner), plain(name)));
+    if args.state == State::Present && host.files().read(&ring)?.is_none() {
+        let about =
+            host.download(&format!("https://launchpad.net/api/1.0/~{owner}/+archive/{name}"));
+        let about = about.map_err(|halt| match halt {
+            ModuleError::Failed(f) => ModuleError::failed(format!(
+                "failed to fetch PPA information, error was: {}",
+                f.message
+            )),
+            other => other,
+        })?;
+        let about: serde_json::Value = serde_json::from_slice(&about).unwrap_or_default();
+        let Some(fingerprint) =
+            about.get("signing_key_fingerprint").and_then(serde_json::Value::as_str)
+        else {
+            return Err(ModuleError::failed(format!(
+                "failed to fetch PPA information: {ppa} has no key"
+            )));
+        };
+        let answer = host.download(&crate::packages::sources::apt_key::lookup(
+            "keyserver.ubuntu.com",
+            fingerprint,
+        ))?;
+        let keys = openpgp::keys(&answer).unwrap_or_default();
+        let Some(key) = keys.into_iter().find(|k| k.is(fingerprint)) else {
+            return Err(ModuleError::failed(format!(
+                "the key server does not have the key {fingerprint} of {ppa}"
+            )));
+        };
+        let entry = Some(Entry::File(Content::of(key.packets)));
+        host.files().converge(
+            &ring,
+            &Desired { entry, mode: Some(Mode::Bits(0o644)), ..Desired::default() },
+        )?;
+    }
+    Ok((line, file))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn sources_are_restored() {
+        let mut bench = contract::test_support::Bench::new();
+        bench.write("a.list", "old\n");
+        let files = [bench.path("a.list")];
+        bench.host.begin(true, Vec::new());
+        let before = contents(&mut bench.host, &files).unwrap();
+        bench.write("a.list", "new\n");
+        bench.write("b.list", "new\n");
+        let made = [bench.path("b.list").display().to_string(), files[0].display().to_string()];
+        restore(&mut bench.host, &before, &made).unwrap();
+        assert_eq!((bench.read("a.list").as_deref(), bench.read("b.list")), (Some("old\n"), None));
+    }
+
+    #[test]
+    fn lines_of_sources() {
+        for (line, known) in [
+            ("deb http://x.example/debian bookworm main", true),
+            (
+                "deb-src [arch=amd64 signed-by=/k] http://x.example/debian bookworm main contrib",
+                true,
+            ),
+            ("deb http://x.example/deb ./", true),
+            ("deb http://x.example/deb stable", false),
+            ("xx yy", false),
+            ("# a comment", false),
+        ] {
+            assert_eq!(
+                Source::parse(line).is_some_and(|source| source.is_complete()),
+                known,
+                "{line}"
+            );
+        }
+        let off = Source::parse("#  deb   http://x.example/a b c # why").unwrap();
+        assert_eq!(
+            (off.enabled, off.written().as_str()),
+            (false, "deb http://x.example/a b c # why")
+        );
+    }
+
+    #[test]
+    fn names_of_files() {
+        for (line, name) in [
+            ("deb http://example.com/debian bookworm main", "example_com_debian"),
+            (
+                "deb [arch=amd64] https://artifacts.elastic.co/packages/6.x/apt stable main",
+                "artifacts_elastic_co_packages_6_x_apt",
+            ),
+            ("deb https://user:pass@x.example/deb/ ./", "x_example_deb"),
+        ] {
+            assert_eq!(file_name(line), name);
+        }
+    }
+
+    #[test]
+    fn an_incomplete_line_can_be_absent_but_not_present() {
+        let mut bench = contract::test_support::Bench::new();
+        let args = |state: &str| serde_json::json!({"repo": "deb none", "state": state, "update_cache": false});
+        assert!(bench.run(false, &MODULE, args("absent")).result.is_ok());
+        assert!(bench.run(false, &MODULE, args("present")).result.is_err());
+        bench.write("a.list", "deb none\ndeb http://x.example/a b c\n");
+        let files = [bench.path("a.list")];
+        bench.host.begin(true, Vec::new());
+        remove(&mut bench.host, &Source::parse("deb none").unwrap(), &files).unwrap();
+        assert_eq!(bench.read("a.list").as_deref(), Some("deb http://x.example/a b c\n"));
+    }
+}

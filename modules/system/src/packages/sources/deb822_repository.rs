@@ -1,0 +1,237 @@
+//! The `deb822_repository` module: manages apt sources in deb822 format.
+
+use contract::{arguments, module};
+use host::Host;
+use host::files::edit::lines::one;
+use host::files::{Content, Desired, Entry, Mode};
+use host::formats::openpgp;
+use protocol::choices;
+use protocol::outcome::{ModuleError, Outcome};
+use std::path::{Path, PathBuf};
+
+choices! { pub enum State { Present = "present", Absent = "absent" } }
+choices! { pub enum Type { Deb = "deb", Source = "deb-src" } }
+
+arguments! {
+    pub struct Args {
+        /// The repository's name, from which its file names are derived.
+        name: String,
+        /// Whether the repository should exist.
+        state: State = State::Present,
+        /// The package types: binary (`deb`) or source (`deb-src`).
+        types: Vec<Type> = vec![Type::Deb],
+        /// The repository's base URLs.
+        uris: Option<Vec<String>>,
+        /// The suites. A suite that ends with `/` is an exact path.
+        suites: Option<Vec<String>>,
+        /// The components, e.g. `main`.
+        components: Option<Vec<String>>,
+        /// The signing key: an ASCII-armored block, a URL, a path on the host, or fingerprints.
+        signed_by: Option<String>,
+        /// If false, apt ignores the repository.
+        enabled: Option<bool>,
+        /// The architectures to download.
+        architectures: Option<Vec<String>>,
+        /// The languages to download package descriptions for.
+        languages: Option<Vec<String>>,
+        /// The index targets to download.
+        targets: Option<Vec<String>>,
+        /// If true, trust the repository without verifying signatures (insecure).
+        trusted: Option<bool>,
+        /// If true, allow an unsigned repository (insecure).
+        allow_insecure: Option<bool>,
+        /// If true, allow signatures with weak digests (insecure).
+        allow_weak: Option<bool>,
+        /// If true, allow a previously signed repository to become unsigned (insecure).
+        allow_downgrade_to_insecure: Option<bool>,
+        /// If true, download indexes by their hash.
+        by_hash: Option<bool>,
+        /// If true, trust the host's clock and check the dates of indexes.
+        check_date: Option<bool>,
+        /// If true, reject expired indexes.
+        check_valid_until: Option<bool>,
+        /// How many seconds in the future an index's date may be.
+        date_max_future: Option<i64>,
+        /// The path of the `InRelease` file.
+        inrelease_path: Option<String>,
+        /// If true, update indexes by applying diffs.
+        pdiffs: Option<bool>,
+        /// Use only these packages from the repository.
+        include: Option<Vec<String>>,
+        /// Packages to ignore in the repository.
+        exclude: Option<Vec<String>>,
+        /// The permissions of the files.
+        mode: Mode = Mode::Bits(0o644),
+        /// Accepted but ignored: no Python libraries are needed.
+        install_python_debian: bool = false,
+    }
+}
+
+module! {
+    name: "deb822_repository", collection: "ansible.builtin", aliases: [], effects: Local,
+    foresight: Declares,
+    values: Lines,
+    doc: "Manages an apt repository in deb822 format, along with its signing key. It does not \
+          update the package lists; use `apt` with `update_cache` for that.",
+    examples: [
+        r#"{"name": "debian", "uris": "http://deb.debian.org/debian", "suites": "stable", "components": ["main", "contrib"]}"#,
+        r#"{"name": "debian", "state": "absent"}"#,
+    ],
+}
+
+const SOURCES_DIR: &str = "/etc/apt/sources.list.d";
+const KEYRINGS: &str = "/etc/apt/keyrings";
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    let slug = slug(&args.name);
+    let dest = Path::new(SOURCES_DIR).join(format!("{slug}.sources"));
+    let shown = dest.display().to_string();
+    if args.state == State::Absent {
+        let keys = [format!("{KEYRINGS}/{slug}.gpg"), format!("{KEYRINGS}/{slug}.asc")];
+        for path in std::iter::once(&shown).chain(&keys) {
+            host.files().converge(
+                Path::new(path),
+                &Desired { entry: Some(Entry::Absent), ..Desired::default() },
+            )?;
+        }
+        let outcome = Outcome::new().with("dest", shown).with("key_filename", keys[0].as_str());
+        return Ok(outcome.with("repo", protocol::value::Value::Null));
+    }
+    let (signed_by, key_file) = match &args.signed_by {
+        Some(given) => key(args, given, &slug, host)?,
+        None => (None, None),
+    };
+    let text = text(args, signed_by.as_deref())?;
+    let entry = Some(Entry::File(Content::of(text.clone().into_bytes())));
+    host.files().converge(
+        &dest,
+        &Desired { entry, mode: Some(args.mode.clone()), follow: true, ..Desired::default() },
+    )?;
+    let key_file = key_file.map(|f| f.display().to_string());
+    let outcome =
+        Outcome::new().with("dest", shown).with("key_filename", key_file).with("repo", text);
+    host.describe(&dest, outcome)
+}
+
+/// Derives the base file name: lower case, with `-` for spaces and without special characters.
+fn slug(name: &str) -> String {
+    let lower = name.to_lowercase().split_whitespace().collect::<Vec<_>>().join("-");
+    lower.chars().filter(|c| c.is_alphanumeric() || "._-".contains(*c)).collect()
+}
+
+/// Resolves `signed_by` into the value of `Signed-By` and the key file, if any. A URL is downloaded
+/// into `/etc/apt/keyrings`; an armored block is inlined.
+fn key(
+    args: &Args,
+    given: &str,
+    slug: &str,
+    host: &mut Host,
+) -> Result<(Option<String>, Option<PathBuf>), ModuleError> {
+    if given.contains("-----BEGIN PGP") {
+        // In a multi-line field, lines are indented and an empty line is written as a dot.
+        let lines = given.trim().lines().map(|l| {
+            if l.trim().is_empty() { "    .".to_string() } else { format!("    {}", l.trim()) }
+        });
+        return Ok((Some(format!("\n{}", lines.collect::<Vec<_>>().join("\n"))), None));
+    }
+    if !given.contains("://") {
+        return Ok((Some(given.to_string()), Some(PathBuf::from(given))));
+    }
+    let content = host.download(given)?;
+    if openpgp::keys(&content).is_none() {
+        return Err(ModuleError::failed(format!("what is at {given} is no key of OpenPGP")));
+    }
+    let end = if openpgp::is_armored(&content) { "asc" } else { "gpg" };
+    let folder = Desired { entry: Some(Entry::Directory), ..Desired::default() };
+    if host.files().stat_followed(Path::new(KEYRINGS))?.is_none() {
+        host.files()
+            .converge(Path::new(KEYRINGS), &Desired { mode: Some(Mode::Bits(0o755)), ..folder })?;
+    }
+    let file = Path::new(KEYRINGS).join(format!("{slug}.{end}"));
+    let entry = Some(Entry::File(Content::of(content)));
+    host.files().converge(
+        &file,
+        &Desired { entry, mode: Some(args.mode.clone()), follow: true, ..Desired::default() },
+    )?;
+    Ok((Some(file.display().to_string()), Some(file)))
+}
+
+/// Returns the file's content. Fields are sorted by argument name and capitalised as in Ansible;
+/// apt ignores their case.
+fn text(args: &Args, signed_by: Option<&str>) -> Result<String, ModuleError> {
+    let list = |values: &Option<Vec<String>>| {
+        values.as_ref().filter(|v| !v.is_empty()).map(|v| v.join(" "))
+    };
+    let flag = |value: Option<bool>| value.map(|v| if v { "yes" } else { "no" }.to_string());
+    let types: Vec<&str> = args.types.iter().map(|t| t.word()).collect();
+    let fields = [
+        ("Allow-Downgrade-To-Insecure", flag(args.allow_downgrade_to_insecure)),
+        ("Allow-Insecure", flag(args.allow_insecure)),
+        ("Allow-Weak", flag(args.allow_weak)),
+        ("Architectures", list(&args.architectures)),
+        ("By-Hash", flag(args.by_hash)),
+        ("Check-Date", flag(args.check_date)),
+        ("Check-Valid-Until", flag(args.check_valid_until)),
+        ("Components", list(&args.components)),
+        ("Date-Max-Future", args.date_max_future.map(|n| n.to_string())),
+        ("Enabled", flag(args.enabled)),
+        ("Exclude", list(&args.exclude)),
+        ("Include", list(&args.include)),
+        ("Inrelease-Path", args.inrelease_path.clone()),
+        ("Languages", list(&args.languages)),
+        ("X-Repolib-Name", Some(args.name.clone())),
+        ("Pdiffs", flag(args.pdiffs)),
+        ("Signed-By", signed_by.map(str::to_string)),
+        ("Suites", list(&args.suites)),
+        ("Targets", list(&args.targets)),
+        ("Trusted", flag(args.trusted)),
+        ("Types", Some(types.join(" "))),
+        ("URIs", list(&args.uris)),
+    ];
+    let mut lines = String::new();
+    for (name, value) in fields.into_iter().filter_map(|(name, value)| Some((name, value?))) {
+        match value.strip_prefix('\n') {
+            // A multi-line value with indented lines.
+            Some(block) if block.lines().all(|line| line.starts_with(' ')) => {
+                lines.push_str(&format!("{name}:{value}\n"))
+            }
+            _ => lines.push_str(&format!("{name}: {}\n", one(&value)?)),
+        }
+    }
+    Ok(lines)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use protocol::arguments::Arguments;
+    use protocol::value::Value;
+    use serde_json::json;
+
+    fn args(json: serde_json::Value) -> Args {
+        Args::parse("deb822_repository", Value::from_json(&json).as_map().unwrap()).unwrap()
+    }
+
+    #[test]
+    fn files_as_observed() {
+        let given = json!({"name": "debian", "types": "deb", "uris": "http://deb.debian.org/debian", "suites": "stretch",
+            "components": ["main", "contrib"], "allow_insecure": true, "date_max_future": 5, "languages": ["en", "none"], "check_date": false});
+        let expected = "Allow-Insecure: yes\nCheck-Date: no\nComponents: main contrib\nDate-Max-Future: 5\nLanguages: en none\nX-Repolib-Name: debian\nSuites: stretch\nTypes: deb\nURIs: http://deb.debian.org/debian\n";
+        assert_eq!(text(&args(given), None).unwrap(), expected);
+        let given = json!({"name": "My repo", "types": ["deb", "deb-src"], "uris": "http://x.example/deb", "suites": "./", "enabled": false, "exclude": ["a", "b*"], "include": "c"});
+        let expected = "Enabled: no\nExclude: a b*\nInclude: c\nX-Repolib-Name: My repo\nSigned-By: /usr/share/keyrings/x.gpg\nSuites: ./\nTypes: deb deb-src\nURIs: http://x.example/deb\n";
+        assert_eq!(text(&args(given), Some("/usr/share/keyrings/x.gpg")).unwrap(), expected);
+        assert_eq!(slug("My repo"), "my-repo");
+    }
+
+    #[test]
+    fn blocks_are_indented() {
+        let mut bench = contract::test_support::Bench::new();
+        let given =
+            "-----BEGIN PGP PUBLIC KEY BLOCK-----\n\nmDMEYCQj\n-----END PGP PUBLIC KEY BLOCK-----";
+        let args = args(json!({"name": "key", "signed_by": given}));
+        let (signed_by, _) = key(&args, given, "key", &mut bench.host).unwrap();
+        let expected = "X-Repolib-Name: key\nSigned-By:\n    -----BEGIN PGP PUBLIC KEY BLOCK-----\n    .\n    mDMEYCQj\n    -----END PGP PUBLIC KEY BLOCK-----\nTypes: deb\n";
+        assert_eq!(text(&args, signed_by.as_deref()).unwrap(), expected);
+    }
+}

@@ -1,0 +1,373 @@
+//! The `zypper_repository` module: manages SUSE and openSUSE repositories.
+
+use contract::{arguments, module};
+use host::formats::xml::tree::{Id, Reading, Tree};
+use host::system::settings::Setting;
+use host::{Command, Host};
+use protocol::choices;
+use protocol::outcome::{Failure, ModuleError, Outcome};
+use protocol::value::Value;
+use std::path::Path;
+
+choices! { pub enum State { Present = "present", Absent = "absent" } }
+
+arguments! {
+    pub struct Args {
+        /// The repository's alias. Optional with a `.repo` file, which defines its own alias.
+        name: Option<String>,
+        /// The repository's URL, or the URL or path of a `.repo` file.
+        repo: Option<String>,
+        /// Whether the repository should exist.
+        state: State = State::Present,
+        /// A human-readable name for the repository.
+        description: Option<String>,
+        /// If true, do not verify package signatures (insecure).
+        disable_gpg_check: bool = false,
+        /// If true, refresh the repository's metadata automatically before using it.
+        autorefresh ["refresh"]: bool = true,
+        /// The repository's priority. If several repositories provide a package, the lowest number
+        /// wins.
+        priority: Option<i64>,
+        /// If true, replace all repositories that have this alias or URL, even if there are
+        /// several.
+        overwrite_multiple: bool = false,
+        /// If true, automatically trust and import a new repository's signing key.
+        auto_import_keys: bool = false,
+        /// If true, refresh the repository's metadata. With `repo: "*"`, refresh all repositories.
+        runrefresh: bool = false,
+        /// If false, the repository is disabled.
+        enabled: bool = true,
+    }
+}
+
+module! {
+    name: "zypper_repository", collection: "community.general", aliases: [], effects: World,
+    doc: "Manages SUSE and openSUSE repositories with zypper. Tested against sample output of \
+          zypper 1.14, not on a real host.",
+    examples: [
+        r#"{"name": "nginx", "repo": "https://nginx.org/packages/sles/15/", "auto_import_keys": true}"#,
+        r#"{"name": "nginx", "state": "absent"}"#,
+    ],
+}
+
+/// The settings of a repository that are compared.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+struct Repository {
+    alias: String,
+    url: String,
+    description: String,
+    priority: i64,
+    enabled: bool,
+    refresh: bool,
+    checked: bool,
+}
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    if !host.has_program("zypper") {
+        return Err(host.missing_program("zypper", "is this a host of SUSE's family?"));
+    }
+    let keys = args.auto_import_keys.then_some("--gpg-auto-import-keys");
+    let refresh = |alias: Option<&str>, host: &mut Host| -> Result<(), ModuleError> {
+        let words =
+            ["zypper", "--non-interactive"].into_iter().chain(keys).chain(["refresh"]).chain(alias);
+        host.execute(&Command::new(words).whole())?
+            .map(|output| output.require("zypper refresh failed"))
+            .transpose()
+            .map(|_| ())
+    };
+    let outcome =
+        Outcome::new().with("repodata", Value::map::<&str>([])).with("state", args.state.word());
+    if args.repo.as_deref() == Some("*") || args.name.as_deref() == Some("*") {
+        if !args.runrefresh {
+            return Err(ModuleError::failed("repo=* can only be used with the runrefresh option."));
+        }
+        refresh(None, host)?;
+        return Ok(outcome);
+    }
+    let wanted = wanted(args, host)?;
+    let known = known(host)?;
+    let same = |one: &&Repository| {
+        one.alias == wanted.alias || !wanted.url.is_empty() && one.url == wanted.url
+    };
+    let there: Vec<&Repository> = known.iter().filter(same).collect();
+    if there.len() > 1 && !args.overwrite_multiple && args.state == State::Present {
+        let names: Vec<&str> = there.iter().map(|one| one.alias.as_str()).collect();
+        let message =
+            format!("More than one repo matched \"{}\": \"{}\".", wanted.alias, names.join(" "));
+        return Err(Failure::new(message)
+            .hint("`overwrite_multiple: true` takes the place of all of them")
+            .into());
+    }
+    let target = match args.state {
+        State::Present => shown(&wanted, args),
+        State::Absent => Value::Null,
+    };
+    let alias = there.first().map_or(wanted.alias.as_str(), |one| one.alias.as_str()).to_string();
+    let setting = Setting {
+        kind: "repository",
+        name: if wanted.alias.is_empty() { &alias } else { &wanted.alias },
+        field: "settings",
+    };
+    let observe = |host: &mut Host| {
+        let known = self::known(host)?;
+        let there: Vec<&Repository> = known.iter().filter(same).collect();
+        Ok(match there[..] {
+            [] => Value::Null,
+            [one] => shown(one, args),
+            _ => Value::list(there.iter().map(|one| Value::str(&one.alias))),
+        })
+    };
+    let settled =
+        host.converge_setting(setting, &target, observe, |_| steps(args, &wanted, &there))?;
+    if args.state == State::Present
+        && settled.differed
+        && (args.runrefresh || args.auto_import_keys)
+    {
+        refresh(Some(&wanted.alias), host)?;
+    } else if args.state == State::Present && args.runrefresh {
+        refresh(Some(&alias), host)?;
+    }
+    Ok(outcome.with("name", wanted.alias.as_str()))
+}
+
+/// Returns a URL without trailing slashes and without an empty host, as zypper prints it:
+/// `file:///srv/` becomes `file:/srv`.
+fn normalized_url(url: &str) -> String {
+    url.trim_end_matches('/').replacen(":///", ":/", 1)
+}
+
+/// Builds the repository that the task asks for; if `repo` names a `.repo` file, reads or downloads
+/// it for alias and URL.
+fn wanted(args: &Args, host: &mut Host) -> Result<Repository, ModuleError> {
+    let mut wanted = Repository {
+        alias: args.name.clone().unwrap_or_default(),
+        url: normalized_url(args.repo.as_deref().unwrap_or_default()),
+        description: args.description.clone().unwrap_or_default(),
+        priority: args.priority.unwrap_or(99),
+        enabled: args.enabled,
+        refresh: args.autorefresh,
+        checked: !args.disable_gpg_check,
+    };
+    if args.state == State::Present && args.repo.is_none() {
+        return Err(ModuleError::failed("Module option state=present requires repo"));
+    }
+    if let Some(repo) = args.repo.as_deref().filter(|repo| repo.ends_with(".repo")) {
+        let text = match repo.contains("://") {
+            true => host.download_from(repo, true)?,
+            false => host.files().bulk(Path::new(repo))?.ok_or_else(|| {
+                Failure::new(format!("Error reading file {repo}: it is not there"))
+            })?,
+        };
+        let (alias, url) = parse_repo_file(&String::from_utf8_lossy(&text)).ok_or_else(|| {
+            Failure::new(format!("Invalid format, .repo file {repo} could not be parsed"))
+        })?;
+        wanted.alias = args.name.clone().unwrap_or(alias);
+        wanted.url = normalized_url(&url);
+    }
+    match wanted.alias.is_empty() && (args.state == State::Present || wanted.url.is_empty()) {
+        true => Err(Failure::new("Name required when adding non-repo files.").into()),
+        false => Ok(wanted),
+    }
+}
+
+/// Extracts the alias and URL from a `.repo` file.
+fn parse_repo_file(text: &str) -> Option<(String, String)> {
+    let alias = text.lines().find_map(|line| line.trim().strip_prefix('[')?.strip_suffix(']'))?;
+    let url = text
+        .lines()
+        .find_map(|line| {
+            line.split_once('=').filter(|(key, _)| ["baseurl", "url"].contains(&key.trim()))
+        })?
+        .1;
+    Some((alias.to_string(), url.trim().to_string()))
+}
+
+/// Returns the repositories configured on the host.
+fn known(host: &mut Host) -> Result<Vec<Repository>, ModuleError> {
+    let output =
+        host.query(&Command::new(["zypper", "--quiet", "--non-interactive", "--xmlout", "repos"]))?;
+    // Exit code 6 means that there are no repositories.
+    if output.code == 6 {
+        return Ok(Vec::new());
+    }
+    parse_repos(&output.require("zypper repos failed")?.text())
+        .map_err(|why| ModuleError::failed(format!("what zypper says cannot be read: {why}")))
+}
+
+/// Parses the output of `zypper --xmlout repos`.
+fn parse_repos(text: &str) -> Result<Vec<Repository>, String> {
+    let tree = Tree::parse(text, Reading::default())?;
+    let is = |id: &Id, name: &str| tree.name(*id).is_some_and(|own| own.local == name);
+    let repositories = (0..tree.nodes.len()).filter(|id| is(id, "repo"));
+    Ok(repositories
+        .map(|id| {
+            let of = |name: &str| {
+                tree.attributes(id)
+                    .iter()
+                    .find(|(own, _)| own.local == name)
+                    .map_or("", |(_, value)| value.as_str())
+            };
+            let url = tree.nodes[id]
+                .children
+                .iter()
+                .find(|child| is(child, "url"))
+                .map(|child| tree.string(*child));
+            Repository {
+                alias: of("alias").to_string(),
+                url: normalized_url(&url.unwrap_or_default()),
+                description: of("name").to_string(),
+                priority: of("priority").parse().unwrap_or(99),
+                enabled: of("enabled") == "1",
+                refresh: of("autorefresh") == "1",
+                checked: of("gpgcheck") != "0",
+            }
+        })
+        .collect())
+}
+
+/// Returns the repository's settings as a map to compare and show; description and priority only if
+/// the task gives them.
+fn shown(one: &Repository, args: &Args) -> Value {
+    let mut pairs = vec![
+        ("alias", Value::str(&one.alias)),
+        ("url", Value::str(&one.url)),
+        ("enabled", one.enabled.into()),
+        ("autorefresh", one.refresh.into()),
+        ("gpgcheck", one.checked.into()),
+    ];
+    pairs.extend(args.description.is_some().then(|| ("description", Value::str(&one.description))));
+    pairs.extend(args.priority.is_some().then_some(("priority", Value::from(one.priority))));
+    Value::map(pairs)
+}
+
+/// Returns the commands that remove the matching repositories `there` and, unless `state` is
+/// `absent`, add the wanted one: zypper cannot modify every setting in place.
+fn steps(args: &Args, wanted: &Repository, there: &[&Repository]) -> Vec<Command> {
+    let zypper = |words: Vec<&str>| {
+        Command::new(["zypper", "--quiet", "--non-interactive"].into_iter().chain(words))
+    };
+    let mut steps: Vec<Command> =
+        there.iter().map(|one| zypper(vec!["removerepo", &one.alias])).collect();
+    if args.state == State::Absent {
+        return steps;
+    }
+    let mut words = vec!["addrepo"];
+    let priority = args.priority.map(|priority| priority.to_string());
+    words.extend(priority.iter().flat_map(|priority| ["--priority", priority.as_str()]));
+    words.extend(args.description.iter().flat_map(|text| ["--name", text.as_str()]));
+    words.push(if wanted.checked { "--gpgcheck" } else { "--no-gpgcheck" });
+    words.push(if wanted.refresh { "--refresh" } else { "--no-refresh" });
+    words.extend((!wanted.enabled).then_some("--disable"));
+    words.extend([wanted.url.as_str(), wanted.alias.as_str()]);
+    steps.push(zypper(words));
+    steps
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use contract::test_support::{Bench, merged};
+    use protocol::arguments::Arguments;
+    use serde_json::json;
+
+    /// Sample output of zypper 1.14.
+    const REPOS: &str = "<?xml version='1.0'?>\n<stream>\n<repo-list>\n<repo alias=\"repo-oss\" name=\"Main &amp; more\" type=\"rpm-md\" priority=\"99\" enabled=\"1\" autorefresh=\"1\" gpgcheck=\"1\" repo_gpgcheck=\"1\" pkg_gpgcheck=\"0\" raw_gpgcheck=\"1\">\n<url>http://download.opensuse.org/tumbleweed/repo/oss/</url>\n</repo>\n<repo alias=\"own\" name=\"own\" priority=\"50\" enabled=\"0\" autorefresh=\"0\" gpgcheck=\"0\">\n<url>http://x/own</url>\n</repo>\n</repo-list>\n</stream>\n";
+
+    #[test]
+    fn what_zypper_prints() {
+        let known = parse_repos(REPOS).unwrap();
+        assert_eq!(known.len(), 2);
+        let oss = &known[0];
+        assert_eq!(
+            (oss.alias.as_str(), oss.url.as_str()),
+            ("repo-oss", "http://download.opensuse.org/tumbleweed/repo/oss")
+        );
+        assert_eq!(
+            (oss.description.as_str(), oss.priority, oss.enabled, oss.refresh, oss.checked),
+            ("Main & more", 99, true, true, true)
+        );
+        assert_eq!(
+            (known[1].priority, known[1].enabled, known[1].refresh, known[1].checked),
+            (50, false, false, false)
+        );
+        assert!(parse_repos("nonsense").is_err());
+    }
+
+    #[test]
+    fn repositories_are_compared_by_what_is_asked_for_and_made_anew() {
+        let of = |given: serde_json::Value| {
+            Args::parse("zypper_repository", Value::from_json(&given).as_map().unwrap()).unwrap()
+        };
+        let mut bench = Bench::new();
+        let known = parse_repos(REPOS).unwrap();
+        let mut same = |given: serde_json::Value, at: usize| {
+            let args = of(given);
+            let wanted = wanted(&args, &mut bench.host).unwrap();
+            shown(&wanted, &args) == shown(&known[at], &args)
+        };
+        let oss = "http://download.opensuse.org/tumbleweed/repo/oss/";
+        assert!(same(json!({"name": "repo-oss", "repo": oss}), 0));
+        assert!(!same(json!({"name": "repo-oss", "repo": oss, "description": "x"}), 0));
+        assert!(!same(json!({"name": "repo-oss", "repo": oss, "priority": 10}), 0));
+        assert!(!same(json!({"name": "repo-oss", "repo": oss, "disable_gpg_check": true}), 0));
+        assert!(same(
+            json!({"name": "own", "repo": "http://x/own", "enabled": false, "refresh": false, "disable_gpg_check": true, "priority": 50}),
+            1
+        ));
+        let lines = |given: serde_json::Value, there: &[&Repository]| {
+            let args = of(given);
+            let wanted = wanted(&args, &mut Bench::new().host).unwrap();
+            steps(&args, &wanted, there).iter().map(Command::line).collect::<Vec<_>>().join("; ")
+        };
+        assert_eq!(
+            lines(
+                json!({"name": "a", "repo": "http://x/a/", "priority": 5, "description": "A b", "enabled": false}),
+                &[&known[1]]
+            ),
+            "zypper --quiet --non-interactive removerepo own; zypper --quiet --non-interactive addrepo --priority 5 --name 'A b' --gpgcheck --refresh --disable http://x/a a"
+        );
+        assert_eq!(
+            lines(json!({"name": "own", "state": "absent"}), &[&known[1]]),
+            "zypper --quiet --non-interactive removerepo own"
+        );
+        assert_eq!(
+            parse_repo_file("[a b]\nname=x\nbaseurl = http://x/y/\n"),
+            Some(("a b".into(), "http://x/y/".into()))
+        );
+        assert_eq!(parse_repo_file("no file"), None);
+    }
+
+    #[test]
+    fn several_repositories_make_way_for_one() {
+        let mut bench = Bench::new();
+        bench.write("repos", REPOS);
+        let said = "case \"$*\" in *repos) cat repos ;; *) echo \"$*\" >>said ;; esac";
+        bench.program("zypper", format!("#!/bin/sh\ncd \"$(dirname \"$0\")\"\n{said}\n"));
+        let both = json!({"name": "repo-oss", "repo": "http://x/own"});
+        assert_eq!(
+            bench.failure(&MODULE, both.clone()),
+            "More than one repo matched \"repo-oss\": \"repo-oss own\"."
+        );
+        let told = |bench: &mut Bench, args: serde_json::Value, more: serde_json::Value| {
+            std::fs::remove_file(bench.path("said")).ok();
+            bench.run(true, &MODULE, merged(args, &more));
+            bench
+                .read("said")
+                .unwrap_or_default()
+                .replace("--quiet ", "")
+                .replace("--non-interactive ", "")
+        };
+        let said = told(&mut bench, both, json!({"overwrite_multiple": true}));
+        assert_eq!(
+            said,
+            "removerepo repo-oss\nremoverepo own\naddrepo --gpgcheck --refresh http://x/own repo-oss\n"
+        );
+        let there = json!({"name": "repo-oss", "repo": "http://download.opensuse.org/tumbleweed/repo/oss/"});
+        assert_eq!(told(&mut bench, there.clone(), json!({})), "");
+        assert_eq!(told(&mut bench, there, json!({"runrefresh": true})), "refresh repo-oss\n");
+        assert_eq!(
+            told(&mut bench, json!({"repo": "*"}), json!({"runrefresh": true})),
+            "refresh\n"
+        );
+    }
+}

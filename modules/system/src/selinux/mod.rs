@@ -1,0 +1,152 @@
+//! The `selinux` module: manages the SELinux mode and policy.
+
+pub mod seboolean;
+pub mod sefcontext;
+pub mod selinux_permissive;
+pub mod seport;
+
+use contract::{arguments, module};
+use host::files::edit::lines::Lines;
+use host::files::{Content, Desired, Entry};
+use host::system::settings::Setting;
+use host::{Command, Host};
+use protocol::choices;
+use protocol::outcome::{Failure, ModuleError, Outcome};
+use protocol::value::Value;
+use std::path::PathBuf;
+
+choices! { pub enum State { Enforcing = "enforcing", Permissive = "permissive", Disabled = "disabled" } }
+
+arguments! {
+    pub struct Args {
+        /// SELinux mode.
+        state: State,
+        /// Name of the policy, such as `targeted`. Required unless `state` is `disabled`.
+        policy: Option<String>,
+        /// Path of the SELinux configuration file.
+        configfile ["conf", "file"]: PathBuf = PathBuf::from("/etc/selinux/config"),
+        /// Ignored. The kernel command line is never changed.
+        update_kernel_param: bool = false,
+    }
+}
+
+module! {
+    name: "selinux", collection: "ansible.posix", aliases: [], effects: Local,
+    values: Lines,
+    doc: "Sets the SELinux mode and policy in the configuration file, and also in the running \
+          kernel if that is possible without a reboot.",
+    examples: [
+        r#"{"state": "enforcing", "policy": "targeted"}"#,
+        r#"{"state": "disabled"}"#,
+    ],
+}
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    if args.policy.is_none() && args.state != State::Disabled {
+        return Err(ModuleError::failed("Policy is required if state is not 'disabled'"));
+    }
+    let Some(before) = host.files().read(&args.configfile)? else {
+        let message = format!("Unable to find file {}", args.configfile.display());
+        return Err(Failure::new(message).hint("is SELinux installed on this host?").into());
+    };
+    let mut lines = Lines::of(&before);
+    set(&mut lines, "SELINUX", args.state.word())?;
+    if let Some(policy) = &args.policy {
+        set(&mut lines, "SELINUXTYPE", policy)?;
+    }
+    let entry = Some(Entry::File(Content::of(lines.bytes())));
+    host.files()
+        .converge(&args.configfile, &Desired { entry, follow: true, ..Desired::default() })?;
+    let now = mode(host)?;
+    let runs = now.as_str().is_some_and(|mode| mode != "disabled");
+    let reboot = match (args.state, runs) {
+        (State::Disabled, true) => true,
+        (State::Disabled, false) => false,
+        (_, false) => true,
+        (_, true) => {
+            let act = |_: &Value| {
+                vec![Command::new([
+                    "setenforce",
+                    if args.state == State::Enforcing { "1" } else { "0" },
+                ])]
+            };
+            let setting = Setting { kind: "SELinux", name: "kernel", field: "mode" };
+            host.converge_setting(setting, &Value::str(args.state.word()), mode, act)?;
+            false
+        }
+    };
+    let outcome = Outcome::new()
+        .with("configfile", args.configfile.display().to_string())
+        .with("state", args.state.word())
+        .with("policy", args.policy.clone())
+        .with("reboot_required", reboot)
+        .with("msg", "");
+    Ok(if reboot && host.changed() {
+        outcome.warn("SELinux state change will take effect next reboot")
+    } else {
+        outcome
+    })
+}
+
+/// Returns the running kernel's SELinux mode.
+fn mode(host: &mut Host) -> Result<Value, ModuleError> {
+    if !host.has_program("getenforce") {
+        return Ok(Value::str("disabled"));
+    }
+    Ok(Value::str(host.query(&Command::new(["getenforce"]))?.text().trim().to_lowercase()))
+}
+
+/// Sets a key in the configuration, appending it if it is missing.
+fn set(lines: &mut Lines, key: &str, value: &str) -> Result<(), ModuleError> {
+    let is =
+        |line: &str| line.trim_start().split_once('=').is_some_and(|(name, _)| name.trim() == key);
+    let there: Vec<usize> =
+        lines.texts().enumerate().filter(|(_, line)| is(line)).map(|(at, _)| at).collect();
+    let wanted = format!("{key}={value}");
+    match there.is_empty() {
+        true => lines.push(&wanted),
+        false => there.into_iter().try_for_each(|at| lines.set(at, &wanted)),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use contract::test_support::{Bench, returned};
+    use serde_json::json;
+
+    #[test]
+    fn keys_change_in_place() {
+        let text = "# SELINUX= can be\nSELINUX=enforcing\nSELINUXTYPE=targeted\n";
+        let with = |text: &str, key: &str, value: &str| {
+            let mut lines = Lines::read(text);
+            set(&mut lines, key, value).unwrap();
+            lines.whole()
+        };
+        assert_eq!(
+            with(text, "SELINUX", "permissive"),
+            "# SELINUX= can be\nSELINUX=permissive\nSELINUXTYPE=targeted\n"
+        );
+        assert_eq!(with("", "SELINUX", "disabled"), "SELINUX=disabled\n");
+    }
+
+    #[test]
+    fn the_mode_now_and_after_a_boot() {
+        let mut bench = Bench::new();
+        bench.program("getenforce", "#!/bin/sh\ncat $(dirname $0)/mode\n");
+        bench.program("setenforce", "#!/bin/sh\n[ $1 = 1 ] && echo Enforcing >$(dirname $0)/mode || echo Permissive >$(dirname $0)/mode\n");
+        bench.write("mode", "Permissive\n");
+        bench.write("real", "SELINUX=permissive\nSELINUXTYPE=targeted\n");
+        std::os::unix::fs::symlink("real", bench.path("config")).expect("made");
+        let args = |state: &str, policy: &str| json!({"state": state, "policy": policy, "configfile": "/scratch/config", "update_kernel_param": true});
+        let (outcome, changes) = bench.law(&MODULE, args("enforcing", "mls"));
+        assert_eq!(
+            (returned(&outcome, "reboot_required"), changes.len()),
+            ("False".to_string(), 2)
+        );
+        assert_eq!(bench.read("real").as_deref(), Some("SELINUX=enforcing\nSELINUXTYPE=mls\n"));
+        let (outcome, changes) = bench.law(&MODULE, args("disabled", "mls"));
+        assert_eq!((returned(&outcome, "reboot_required"), changes.len()), ("True".to_string(), 1));
+        assert_eq!(bench.read("mode").as_deref(), Some("Enforcing\n"), "only a boot ends it");
+    }
+}

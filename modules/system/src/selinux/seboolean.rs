@@ -1,0 +1,168 @@
+//! The `seboolean` module: sets SELinux booleans.
+
+use contract::{arguments, module};
+use host::system::settings::Setting;
+use host::{Command, Host};
+use protocol::outcome::{Failure, ModuleError, Outcome};
+use protocol::value::Value;
+
+arguments! {
+    pub struct Args {
+        /// Name of the boolean.
+        name: String,
+        /// Value of the boolean.
+        state: bool,
+        /// Make the value persist across reboots.
+        persistent: bool = false,
+        /// With `persistent`, set the boolean even if SELinux is disabled.
+        ignore_selinux_state: bool = false,
+    }
+}
+
+module! {
+    name: "seboolean", collection: "ansible.posix", aliases: [], effects: Local,
+    foresight: Declares,
+    doc: "Sets an SELinux boolean at runtime and, optionally, persistently.",
+    examples: [r#"{"name": "httpd_can_network_connect", "state": true, "persistent": true}"#],
+}
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    if !host.has_program("getsebool") || !host.has_program("setsebool") {
+        return Err(
+            host.missing_program("setsebool", "install `policycoreutils` and `libselinux-utils`")
+        );
+    }
+    let outcome = Outcome::new()
+        .with("name", args.name.as_str())
+        .with("state", args.state)
+        .with("persistent", args.persistent);
+    let look = |host: &mut Host| host.query(&Command::new(["getsebool", &args.name]));
+    let first = look(host)?;
+    let said = first.errors();
+    let disabled = !first.success() && said.contains("disabled");
+    // The persistent value can be set even while SELinux is disabled.
+    let later = disabled && args.ignore_selinux_state && args.persistent;
+    if !first.success() && !later {
+        let failure = match disabled {
+            true => Failure::new("SELinux is disabled on this host.")
+                .hint("with `persistent`, `ignore_selinux_state: true` sets it all the same"),
+            false => Failure::new(format!("SELinux boolean {} does not exist.", args.name)),
+        };
+        return Err(failure.with("stderr", said).into());
+    }
+    let lists = host.has_program("semanage");
+    if later && !lists {
+        return Err(host.missing_program("semanage", "install `policycoreutils-python-utils`"));
+    }
+    let word = |on: bool| if on { "on" } else { "off" };
+    let kept = |host: &mut Host| {
+        Ok::<_, ModuleError>(kept(
+            &host.query(&Command::new(["semanage", "boolean", "-l", "-n"]))?.text(),
+            &args.name,
+        ))
+    };
+    let observe = |host: &mut Host| {
+        if later {
+            return Ok(kept(host)?.map_or(Value::Null, |on| word(on).into()));
+        }
+        // `NAME --> on`
+        let now = look(host)?.text().contains("--> on");
+        // `semanage` is slow, so query it only if the runtime value is already correct.
+        let passes = now == args.state
+            && args.persistent
+            && lists
+            && kept(host)?.is_some_and(|on| on != now);
+        Ok(Value::from(if passes {
+            format!("{} until the next boot", word(now))
+        } else {
+            word(now).to_string()
+        }))
+    };
+    let act = |_: &Value| {
+        let keep = args.persistent.then_some("-P");
+        vec![match later {
+            true => Command::new([
+                "semanage",
+                "boolean",
+                "-m",
+                if args.state { "--on" } else { "--off" },
+                &args.name,
+            ]),
+            false => Command::new(
+                ["setsebool"].into_iter().chain(keep).chain([args.name.as_str(), word(args.state)]),
+            ),
+        }]
+    };
+    host.converge_setting(
+        Setting { kind: "SELinux boolean", name: &args.name, field: "state" },
+        &Value::str(word(args.state)),
+        observe,
+        act,
+    )?;
+    Ok(outcome)
+}
+
+/// Returns a boolean's persistent value from `semanage boolean -l`, whose lines are
+/// `NAME   (off  ,   on)  What it allows`; `None` if it is not listed.
+fn kept(list: &str, name: &str) -> Option<bool> {
+    let line = list.lines().find(|line| line.split_whitespace().next() == Some(name))?;
+    let (_, then) = line.split_once('(')?.1.split_once(')')?.0.split_once(',')?;
+    Some(then.trim() == "on")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use contract::test_support::Bench;
+    use serde_json::json;
+
+    /// Fake SELinux tools. One file holds the runtime value, another the persistent value.
+    const GETSEBOOL: &str = r#"#!/bin/sh
+here=$(dirname "$0")
+[ -e "$here/now" ] || { echo "getsebool:  SELinux is disabled" >&2; exit 1; }
+[ "$1" = web ] || { echo "Error getting active value for $1" >&2; exit 1; }
+echo "web --> $(cat "$here/now")"
+"#;
+    const SETSEBOOL: &str = r#"#!/bin/sh
+here=$(dirname "$0")
+[ "$1" = -P ] && { shift; printf %s "$2" >"$here/then"; }
+printf %s "$2" >"$here/now"
+"#;
+    const SEMANAGE: &str = r#"#!/bin/sh
+here=$(dirname "$0")
+case "$2 $3" in
+  "-l -n") echo "web_more   (on   ,   on)  More"; echo "web    (off  ,  $(cat "$here/then"))  Allow the web" ;;
+  "-m --on") printf on >"$here/then" ;;
+esac
+"#;
+
+    #[test]
+    fn switches_now_and_after_a_boot() {
+        let mut bench = Bench::new();
+        for (name, script) in
+            [("getsebool", GETSEBOOL), ("setsebool", SETSEBOOL), ("semanage", SEMANAGE)]
+        {
+            bench.program(name, script);
+        }
+        bench.write("then", "off");
+        assert_eq!(
+            bench.failure(&MODULE, json!({"name": "web", "state": true})),
+            "SELinux is disabled on this host."
+        );
+        let later =
+            json!({"name": "web", "state": true, "persistent": true, "ignore_selinux_state": true});
+        assert_eq!(bench.law(&MODULE, later).1[0].fields[0].before, Value::str("off"));
+        assert_eq!((bench.read("now"), bench.read("then").as_deref()), (None, Some("on")));
+        bench.write("now", "on");
+        bench.write("then", "off");
+        assert_eq!(bench.law(&MODULE, json!({"name": "web", "state": true})).1, []);
+        let (_, changes) =
+            bench.law(&MODULE, json!({"name": "web", "state": true, "persistent": true}));
+        assert_eq!(changes[0].fields[0].before, Value::str("on until the next boot"));
+        assert_eq!(bench.read("then").as_deref(), Some("on"));
+        assert_eq!(
+            bench.failure(&MODULE, json!({"name": "none", "state": true})),
+            "SELinux boolean none does not exist."
+        );
+    }
+}

@@ -1,0 +1,101 @@
+//! The `selinux_permissive` module: manages permissive SELinux domains.
+
+use contract::{arguments, module};
+use host::system::settings::Setting;
+use host::{Command, Host};
+use protocol::outcome::{ModuleError, Outcome};
+use protocol::value::Value;
+
+arguments! {
+    pub struct Args {
+        /// Name of the domain, such as `httpd_t`.
+        domain ["name"]: String,
+        /// Make the domain permissive: SELinux logs its violations but does not deny them.
+        permissive: bool,
+        /// Do not reload the policy after a change.
+        no_reload: bool = false,
+        /// Name of the policy store.
+        store: String = String::new(),
+    }
+}
+
+module! {
+    name: "selinux_permissive", collection: "community.general", aliases: [], effects: Local,
+    doc: "Makes an SELinux domain permissive or enforcing with `semanage`. The module is tested \
+          against sample `semanage` output, not on a host with SELinux.",
+    examples: [r#"{"name": "httpd_t", "permissive": true}"#],
+}
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    let name = args.domain.as_str();
+    if !host.has_program("semanage") {
+        return Err(
+            host.missing_program("semanage", "install the package `policycoreutils-python-utils`")
+        );
+    }
+    let semanage = |words: &[&str]| {
+        let store: Vec<&str> =
+            if args.store.is_empty() { Vec::new() } else { vec!["-S", &args.store] };
+        Command::new(
+            ["semanage", "permissive"].into_iter().chain(words.iter().copied()).chain(store),
+        )
+    };
+    let observe = |host: &mut Host| {
+        let text = host
+            .query(&semanage(&["-l", "-n"]))?
+            .require("cannot list the permissive domains")?
+            .text();
+        Ok(Value::Bool(text.lines().any(|line| line.trim() == name)))
+    };
+    let verb = if args.permissive { "-a" } else { "-d" };
+    let step = || {
+        semanage(
+            &[verb, name].into_iter().chain(args.no_reload.then_some("-N")).collect::<Vec<_>>(),
+        )
+    };
+    let setting = Setting { kind: "selinux domain", name, field: "permissive" };
+    host.converge_setting(setting, &Value::Bool(args.permissive), observe, |_| vec![step()])?;
+    let returns = [
+        ("name", Value::str(name)),
+        ("permissive", args.permissive.into()),
+        ("store", Value::str(&args.store)),
+    ];
+    Ok(returns.into_iter().fold(Outcome::new(), |outcome, (name, value)| outcome.with(name, value)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use contract::test_support::Bench;
+    use serde_json::json;
+
+    /// A fake `semanage` that has the domains of one store and records whether it reloaded the
+    /// policy.
+    const SEMANAGE: &str = r#"#!/bin/sh
+cd "$(dirname "$0")"
+case "$*" in *"-S mine") ;; *) echo "no such store" >&2; exit 1 ;; esac
+case "$2" in
+  -l) cat domains ;;
+  -a) echo "$3" >>domains; [ "$4" = -N ] || touch loaded ;;
+  -d) grep -vx "$3" domains >left; mv left domains; touch loaded ;;
+esac
+"#;
+
+    #[test]
+    fn domains_come_and_go() {
+        let mut bench = Bench::new();
+        bench.program("semanage", SEMANAGE);
+        bench.write("domains", "ftpd_t\n");
+        let args = |on: bool, quiet: bool| json!({"name": "httpd_t", "permissive": on, "store": "mine", "no_reload": quiet});
+        assert_eq!(bench.law(&MODULE, args(true, true)).1.len(), 1);
+        assert_eq!(
+            (bench.read("domains").as_deref(), bench.read("loaded")),
+            (Some("ftpd_t\nhttpd_t\n"), None)
+        );
+        assert_eq!(bench.law(&MODULE, args(false, false)).1.len(), 1);
+        assert_eq!(
+            (bench.read("domains").as_deref(), bench.read("loaded").is_some()),
+            (Some("ftpd_t\n"), true)
+        );
+    }
+}

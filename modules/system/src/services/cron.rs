@@ -1,0 +1,383 @@
+//! The `cron` module: manages crontab entries and variables.
+
+mod entry;
+
+use contract::{arguments, module};
+use host::Host;
+use host::files::edit::crontabs::Crontab;
+use host::files::edit::lines;
+use host::files::edit::lines::Lines;
+use host::files::encoding;
+use host::ledger::{Part, PartKind};
+use protocol::choices;
+use protocol::outcome::{Failure, ModuleError, Outcome};
+use std::path::{Path, PathBuf};
+
+choices! { pub enum State { Present = "present", Absent = "absent" } }
+choices! {
+    pub enum Special {
+        Annually = "annually", Daily = "daily", Hourly = "hourly", Monthly = "monthly", Reboot = "reboot", Weekly = "weekly",
+        Yearly = "yearly",
+    }
+}
+
+arguments! {
+    pub struct Args {
+        /// The entry's name, which is stored in a comment above it. With `env`, the variable's
+        /// name.
+        name: String,
+        /// The command to run. With `env`, the variable's value.
+        job ["value"]: Option<String>,
+        /// Whether the entry should exist.
+        state: State = State::Present,
+        /// The user whose crontab is edited. Defaults to the current user. With `cron_file`, the
+        /// user that the job runs as.
+        user: Option<String>,
+        /// A file to edit instead of a user's crontab, relative to `/etc/cron.d`. It is deleted
+        /// when its last entry is removed.
+        cron_file: Option<PathBuf>,
+        /// If true, back up the crontab before changing it.
+        backup: bool = false,
+        /// Minute: `0-59`, `*`, `*/2`, …
+        minute: String = "*".to_string(),
+        /// Hour: `0-23`, `*`, `*/2`, …
+        hour: String = "*".to_string(),
+        /// Day of the month: `1-31`, `*`, `*/2`, …
+        day ["dom"]: String = "*".to_string(),
+        /// Month: `1-12`, `JAN-DEC`, `*`, `*/2`, …
+        month: String = "*".to_string(),
+        /// Day of the week: `0-6`, `SUN-SAT`, `*`, …
+        weekday ["dow"]: String = "*".to_string(),
+        /// A named schedule to use instead of the time fields.
+        special_time: Option<Special>,
+        /// If true, comment out the entry.
+        disabled: bool = false,
+        /// If true, manage an environment variable instead of a job. New variables are added at the
+        /// top.
+        env: bool = false,
+        /// With `env`, insert a new variable after this variable.
+        insertafter: Option<String>,
+        /// With `env`, insert a new variable before this variable.
+        insertbefore: Option<String>,
+    }
+}
+
+module! {
+    name: "cron", collection: "ansible.builtin", aliases: [], effects: Local,
+    foresight: Edits,
+    values: Lines,
+    doc: "Manages the entries and variables of a user's crontab or of a file in `/etc/cron.d`. \
+          Each entry is identified by the comment `#Ansible: NAME` above it. Invalid entries are \
+          rejected, because cron would ignore the whole crontab.",
+    examples: [
+        r#"{"name": "backup", "minute": "5", "hour": "2,5", "job": "backup --all", "user": "root", "cron_file": "/scratch/backup"}"#,
+        r#"{"name": "at start", "special_time": "reboot", "job": "/opt/app/start", "user": "daemon", "cron_file": "/scratch/app"}"#,
+        r#"{"name": "PATH", "env": true, "job": "/opt/bin:/usr/bin", "user": "root", "cron_file": "/scratch/app"}"#,
+        r#"{"name": "an old job", "state": "absent"}"#,
+    ],
+}
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    check(args)?;
+    let of = match &args.cron_file {
+        Some(file) => Crontab::File(Path::new(entry::FOLDER).join(file)),
+        None => Crontab::User(args.user.clone()),
+    };
+    let mut warnings = Vec::new();
+    if let Crontab::File(path) = &of {
+        if host.resolve(path)? == Path::new("/etc/crontab") {
+            return Err(ModuleError::failed(
+                "Will not manage /etc/crontab via cron_file, see documentation.",
+            ));
+        }
+        warnings.extend(entry::passes_over(path, host).filter(|_| args.state == State::Present));
+    }
+    if let Some(job) =
+        args.job.as_deref().filter(|_| args.state == State::Present && !args.env && !args.disabled)
+    {
+        entry::check(args, job, host)?;
+        if let (Crontab::File(path), Some(user)) = (&of, &args.user) {
+            entry::check_user(path, user, host)?;
+        }
+        if has_unescaped_percent(job) {
+            warnings.push("cron ends the command at the first `%` and gives it the rest as input; `\\%` is the sign itself".to_string());
+        }
+    }
+    if let Some(value) = args.job.as_deref().filter(|_| args.state == State::Present && args.env) {
+        // The length limit includes the name, `=` and the quotes.
+        entry::require_short(&entry::variable(&args.name, value)?, host)?;
+    }
+    let before = host.crontab(&of)?;
+    let after = edited(&before, args)?;
+    if let Some(file) = args.cron_file.as_ref().filter(|_| args.state == State::Present) {
+        entry::tell_unreadable(file, &after, host);
+    }
+    if args.state == State::Present {
+        let part = if args.env {
+            Part::setting(None, &args.name)
+        } else {
+            Part::new(PartKind::CronJob, &args.name, "cron job", &args.name)
+        };
+        host.declare_cron_part(&of, &before, &part)?;
+    }
+    let kept = host.converge_crontab(&of, &after, args.backup)?;
+    let names = |prefix: fn(&str) -> Option<&str>| {
+        after.lines().filter_map(prefix).map(encoding::legible).collect::<Vec<_>>()
+    };
+    let mut outcome =
+        Outcome::new().with("jobs", names(job_name)).with("envs", names(variable_name));
+    if let Some(file) = &args.cron_file {
+        outcome = outcome.with("cron_file", file.to_string_lossy().into_owned());
+    }
+    outcome = host.with_copy(outcome, kept);
+    Ok(warnings.into_iter().fold(outcome, Outcome::warn))
+}
+
+/// Returns true if the command contains an unescaped `%`, which cron treats as a newline.
+fn has_unescaped_percent(job: &str) -> bool {
+    job.match_indices('%').any(|(at, _)| !job[..at].ends_with('\\'))
+}
+
+/// Rejects missing or conflicting arguments.
+fn check(args: &Args) -> Result<(), ModuleError> {
+    let refuse = |message: &str| Err(Failure::new(message).into());
+    let timed = [&args.minute, &args.hour, &args.day, &args.month, &args.weekday]
+        .iter()
+        .any(|field| *field != "*");
+    let placed = args.insertafter.is_some() || args.insertbefore.is_some();
+    match args.state {
+        _ if args.special_time.is_some() && timed => {
+            refuse("You cannot combine special_time with any of the time or day/date parameters.")
+        }
+        State::Present if args.cron_file.is_some() && args.user.is_none() => {
+            refuse("To use cron_file=... parameter you must specify user=... as well")
+        }
+        State::Present if args.job.is_none() => {
+            refuse("You must specify 'job' to install a new cron job or variable")
+        }
+        _ if placed && !(args.env && args.state == State::Present) => {
+            refuse("Insertafter and insertbefore parameters are valid only with env=yes")
+        }
+        _ => Ok(()),
+    }
+}
+
+/// Returns the job name if the line is an `#Ansible:` comment.
+fn job_name(line: &str) -> Option<&str> {
+    line.strip_prefix("#Ansible: ")
+}
+
+/// Returns the variable name if the line is an assignment.
+fn variable_name(line: &str) -> Option<&str> {
+    let (name, _) = line.split_once('=')?;
+    let name = name.trim_end();
+    let word = !name.is_empty() && name.chars().all(|c| c.is_alphanumeric() || c == '_');
+    word.then_some(name)
+}
+
+/// Returns the crontab with the task's job or variable set or removed. Other lines are preserved
+/// byte for byte.
+fn edited(before: &str, args: &Args) -> Result<String, ModuleError> {
+    let mut lines = Lines::read_strictly(before);
+    match args.job.as_deref().filter(|_| args.state == State::Present) {
+        Some(value) if args.env => set_variable(&mut lines, args, value)?,
+        None if args.env => lines.retain(|line| variable_name(line) != Some(&args.name)),
+        job => set_job(&mut lines, &args.name, job.map(|job| entry(args, job)))?,
+    }
+    Ok(lines.whole())
+}
+
+fn set_variable(lines: &mut Lines, args: &Args, value: &str) -> Result<(), ModuleError> {
+    let line = entry::variable(&args.name, value)?;
+    if variable_name(&line) != Some(&args.name) {
+        return Err(lines::refused(
+            &args.name,
+            "has to be the name of a variable: letters, digits and underscores",
+        ));
+    }
+    let place = |name: &str| lines.texts().position(|line| variable_name(line) == Some(name));
+    if let Some(at) = place(&args.name) {
+        return lines.set(at, &line);
+    }
+    let beside = |name: &str| {
+        place(name)
+            .ok_or_else(|| ModuleError::failed(format!("Variable named '{name}' not found.")))
+    };
+    let at = match (&args.insertafter, &args.insertbefore) {
+        (Some(name), _) => beside(name)? + 1,
+        (None, Some(name)) => beside(name)?,
+        (None, None) => 0,
+    };
+    lines.insert(at, &line)
+}
+
+/// Sets the line below the comment `#Ansible: NAME`, appending both if missing, or removes both if
+/// `entry` is `None`. Duplicates are removed.
+fn set_job(lines: &mut Lines, name: &str, mut entry: Option<String>) -> Result<(), ModuleError> {
+    let mut at = 0;
+    while at < lines.len() {
+        if lines.text(at).and_then(job_name) != Some(name) {
+            at += 1;
+            continue;
+        }
+        // The next line belongs to this entry, unless it is another entry's comment.
+        let own = lines.text(at + 1).is_some_and(|next| job_name(next).is_none());
+        match entry.take() {
+            Some(entry) if own => lines.set(at + 1, &entry)?,
+            Some(entry) => lines.insert(at + 1, &entry)?,
+            // Remove a duplicate or unwanted entry.
+            None => {
+                lines.remove(at + usize::from(own));
+                if own {
+                    lines.remove(at);
+                }
+                continue;
+            }
+        }
+        at += 2;
+    }
+    if let Some(entry) = entry {
+        lines.push(&format!("#Ansible: {name}"))?;
+        lines.push(&entry)?;
+    }
+    Ok(())
+}
+
+/// Formats a job's crontab line.
+fn entry(args: &Args, job: &str) -> String {
+    let disabled = if args.disabled { "#" } else { "" };
+    let user = args
+        .user
+        .as_deref()
+        .filter(|_| args.cron_file.is_some())
+        .map(|u| format!("{u} "))
+        .unwrap_or_default();
+    match args.special_time {
+        Some(special) => format!("{disabled}@{} {user}{job}", special.word()),
+        None => {
+            let Args { minute, hour, day, month, weekday, .. } = args;
+            format!("{disabled}{minute} {hour} {day} {month} {weekday} {user}{job}")
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use contract::test_support::{Bench, returned};
+    use serde_json::json;
+
+    #[test]
+    fn jobs_come_last_and_change_in_place() {
+        let mut bench = Bench::new();
+        let file = "/scratch/x";
+        let (outcome, _) = bench.law(
+            &MODULE,
+            json!({"name": "a", "job": "run a", "minute": 5, "user": "root", "cron_file": file}),
+        );
+        assert_eq!(
+            (returned(&outcome, "jobs"), returned(&outcome, "envs")),
+            ("['a']".into(), "[]".into())
+        );
+        bench.law(&MODULE, json!({"name": "b", "job": "run b", "special_time": "daily", "user": "me", "cron_file": file}));
+        bench.law(&MODULE, json!({"name": "a", "job": "run a", "disabled": true, "user": "root", "cron_file": file}));
+        assert_eq!(
+            bench.read("x").unwrap(),
+            "#Ansible: a\n#* * * * * root run a\n#Ansible: b\n@daily me run b\n"
+        );
+        bench.law(&MODULE, json!({"name": "a", "state": "absent", "cron_file": file}));
+        assert_eq!(bench.read("x").unwrap(), "#Ansible: b\n@daily me run b\n");
+        bench.write("x", "#Ansible: b\n@daily me run b\n\n  \n\t\n");
+        bench.law(&MODULE, json!({"name": "b", "state": "absent", "cron_file": file}));
+        assert_eq!(bench.read("x"), None, "a file without entries goes");
+        let (_, changes) =
+            bench.law(&MODULE, json!({"name": "b", "state": "absent", "cron_file": file}));
+        assert!(changes.is_empty());
+    }
+
+    #[test]
+    fn variables_come_first_or_beside_others() {
+        let mut bench = Bench::new();
+        let file = "/scratch/x";
+        bench.write("x", "#Ansible: j\n* * * * * root l\n");
+        let variable = |name: &str, place: &str, beside: &str| {
+            let mut args =
+                json!({"name": name, "env": true, "job": "v w", "user": "root", "cron_file": file});
+            if !place.is_empty() {
+                args[place] = beside.into();
+            }
+            args
+        };
+        for args in [
+            variable("A", "", ""),
+            variable("B", "insertafter", "A"),
+            variable("C", "insertbefore", "A"),
+            variable("A", "", ""),
+        ] {
+            bench.law(&MODULE, args);
+        }
+        assert_eq!(
+            bench.read("x").unwrap(),
+            "C=\"v w\"\nA=\"v w\"\nB=\"v w\"\n#Ansible: j\n* * * * * root l\n"
+        );
+        assert_eq!(
+            bench.failure(&MODULE, variable("D", "insertafter", "NO")),
+            "Variable named 'NO' not found."
+        );
+        let (outcome, _) = bench
+            .law(&MODULE, json!({"name": "A", "env": true, "state": "absent", "cron_file": file}));
+        assert_eq!(
+            (returned(&outcome, "envs"), returned(&outcome, "jobs")),
+            ("['C', 'B']".into(), "['j']".into())
+        );
+    }
+
+    #[test]
+    fn what_cron_would_refuse_leaves_the_file_alone() {
+        let mut bench = Bench::new();
+        let there = "* * * * * root /usr/bin/backup\n";
+        bench.write("x", there);
+        for more in [
+            json!({"hour": "24"}),
+            json!({"minute": "*/0"}),
+            json!({"user": "root x"}),
+            json!({"job": "x".repeat(999)}),
+            json!({"env": true, "job": "a\"b'c"}),
+            json!({"env": true, "name": "A B"}),
+        ] {
+            let args =
+                json!({"name": "x", "job": "true", "user": "root", "cron_file": "/scratch/x"});
+            bench.failure(&MODULE, contract::test_support::merged(args, &more));
+            assert_eq!(bench.read("x").as_deref(), Some(there), "{more}");
+        }
+        let args = json!({"name": "x", "job": "date +%F", "user": "root", "cron_file": "/scratch/x", "weekday": "fri-mon"});
+        let ran = bench.run(true, &MODULE, args);
+        let warnings = [bench.host.take_warnings(), ran.result.expect("written").warnings].concat();
+        assert!(
+            warnings.len() == 2 && warnings[0].contains("fri-mon") && warnings[1].contains('%'),
+            "{warnings:?}"
+        );
+    }
+
+    #[test]
+    fn refuses_as_documented() {
+        let mut bench = Bench::new();
+        for (args, message) in [
+            (
+                json!({"name": "x", "job": "y", "cron_file": "z"}),
+                "To use cron_file=... parameter you must specify user=... as well",
+            ),
+            (json!({"name": "x"}), "You must specify 'job' to install a new cron job or variable"),
+            (
+                json!({"name": "x", "job": "y", "user": "root", "cron_file": "/etc/crontab"}),
+                "Will not manage /etc/crontab via cron_file, see documentation.",
+            ),
+            (
+                json!({"name": "x", "job": "y", "special_time": "daily", "hour": 1}),
+                "You cannot combine special_time with any of the time or day/date parameters.",
+            ),
+        ] {
+            assert_eq!(bench.failure(&MODULE, args), message);
+        }
+    }
+}

@@ -1,0 +1,168 @@
+//! The `service` module: manages services with the host's init system.
+
+use crate::services::systemd::{State, outcome};
+use contract::arguments;
+use contract::module::{Effects, Foresight, Module, converge_with};
+use host::Host;
+use host::services::init_scripts::{Init, Service};
+use protocol::arguments as args;
+use protocol::arguments::{Argument, ArgumentError, Arguments};
+use protocol::outcome::{ModuleError, Outcome};
+use protocol::value::{Map, Value};
+use std::sync::LazyLock;
+
+arguments! {
+    pub struct Args {
+        /// The service name.
+        name: String,
+        /// The desired state. `restarted` and `reloaded` take effect on every run.
+        state: Option<State>,
+        /// If true, start the service at boot.
+        enabled: Option<bool>,
+        /// A string that identifies the service's process, if its script does not report a status.
+        pattern: Option<String>,
+        /// How many seconds to pause between stop and start, if the init system has no restart
+        /// command.
+        sleep: Option<u64>,
+        /// The OpenRC runlevel.
+        runlevel: String = "default".to_string(),
+        /// Arguments for the service's script.
+        arguments ["args"]: String = String::new(),
+        /// The init system's module to use. Defaults to the init system that runs the host.
+        init as "use": String = "auto".to_string(),
+    }
+}
+
+/// The module's registry entry. On systemd hosts it delegates to the `systemd` module and accepts
+/// that module's arguments.
+pub const MODULE: Module = Module {
+    name: "service",
+    collection: "ansible.builtin",
+    aliases: &[],
+    doc: "Starts, stops, restarts, reloads and enables services with systemd, OpenRC or sysvinit. \
+          On systemd hosts, arguments of the `systemd` module are passed through.",
+    examples: &[r#"{"name": "cron", "state": "started", "enabled": true}"#],
+    effects: Effects::World,
+    foresight: Foresight::Declares,
+    tells_facts: false,
+    arguments: declared,
+    check,
+    converge,
+};
+
+fn declared() -> &'static [Argument] {
+    static ALL: LazyLock<Vec<Argument>> = LazyLock::new(|| {
+        let own = Args::declared();
+        let more = crate::services::systemd::Args::declared()
+            .iter()
+            .filter(|argument| !own.iter().any(|known| known.name == argument.name));
+        own.iter().chain(more).copied().collect()
+    });
+    &ALL
+}
+
+/// Validates the arguments without a host; `name` is required unless the task has `daemon_reload`
+/// or `daemon_reexec`.
+fn check(given: &Map) -> Result<(), ArgumentError> {
+    let declared = declared();
+    args::refuse_unknown("service", given, declared)?;
+    args::refuse_other_words("service", given, declared)?;
+    // The `systemd` module, which handles these arguments, needs no unit name for them.
+    let by_itself = ["daemon_reload", "daemon-reload", "daemon_reexec", "daemon-reexec"];
+    if given.keys().any(|key| key.as_str().is_some_and(|key| by_itself.contains(&key))) {
+        return Ok(());
+    }
+    args::refuse_missing("service", given, declared)
+}
+
+fn converge(given: &Map, host: &mut Host) -> Result<Outcome, ModuleError> {
+    let wanted = given
+        .get("use")
+        .filter(|v| !matches!(v, Value::Null))
+        .map_or_else(|| "auto".to_string(), Value::to_string);
+    let init = match wanted.rsplit('.').next().unwrap_or_default() {
+        "auto" if host.runs_systemd() => None,
+        "systemd" | "systemd_service" => None,
+        "openrc" => Some(Init::Openrc),
+        "sysvinit" => Some(Init::Sysvinit),
+        // `use: service` also detects the init system.
+        "auto" | "service" => Some(Init::detect()),
+        _ => {
+            return Err(ModuleError::failed(format!(
+                "Could not find a matching action for the \"{wanted}\" service manager."
+            )));
+        }
+    };
+    match init {
+        None => {
+            let foreign = ["pattern", "runlevel", "sleep", "arguments", "args", "use"];
+            let own =
+                given.iter().filter(|(k, _)| k.as_str().is_none_or(|k| !foreign.contains(&k)));
+            let own: Map = own.map(|(k, v)| (k.clone(), v.clone())).collect();
+            converge_with("systemd", &own, host, crate::services::systemd::converge)
+        }
+        Some(Init::Openrc) => converge_with("service", given, host, |args: &Args, host| {
+            converge_with_scripts(Init::Openrc, args, host)
+        }),
+        Some(Init::Sysvinit) => converge_with("service", given, host, |args: &Args, host| {
+            converge_with_scripts(Init::Sysvinit, args, host)
+        }),
+    }
+}
+
+/// Brings the service into the wanted state through OpenRC or sysvinit scripts.
+fn converge_with_scripts(init: Init, args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    let service = Service {
+        init,
+        name: args.name.clone(),
+        run: args.state.map(State::run),
+        enabled: args.enabled,
+        runlevels: vec![args.runlevel.clone()],
+        pattern: args.pattern.clone(),
+        arguments: args.arguments.split_whitespace().map(str::to_string).collect(),
+        pause: args.sleep,
+    };
+    host.converge_service(&service)?;
+    Ok(outcome(&args.name, args.state, args.enabled, Map::default().into()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use contract::test_support::Bench;
+    use serde_json::json;
+
+    #[test]
+    fn unknown_init_systems_are_named() {
+        let message =
+            Bench::new().failure(&MODULE, json!({"name": "x", "use": "lola", "state": "started"}));
+        assert_eq!(message, "Could not find a matching action for the \"lola\" service manager.");
+    }
+
+    #[test]
+    fn systemd_reads_its_files_again_without_a_name() {
+        let reload = Value::from_json(&json!({"daemon_reload": true}));
+        assert_eq!((MODULE.check)(reload.as_map().unwrap()), Ok(()));
+        assert!((MODULE.check)(&Map::default()).is_err());
+        let mistyped = Value::from_json(&json!({"name": "cron", "state": "runing"}));
+        assert!((MODULE.check)(mistyped.as_map().unwrap()).is_err());
+        assert!(
+            Bench::new()
+                .run(true, &MODULE, json!({"daemon_reload": true, "use": "sysvinit"}))
+                .result
+                .is_err()
+        );
+    }
+
+    #[test]
+    fn scripts_that_are_not_there_are_named() {
+        let message = Bench::new().failure(
+            &MODULE,
+            json!({"name": "engine-nothing", "use": "sysvinit", "state": "started"}),
+        );
+        assert!(
+            message.starts_with("Could not find the requested service engine-nothing"),
+            "{message}"
+        );
+    }
+}

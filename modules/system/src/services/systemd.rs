@@ -1,0 +1,149 @@
+//! The `systemd` module: starts, stops, enables and masks systemd units.
+
+use contract::{arguments, module};
+use host::Host;
+use host::files::{Desired, Entry, FileKind};
+use host::services::systemd::{DesiredUnit, Run, Scope, full_name};
+use protocol::choices;
+use protocol::outcome::{Failure, ModuleError, Outcome};
+use std::path::Path;
+
+choices! {
+    pub enum State { Started = "started", Stopped = "stopped", Restarted = "restarted", Reloaded = "reloaded" }
+}
+
+choices! {
+    pub enum ManagerOf { System = "system", User = "user", Global = "global" }
+}
+
+impl State {
+    /// Converts the `state` argument into the host layer's `Run`.
+    pub(crate) fn run(self) -> Run {
+        match self {
+            State::Started => Run::Started,
+            State::Stopped => Run::Stopped,
+            State::Restarted => Run::Restarted,
+            State::Reloaded => Run::Reloaded,
+        }
+    }
+}
+
+impl ManagerOf {
+    pub(crate) fn scope(self) -> Scope {
+        match self {
+            ManagerOf::System => Scope::System,
+            ManagerOf::User => Scope::User,
+            ManagerOf::Global => Scope::Global,
+        }
+    }
+}
+
+arguments! {
+    pub struct Args {
+        /// The unit name. `.service` is appended if the name has no unit type.
+        name ["service", "unit"]: Option<String>,
+        /// The desired state. `restarted` and `reloaded` take effect on every run.
+        state: Option<State>,
+        /// If true, start the unit at boot.
+        enabled: Option<bool>,
+        /// If true, overwrite conflicting symlinks when enabling the unit.
+        force: Option<bool>,
+        /// If true, mask the unit so that nothing can start it. If false, unmask it.
+        masked: Option<bool>,
+        /// If true, make systemd reload its unit files first.
+        daemon_reload ["daemon-reload"]: bool = false,
+        /// If true, make systemd re-execute itself first.
+        daemon_reexec ["daemon-reexec"]: bool = false,
+        /// The service manager to use: the system's, the current user's, or the global
+        /// configuration for all users.
+        scope: ManagerOf = ManagerOf::System,
+        /// If true, do not wait for the operation to finish.
+        no_block: bool = false,
+    }
+}
+
+module! {
+    name: "systemd", collection: "ansible.builtin", aliases: ["systemd_service"], effects: World,
+    foresight: Declares,
+    doc: "Starts, stops, restarts, reloads, enables and masks systemd units.",
+    examples: [
+        r#"{"name": "cron", "state": "started", "enabled": true}"#,
+        r#"{"daemon_reload": true}"#,
+    ],
+}
+
+pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    let wants_unit = args.state.is_some() || args.enabled.is_some() || args.masked.is_some();
+    if args.name.is_none() && (wants_unit || !(args.daemon_reload || args.daemon_reexec)) {
+        return Err(Failure::new("`systemd` needs the argument `name`")
+            .hint("only daemon_reload and daemon_reexec go without")
+            .into());
+    }
+    let scope = args.scope.scope();
+    let desired = DesiredUnit {
+        run: args.state.map(State::run),
+        enabled: args.enabled,
+        masked: args.masked,
+        force: args.force == Some(true),
+        no_block: args.no_block,
+    };
+    if args.daemon_reload && scope != Scope::Global {
+        match &args.name {
+            Some(name) => host.units(scope).reload_manager_for(&full_name(name), &desired)?,
+            None => host.units(scope).reload_manager()?,
+        }
+    }
+    if args.daemon_reexec && scope != Scope::Global {
+        host.units(scope).reexecute_manager()?;
+    }
+    let Some(name) = &args.name else {
+        return Ok(Outcome::new()
+            .with("name", protocol::value::Value::Null)
+            .with("status", protocol::value::Map::default()));
+    };
+    let offline = host.units(scope).offline()?;
+    let unit = unit(name, args, host)?;
+    let found = host.units(scope).converge(&unit, &desired)?.found;
+    // As in Ansible, `status` is the unit's state before the task.
+    let outcome = outcome(name, args.state, args.enabled, found.to_value());
+    Ok(if offline { outcome.warn(OFFLINE_WARNING) } else { outcome })
+}
+
+const OFFLINE_WARNING: &str = "Target is a chroot or systemd is offline. This can lead to false positives or prevent the init system tools from working.";
+
+/// Returns the full name of the unit that the task names. If a unit to be enabled is given by the
+/// path of its file, also links that file into `/etc/systemd/system`.
+fn unit(name: &str, args: &Args, host: &mut Host) -> Result<String, ModuleError> {
+    let file = Path::new(name);
+    let told_by_path =
+        file.is_absolute() && args.enabled == Some(true) && args.scope.scope() == Scope::System;
+    let is_file = told_by_path
+        && host.files().stat_followed(file)?.is_some_and(|stat| stat.kind == FileKind::File);
+    let Some(unit) = file.file_name().filter(|_| is_file) else { return Ok(full_name(name)) };
+    let place = Path::new("/etc/systemd/system").join(unit);
+    if host.files().stat_followed(&place)?.is_none() {
+        host.files().converge(
+            &place,
+            &Desired { entry: Some(Entry::Link(file.to_path_buf())), ..Desired::default() },
+        )?;
+    }
+    Ok(full_name(&unit.to_string_lossy()))
+}
+
+/// Builds the result of the `systemd` and `service` modules.
+pub(crate) fn outcome(
+    name: &str,
+    state: Option<State>,
+    enabled: Option<bool>,
+    status: protocol::value::Value,
+) -> Outcome {
+    let mut outcome = Outcome::new().with("name", name).with("status", status);
+    if let Some(enabled) = enabled {
+        outcome = outcome.with("enabled", enabled);
+    }
+    match state {
+        Some(State::Stopped) => outcome.with("state", "stopped"),
+        Some(_) => outcome.with("state", "started"),
+        None => outcome,
+    }
+}

@@ -1,0 +1,422 @@
+//! The `alternatives` module: selects which of several programs a generic name points to.
+
+use contract::{arguments, module};
+use host::system::settings::Setting;
+use host::{Command, Host};
+use protocol::choices;
+use protocol::outcome::{Failure, ModuleError, Outcome};
+use protocol::value::{Map, Value};
+use std::cell::Cell;
+use std::path::Path;
+
+choices! { pub enum State { Present = "present", Absent = "absent", Selected = "selected", Auto = "auto" } }
+
+arguments! {
+    pub struct Args {
+        /// Generic name of the link group, such as `editor`.
+        name: String,
+        /// Path of the program.
+        path: Option<String>,
+        /// Path of the symlink that points to the program. Required for a new link group.
+        link: Option<String>,
+        /// Priority of the alternative in automatic mode.
+        priority: Option<i64>,
+        /// `selected` installs the alternative and selects it, `present` only installs it, `auto`
+        /// lets priority decide, and `absent` removes it.
+        state: State = State::Selected,
+        /// Slave links that follow the main link, each with `name`, `path` and `link`.
+        subcommands ["slaves"]: Option<Vec<Map>> {
+            /// Generic name of the slave link.
+            name: String,
+            /// Path of the file that it points to.
+            path: String,
+            /// Path of the slave symlink.
+            link: String,
+        },
+        /// Family of the alternative, on Red Hat-based hosts.
+        family: Option<String>,
+    }
+}
+
+module! {
+    name: "alternatives", collection: "community.general", aliases: [], effects: Local,
+    foresight: Declares,
+    doc: "Selects which of several programs a generic name points to, with `update-alternatives`.",
+    examples: [
+        r#"{"name": "java", "path": "/usr/lib/jvm/java-17/bin/java"}"#,
+        r#"{"name": "python", "path": "/usr/bin/python3", "link": "/usr/bin/python", "priority": 10, "state": "present"}"#,
+    ],
+}
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    let program = ["update-alternatives", "alternatives"].into_iter().find(|p| host.has_program(p));
+    let Some(program) = program else {
+        return Err(host.missing_program("update-alternatives", "install the package that has it"));
+    };
+    let Some(path) = &args.path else {
+        if args.state == State::Auto {
+            let automatic = automatic(args, program, host)?;
+            return Ok(Outcome::new().with("msg", automatic));
+        }
+        return Err(ModuleError::failed(
+            "the argument `path` is missing; only `state: auto` goes without",
+        ));
+    };
+    let known =
+        Setting { kind: "alternative", name: &format!("{} {path}", args.name), field: "state" };
+    let observe = |host: &mut Host| {
+        let group = LinkGroup::read(program, &args.name, host)?;
+        Ok(if group.paths.iter().any(|(p, _)| p == path) {
+            Value::str("present")
+        } else {
+            Value::Null
+        })
+    };
+    let wanted = if args.state == State::Absent { Value::Null } else { Value::str("present") };
+    let group = LinkGroup::read(program, &args.name, host)?;
+    let link = args.link.clone().or(group.link.clone());
+    let new = args.state != State::Absent && !group.paths.iter().any(|(p, _)| p == path);
+    if new && !host.is_live() && host.overlay().installs_packages() {
+        return Err(ModuleError::Unknown(format!(
+            "a new package may register {path} as an alternative for {}",
+            args.name
+        )));
+    }
+    if new && link.is_none() {
+        return Err(Failure::new(format!(
+            "Needed to install the alternative, but unable to do so as we are missing the link for {}",
+            args.name
+        ))
+        .hint("give `link`")
+        .into());
+    }
+    if args.state != State::Absent && host.files().stat_followed(Path::new(path))?.is_none() {
+        return Err(Failure::new(format!("Specified path {path} does not exist")).into());
+    }
+    let followers = args
+        .subcommands
+        .as_ref()
+        .map_or_else(|| group.followers(path), |given| given.iter().map(SlaveLink::read).collect());
+    let priority = group.paths.iter().find(|(p, _)| p == path).map(|(_, priority)| *priority);
+    let install =
+        install(args, program, path, link.as_deref().unwrap_or_default(), priority, &followers);
+    let act = |_: &Value| match args.state {
+        State::Absent => vec![Command::new([program, "--remove", &args.name, path])],
+        _ => vec![install.clone()],
+    };
+    let mut said = Vec::new();
+    if host.converge_setting(known, &wanted, observe, act)?.differed {
+        said.push(match args.state {
+            State::Absent => format!("Remove alternative '{path}' from '{}'.", args.name),
+            _ => format!("Install alternative '{path}' for '{}'.", args.name),
+        });
+    }
+    if args.subcommands.is_some() && args.state != State::Absent && !new {
+        let shown = |all: &[SlaveLink]| {
+            let mut all: Vec<String> =
+                all.iter().map(|f| format!("{} {} {}", f.link, f.name, f.path)).collect();
+            all.sort();
+            Value::list(all.into_iter().map(Value::from))
+        };
+        let observe = |host: &mut Host| {
+            Ok(shown(&LinkGroup::read(program, &args.name, host)?.followers(path)))
+        };
+        let setting = Setting { field: "subcommands", ..known };
+        if host
+            .converge_setting(setting, &shown(&followers), observe, |_| vec![install.clone()])?
+            .differed
+        {
+            said.push(format!("Install alternative '{path}' for '{}'.", args.name));
+        }
+    }
+    if let (Some(now), Some(wanted)) = (priority, args.priority)
+        && now != wanted
+        && args.state != State::Absent
+    {
+        let observe = |host: &mut Host| {
+            let group = LinkGroup::read(program, &args.name, host)?;
+            Ok(group.paths.iter().find(|(p, _)| p == path).map(|(_, n)| *n).into())
+        };
+        let setting = Setting { field: "priority", ..known };
+        if host
+            .converge_setting(setting, &wanted.into(), observe, |_| vec![install.clone()])?
+            .differed
+        {
+            said.push(format!("Install alternative '{path}' for '{}'.", args.name));
+        }
+    }
+    match args.state {
+        State::Selected => {
+            // A new alternative may already be active because of its priority, but must still be
+            // selected explicitly.
+            let unseen = Cell::new(new);
+            let observe = |host: &mut Host| match unseen.replace(false) {
+                true => Ok(group.value.clone().into()),
+                false => Ok(LinkGroup::read(program, &args.name, host)?.value.into()),
+            };
+            let act = |_: &Value| vec![Command::new([program, "--set", &args.name, path])];
+            let setting = Setting { kind: "alternative", name: &args.name, field: "path" };
+            if host.converge_setting(setting, &path.as_str().into(), observe, act)?.differed {
+                said.push(format!("Set alternative '{path}' for '{}'.", args.name));
+            }
+        }
+        State::Auto => {
+            said.extend(Some(automatic(args, program, host)?).filter(|text| !text.is_empty()))
+        }
+        State::Present | State::Absent => {}
+    }
+    Ok(Outcome::new().with("msg", said.join(" ")))
+}
+
+/// Puts the link group into auto mode, where priority decides. Returns the message for the result,
+/// empty if nothing changed.
+fn automatic(args: &Args, program: &str, host: &mut Host) -> Result<String, ModuleError> {
+    let observe = |host: &mut Host| Ok(LinkGroup::read(program, &args.name, host)?.status.into());
+    let act = |_: &Value| vec![Command::new([program, "--auto", &args.name])];
+    let setting = Setting { kind: "alternative", name: &args.name, field: "mode" };
+    let settled = host.converge_setting(setting, &Value::str("auto"), observe, act)?;
+    Ok(if settled.differed {
+        format!("Set alternative to auto for '{}'.", args.name)
+    } else {
+        String::new()
+    })
+}
+
+/// Builds the `--install` command for a path with its slave links. The priority is the task's, else
+/// the current one `now`, else 50.
+fn install(
+    args: &Args,
+    program: &str,
+    path: &str,
+    link: &str,
+    now: Option<i64>,
+    followers: &[SlaveLink],
+) -> Command {
+    let priority = args.priority.or(now).unwrap_or(50).to_string();
+    let mut argv: Vec<String> =
+        [program, "--install", link, &args.name, path, &priority].map(String::from).to_vec();
+    argv.extend(args.family.iter().flat_map(|f| ["--family".to_string(), f.clone()]));
+    for SlaveLink { name, path, link } in followers {
+        argv.extend(["--slave".to_string(), link.clone(), name.clone(), path.clone()]);
+    }
+    Command::new(argv)
+}
+
+/// A slave link, which follows the group's main link.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+struct SlaveLink {
+    name: String,
+    path: String,
+    link: String,
+}
+
+impl SlaveLink {
+    fn read(given: &Map) -> SlaveLink {
+        let of = |key: &str| given.get(key).map(Value::to_string).unwrap_or_default();
+        SlaveLink { name: of("name"), path: of("path"), link: of("link") }
+    }
+}
+
+/// The current state of a link group.
+#[derive(Debug, Default, PartialEq, Eq)]
+struct LinkGroup {
+    link: Option<String>,
+    status: Option<String>,
+    value: Option<String>,
+    paths: Vec<(String, i64)>,
+    /// The name and link path of each slave link.
+    links: Vec<(String, String)>,
+    /// The slave targets of each alternative: its index in `paths`, the slave's name, and the
+    /// target.
+    following: Vec<(usize, String, String)>,
+}
+
+impl LinkGroup {
+    /// Returns the slave links of the alternative `path`.
+    fn followers(&self, path: &str) -> Vec<SlaveLink> {
+        let at = self.paths.iter().position(|(known, _)| known == path);
+        let link = |name: &str| {
+            self.links
+                .iter()
+                .find(|(known, _)| known == name)
+                .map(|(_, link)| link.clone())
+                .unwrap_or_default()
+        };
+        let own = self.following.iter().filter(|(place, ..)| Some(*place) == at);
+        own.map(|(_, name, path)| SlaveLink {
+            name: name.clone(),
+            path: path.clone(),
+            link: link(name),
+        })
+        .collect()
+    }
+
+    /// Reads a link group from `update-alternatives --query`, or on Red Hat-based hosts from
+    /// `alternatives --display`. An unknown name gives an empty group.
+    fn read(program: &str, name: &str, host: &mut Host) -> Result<LinkGroup, ModuleError> {
+        if program == "alternatives" {
+            let shown = host.query(&Command {
+                environment: vec![("LC_ALL".into(), "C".into())],
+                ..Command::new([program, "--display", name])
+            })?;
+            let known = host.files().read(&Path::new("/var/lib/alternatives").join(name))?;
+            return Ok(LinkGroup::shown(
+                &shown.text(),
+                &String::from_utf8_lossy(&known.unwrap_or_default()),
+            ));
+        }
+        let output = host.query(&Command {
+            environment: vec![("LC_ALL".into(), "C".into())],
+            ..Command::new([program, "--query", name])
+        })?;
+        Ok(if output.success() { LinkGroup::parse(&output.text()) } else { LinkGroup::default() })
+    }
+
+    /// Parses the output of `update-alternatives --query`.
+    fn parse(text: &str) -> LinkGroup {
+        let mut group = LinkGroup::default();
+        for line in text.lines() {
+            match line.split_once(": ") {
+                Some(("Link", link)) => group.link = Some(link.to_string()),
+                Some(("Status", status)) => group.status = Some(status.to_string()),
+                Some(("Value", value)) => {
+                    group.value = Some(value.to_string()).filter(|v| v != "none")
+                }
+                Some(("Alternative", path)) => group.paths.push((path.to_string(), 0)),
+                Some(("Priority", priority)) => {
+                    if let Some((_, known)) = group.paths.last_mut() {
+                        *known = priority.parse().unwrap_or(0);
+                    }
+                }
+                _ => {
+                    // The first `Slaves:` section lists the link paths. Later ones list each
+                    // alternative's targets.
+                    let Some((name, path)) =
+                        line.strip_prefix(' ').and_then(|line| line.split_once(' '))
+                    else {
+                        continue;
+                    };
+                    match group.paths.len().checked_sub(1) {
+                        None => group.links.push((name.into(), path.into())),
+                        Some(place) => group.following.push((place, name.into(), path.into())),
+                    }
+                }
+            }
+        }
+        group
+    }
+
+    /// Parses a link group on a Red Hat-based host, from the output of `alternatives --display` and
+    /// its state file in `/var/lib/alternatives`.
+    fn shown(text: &str, file: &str) -> LinkGroup {
+        let mut group = LinkGroup::default();
+        for line in text.lines() {
+            if let Some((_, status)) = line.split_once(" - status is ") {
+                group.status = Some(status.trim_end_matches('.').to_string());
+            } else if let Some(path) = line.strip_prefix(" link currently points to ") {
+                group.value = Some(path.to_string());
+            } else if let Some((path, rest)) =
+                line.split_once(" - ").filter(|(path, _)| path.starts_with('/'))
+            {
+                let priority = rest
+                    .rsplit_once("priority ")
+                    .and_then(|(_, priority)| priority.trim().parse().ok());
+                group.paths.push((path.to_string(), priority.unwrap_or(0)));
+            } else if let Some((name, path)) =
+                line.strip_prefix(" slave ").and_then(|rest| rest.split_once(": "))
+            {
+                group.following.push((
+                    group.paths.len().saturating_sub(1),
+                    name.into(),
+                    path.into(),
+                ));
+            }
+        }
+        // The file lists the mode, the link, and each slave's name and link, up to a blank line.
+        let mut lines = file.lines().skip(1).take_while(|line| !line.is_empty());
+        group.link = lines.next().map(str::to_owned);
+        while let (Some(name), Some(link)) = (lines.next(), lines.next()) {
+            group.links.push((name.into(), link.into()));
+        }
+        group
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use protocol::arguments::Arguments;
+    use serde_json::json;
+
+    #[test]
+    fn what_display_prints_of_red_hats_family() {
+        let text = "java - status is manual.\n link currently points to /jvm/17/java\n/jvm/11/java - family java-11 priority 1110\n slave jre: /jvm/11\n/jvm/17/java - priority 1\n slave jre: /jvm/17\nCurrent `best' version is /jvm/11/java.\n";
+        let group = LinkGroup::shown(
+            text,
+            "manual\n/usr/bin/java\njre\n/usr/lib/jvm/jre\n\n/jvm/11/java\n1110\n",
+        );
+        assert_eq!(
+            (group.link.as_deref(), group.status.as_deref(), group.value.as_deref()),
+            (Some("/usr/bin/java"), Some("manual"), Some("/jvm/17/java"))
+        );
+        assert_eq!(
+            group.paths,
+            [("/jvm/11/java".to_string(), 1110), ("/jvm/17/java".to_string(), 1)]
+        );
+        assert_eq!(
+            group.followers("/jvm/17/java"),
+            [SlaveLink {
+                name: "jre".into(),
+                path: "/jvm/17".into(),
+                link: "/usr/lib/jvm/jre".into()
+            }]
+        );
+    }
+
+    #[test]
+    fn a_path_keeps_its_priority() {
+        let args = json!({"name": "editor", "path": "/bin/nano"});
+        let args = Args::parse("alternatives", Value::from_json(&args).as_map().unwrap()).unwrap();
+        let line = |now| {
+            install(&args, "update-alternatives", "/bin/nano", "/usr/bin/editor", now, &[]).line()
+        };
+        assert_eq!(
+            line(Some(10)),
+            "update-alternatives --install /usr/bin/editor editor /bin/nano 10"
+        );
+        assert_eq!(line(None), "update-alternatives --install /usr/bin/editor editor /bin/nano 50");
+    }
+
+    #[test]
+    fn what_query_prints() {
+        let text = "Name: editor\nLink: /usr/bin/editor\nSlaves:\n editor.1.gz /usr/share/man/man1/editor.1.gz\nStatus: auto\nBest: /bin/nano\nValue: /bin/nano\n\nAlternative: /bin/nano\nPriority: 40\nSlaves:\n editor.1.gz /x\n\nAlternative: /usr/bin/vim\nPriority: 30\n";
+        let group = LinkGroup::parse(text);
+        assert_eq!(
+            (group.link.as_deref(), group.status.as_deref(), group.value.as_deref()),
+            (Some("/usr/bin/editor"), Some("auto"), Some("/bin/nano"))
+        );
+        assert_eq!(group.paths, [("/bin/nano".to_string(), 40), ("/usr/bin/vim".to_string(), 30)]);
+        let manual = SlaveLink {
+            name: "editor.1.gz".into(),
+            path: "/x".into(),
+            link: "/usr/share/man/man1/editor.1.gz".into(),
+        };
+        assert_eq!(
+            (group.followers("/bin/nano"), group.followers("/usr/bin/vim")),
+            (vec![manual], vec![])
+        );
+    }
+
+    #[test]
+    fn links_that_go_with_it_and_families() {
+        let args = json!({"name": "java", "path": "/jvm/java", "priority": 5, "family": "java-17",
+            "subcommands": [{"name": "jre", "path": "/jvm", "link": "/usr/lib/jre"}]});
+        let args = Args::parse("alternatives", Value::from_json(&args).as_map().unwrap()).unwrap();
+        let followers: Vec<SlaveLink> =
+            args.subcommands.iter().flatten().map(SlaveLink::read).collect();
+        assert_eq!(
+            install(&args, "alternatives", "/jvm/java", "/usr/bin/java", None, &followers).line(),
+            "alternatives --install /usr/bin/java java /jvm/java 5 --family java-17 --slave /usr/lib/jre jre /jvm"
+        );
+    }
+}

@@ -1,0 +1,145 @@
+//! The `capabilities` module: manages the Linux capabilities of executables.
+
+use contract::{arguments, module};
+use host::overlay::makers::HostObject;
+use host::system::settings::Setting;
+use host::{Command, Host};
+use protocol::choices;
+use protocol::outcome::{Failure, ModuleError, Outcome};
+use protocol::value::Value;
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+
+choices! { pub enum State { Present = "present", Absent = "absent" } }
+
+arguments! {
+    pub struct Args {
+        /// Path of the executable.
+        path ["key"]: PathBuf,
+        /// Capability with its operator and flags, such as `cap_net_bind_service+ep`.
+        capability ["cap"]: String,
+        /// Whether the file should have the capability.
+        state: State = State::Present,
+    }
+}
+
+module! {
+    name: "capabilities", collection: "community.general", aliases: [], effects: Local,
+    foresight: Declares,
+    doc: "Manages a file's Linux capabilities with `setcap`. The file's other capabilities are \
+          left unchanged.",
+    examples: [r#"{"path": "/usr/bin/web", "capability": "cap_net_bind_service+ep"}"#],
+}
+
+/// Flags by capability.
+type Capabilities = BTreeMap<String, String>;
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    if !host.has_program("setcap") {
+        return Err(host.missing_program("setcap", "install the package `libcap2-bin` or `libcap`"));
+    }
+    let path = args.path.display().to_string();
+    if host.files().stat_followed(&args.path)?.is_none() {
+        return Err(match host.may_still_come(HostObject::Path(&args.path)) {
+            Some(why) => ModuleError::Unknown(format!("the file {path} ({why})")),
+            None => Failure::new(format!("there is no file {path}")).into(),
+        });
+    }
+    let given = args.capability.trim().to_lowercase();
+    let (name, flags) = given.split_once(['=', '+']).unwrap_or((&given, ""));
+    if flags.is_empty() && args.state == State::Present {
+        let failure =
+            Failure::new(format!("Couldn't find operator (one of: ['=', '-', '+']) in `{given}`"));
+        return Err(failure.hint(format!("e.g. `{name}+ep`")).into());
+    }
+    let wanted =
+        if args.state == State::Present { Value::from(sorted(flags)) } else { Value::Null };
+    let read = |host: &mut Host| {
+        Ok::<_, ModuleError>(parse(
+            &host.query(&Command::new(["getcap", &path]))?.require("`getcap` failed")?.text(),
+        ))
+    };
+    let mut all = read(host)?;
+    let observe = |host: &mut Host| Ok(read(host)?.remove(name).map_or(Value::Null, Value::from));
+    match args.state {
+        State::Present => all.insert(name.to_string(), sorted(flags)),
+        State::Absent => all.remove(name),
+    };
+    let text =
+        all.iter().map(|(name, flags)| format!("{name}={flags}")).collect::<Vec<_>>().join(" ");
+    let command = if all.is_empty() {
+        Command::new(["setcap", "-r", &path])
+    } else {
+        Command::new(["setcap", &text, &path])
+    };
+    let label = format!("{name} of {path}");
+    host.converge_setting(
+        Setting { kind: "capability", name: &label, field: "flags" },
+        &wanted,
+        observe,
+        |_| vec![command],
+    )?;
+    Ok(Outcome::new().with("state", args.state.word()))
+}
+
+fn sorted(flags: &str) -> String {
+    let mut letters: Vec<char> = flags.chars().collect();
+    letters.sort_unstable();
+    letters.into_iter().collect()
+}
+
+/// Parses the output of `getcap`: `PATH cap_a,cap_b=ep cap_c+i`, or `PATH = cap_a+ep` in older
+/// versions.
+fn parse(text: &str) -> Capabilities {
+    let clauses = text
+        .lines()
+        .next()
+        .unwrap_or_default()
+        .split_whitespace()
+        .filter(|word| word.starts_with("cap_"));
+    let mut found = Capabilities::new();
+    for (names, flags) in clauses.filter_map(|clause| clause.split_once(['=', '+'])) {
+        found.extend(names.split(',').map(|name| (name.to_string(), sorted(flags))));
+    }
+    found
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use contract::test_support::Bench;
+    use serde_json::json;
+
+    #[test]
+    fn reads_what_getcap_prints() {
+        for text in [
+            "/srv/l cap_chown,cap_net_raw=ep\n",
+            "/srv/l = cap_chown,cap_net_raw+ep\n",
+            "/srv/l cap_chown=pe cap_net_raw=ep",
+        ] {
+            let found = parse(text);
+            assert_eq!(
+                found.into_iter().collect::<Vec<_>>(),
+                [("cap_chown", "ep"), ("cap_net_raw", "ep")].map(|(a, b)| (a.into(), b.into()))
+            );
+        }
+        assert!(parse("").is_empty());
+    }
+
+    #[test]
+    fn one_goes_and_others_stay() {
+        let mut bench = Bench::new();
+        bench.program("getcap", "#!/bin/sh\necho \"$1 $(cat \"${0%/*}/all\")\"\n");
+        bench.program(
+            "setcap",
+            "#!/bin/sh\n[ \"$1\" = -r ] && set ''\necho \"$1\" >\"${0%/*}/all\"\n",
+        );
+        bench.write("web", "");
+        bench.write("all", "cap_chown,cap_net_raw=ep");
+        let args = |name: &str, state: &str| json!({"path": "/scratch/web", "capability": name, "state": state});
+        bench.law(&MODULE, args("cap_net_raw+ep", "absent"));
+        assert_eq!(bench.read("all").as_deref(), Some("cap_chown=ep\n"));
+        bench.law(&MODULE, args("cap_chown", "absent"));
+        assert_eq!(bench.read("all").as_deref(), Some("\n"));
+    }
+}

@@ -1,0 +1,134 @@
+//! The `modprobe` module: loads and unloads kernel modules.
+
+use contract::{arguments, module};
+use host::files::edit::lines::one;
+use host::files::{Content, Desired, Entry};
+use host::system::settings::Setting;
+use host::{Command, Host};
+use protocol::choices;
+use protocol::outcome::{Failure, ModuleError, Outcome};
+use protocol::value::Value;
+use std::path::{Path, PathBuf};
+
+choices! { pub enum State { Present = "present", Absent = "absent" } }
+choices! { pub enum Persistent { Disabled = "disabled", Present = "present", Absent = "absent" } }
+
+arguments! {
+    pub struct Args {
+        /// Name of the kernel module.
+        name: String,
+        /// Whether the module should be loaded.
+        state: State = State::Present,
+        /// Module parameters, separated by spaces.
+        params: String = String::new(),
+        /// Whether to load the module at boot, through files in `/etc/modules-load.d` and
+        /// `/etc/modprobe.d`. `disabled` leaves those files unchanged.
+        persistent: Persistent = Persistent::Disabled,
+    }
+}
+
+module! {
+    name: "modprobe", collection: "community.general", aliases: [], effects: World,
+    foresight: Declares,
+    values: Lines,
+    doc: "Loads or unloads a kernel module and, with `persistent`, configures it to load at boot.",
+    examples: [r#"{"name": "8021q", "state": "present"}"#, r#"{"name": "dummy", "params": "numdummies=2", "persistent": "present"}"#],
+}
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    one(&args.params)?;
+    if args.name.is_empty()
+        || args.name.starts_with('-')
+        || args.name.contains(|c: char| c == '/' || c.is_whitespace())
+    {
+        return Err(ModuleError::failed(format!(
+            "`{}` cannot be the name of a module of the kernel",
+            args.name
+        )));
+    }
+    let there = Value::str("loaded");
+    let wanted = if args.state == State::Present { there.clone() } else { Value::Null };
+    let name = args.name.replace('-', "_");
+    let observe = |host: &mut Host| {
+        let loaded = host.files().read(Path::new("/proc/modules"))?.unwrap_or_default();
+        let loaded =
+            String::from_utf8_lossy(&loaded).lines().any(|l| l.split(' ').next() == Some(&name));
+        Ok(if loaded || is_built_in(host, &name)? { there.clone() } else { Value::Null })
+    };
+    let act = |_: &Value| {
+        let words: Vec<String> = match args.state {
+            State::Present => ["modprobe".into(), args.name.clone()]
+                .into_iter()
+                .chain(args.params.split_whitespace().map(String::from))
+                .collect(),
+            State::Absent => vec!["modprobe".into(), "-r".into(), args.name.clone()],
+        };
+        vec![Command::new(words)]
+    };
+    if !host.is_live() && args.state == State::Present && observe(host)? != wanted {
+        let tried = host.query(&Command::new(["modprobe", "-n", "--", &args.name]));
+        if let Some(said) =
+            tried.ok().filter(|said| !said.success() && said.errors().contains("not found"))
+        {
+            let failure = Failure::new(format!(
+                "the kernel has no module {}: {}",
+                args.name,
+                said.errors().trim()
+            ));
+            // An earlier task may install a package that provides it.
+            if let failed @ ModuleError::Failed(_) = host.premature(failure) {
+                return Err(failed);
+            }
+        }
+    }
+    host.converge_setting(
+        Setting { kind: "kernel module", name: &args.name, field: "state" },
+        &wanted,
+        observe,
+        act,
+    )?;
+    persist(args, host)?;
+    Ok(Outcome::new()
+        .with("name", args.name.as_str())
+        .with("params", args.params.as_str())
+        .with("state", args.state.word()))
+}
+
+/// Returns true if the module is built into the kernel.
+fn is_built_in(host: &mut Host, name: &str) -> Result<bool, ModuleError> {
+    let release = rustix::system::uname().release().to_string_lossy().into_owned();
+    let list = host
+        .files()
+        .read(&PathBuf::from(format!("/lib/modules/{release}/modules.builtin")))?
+        .unwrap_or_default();
+    let is = |line: &str| {
+        line.rsplit('/')
+            .next()
+            .and_then(|f| f.strip_suffix(".ko"))
+            .is_some_and(|m| m.replace('-', "_") == name)
+    };
+    Ok(String::from_utf8_lossy(&list).lines().any(is))
+}
+
+/// Writes or removes the module's files in `/etc/modules-load.d` and `/etc/modprobe.d`, according
+/// to `persistent`.
+fn persist(args: &Args, host: &mut Host) -> Result<(), ModuleError> {
+    let Args { name, params, persistent, .. } = args;
+    let load = PathBuf::from(format!("/etc/modules-load.d/{name}.conf"));
+    let options = PathBuf::from(format!("/etc/modprobe.d/{name}.conf"));
+    let file = |text: String| Some(Entry::File(Content::of(text.into_bytes())));
+    let (first, second) = match persistent {
+        Persistent::Disabled => return Ok(()),
+        Persistent::Absent => (Some(Entry::Absent), Some(Entry::Absent)),
+        Persistent::Present if params.is_empty() => {
+            (file(format!("{name}\n")), Some(Entry::Absent))
+        }
+        Persistent::Present => {
+            (file(format!("{name}\n")), file(format!("options {name} {params}\n")))
+        }
+    };
+    for (path, entry) in [(load, first), (options, second)] {
+        host.files().converge(&path, &Desired { entry, ..Desired::default() })?;
+    }
+    Ok(())
+}

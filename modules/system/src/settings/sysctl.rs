@@ -1,0 +1,265 @@
+//! The `sysctl` module: manages kernel parameters at runtime and in the files read at boot.
+
+mod kernel_value;
+
+use contract::{arguments, module};
+use host::files::edit::lines::{Lines, one};
+use host::files::edit::whole_file::normal;
+use host::files::{Content, Desired, Entry};
+use host::ledger::{Part, PartKind};
+use host::{Command, Host};
+use protocol::choices;
+use protocol::outcome::{Failure, ModuleError, Outcome};
+use std::path::{Path, PathBuf};
+
+const DEFAULT_FILE: &str = "/etc/sysctl.conf";
+const DROP_IN_DIR: &str = "/etc/sysctl.d";
+
+choices! { pub enum State { Present = "present", Absent = "absent" } }
+
+arguments! {
+    pub struct Args {
+        /// Name of the parameter, such as `net.ipv4.ip_forward`.
+        name ["key"]: String,
+        /// Value of the parameter.
+        value ["val"]: Option<String>,
+        /// Whether the file should contain the parameter.
+        state: State = State::Present,
+        /// Path of the sysctl file. If it is `/etc/sysctl.conf` and the host reads only
+        /// `/etc/sysctl.d` at boot, a symlink to it is created there.
+        sysctl_file: String = DEFAULT_FILE.to_string(),
+        /// Also compare and set the value in the running kernel.
+        sysctl_set: bool = false,
+        /// Apply the value to the running kernel if the file changed.
+        reload: bool = true,
+        /// Ignore parameters that this kernel does not have.
+        ignoreerrors: bool = false,
+    }
+}
+
+module! {
+    name: "sysctl", collection: "ansible.posix", aliases: [], effects: Local,
+    foresight: Edits,
+    values: Lines,
+    doc: "Manages kernel parameters in a sysctl file and in the running kernel.",
+    examples: [
+        r#"{"name": "net.ipv4.ip_forward", "value": "1", "sysctl_set": true, "sysctl_file": "/etc/sysctl.d/90-forward.conf"}"#,
+        r#"{"name": "kernel.panic", "state": "absent"}"#,
+    ],
+}
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    if args.name.is_empty() {
+        return Err(ModuleError::failed("name cannot be blank"));
+    }
+    let wanted = match (args.state, &args.value) {
+        (State::Present, None) => {
+            return Err(Failure::new("`sysctl` needs the argument `value`")
+                .with("msg", "value cannot be None")
+                .into());
+        }
+        (State::Present, Some(value)) => Some(number(one(value)?)),
+        (State::Absent, _) => None,
+    };
+    let is_invalid = args.name.starts_with(['-', '#', ';'])
+        || args.name.contains(|c: char| c.is_whitespace() || c == '=')
+        || args.name.contains("..");
+    if is_invalid && args.state == State::Present {
+        return Err(ModuleError::failed(format!(
+            "`{}` cannot be the name of a parameter",
+            args.name
+        )));
+    }
+    let file = PathBuf::from(&args.sysctl_file);
+    let before = host.files().read(&file)?;
+    let there = Lines::of(before.as_deref().unwrap_or_default());
+    let after = edit(there.clone(), &args.name, wanted.as_deref())?;
+    if wanted.is_some() {
+        host.declare_part(
+            &file,
+            &there.whole(),
+            &Part::new(PartKind::KernelParameter, &dotted(&args.name), "setting", &args.name),
+        )?;
+    }
+    let mut written = false;
+    if after != there || (before.is_none() && wanted.is_some()) {
+        let desired = Desired {
+            entry: Some(Entry::File(Content::of(after.bytes()))),
+            follow: true,
+            ..Desired::default()
+        };
+        written = host.files().converge(&file, &desired)?;
+    }
+    if let Some(value) = &wanted
+        && (args.sysctl_set || (written && args.reload))
+    {
+        let set = converge_parameter(host, &args.name, value, args.sysctl_set, args.ignoreerrors);
+        // Restore the file; otherwise the next run would see no change and skip the kernel.
+        if set.is_err() && written {
+            host.put_back(&file, before.map(Into::into))?;
+        }
+        set?;
+    }
+    if wanted.is_some() && file == Path::new(DEFAULT_FILE) {
+        ensure_read_at_boot(
+            host,
+            &file,
+            Path::new(DROP_IN_DIR),
+            Path::new("/usr/lib/systemd/systemd-sysctl"),
+        )?;
+    }
+    Ok(Outcome::new().with("name", args.name.as_str()).with("value", args.value.clone()))
+}
+
+/// Symlinks `file` into `folder` (sysctl.d) so that it applies at boot, if systemd's `reader`
+/// exists and no link points to the file yet. systemd reads only directories (sysctl.d(5)), and
+/// since Debian 13 no package ships the link.
+fn ensure_read_at_boot(
+    host: &mut Host,
+    file: &Path,
+    folder: &Path,
+    reader: &Path,
+) -> Result<(), ModuleError> {
+    let reads = host.files().stat_followed(reader)?.is_some();
+    let Some(names) = host.files().list(folder)?.filter(|_| reads) else { return Ok(()) };
+    for name in names.iter().filter(|name| name.ends_with(".conf")) {
+        if host.files().followed(&folder.join(name)).is_ok_and(|leads_to| normal(&leads_to) == file)
+        {
+            return Ok(());
+        }
+    }
+    // A user's own file may already have the link's traditional name.
+    let free = ["99-sysctl.conf", "99-zz-sysctl.conf"]
+        .into_iter()
+        .find(|name| !names.iter().any(|known| known == name));
+    let Some(link) = free.map(|name| folder.join(name)) else { return Ok(()) };
+    let target = Path::new("..").join(file.file_name().unwrap_or_default());
+    host.files()
+        .converge(&link, &Desired { entry: Some(Entry::Link(target)), ..Desired::default() })
+        .map(drop)
+}
+
+/// Collapses whitespace to single spaces, for comparison with the kernel's output.
+fn collapse_whitespace(value: &str) -> String {
+    value.split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
+/// Normalises a value for the kernel: boolean words become `1` or `0`, and whitespace is collapsed.
+fn number(value: &str) -> String {
+    match value.trim().to_ascii_lowercase().as_str() {
+        "true" | "yes" | "on" | "y" | "t" => "1".to_string(),
+        "false" | "no" | "off" | "n" | "f" => "0".to_string(),
+        _ => collapse_whitespace(value),
+    }
+}
+
+/// Normalises a parameter's name to dotted form.
+fn dotted(name: &str) -> String {
+    name.trim_start_matches('-').trim().replace('/', ".")
+}
+
+/// Sets the parameter's line to `value`, or removes it if `value` is `None`. Other lines are left
+/// unchanged.
+fn edit(mut lines: Lines, name: &str, value: Option<&str>) -> Result<Lines, ModuleError> {
+    let (mut placed, mut at) = (false, 0);
+    while let Some(line) = lines.text(at) {
+        let entry = line.split_once('=').filter(|_| !line.trim_start().starts_with(['#', ';']));
+        let Some((_, old)) = entry.filter(|(key, _)| dotted(key.trim()) == dotted(name)) else {
+            at += 1;
+            continue;
+        };
+        match value.filter(|_| !placed) {
+            Some(value) => {
+                if collapse_whitespace(old) != value {
+                    lines.set(at, &format!("{name}={value}"))?;
+                }
+                (placed, at) = (true, at + 1);
+            }
+            None => lines.remove(at),
+        }
+    }
+    if let Some(value) = value.filter(|_| !placed) {
+        lines.push(&format!("{name}={value}"))?;
+    }
+    Ok(lines)
+}
+
+/// Sets a parameter in the running kernel if it differs. This is recorded as a change only if
+/// `record` is true; otherwise the file's change covers it. `lenient` skips a parameter that cannot
+/// be read.
+fn converge_parameter(
+    host: &mut Host,
+    name: &str,
+    value: &str,
+    record: bool,
+    lenient: bool,
+) -> Result<(), ModuleError> {
+    let now = host.query(&Command::new(["sysctl", "-n", "--", name]))?;
+    if now.success() && kernel_value::is_in_force(&dotted(name), &now.text(), value) {
+        return Ok(());
+    }
+    if !now.success() && lenient {
+        return Ok(());
+    }
+    if !now.success() && !host.is_live() {
+        // An earlier task may provide the parameter by loading a kernel module or starting a
+        // service.
+        let failure = Failure::new(format!(
+            "cannot set {name}: exit code {}: {}",
+            now.code,
+            now.errors().trim()
+        ));
+        if let failed @ ModuleError::Failed(_) = host.premature(failure) {
+            return Err(failed);
+        }
+    }
+    host.set_parameter(name, &collapse_whitespace(&now.text()), value, record)?
+        .map(|o| o.require(&format!("cannot set {name}")))
+        .transpose()?;
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn edit(text: &str, name: &str, value: Option<&str>) -> String {
+        super::edit(Lines::read(text), name, value).unwrap().whole()
+    }
+
+    #[test]
+    fn truth_values_are_numbers() {
+        assert_eq!(["True", "no", " 4096  1 ", "1"].map(number), ["1", "0", "4096 1", "1"]);
+    }
+
+    #[test]
+    fn the_usual_file_is_read_at_boot() {
+        let mut bench = contract::test_support::Bench::new();
+        bench.write("sysctl.conf", "a.b=1\n");
+        bench.write("sysctl.d/10-other.conf", "");
+        let links = |bench: &mut contract::test_support::Bench, reader: &str| {
+            bench.host.begin(true, Vec::new());
+            let [file, folder, reader] =
+                ["sysctl.conf", "sysctl.d", reader].map(|name| bench.path(name));
+            ensure_read_at_boot(&mut bench.host, &file, &folder, &reader).unwrap();
+            bench.host.finish().len()
+        };
+        assert_eq!(links(&mut bench, "no-reader"), 0, "without systemd the file itself is read");
+        assert_eq!((links(&mut bench, "sysctl.conf"), links(&mut bench, "sysctl.conf")), (1, 0));
+        assert_eq!(bench.read("sysctl.d/99-sysctl.conf").as_deref(), Some("a.b=1\n"));
+    }
+
+    #[test]
+    fn lines_of_the_file() {
+        let text = "# kernel.panic=1\nkernel.panic = 5\nnet/ipv4/tcp_rmem=4096 1  2\n";
+        assert_eq!(edit(text, "kernel.panic", Some("5")), text);
+        assert_eq!(
+            edit(text, "kernel.panic", Some("6")),
+            text.replace("kernel.panic = 5", "kernel.panic=6")
+        );
+        assert_eq!(edit(text, "net.ipv4.tcp_rmem", Some("4096 1 2")), text);
+        assert_eq!(edit(text, "kernel.panic", None), text.replace("kernel.panic = 5\n", ""));
+        assert_eq!(edit("", "a.b", Some("1")), "a.b=1\n");
+        assert_eq!(edit("", "a.b", None), "");
+    }
+}

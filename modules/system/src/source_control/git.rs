@@ -1,0 +1,571 @@
+//! The `git` module: checks out a repository at a version.
+
+mod bare;
+pub(crate) mod credentials;
+mod signature;
+mod unpushed;
+mod version;
+
+use credentials::Address;
+use host::clients::http::without_password;
+use host::{Command, Host, Output};
+use protocol::change::{Action, Change};
+use protocol::outcome::{Failure, ModuleError, Outcome};
+use protocol::value::Value;
+use std::path::PathBuf;
+
+contract::arguments! {
+    pub struct Args {
+        /// The repository: a URL, `host:path` for SSH, or a path on the host.
+        repo ["name"]: String,
+        /// The directory of the checkout. Not required with `clone: false`.
+        dest: Option<PathBuf>,
+        /// A branch, a tag, a full or abbreviated commit hash, or `HEAD` for the repository's
+        /// default branch.
+        version: String = "HEAD".to_string(),
+        /// The name of the remote.
+        remote: String = "origin".to_string(),
+        /// A refspec to fetch in addition to branches and tags, e.g. a change under review.
+        refspec: Option<String>,
+        /// If true, discard local work: modified files, untracked files that the version would
+        /// overwrite, and unpushed commits. This destroys data.
+        force: bool = false,
+        /// Create a shallow clone with this many commits.
+        depth: Option<u64>,
+        /// If true, clone the repository if there is no checkout yet. If false, only look up the
+        /// version.
+        clone: bool = true,
+        /// If true, update an existing checkout to `version`.
+        update: bool = true,
+        /// The path of `git`, if it is not in `PATH`.
+        executable: Option<String>,
+        /// If true, create a bare repository, without a working tree.
+        bare: bool = false,
+        /// The umask for created files, in octal.
+        umask: Option<String>,
+        /// If true, also check out submodules.
+        recursive: bool = true,
+        /// If true, clone only the history of `version`.
+        single_branch: bool = false,
+        /// If true, update submodules to the tip of the branch that they track.
+        track_submodules: bool = false,
+        /// If true, require a valid GPG signature on the version.
+        verify_commit: bool = false,
+        /// The fingerprints of trusted keys. The version must be signed by one of them.
+        gpg_allowlist ["gpg_whitelist"]: Vec<String> = Vec::new(),
+        /// The path of an archive to create from the version: `.zip`, `.tar`, `.tar.gz` or `.tgz`.
+        archive: Option<PathBuf>,
+        /// A prefix for every path in the archive.
+        archive_prefix: Option<String>,
+        /// A directory to keep the git repository in, separate from the working tree.
+        separate_git_dir: Option<PathBuf>,
+        /// If true, accept any SSH host key (insecure).
+        accept_hostkey: bool = false,
+        /// If true, accept the SSH host key of a host that is seen for the first time.
+        accept_newhostkey: bool = false,
+        /// Additional options for `ssh`.
+        ssh_opts: Option<String>,
+        /// The SSH private key.
+        key_file: Option<PathBuf>,
+        /// A reference repository on the host to borrow objects from.
+        reference: Option<String>,
+    }
+}
+
+contract::module! {
+    name: "git", collection: "ansible.builtin", aliases: [], effects: World,
+    foresight: Declares,
+    doc: "Clones a git repository or updates a checkout to a version. Needs `git` on the host. A \
+          plan queries the remote for the version and shows the commits before and after.",
+    examples: [
+        r#"{"repo": "https://git.example.org/app.git", "dest": "/srv/app", "version": "v1.2"}"#,
+        r#"{"repo": "git@git.example.org:app.git", "dest": "/srv/app", "key_file": "/root/.ssh/deploy", "accept_newhostkey": true}"#,
+    ],
+}
+
+/// The context of one run: the task's arguments and its checkout.
+struct Git<'a> {
+    args: &'a Args,
+    address: Address,
+    dest: PathBuf,
+}
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    let dest = match &args.dest {
+        Some(dest) => dest.clone(),
+        None if !args.clone => PathBuf::new(),
+        None => {
+            return Err(ModuleError::failed(
+                "the destination directory must be specified unless clone=no",
+            ));
+        }
+    };
+    if args.separate_git_dir.is_some() && args.bare {
+        return Err(ModuleError::failed(
+            "parameters are mutually exclusive: separate_git_dir|bare",
+        ));
+    }
+    let git = Git { args, address: Address::of(&args.repo), dest };
+    let config = if args.bare { git.dest.join("config") } else { git.dest.join(".git") };
+    if args.dest.is_none() || host.files().stat_followed(&config)?.is_none() {
+        return git.fresh(host);
+    }
+    let before = git.ask(host, &["rev-parse", "HEAD"])?.success_text();
+    if !args.update {
+        return Ok(git.outcome(before.clone(), before));
+    }
+    if args.bare { git.update_bare(host, before) } else { git.update(host, before) }
+}
+
+impl Git<'_> {
+    /// Builds a git command with the task's umask, SSH options and credentials. It runs in the
+    /// checkout if `inside` is true.
+    fn words<'w>(&self, inside: bool, words: impl IntoIterator<Item = &'w str>) -> Command {
+        let program = self.args.executable.as_deref().unwrap_or("git");
+        let (options, mut environment) = self.address.asked();
+        let umask = self
+            .args
+            .umask
+            .iter()
+            .flat_map(|umask| ["sh", "-c", "umask \"$0\" && exec \"$@\"", umask])
+            .map(str::to_string);
+        let argv = umask
+            .chain([program.to_string()])
+            .chain(options)
+            .chain(words.into_iter().map(str::to_string));
+        environment.extend([
+            ("GIT_TERMINAL_PROMPT".to_string(), "0".to_string()),
+            ("LC_ALL".into(), "C".into()),
+        ]);
+        environment.push(("GIT_SSH_COMMAND".into(), self.ssh_command()));
+        Command { cwd: inside.then(|| self.dest.clone()), environment, ..Command::new(argv) }
+    }
+
+    /// Returns the value of `GIT_SSH_COMMAND` for the task's host key, key file and SSH options.
+    fn ssh_command(&self) -> String {
+        let mut line = "ssh -o BatchMode=yes".to_string();
+        match (self.args.accept_hostkey, self.args.accept_newhostkey) {
+            (true, _) => line.push_str(" -o StrictHostKeyChecking=no"),
+            (_, true) => line.push_str(" -o StrictHostKeyChecking=accept-new"),
+            _ => {}
+        }
+        if let Some(key) = &self.args.key_file {
+            line.push_str(&format!(
+                " -i {} -o IdentitiesOnly=yes",
+                host::processes::command::quoted(&key.display().to_string())
+            ));
+        }
+        if let Some(options) = &self.args.ssh_opts {
+            line.push_str(&format!(" {options}"));
+        }
+        line
+    }
+
+    /// Runs a read-only git command in the checkout and returns its output, whatever the exit code.
+    /// Fails on "dubious ownership".
+    fn ask(&self, host: &mut Host, words: &[&str]) -> Result<Output, ModuleError> {
+        self.answered(host.query(&self.words(true, words.iter().copied()))?)
+    }
+
+    /// Fails with a hint if git reported "dubious ownership", because all other output would be
+    /// wrong too. Otherwise returns the output unchanged.
+    fn answered(&self, output: Output) -> Result<Output, ModuleError> {
+        let said = output.errors();
+        let Some((_, after)) = said.split_once("detected dubious ownership in repository at '")
+        else {
+            return Ok(output);
+        };
+        let folder = after.split('\'').next().unwrap_or_default();
+        let failure = Failure::new(format!(
+            "git refuses to work in {folder}: it belongs to another user than the one that this task runs as"
+        ));
+        let trust = format!("git config --global --add safe.directory {folder}");
+        Err(failure
+            .hint(format!(
+                "run the task as its owner (`become_user`), or have this user trust it: `{trust}`"
+            ))
+            .into())
+    }
+
+    /// Clones the repository if no checkout exists yet. With `clone: false`, only looks up the
+    /// version.
+    fn fresh(&self, host: &mut Host) -> Result<Outcome, ModuleError> {
+        let args = self.args;
+        let names = match self.remote(host, false) {
+            Err(ModuleError::Unknown(why))
+                if args.clone && args.dest.is_some() && !host.is_live() =>
+            {
+                return self.plan_clone(host, &why);
+            }
+            names => names?,
+        };
+        let (after, is_branch) = self.wanted(&names)?;
+        if args.clone && args.dest.is_some() && self.dest_is_occupied(host) {
+            let failure = Failure::new(format!(
+                "cannot clone to {}: it holds files already, and is no checkout",
+                self.shown()
+            ));
+            return Err(failure.hint("is `dest` right? Move away what is there").into());
+        }
+        let change = Change::new(Action::Create, "checkout", self.shown()).field(
+            "version",
+            Value::Null,
+            after.as_str(),
+        );
+        if !args.clone || args.dest.is_none() {
+            host.carry_out(change, &[])?;
+            return Ok(self.outcome(None, Some(after)));
+        }
+        let dest = self.shown();
+        let depth = args.depth.map(|depth| depth.to_string());
+        let separate = args
+            .separate_git_dir
+            .as_ref()
+            .map(|path| format!("--separate-git-dir={}", path.display()));
+        let named = args.version != "HEAD"
+            && names.iter().any(|(name, _)| {
+                name.strip_prefix("refs/heads/").or(name.strip_prefix("refs/tags/"))
+                    == Some(args.version.as_str())
+            });
+        let mut words = vec!["clone", "--origin", &args.remote];
+        words.extend(args.bare.then_some("--bare"));
+        words.extend(args.single_branch.then_some("--single-branch"));
+        words.extend(separate.as_deref());
+        if let Some(depth) = depth.as_deref().filter(|_| named || args.version == "HEAD") {
+            words.extend(["--depth", depth]);
+        }
+        if let Some(reference) = &args.reference {
+            words.extend(["--reference", reference]);
+        }
+        if named {
+            words.extend(["--branch", &args.version]);
+        }
+        words.extend(["--", &self.address.url, &dest]);
+        let mut steps = vec![self.words(false, words)];
+        if let Some(parent) = self.dest.parent() {
+            steps.insert(0, Command::new(["mkdir", "-p", &parent.display().to_string()]));
+        }
+        steps.extend(
+            args.refspec
+                .as_ref()
+                .map(|refspec| self.words(true, ["fetch", args.remote.as_str(), refspec.as_str()])),
+        );
+        if !args.bare && !is_branch && !named {
+            steps.push(self.words(true, ["checkout", "--force", args.version.as_str()]));
+        }
+        host.carry_out(change, &steps)?;
+        if let Some(path) = args.separate_git_dir.as_ref().filter(|_| !host.is_live()) {
+            host.leave_open(
+                Some(&format!("{}/", path.display())),
+                &format!("the checkout {}", self.shown()),
+            );
+        }
+        self.verify(host, true)?;
+        self.submodules(host)?;
+        if self.address.has_login() {
+            host.carry_out_quietly(&self.move_to_repo("set-url"))?;
+        }
+        self.archive(host, &after, true)?;
+        let after = self.checked_out_commit(host, after)?;
+        Ok(self.outcome(None, Some(after)))
+    }
+
+    /// Plans the clone if the remote cannot be queried yet, because of `why`. The commit is unknown
+    /// unless `version` is a full hash.
+    fn plan_clone(&self, host: &mut Host, why: &str) -> Result<Outcome, ModuleError> {
+        let version = &self.args.version;
+        let is_commit = version.len() == 40 && version.bytes().all(|byte| byte.is_ascii_hexdigit());
+        let after = if is_commit { Value::str(version) } else { Value::unknown(why) };
+        let change = Change::new(Action::Create, "checkout", self.shown()).field(
+            "version",
+            Value::Null,
+            after.clone(),
+        );
+        host.carry_out(change, &[self.words(false, ["clone"])])?;
+        Ok(Outcome::new().with("before", Value::Null).with("after", after))
+    }
+
+    /// Returns true if the destination is a non-empty directory.
+    fn dest_is_occupied(&self, host: &mut Host) -> bool {
+        host.files().names(&self.dest).ok().flatten().is_some_and(|names| !names.is_empty())
+    }
+
+    /// Returns the full hash of HEAD after a checkout; in a plan or a bare repository, `after`
+    /// unchanged.
+    fn checked_out_commit(&self, host: &mut Host, after: String) -> Result<String, ModuleError> {
+        match host.is_live() && !self.args.bare {
+            true => Ok(self.ask(host, &["rev-parse", "HEAD"])?.success_text().unwrap_or(after)),
+            false => Ok(after),
+        }
+    }
+
+    /// Brings an existing checkout, whose HEAD is `before`, to the wanted version. Refuses to lose
+    /// local work unless `force` is set.
+    fn update(&self, host: &mut Host, before: Option<String>) -> Result<Outcome, ModuleError> {
+        let args = self.args;
+        let status = self.ask(host, &["status", "--porcelain", "--untracked-files=no"])?;
+        let status =
+            status.require(&format!("cannot tell whether {} has local changes", self.shown()))?;
+        let modified = !status.text().trim().is_empty();
+        if modified && !args.force {
+            return Err(Failure::new(format!(
+                "Local modifications exist in the destination: {} (force=no).",
+                self.shown()
+            ))
+            .hint("`force: true` gives them up")
+            .with("before", before)
+            .into());
+        }
+        let (moved, url) = self.moved(host)?;
+        let names = self.remote(host, true)?;
+        let (after, is_branch) = self.wanted_here(host, &names)?;
+        let same = before.as_deref() == Some(after.as_str());
+        if same && !modified && !moved {
+            self.verify(host, false)?;
+            self.submodules(host)?;
+            self.archive(host, &after, false)?;
+            return Ok(self.outcome(before, Some(after)).with("remote_url_changed", false));
+        }
+        let mut change = Change::new(Action::Update, "checkout", self.shown());
+        if !same {
+            change = change.field("version", before.clone(), after.as_str());
+        }
+        if modified {
+            change = change.field("local changes", true, false);
+        }
+        for (what, lost) in
+            self.lost(host, &names, is_branch, before.as_deref().filter(|_| !same), &after)?
+        {
+            change = change.field(what, lost.join("\n"), Value::Null);
+        }
+        change = self.tell_move(change, moved, url.as_deref());
+        let mut steps = Vec::new();
+        if moved {
+            let how = if url.is_some() { "set-url" } else { "add" };
+            steps.extend(self.move_to_repo(how));
+        }
+        steps.extend(self.to_version(&names, is_branch, &after));
+        host.carry_out(change, &steps)?;
+        self.verify(host, true)?;
+        self.submodules(host)?;
+        self.archive(host, &after, true)?;
+        let after = self.checked_out_commit(host, after)?;
+        Ok(self.outcome(before, Some(after)).with("remote_url_changed", moved))
+    }
+
+    /// Returns whether the checkout's remote URL differs from `repo`, and that URL if one is
+    /// configured.
+    fn moved(&self, host: &mut Host) -> Result<(bool, Option<String>), ModuleError> {
+        let url = self
+            .ask(host, &["config", "--get", &format!("remote.{}.url", self.args.remote)])?
+            .success_text();
+        Ok((url.as_deref() != Some(self.args.repo.as_str()), url))
+    }
+
+    /// Adds the change of the remote URL to `change` if `moved` is true, with credentials redacted.
+    fn tell_move(&self, change: Change, moved: bool, url: Option<&str>) -> Change {
+        if !moved {
+            return change;
+        }
+        let before = url.map(without_password);
+        match before.as_deref() == Some(&self.address.url) {
+            true => change.field(
+                "login",
+                Value::from(url.map(str::to_owned)).into_secret(),
+                Value::str(&self.args.repo).into_secret(),
+            ),
+            false => change.field("remote", before, self.address.url.as_str()),
+        }
+    }
+
+    /// Returns the untracked files and unpushed commits that moving to `after` would destroy, as
+    /// labelled lists for the plan.
+    ///
+    /// # Errors
+    /// There are any and `force` is not set.
+    fn lost(
+        &self,
+        host: &mut Host,
+        names: &[(String, String)],
+        is_branch: bool,
+        before: Option<&str>,
+        after: &str,
+    ) -> Result<Vec<(&'static str, Vec<String>)>, ModuleError> {
+        let Some(before) = before else { return Ok(Vec::new()) };
+        let branch = self.branch(names).filter(|_| is_branch);
+        let files = self.lost_files(host, names, before, after)?;
+        let commits = self.lost_commits(host, names, branch.as_deref())?;
+        if !self.args.force && !files.is_empty() {
+            let message = format!(
+                "files in {} that git does not know would be overwritten: {}",
+                self.shown(),
+                files.join(", ")
+            );
+            return Err(Failure::new(message)
+                .hint("move them away; `force: true` gives them up")
+                .with("before", before)
+                .into());
+        }
+        if !self.args.force && !commits.is_empty() {
+            let message = format!(
+                "{} has commits that no server has, and would lose them: {}",
+                self.shown(),
+                commits.join(", ")
+            );
+            return Err(Failure::new(message)
+                .hint("push them; `force: true` gives them up")
+                .with("before", before)
+                .into());
+        }
+        let all = [("files git does not know", files), ("commits no server has", commits)];
+        Ok(all.into_iter().filter(|(_, lost)| !lost.is_empty()).collect())
+    }
+
+    /// Returns the commands that point the remote at `repo`; `how` is `add` or `set-url`.
+    /// Credentials stay off the command line.
+    fn move_to_repo(&self, how: &str) -> Vec<Command> {
+        let set = |url: &str| self.words(true, ["remote", how, self.args.remote.as_str(), url]);
+        if !self.address.has_login() {
+            return vec![set(&self.args.repo)];
+        }
+        credentials::written(&self.args.repo, set, self.words(true, ["config", "--edit"])).to_vec()
+    }
+
+    /// Returns the commands that fetch, check out the version and hard-reset to `commit`.
+    fn to_version(
+        &self,
+        names: &[(String, String)],
+        is_branch: bool,
+        commit: &str,
+    ) -> Vec<Command> {
+        let args = self.args;
+        let depth = args.depth.map(|depth| format!("--depth={depth}"));
+        let from =
+            if self.address.has_login() { self.address.url.as_str() } else { args.remote.as_str() };
+        let mut words = vec!["fetch", "--force"];
+        words.extend(depth.as_deref());
+        let tracking = format!("+refs/heads/*:refs/remotes/{}/*", args.remote);
+        words.extend(["--tags", from, &tracking]);
+        words.extend(args.refspec.as_deref());
+        let mut steps = vec![self.words(true, words)];
+        match self.branch(names).filter(|_| is_branch) {
+            Some(branch) => {
+                steps.push(self.words(
+                    true,
+                    [
+                        "checkout",
+                        "--force",
+                        "-B",
+                        &branch,
+                        &format!("refs/remotes/{}/{branch}", args.remote),
+                    ],
+                ));
+            }
+            None => steps.push(self.words(
+                true,
+                ["checkout", "--force", if is_branch { commit } else { &args.version }],
+            )),
+        }
+        steps.push(self.words(true, ["reset", "--hard", commit]));
+        steps
+    }
+
+    /// Returns the commands that sync the submodules' URLs. Relative ones are resolved against the
+    /// remote's URL without its credentials.
+    fn addressed(&self) -> Vec<Command> {
+        if !self.address.has_login() {
+            return vec![self.words(true, ["submodule", "sync", "--recursive"])];
+        }
+        let plain = format!("remote.{}.url={}", self.args.remote, self.address.url);
+        vec![
+            self.words(true, ["-c", &plain, "submodule", "sync"]),
+            self.words(true, ["-c", &plain, "submodule", "init"]),
+            self.words(true, ["submodule", "foreach", "git submodule sync --recursive"]),
+        ]
+    }
+
+    /// Initialises and updates submodules that are not at their recorded commit, or all with
+    /// `track_submodules`. Does nothing unless `recursive` is set.
+    fn submodules(&self, host: &mut Host) -> Result<(), ModuleError> {
+        let args = self.args;
+        let listed = self.dest.join(".gitmodules");
+        if !args.recursive
+            || args.bare
+            || !matches!(host.files().stat_followed(&listed), Ok(Some(_)))
+        {
+            return Ok(());
+        }
+        let status = self.ask(host, &["submodule", "status", "--recursive"])?.text();
+        let behind =
+            args.track_submodules || status.lines().any(|line| line.starts_with(['-', '+', 'U']));
+        if !behind {
+            return Ok(());
+        }
+        let mut words = vec!["submodule", "update", "--init", "--recursive"];
+        // Without `--force`, git keeps untracked files in submodules.
+        words.extend(args.force.then_some("--force"));
+        words.extend(args.track_submodules.then_some("--remote"));
+        let steps: Vec<Command> =
+            self.addressed().into_iter().chain([self.words(true, words)]).collect();
+        if args.track_submodules {
+            host.carry_out_quietly(&steps)?;
+            let now = self.ask(host, &["submodule", "status", "--recursive"])?.text();
+            if now != status {
+                let change = Change::new(Action::Update, "submodules", self.shown())
+                    .field("versions", status, now);
+                host.carry_out(change, &[])?;
+            }
+            return Ok(());
+        }
+        host.carry_out(
+            Change::new(Action::Update, "submodules", self.shown()).field(
+                "state",
+                "behind",
+                "checked out",
+            ),
+            &steps,
+        )
+    }
+
+    /// Writes the archive if it is missing or the version changed.
+    fn archive(&self, host: &mut Host, after: &str, changed: bool) -> Result<(), ModuleError> {
+        let Some(path) = &self.args.archive else { return Ok(()) };
+        if !changed && host.files().stat_followed(path)?.is_some() {
+            return Ok(());
+        }
+        let shown = path.display().to_string();
+        let output = format!("--output={shown}");
+        let prefix = self.args.archive_prefix.as_ref().map(|prefix| format!("--prefix={prefix}"));
+        let mut words = vec!["archive", output.as_str()];
+        words.extend(prefix.as_deref());
+        words.push(after);
+        let change = Change::new(Action::Update, "archive", shown.as_str()).field(
+            "version",
+            Value::Null,
+            after,
+        );
+        host.carry_out(change, &[self.words(true, words)])
+    }
+
+    /// Returns the checkout's path as text.
+    fn shown(&self) -> String {
+        self.dest.display().to_string()
+    }
+
+    /// Builds the result with the commits `before` and `after`; an abbreviated `after` is reported
+    /// as unknown.
+    fn outcome(&self, before: Option<String>, after: Option<String>) -> Outcome {
+        // A plan cannot expand an abbreviated hash without fetching the commit.
+        let is_short =
+            |name: &String| name.len() < 40 && name.chars().all(|c| c.is_ascii_hexdigit());
+        let after = if after.as_ref().is_some_and(is_short) {
+            Value::unknown("after")
+        } else {
+            after.into()
+        };
+        Outcome::new().with("before", before).with("after", after)
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,315 @@
+//! Tests for `git.rs`.
+
+use super::{Address, Args, Git, MODULE};
+use contract::test_support::{Bench, returned};
+use protocol::arguments::Arguments;
+use protocol::value::Value;
+use serde_json::json;
+use std::path::Path;
+use std::process::Command;
+
+fn git(dir: &Path, line: &str) {
+    let done = Command::new("git")
+        .args([
+            "-c",
+            "user.name=n",
+            "-c",
+            "user.email=e@x",
+            "-c",
+            "init.defaultBranch=main",
+            "-c",
+            "commit.gpgsign=false",
+        ])
+        .args(line.split(' '))
+        .current_dir(dir)
+        .output()
+        .expect("git runs");
+    assert!(done.status.success(), "{line}: {}", String::from_utf8_lossy(&done.stderr));
+}
+
+#[test]
+fn submodules_beside_the_repository_get_no_login() {
+    let bench = Bench::new();
+    bench.write("here/.gitmodules", "[submodule \"part\"]\n\tpath = part\n\turl = ../part\n");
+    let here = bench.path("here");
+    let id = "1".repeat(40);
+    for line in [
+        "init -q",
+        &format!("update-index --add --cacheinfo 160000,{id},part"),
+        "remote add origin https://me:s3cret@host/team/app",
+    ] {
+        git(&here, line);
+    }
+    let args = json!({"repo": "https://me:s3cret@host/team/app", "dest": here});
+    let args = Args::parse("git", Value::from_json(&args).as_map().expect("a dictionary"))
+        .expect("arguments");
+    let checkout = Git { address: Address::of(&args.repo), dest: here.clone(), args: &args };
+    for step in checkout.addressed() {
+        assert!(!step.line().contains("s3cret"), "{}", step.line());
+        let done = Command::new(&step.argv[0])
+            .args(&step.argv[1..])
+            .current_dir(&here)
+            .output()
+            .expect("git runs");
+        assert!(
+            done.status.success(),
+            "{}: {}",
+            step.line(),
+            String::from_utf8_lossy(&done.stderr)
+        );
+    }
+    let config = bench.read("here/.git/config").expect("there");
+    assert!(config.contains("url = https://host/team/part"), "{config}");
+}
+
+#[test]
+fn an_unsigned_version_is_refused_each_time() {
+    let mut bench = Bench::new();
+    bench.write("origin/f", "1");
+    let origin = bench.path("origin");
+    for line in ["init -q", "add f", "commit -q -m one"] {
+        git(&origin, line);
+    }
+    let args = json!({"repo": "/scratch/origin", "dest": "/scratch/here", "verify_commit": true, "umask": "077"});
+    for _ in 0..2 {
+        assert_eq!(
+            bench.failure(&MODULE, args.clone()),
+            "Failed to verify GPG signature of commit/tag \"HEAD\""
+        );
+    }
+    let mode = std::os::unix::fs::PermissionsExt::mode(
+        &std::fs::metadata(bench.path("here/f")).unwrap().permissions(),
+    );
+    assert_eq!(mode & 0o777, 0o600);
+}
+
+/// Creates a repository with a commit tagged `v1`, and a second commit on the branch `next` that
+/// adds `settings.ini` and `conf/a`.
+fn next_version(bench: &Bench) -> std::path::PathBuf {
+    bench.write("origin/f", "1");
+    let origin = bench.path("origin");
+    for line in ["init -q", "add f", "commit -q -m one", "tag -a v1 -m note", "checkout -q -b next"]
+    {
+        git(&origin, line);
+    }
+    bench.write("origin/settings.ini", "sample");
+    bench.write("origin/conf/a", "a");
+    for line in ["add .", "commit -q -m two", "checkout -q main"] {
+        git(&origin, line);
+    }
+    origin
+}
+
+#[test]
+fn files_that_git_does_not_know_are_never_overwritten() {
+    for (ignored, file) in [("", "settings.ini"), ("settings.ini", "settings.ini"), ("", "conf")] {
+        let mut bench = Bench::new();
+        next_version(&bench);
+        bench.apply(
+            &MODULE,
+            json!({"repo": "/scratch/origin", "dest": "/scratch/site", "version": "main"}),
+        );
+        bench.write("site/.git/info/exclude", ignored);
+        bench.write(&format!("site/{file}"), "the password");
+        let args = json!({"repo": "/scratch/origin", "dest": "/scratch/site", "version": "next"});
+        let planned = bench.run(false, &MODULE, args.clone()).result;
+        let message = bench.failure(&MODULE, args.clone());
+        assert!(
+            planned.is_err() && message.contains("would be overwritten") && message.ends_with(file),
+            "{message}"
+        );
+        assert_eq!(bench.read(&format!("site/{file}")).as_deref(), Some("the password"));
+        let mut forced = args;
+        forced["force"] = true.into();
+        let (_, changes) = bench.law(&MODULE, forced);
+        assert!(
+            changes[0].fields.iter().any(|field| field.before.to_string() == file),
+            "{changes:?}"
+        );
+        assert_eq!(bench.read("site/settings.ini").as_deref(), Some("sample"));
+    }
+}
+
+#[test]
+fn files_that_hold_the_same_or_are_in_no_way_stay() {
+    let mut bench = Bench::new();
+    next_version(&bench);
+    bench.apply(
+        &MODULE,
+        json!({"repo": "/scratch/origin", "dest": "/scratch/site", "version": "main"}),
+    );
+    bench.write("site/settings.ini", "sample");
+    bench.write("site/conf/own", "mine");
+    bench.law(
+        &MODULE,
+        json!({"repo": "/scratch/origin", "dest": "/scratch/site", "version": "next"}),
+    );
+    assert_eq!(
+        (bench.read("site/conf/own").as_deref(), bench.read("site/conf/a").as_deref()),
+        (Some("mine"), Some("a"))
+    );
+}
+
+#[test]
+fn commits_that_no_server_has_are_kept() {
+    let mut bench = Bench::new();
+    let origin = next_version(&bench);
+    let args = json!({"repo": "/scratch/origin", "dest": "/scratch/site", "version": "main"});
+    bench.apply(&MODULE, args.clone());
+    bench.write("site/f", "mended here");
+    git(&bench.path("site"), "commit -q -a -m mended");
+    let message = bench.failure(&MODULE, args.clone());
+    assert!(
+        message.contains("commits that no server has") && message.ends_with("mended"),
+        "{message}"
+    );
+    // Commits on a separate branch are safe, and commits that the remote once had do not count as
+    // unpushed.
+    git(&bench.path("site"), "checkout -q -b mine");
+    git(&bench.path("site"), "branch -f main origin/main");
+    bench.write("origin/f", "another history");
+    git(&origin, "commit -q -a --amend -m other");
+    bench.law(&MODULE, args);
+    assert_eq!(bench.read("site/f").as_deref(), Some("another history"));
+}
+
+#[test]
+fn versions_are_compared_as_commits() {
+    let mut bench = Bench::new();
+    let origin = next_version(&bench);
+    let said = Command::new("git")
+        .args(["rev-parse", "v1^{commit}"])
+        .current_dir(&origin)
+        .output()
+        .expect("git runs");
+    let commit = String::from_utf8(said.stdout).expect("text").trim().to_string();
+    for version in [
+        commit.as_str(),
+        &commit[..8],
+        &commit[..4],
+        "v1",
+        "refs/tags/v1",
+        "tags/v1",
+        "origin/main",
+        "refs/heads/main",
+    ] {
+        let (outcome, _) =
+            bench.law(&MODULE, json!({"repo": "/scratch/origin", "dest": format!("/scratch/{}", version.len()), "version": version}));
+        assert_eq!(returned(&outcome, "after"), commit, "{version}");
+    }
+    // The same holds when switching from another version.
+    bench.apply(
+        &MODULE,
+        json!({"repo": "/scratch/origin", "dest": "/scratch/site", "version": "next"}),
+    );
+    let (outcome, _) = bench.law(
+        &MODULE,
+        json!({"repo": "/scratch/origin", "dest": "/scratch/site", "version": commit[..7]}),
+    );
+    assert_eq!(returned(&outcome, "after"), commit);
+}
+
+#[test]
+fn a_repository_of_another_user_is_told_as_that() {
+    if !rustix::process::geteuid().is_root() {
+        return;
+    }
+    let mut bench = Bench::new();
+    let origin = next_version(&bench);
+    bench.apply(&MODULE, json!({"repo": "/scratch/origin", "dest": "/scratch/site"}));
+    std::os::unix::fs::chown(bench.path("site"), Some(4711), None).expect("given");
+    bench.environment = vec![("HOME".into(), origin.display().to_string())];
+    let message = bench.failure(
+        &MODULE,
+        json!({"repo": "/scratch/origin", "dest": "/scratch/site", "version": "next"}),
+    );
+    assert!(
+        message.starts_with("git refuses to work in") && message.contains("another user"),
+        "{message}"
+    );
+}
+
+#[test]
+fn clones_updates_and_keeps_local_changes() {
+    let mut bench = Bench::new();
+    bench.write("origin/f", "1");
+    let origin = bench.path("origin");
+    for line in ["init -q", "add f", "commit -q -m one", "tag v1"] {
+        git(&origin, line);
+    }
+    bench.write("origin/f", "2");
+    git(&origin, "commit -q -a -m two");
+    let args = |version: &str| json!({"repo": "/scratch/origin", "dest": "/scratch/here", "version": version});
+    let (outcome, changes) = bench.law(&MODULE, args("v1"));
+    assert_eq!(
+        (bench.read("here/f").as_deref(), returned(&outcome, "before"), changes.len()),
+        (Some("1"), "None".into(), 1)
+    );
+    let (outcome, _) = bench.law(&MODULE, args("HEAD"));
+    assert_eq!(bench.read("here/f").as_deref(), Some("2"));
+    assert_ne!(returned(&outcome, "before"), returned(&outcome, "after"));
+    bench.write("here/f", "mine");
+    assert!(bench.failure(&MODULE, args("v1")).starts_with("Local modifications exist"));
+    let mut forced = args("v1");
+    forced["force"] = true.into();
+    bench.law(&MODULE, forced);
+    assert_eq!(bench.read("here/f").as_deref(), Some("1"));
+    assert!(
+        bench.failure(&MODULE, args("no-such")).contains("has no branch, tag or commit `no-such`")
+    );
+}
+
+#[test]
+fn repositories_without_a_working_tree_follow_all_branches() {
+    let mut bench = Bench::new();
+    let origin = next_version(&bench);
+    let args = |force: bool| json!({"repo": "/scratch/origin", "dest": "/scratch/site.git", "bare": true, "force": force});
+    let names = |bench: &Bench, folder: &str| {
+        let words =
+            ["for-each-ref", "--format=%(objectname) %(refname)", "refs/heads", "refs/tags"];
+        String::from_utf8(
+            Command::new("git")
+                .args(words)
+                .current_dir(bench.path(folder))
+                .output()
+                .expect("git runs")
+                .stdout,
+        )
+        .expect("text")
+    };
+    bench.law(&MODULE, args(false));
+    for (branch, text) in [("next", "3"), ("main", "4")] {
+        git(&origin, &format!("checkout -q {branch}"));
+        bench.write("origin/f", text);
+        git(&origin, "commit -q -a -m more");
+        let (outcome, changes) = bench.law(&MODULE, args(false));
+        assert_eq!((changes.len(), changes[0].fields[0].name.as_str()), (1, branch));
+        assert_eq!(
+            returned(&outcome, "before") == returned(&outcome, "after"),
+            branch == "next",
+            "it shows the main branch first"
+        );
+        assert_eq!(names(&bench, "site.git"), names(&bench, "origin"));
+    }
+    // The remote rewrites its history; the dropped commit does not count as unpushed.
+    git(&origin, "commit -q -a --amend -m another");
+    bench.law(&MODULE, args(false));
+
+    // Someone pushes to the bare repository.
+    git(&bench.path(""), "clone -q site.git work");
+    bench.write("work/f", "mine");
+    git(&bench.path("work"), "commit -q -a -m mine");
+    git(&bench.path("work"), "push -q origin main");
+    let pushed = names(&bench, "site.git");
+    for _ in 0..2 {
+        let said = bench.failure(&MODULE, args(false));
+        assert!(said.contains("commits that no server has") && said.ends_with("mine"), "{said}");
+    }
+    assert_eq!(names(&bench, "site.git"), pushed);
+    let (_, changes) = bench.law(&MODULE, args(true));
+    assert!(
+        changes[0].fields.iter().any(|field| field.name == "commits no server has"),
+        "{changes:?}"
+    );
+    assert_eq!(names(&bench, "site.git"), names(&bench, "origin"));
+}

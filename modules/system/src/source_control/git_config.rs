@@ -1,0 +1,195 @@
+//! The `git_config` module: manages a git configuration setting.
+
+use crate::source_control::git::credentials::written;
+use contract::{arguments, module};
+use host::system::settings::Setting;
+use host::{Command, Host};
+use protocol::choices;
+use protocol::outcome::{Failure, ModuleError, Outcome};
+use protocol::value::Value;
+use std::path::PathBuf;
+
+choices! { pub enum State { Present = "present", Absent = "absent" } }
+choices! { pub enum Scope { File = "file", Local = "local", Global = "global", System = "system" } }
+choices! { pub enum AddMode { Add = "add", ReplaceAll = "replace-all" } }
+
+arguments! {
+    pub struct Args {
+        /// The name of the setting, e.g. `user.name`.
+        name: String,
+        /// The value to set.
+        value: Option<String>,
+        /// Whether the setting should exist. `absent` removes all of its values.
+        state: State = State::Present,
+        /// Where the setting is stored: for the host (`system`), the user (`global`), one
+        /// repository (`local`) or in a given `file`. Defaults to `system`.
+        scope: Option<Scope>,
+        /// The repository, for `scope: local`.
+        repo: Option<PathBuf>,
+        /// The file, for `scope: file`.
+        file: Option<PathBuf>,
+        /// Whether the value replaces the existing values or is added to them.
+        add_mode: AddMode = AddMode::ReplaceAll,
+    }
+}
+
+module! {
+    name: "git_config", collection: "community.general", aliases: [], effects: Local,
+    foresight: Declares,
+    values: Lines,
+    doc: "Manages a git setting for the host, a user, a repository or a given file, using \
+          `git config`.",
+    examples: [
+        r#"{"name": "core.editor", "scope": "global", "value": "vim"}"#,
+        r#"{"name": "url.https://.insteadof", "scope": "file", "file": "/nowhere/gitconfig", "value": "git://", "add_mode": "add"}"#,
+        r#"{"name": "user.signingkey", "scope": "local", "repo": "/srv/app", "state": "absent"}"#,
+    ],
+}
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    let scope = args.scope.unwrap_or(Scope::System);
+    for (is, given, needed) in [
+        (
+            scope == Scope::Local,
+            args.repo.is_some(),
+            "scope is local but all of the following are missing: repo",
+        ),
+        (
+            scope == Scope::File,
+            args.file.is_some(),
+            "scope is file but all of the following are missing: file",
+        ),
+        (
+            args.state == State::Present,
+            args.value.is_some(),
+            "state is present but all of the following are missing: value",
+        ),
+    ] {
+        if is && !given {
+            return Err(ModuleError::failed(needed));
+        }
+    }
+    if !host.has_program("git") {
+        return Err(host.missing_program("git", "install the package `git`"));
+    }
+    let repo = args.repo.as_ref().filter(|_| scope == Scope::Local);
+    if let Some(repo) = repo
+        && host.files().stat_followed(repo)?.is_none()
+    {
+        return Err(
+            host.premature(Failure::new(format!("the repository {} is not there", repo.display())))
+        );
+    }
+    let base = || {
+        let mut argv = vec!["git".to_string(), "config".to_string(), "--includes".to_string()];
+        match (&args.file, scope) {
+            (Some(file), Scope::File) => {
+                argv.extend(["--file".to_string(), file.display().to_string()])
+            }
+            _ => argv.push(format!("--{}", scope.word())),
+        }
+        argv
+    };
+    let command = |more: &[&str]| Command {
+        cwd: Some(repo.cloned().unwrap_or_else(|| "/".into())),
+        ..Command::new(base().into_iter().chain(more.iter().map(|w| w.to_string())))
+    };
+    let observe = |host: &mut Host| {
+        let output = host.query(&command(&["-z", "--get-all", &args.name]))?;
+        match output.code {
+            // Split on NUL, because a value may contain newlines.
+            0 => Ok(Value::list(output.text().split_terminator('\0').map(Value::str))),
+            1 => Ok(Value::Null),
+            // A missing file has no settings. For any other error, report git's own message.
+            128 if scope == Scope::File
+                && output.errors().contains("unable to read config file") =>
+            {
+                Ok(Value::Null)
+            }
+            _ => Err(output
+                .require("git config failed")
+                .err()
+                .unwrap_or_else(|| ModuleError::failed("git config failed"))),
+        }
+    };
+    let place = match scope {
+        Scope::Local => {
+            args.repo.as_ref().map_or_else(String::new, |repo| repo.display().to_string())
+        }
+        Scope::File => {
+            args.file.as_ref().map_or_else(String::new, |file| file.display().to_string())
+        }
+        scope => scope.word().to_string(),
+    };
+    let setting =
+        Setting { kind: "git setting", name: &format!("{} of {place}", args.name), field: "value" };
+    let now = host.setting(setting, observe)?;
+    let there: Vec<Value> = now.as_list().unwrap_or_default().to_vec();
+    let value = args.value.clone().unwrap_or_default();
+    let has = there.contains(&Value::str(&value));
+    let set = |how: &str| match host.secret {
+        true => written(&value, |value| command(&[how, &args.name, value]), command(&["--edit"]))
+            .to_vec(),
+        false => vec![command(&[how, &args.name, &value])],
+    };
+    let (wanted, steps) = match (args.state, args.add_mode) {
+        (State::Absent, _) if there.is_empty() => {
+            return Ok(Outcome::new().with("msg", "no setting to unset"));
+        }
+        (State::Absent, _) => (Value::Null, vec![command(&["--unset-all", &args.name])]),
+        (State::Present, AddMode::Add) if has => return Ok(Outcome::new().with("msg", "")),
+        (State::Present, AddMode::ReplaceAll) if has && there.len() == 1 => {
+            return Ok(Outcome::new().with("msg", ""));
+        }
+        (State::Present, AddMode::Add) => {
+            (Value::list(there.into_iter().chain([Value::str(&value)])), set("--add"))
+        }
+        (State::Present, AddMode::ReplaceAll) => {
+            (Value::list([Value::str(&value)]), set("--replace-all"))
+        }
+    };
+    let settled = host.converge_setting(setting, &wanted, observe, |_| steps)?;
+    let shown = |values: &Value| match values.as_list().unwrap_or_default() {
+        [] => Value::str("\n"),
+        [one] => Value::from(format!("{one}\n")),
+        more => Value::list(more.iter().cloned()),
+    };
+    let diff = Value::map([("before", shown(&settled.before)), ("after", shown(&wanted))]);
+    Ok(Outcome::new().with("msg", "setting changed").with("diff", diff))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use contract::test_support::{Bench, merged, returned};
+    use serde_json::json;
+
+    #[test]
+    fn settings_of_a_file() {
+        let mut bench = Bench::new();
+        let of = |more: serde_json::Value| {
+            merged(json!({"name": "user.name", "scope": "file", "file": "/scratch/config"}), &more)
+        };
+        let (outcome, _) = bench.law(&MODULE, of(json!({"value": "a b"})));
+        assert_eq!(returned(&outcome, "msg"), "setting changed");
+        assert_eq!(bench.read("config").unwrap(), "[user]\n\tname = a b\n");
+        bench.law(&MODULE, of(json!({"value": "c", "add_mode": "add"})));
+        assert_eq!(bench.read("config").unwrap(), "[user]\n\tname = a b\n\tname = c\n");
+        bench.law(&MODULE, of(json!({"value": "-d"})));
+        assert_eq!(bench.read("config").unwrap(), "[user]\n\tname = -d\n");
+        bench.law(&MODULE, of(json!({"state": "absent", "value": "x"})));
+        let (outcome, changes) = bench.apply(&MODULE, of(json!({"state": "absent"})));
+        assert_eq!((returned(&outcome, "msg").as_str(), changes.len()), ("no setting to unset", 0));
+        assert!(bench.failure(&MODULE, of(json!({}))).contains("missing: value"));
+        assert!(
+            bench
+                .failure(&MODULE, json!({"name": "a.b", "scope": "local", "value": "x"}))
+                .contains("missing: repo")
+        );
+        assert!(
+            bench
+                .failure(&MODULE, of(json!({"name": "nosection", "value": "x"})))
+                .contains("does not contain a section")
+        );
+    }
+}

@@ -1,0 +1,308 @@
+//! The `subversion` module: checks out a repository at a revision.
+
+use host::{Command, Host};
+use protocol::change::{Action, Change};
+use protocol::outcome::{Failure, ModuleError, Outcome};
+use protocol::value::Value;
+use std::path::PathBuf;
+
+contract::arguments! {
+    pub struct Args {
+        /// The repository URL.
+        repo ["name", "repository"]: String,
+        /// The directory of the checkout. Not required if `checkout`, `update` and `export` are all
+        /// false.
+        dest: Option<PathBuf>,
+        /// The revision to check out.
+        revision ["rev", "version"]: String = "HEAD".to_string(),
+        /// If true, discard local changes in the checkout, and let an export overwrite existing
+        /// files.
+        force: bool = false,
+        /// If true, check out into an existing directory that is not a checkout.
+        in_place: bool = false,
+        /// The user to log in as.
+        username: Option<String>,
+        /// The password. It is passed on standard input, which requires svn 1.10 or later.
+        password: Option<String>,
+        /// The path of `svn`, if it is not in `PATH`.
+        executable: Option<PathBuf>,
+        /// If true, check out the repository if there is no checkout yet.
+        checkout: bool = true,
+        /// If true, update an existing checkout to `revision`.
+        update: bool = true,
+        /// If true, export a copy without the `.svn` directory.
+        export: bool = false,
+        /// If true, switch a checkout of another path in the repository to `repo`.
+        switch: bool = true,
+        /// If true, the server's certificate must be issued by a CA that the host trusts. If false,
+        /// an unknown CA is accepted (insecure).
+        validate_certs: bool = false,
+    }
+}
+
+contract::module! {
+    name: "subversion", collection: "ansible.builtin", aliases: [], effects: World,
+    doc: "Checks out a Subversion repository or updates a checkout to a revision. Needs `svn` on \
+          the host. A plan queries the repository for the revision.",
+    examples: [
+        r#"{"repo": "https://svn.example.org/app/trunk", "dest": "/srv/app"}"#,
+        r#"{"repo": "https://svn.example.org/app/tags/1.2", "dest": "/srv/app", "export": true}"#,
+    ],
+}
+
+/// The output of `svn info` for a checkout or a repository.
+#[derive(Debug, Clone, PartialEq, Eq)]
+struct Info {
+    revision: String,
+    url: String,
+    /// The last changed revision, which is the same if the content is the same.
+    last: String,
+}
+
+impl Info {
+    fn parse(text: &str) -> Option<Info> {
+        let field = |name: &str| {
+            text.lines()
+                .find_map(|line| line.strip_prefix(name)?.strip_prefix(": "))
+                .map(str::to_string)
+        };
+        Some(Info {
+            revision: field("Revision")?,
+            url: field("URL")?,
+            last: field("Last Changed Rev").unwrap_or_default(),
+        })
+    }
+
+    /// Formats the two lines that Ansible returns.
+    fn shown(&self) -> Value {
+        Value::list(
+            [format!("Revision: {}", self.revision), format!("URL: {}", self.url)].map(Value::from),
+        )
+    }
+}
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    if args.executable.is_none() && !host.has_program("svn") {
+        return Err(host.missing_program("svn", "install the package `subversion`"));
+    }
+    let Some(dest) = &args.dest else {
+        if args.checkout || args.update || args.export {
+            let message = "the destination directory must be specified unless checkout=no, update=no, and export=no";
+            return Err(ModuleError::failed(message));
+        }
+        return Ok(Outcome::new()
+            .with("after", format!("Revision: {}", remote(args, host, &args.repo)?.revision)));
+    };
+    if !(args.checkout || args.update || args.export) {
+        return Ok(Outcome::new()
+            .with("after", format!("Revision: {}", remote(args, host, &args.repo)?.revision)));
+    }
+    let there = host.files().stat_followed(dest)?.is_some();
+    if args.export {
+        return export(args, host, &dest.display().to_string(), there);
+    }
+    let shown = dest.display().to_string();
+    if there && let Some(before) = info(host, &svn(args, ["info", &target(&shown)]))? {
+        return if args.update { update(args, host, &shown, &before) } else { Ok(Outcome::new()) };
+    }
+    if there && !args.in_place {
+        return Err(Failure::new(format!(
+            "ERROR: {shown} folder already exists, but its not a subversion repository."
+        ))
+        .hint("`in_place: true` checks out over what is there")
+        .into());
+    }
+    if !args.checkout {
+        return Ok(Outcome::new());
+    }
+    let after = remote(args, host, &args.repo)?;
+    let mut words = vec!["checkout", "-r", &args.revision];
+    words.extend(there.then_some("--force"));
+    words.extend([args.repo.as_str(), &shown]);
+    let mut steps = vec![svn(args, words)];
+    steps.extend((there && args.force).then(|| svn(args, ["revert", "-R", &target(&shown)])));
+    let change = Change::new(Action::Create, "checkout", shown).field(
+        "revision",
+        Value::Null,
+        after.revision.as_str(),
+    );
+    host.carry_out(change, &steps)?;
+    Ok(Outcome::new().with("before", Value::Null).with("after", after.shown()))
+}
+
+/// Runs `svn export`. An export has no revision to compare, so an existing `dest` (`there`) is
+/// overwritten with `force` and is an error without.
+fn export(args: &Args, host: &mut Host, dest: &str, there: bool) -> Result<Outcome, ModuleError> {
+    let mut words = vec!["export", "-r", &args.revision];
+    words.extend(args.force.then_some("--force"));
+    let place = target(dest);
+    words.extend([args.repo.as_str(), &place]);
+    let command = svn(args, words);
+    if there && !args.force {
+        return Err(Failure::new(format!("cannot export to {dest}: the folder already exists"))
+            .hint("`force: true` writes over it")
+            .into());
+    }
+    if there {
+        host.execute(&command)?.map(|output| output.require("the export failed")).transpose()?;
+        return Ok(Outcome::new());
+    }
+    let after = remote(args, host, &args.repo)?;
+    let change = Change::new(Action::Create, "checkout", dest).field(
+        "revision",
+        Value::Null,
+        after.revision.as_str(),
+    );
+    host.carry_out(change, &[command])?;
+    Ok(Outcome::new())
+}
+
+/// Updates or switches an existing checkout to the revision. Local changes are reverted with
+/// `force` and are an error without.
+fn update(args: &Args, host: &mut Host, dest: &str, before: &Info) -> Result<Outcome, ModuleError> {
+    let place = target(dest);
+    let status = host
+        .query(&svn(args, ["status", "--quiet", "--ignore-externals", &place]))?
+        .require("cannot look at the checkout")?;
+    let modified = !status.text().trim().is_empty();
+    if modified && !args.force {
+        return Err(Failure::new("ERROR: modified files exist in the repository.")
+            .hint("`force: true` gives them up")
+            .into());
+    }
+    let url = if args.switch { args.repo.trim_end_matches('/') } else { before.url.as_str() };
+    let after = remote(args, host, url)?;
+    let moved = before.url != after.url;
+    let mut steps = Vec::new();
+    steps.extend(modified.then(|| svn(args, ["revert", "-R", &place])));
+    steps.extend(
+        moved.then(|| svn(args, ["switch", "--revision", args.revision.as_str(), url, dest])),
+    );
+    steps.extend((!moved).then(|| svn(args, ["update", "-r", args.revision.as_str(), &place])));
+    let mut change = Change::new(Action::Update, "checkout", dest);
+    if before.last != after.last {
+        change = change.field("revision", before.revision.as_str(), after.revision.as_str());
+    }
+    if modified {
+        change = change.field("local changes", true, false);
+    }
+    if moved {
+        change = change.field("repository", before.url.as_str(), after.url.as_str());
+    }
+    match change.fields.is_empty() {
+        // Only other parts of the repository changed, so just update the revision number.
+        true if before.revision != after.revision => host.carry_out_quietly(&steps)?,
+        true => {}
+        false => host.carry_out(change, &steps)?,
+    }
+    Ok(Outcome::new().with("before", before.shown()).with("after", after.shown()))
+}
+
+/// Appends `@` to a path whose last component contains one, which svn would otherwise read as a peg
+/// revision.
+fn target(folder: &str) -> String {
+    if folder.rsplit('/').next().is_some_and(|name| name.contains('@')) {
+        format!("{folder}@")
+    } else {
+        folder.to_string()
+    }
+}
+
+/// Runs `svn info` on the repository URL at the task's revision.
+fn remote(args: &Args, host: &mut Host, url: &str) -> Result<Info, ModuleError> {
+    let output = host.query(&svn(args, ["info", "-r", &args.revision, url]))?;
+    let text = output.require(&format!("cannot ask the repository {url}"))?.text();
+    Info::parse(&text)
+        .ok_or_else(|| ModuleError::failed(format!("`svn info` says nothing of {url}: {text}")))
+}
+
+/// Runs the given `svn info` command and parses its output; `None` if it fails, as it does outside
+/// a checkout.
+fn info(host: &mut Host, command: &Command) -> Result<Option<Info>, ModuleError> {
+    let output = host.query(command)?;
+    Ok(Info::parse(&output.text()).filter(|_| output.success()))
+}
+
+fn svn<'w>(args: &Args, words: impl IntoIterator<Item = &'w str>) -> Command {
+    let program = args
+        .executable
+        .as_ref()
+        .map_or_else(|| "svn".to_string(), |path| path.display().to_string());
+    let mut argv = vec![program, "--non-interactive".into(), "--no-auth-cache".into()];
+    argv.extend((!args.validate_certs).then(|| "--trust-server-cert".to_string()));
+    argv.extend(args.username.iter().flat_map(|name| ["--username".to_string(), name.clone()]));
+    argv.extend(args.password.as_ref().map(|_| "--password-from-stdin".to_string()));
+    argv.extend(words.into_iter().map(str::to_string));
+    let stdin = args.password.as_ref().map(|password| password.clone().into_bytes());
+    Command { stdin, environment: vec![("LC_ALL".into(), "C.UTF-8".into())], ..Command::new(argv) }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use contract::test_support::{Bench, returned};
+    use protocol::arguments::Arguments;
+    use serde_json::json;
+
+    /// A mock `svn`, which test machines may lack. The repository has two revisions, and each
+    /// checkout records its own.
+    const SVN: &str = r#"#!/bin/sh
+while case "$1" in --*) true ;; *) false ;; esac; do shift; done
+info() { printf 'Path: x\nURL: file:///r\nRevision: %s\nLast Changed Rev: %s\n' "$1" "$1"; }
+case "$1" in
+  info) if [ "$2" = -r ]; then info "$3"; elif [ -e "$2/at" ]; then info "$(cat "$2/at")"; else exit 1; fi ;;
+  checkout) mkdir -p "$5" && echo "$3" >"$5/at" ;;
+  update) echo "$3" >"$4/at" ;;
+  status) cat "$4/modified" 2>/dev/null || true ;;
+  revert) rm "$3/modified" ;;
+esac
+"#;
+
+    #[test]
+    fn checks_out_updates_and_keeps_local_changes() {
+        let mut bench = Bench::new();
+        bench.program("svn", SVN);
+        let args = |revision: u8, force: bool| json!({"repo": "file:///r", "dest": "/scratch/here", "revision": revision, "executable": "/scratch/svn", "force": force});
+        let (outcome, _) = bench.law(&MODULE, args(1, false));
+        assert_eq!(
+            (returned(&outcome, "before").as_str(), bench.read("here/at").as_deref()),
+            ("None", Some("1\n"))
+        );
+        let (outcome, _) = bench.law(&MODULE, args(2, false));
+        assert_eq!(returned(&outcome, "before"), "['Revision: 1', 'URL: file:///r']");
+        assert_eq!(returned(&outcome, "after"), "['Revision: 2', 'URL: file:///r']");
+        bench.write("here/modified", "M f\n");
+        assert_eq!(
+            bench.failure(&MODULE, args(2, false)),
+            "ERROR: modified files exist in the repository."
+        );
+        bench.law(&MODULE, args(2, true));
+        assert_eq!(bench.read("here/modified"), None);
+        bench.write("other/f", "");
+        let other =
+            json!({"repo": "file:///r", "dest": "/scratch/other", "executable": "/scratch/svn"});
+        assert!(bench.failure(&MODULE, other).contains("not a subversion repository"));
+    }
+
+    #[test]
+    fn names_with_an_at_are_no_revisions() {
+        assert_eq!(
+            ["/srv/a@b", "/srv/a@b/c", "/srv/a"].map(target),
+            ["/srv/a@b@", "/srv/a@b/c", "/srv/a"]
+        );
+    }
+
+    #[test]
+    fn passwords_are_no_words_of_the_line() {
+        let given = Value::from_json(
+            &json!({"repo": "u", "username": "me", "password": "secret", "validate_certs": true}),
+        );
+        let args = Args::parse("subversion", given.as_map().expect("an object")).expect("valid");
+        let command = svn(&args, ["info", "u"]);
+        assert_eq!(
+            command.line(),
+            "svn --non-interactive --no-auth-cache --username me --password-from-stdin info u"
+        );
+        assert_eq!(command.stdin.as_deref(), Some(&b"secret"[..]));
+    }
+}

@@ -1,0 +1,247 @@
+//! The `crypttab` module: manages the encrypted devices that are unlocked at boot.
+
+use contract::{arguments, module};
+use host::Host;
+use host::files::edit::lines::word;
+use host::files::{Content, Desired};
+use protocol::choices;
+use protocol::outcome::{Failure, ModuleError, Outcome};
+use std::path::PathBuf;
+
+choices! { pub enum State { Present = "present", Absent = "absent", OptsPresent = "opts_present", OptsAbsent = "opts_absent" } }
+
+arguments! {
+    pub struct Args {
+        /// Name of the unlocked device. A leading `/dev/mapper/` is removed.
+        name: String,
+        /// Whether the entry should exist. `opts_present` and `opts_absent` add or remove only the
+        /// options in `opts`.
+        state: State,
+        /// Path or `UUID=…` of the encrypted device.
+        backing_device: Option<String>,
+        /// Path of the key file. `-` prompts for the password at boot.
+        password: Option<PathBuf>,
+        /// Comma-separated options.
+        opts: Option<String>,
+        /// Path of the crypttab file.
+        path: PathBuf = PathBuf::from("/etc/crypttab"),
+    }
+}
+
+module! {
+    name: "crypttab", collection: "community.general", aliases: [], effects: Local,
+    foresight: Edits,
+    values: Lines,
+    doc: "Manages entries in `/etc/crypttab`, which lists the encrypted devices to unlock at \
+          boot. Fields that the task omits are left unchanged.",
+    examples: [
+        r#"{"name": "home", "state": "present", "backing_device": "UUID=123e4567", "opts": "discard", "path": "/scratch/crypttab"}"#,
+        r#"{"name": "home", "state": "absent", "path": "/scratch/crypttab"}"#,
+    ],
+}
+
+/// The fields of an entry: name, device, password and options. A missing password is `none`.
+#[derive(Debug, Clone, PartialEq, Eq)]
+struct Line([String; 4]);
+
+impl Line {
+    fn parse(text: &str) -> Option<Line> {
+        let mut words = text
+            .split_ascii_whitespace()
+            .map(str::to_string)
+            .filter(|_| !text.trim_start().starts_with('#'));
+        let (name, device) = (words.next()?, words.next()?);
+        Some(Line([
+            name,
+            device,
+            words.next().unwrap_or_else(|| "none".into()),
+            words.next().unwrap_or_default(),
+        ]))
+    }
+    /// Formats the crypttab line. Fails if a field contains whitespace, for which crypttab(5) has
+    /// no escape.
+    fn written(&self) -> Result<String, ModuleError> {
+        let Line([name, device, password, options]) = self;
+        let mut fields = vec![name, device];
+        fields.extend((password != "none" || !options.is_empty()).then_some(password));
+        fields.extend((!options.is_empty()).then_some(options));
+        Ok(fields.into_iter().map(|field| word(field)).collect::<Result<Vec<_>, _>>()?.join(" "))
+    }
+}
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    let name = args.name.trim_start_matches("/dev/mapper/");
+    let given = args.opts.as_deref().unwrap_or_default();
+    if args.state != State::Absent
+        && args.backing_device.is_none()
+        && args.password.is_none()
+        && args.opts.is_none()
+    {
+        return Err(ModuleError::failed(
+            "expected one or more of 'backing_device', 'password' or 'opts'",
+        ));
+    }
+    let path = host.resolve(&args.path)?;
+    let mut lines = host.lines(&path)?;
+    let found = lines
+        .texts()
+        .enumerate()
+        .find_map(|(at, text)| Some((at, Line::parse(text).filter(|line| line.0[0] == name)?)));
+    let message = match (args.state, found) {
+        (State::Absent, Some((at, _))) => {
+            lines.remove(at);
+            "removed line"
+        }
+        (State::Absent | State::OptsAbsent, None) => "?",
+        (_, None) => {
+            let Some(device) = &args.backing_device else {
+                return Err(Failure::new("'backing_device' required to add a new entry").into());
+            };
+            let password = args
+                .password
+                .as_ref()
+                .map_or_else(|| "none".into(), |path| path.display().to_string());
+            lines.push(&Line([name.into(), device.clone(), password, given.into()]).written()?)?;
+            "added line"
+        }
+        (state, Some((at, old))) => {
+            let mut line = old.clone();
+            match state {
+                State::OptsPresent => line.0[3] = with(&old.0[3], given),
+                State::OptsAbsent => line.0[3] = remove_options(&old.0[3], given),
+                _ => {
+                    line.0[1] = args.backing_device.clone().unwrap_or(line.0[1].clone());
+                    line.0[2] = args
+                        .password
+                        .as_ref()
+                        .map_or(line.0[2].clone(), |path| path.display().to_string());
+                    line.0[3] = args.opts.clone().unwrap_or(line.0[3].clone());
+                }
+            }
+            if line != old {
+                lines.set(at, &line.written()?)?;
+            }
+            match (line != old, state) {
+                (false, _) => "?",
+                (true, State::OptsPresent) => "updated options",
+                (true, State::OptsAbsent) => "removed options",
+                (true, _) => "updated line",
+            }
+        }
+    };
+    if message != "?" {
+        host.edit(
+            &path,
+            Content::of(lines.bytes()),
+            Desired { follow: true, ..Desired::default() },
+            false,
+            None,
+        )?;
+    }
+    let password = args.password.as_ref().map(|path| path.display().to_string());
+    let outcome = Outcome::new()
+        .with("msg", message)
+        .with("name", args.name.as_str())
+        .with("path", args.path.display().to_string());
+    let outcome = outcome
+        .with("backing_device", args.backing_device.clone())
+        .with("password", password)
+        .with("opts", args.opts.clone());
+    host.describe(&path, outcome)
+}
+
+/// Returns the name of a `name=value` option.
+fn key(option: &str) -> &str {
+    option.split('=').next().unwrap_or(option)
+}
+
+fn options(text: &str) -> impl Iterator<Item = &str> {
+    text.split(',').map(str::trim).filter(|option| !option.is_empty() && *option != "none")
+}
+
+/// Merges the comma-separated options `given` into `there`, replacing those of the same name and
+/// appending the others.
+fn with(there: &str, given: &str) -> String {
+    let mut all: Vec<&str> = options(there).collect();
+    for option in options(given) {
+        match all.iter_mut().find(|known| key(known) == key(option)) {
+            Some(known) => *known = option,
+            None => all.push(option),
+        }
+    }
+    all.join(",")
+}
+
+/// Removes the options named in `given` from the comma-separated list `there`, whatever their
+/// values.
+fn remove_options(there: &str, given: &str) -> String {
+    options(there)
+        .filter(|known| !options(given).any(|option| key(option) == key(known)))
+        .collect::<Vec<_>>()
+        .join(",")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use contract::test_support::{Bench, returned};
+    use serde_json::json;
+
+    #[test]
+    fn lines_and_options_come_and_go() {
+        for (given, message, line) in [
+            (
+                json!({"name": "home", "state": "present", "opts": "luks"}),
+                "updated line",
+                "home UUID=1 none luks\n",
+            ),
+            (
+                json!({"name": "/dev/mapper/home", "state": "present", "password": "/k"}),
+                "updated line",
+                "home UUID=1 /k luks,discard\n",
+            ),
+            (
+                json!({"name": "home", "state": "opts_present", "opts": "discard"}),
+                "?",
+                "home UUID=1 none luks,discard\n",
+            ),
+            (
+                json!({"name": "swap", "state": "opts_present", "opts": "cipher=x,new"}),
+                "updated options",
+                "swap /dev/b /dev/urandom swap,cipher=x,new\n",
+            ),
+            (
+                json!({"name": "swap", "state": "opts_absent", "opts": "cipher"}),
+                "removed options",
+                "swap /dev/b /dev/urandom swap\n",
+            ),
+            (
+                json!({"name": "new", "state": "present", "backing_device": "/dev/x"}),
+                "added line",
+                "new /dev/x\n",
+            ),
+            (json!({"name": "home", "state": "absent"}), "removed line", "# head\nswap"),
+            (json!({"name": "none", "state": "absent"}), "?", "# head\n"),
+        ] {
+            let mut bench = Bench::new();
+            bench.write(
+                "crypttab",
+                "# head\nhome UUID=1 none luks,discard\nswap /dev/b /dev/urandom swap,cipher=aes\n",
+            );
+            let mut args = given.clone();
+            args["path"] = json!("/scratch/crypttab");
+            let (outcome, _) = bench.law(&MODULE, args);
+            assert_eq!(returned(&outcome, "msg"), message, "{given}");
+            assert!(
+                bench.read("crypttab").unwrap().contains(line),
+                "{given}: {:?}",
+                bench.read("crypttab")
+            );
+        }
+        let failure = Bench::new().failure(
+            &MODULE,
+            json!({"name": "new", "state": "present", "opts": "a", "path": "/scratch/none"}),
+        );
+        assert!(failure.contains("'backing_device' required"));
+    }
+}

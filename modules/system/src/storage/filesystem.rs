@@ -1,0 +1,369 @@
+//! The `filesystem` module: creates and removes file systems on block devices.
+
+mod uuid;
+
+use contract::{arguments, module};
+use host::files::FileKind;
+use host::overlay::makers::HostObject;
+use host::system::devices::{described, is_table};
+use host::system::settings::Setting;
+use host::{Command, Host};
+use protocol::change::{Action, Change};
+use protocol::choices;
+use protocol::outcome::{Failure, ModuleError, Outcome};
+use protocol::value::Value;
+use std::path::Path;
+
+choices! { pub enum State { Present = "present", Absent = "absent" } }
+
+arguments! {
+    pub struct Args {
+        /// Path of the block device or image file.
+        dev ["device"]: String,
+        /// Whether the device should have a file system. `absent` wipes it.
+        state: State = State::Present,
+        /// File system type, such as `ext4`, `xfs`, `btrfs`, `vfat`, `swap` or `lvm`.
+        fstype ["type"]: Option<String>,
+        /// Overwrite whatever is on the device, on every run. This is dangerous: its data is lost.
+        force: bool = false,
+        /// Grow the file system to the size of the device. Supported for ext2, ext3, ext4 and
+        /// `lvm`.
+        resizefs: bool = false,
+        /// Additional options for `mkfs` or its equivalent.
+        opts: Option<String>,
+        /// UUID of the file system, which is also set on an existing one. `random`, `time` and
+        /// `generate` assign a new UUID on every run.
+        uuid: Option<String>,
+    }
+}
+
+module! {
+    name: "filesystem", collection: "community.general", aliases: [], effects: World,
+    doc: "Creates a file system on a block device. Existing content is overwritten only with \
+          `force`, whether it is another file system, a partition table, or a member of a RAID, \
+          LVM or ZFS. A device that is mounted or otherwise in use is never overwritten.",
+    examples: [r#"{"dev": "/dev/sdb1", "fstype": "ext4"}"#, r#"{"dev": "/dev/sdb1", "state": "absent"}"#],
+}
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    if host.files().stat_followed(Path::new(&args.dev))?.is_none()
+        && !host.is_planned_device(&args.dev)
+    {
+        if args.state == State::Absent {
+            return Ok(Outcome::new());
+        }
+        return Err(match host.may_still_come(HostObject::Path(Path::new(&args.dev))) {
+            Some(why) => ModuleError::Unknown(format!("the device {} ({why})", args.dev)),
+            None => Failure::new(format!("Device {} not found.", args.dev)).into(),
+        });
+    }
+    let setting = Setting { kind: "file system", name: &args.dev, field: "type" };
+    let observe = |host: &mut Host| probe_device(&args.dev, host);
+    if args.state == State::Absent {
+        return absent(args, setting, host);
+    }
+    let Some(fstype) = &args.fstype else {
+        return Err(ModuleError::failed(
+            "state is present but all of the following are missing: fstype",
+        ));
+    };
+    let kind = if fstype == "lvm" { "LVM2_member" } else { fstype };
+    let now = host.setting(setting, observe)?;
+    if now == Value::str(kind) && !args.force {
+        if args.resizefs {
+            grow(args, kind, host)?;
+        }
+        if let Some(wanted) = effective_uuid(args, kind) {
+            uuid::converge(&args.dev, kind, wanted, host)?;
+        }
+        return Ok(Outcome::new());
+    }
+    let found = if now == Value::Null { Vec::new() } else { host.signatures(&args.dev)? };
+    if now != Value::Null && !args.force {
+        let message =
+            format!("'{}' is already used as {now}, use force=true to overwrite", args.dev);
+        return Err(host.unless_prevented(
+            Failure::new(message).hint("what is on it would be lost; is it the right device?"),
+        ));
+    }
+    let command = mkfs_command(args, kind, now != Value::Null)?;
+    // Check for the tool before wiping anything.
+    let program =
+        if command.argv[0] == "mkfs" { format!("mkfs.{kind}") } else { command.argv[0].clone() };
+    if !host.has_program(&program) {
+        return Err(host
+            .missing_program(&program, "install the package with the tools of this file system"));
+    }
+    host.require_unused(&args.dev)?;
+    // Wipe first: old file system or partition table signatures at other offsets would survive and
+    // conflict with the new one.
+    let mut steps: Vec<Command> =
+        (!found.is_empty()).then(|| wipe(&args.dev)).into_iter().collect();
+    steps.push(command);
+    if now == Value::str(kind) {
+        // `force` recreates the file system even if the type already matches.
+        let change = Change::new(Action::Update, setting.kind, setting.name);
+        host.record(change.field(setting.field, now, format!("{kind} (made anew, and empty)")));
+        host.carry_out_quietly(&steps)?;
+        uuid::predict(&args.dev, effective_uuid(args, kind), host);
+        return Ok(Outcome::new());
+    }
+    host.converge_setting(setting, &Value::str(kind), observe, |_| steps)?;
+    host.foresee_signatures(&args.dev, &[kind]);
+    uuid::predict(&args.dev, effective_uuid(args, kind), host);
+    Ok(Outcome::new())
+}
+
+/// Returns the argument `uuid`, unless `opts` sets a UUID too, which takes precedence.
+fn effective_uuid<'a>(args: &'a Args, kind: &str) -> Option<&'a str> {
+    let flag = if kind == "LVM2_member" { "-u" } else { "-U" };
+    let mut options = args.opts.iter().flat_map(|options| options.split_whitespace());
+    let is_overridden = options.any(|option| {
+        option.starts_with(flag) || option.starts_with("--uuid") || option.contains("uuid=")
+    });
+    args.uuid.as_deref().filter(|_| !is_overridden)
+}
+
+/// Builds the `wipefs` command that erases every signature on a device, partition tables included.
+pub(crate) fn wipe(device: &str) -> Command {
+    // Without `--force`, wipefs leaves partition tables. Callers first check that the device is not
+    // in use.
+    Command::new(["wipefs", "--all", "--force", "--", device])
+}
+
+/// Implements `state: absent`: wipes the file system's signatures but leaves a partition table.
+/// Refuses a device that is in use.
+fn absent(args: &Args, setting: Setting<'_>, host: &mut Host) -> Result<Outcome, ModuleError> {
+    let observe = |host: &mut Host| {
+        let found = host.signatures(&args.dev)?;
+        Ok(if found.iter().all(|kind| is_table(kind)) {
+            Value::Null
+        } else {
+            probe_device(&args.dev, host)?
+        })
+    };
+    if host.setting(setting, observe)? == Value::Null {
+        return Ok(Outcome::new());
+    }
+    host.require_unused(&args.dev)?;
+    let found = host.signatures(&args.dev)?;
+    let (tables, own): (Vec<String>, Vec<String>) =
+        found.into_iter().partition(|kind| is_table(kind));
+    let act = |_: &Value| {
+        vec![Command::new(["wipefs", "--all", "--types", &own.join(","), "--", &args.dev])]
+    };
+    host.converge_setting(setting, &Value::Null, observe, act)?;
+    host.foresee_signatures(&args.dev, &tables.iter().map(String::as_str).collect::<Vec<_>>());
+    Ok(Outcome::new())
+}
+
+/// Describes what is on the device: its file system type, a list of all signatures if there are
+/// several or none is a file system, or null if it is blank. A boot sector next to a file system
+/// looks like a partition table and is ignored.
+fn probe_device(device: &str, host: &mut Host) -> Result<Value, ModuleError> {
+    let found = host.signatures(device)?;
+    let own: Vec<&String> = found.iter().filter(|kind| !is_table(kind)).collect();
+    Ok(match (own.as_slice(), found.is_empty()) {
+        (_, true) => Value::Null,
+        ([one], _) => Value::str(*one),
+        _ => Value::from(described(&found)),
+    })
+}
+
+/// Builds the `mkfs`, `mkswap` or `pvcreate` command for the type `kind`; `replace` adds its force
+/// flag.
+fn mkfs_command(args: &Args, kind: &str, replace: bool) -> Result<Command, ModuleError> {
+    let (program, force, uuid): (&[&str], &str, &str) = match kind {
+        "ext2" | "ext3" | "ext4" | "ext4dev" => (&["mkfs", "-t", kind], "-F", "-U"),
+        "xfs" => (&["mkfs.xfs"], "-f", "-m uuid="),
+        "btrfs" => (&["mkfs.btrfs"], "-f", "-U"),
+        "f2fs" => (&["mkfs.f2fs"], "-f", ""),
+        "reiserfs" => (&["mkfs.reiserfs", "-q"], "-f", "-u"),
+        "ocfs2" => (&["mkfs.ocfs2"], "-Fx", "-U"),
+        "vfat" => (&["mkfs.vfat"], "-I", "-i"),
+        "swap" => (&["mkswap"], "-f", "-U"),
+        "LVM2_member" => (&["pvcreate"], "-f", "-u"),
+        "bcachefs" => (&["mkfs.bcachefs"], "--force", "--uuid"),
+        _ => {
+            return Err(Failure::new(format!(
+                "module does not support this filesystem ({kind}) yet"
+            ))
+            .into());
+        }
+    };
+    let mut argv: Vec<String> = program.iter().map(|w| w.to_string()).collect();
+    argv.extend((replace || kind.starts_with("ext")).then(|| force.to_string()));
+    // A new file system gets a random UUID anyway, and only mke2fs accepts keywords such as
+    // `random`.
+    if let Some(id) =
+        effective_uuid(args, kind).filter(|id| kind.starts_with("ext") || !uuid::is_generated(id))
+    {
+        argv.extend((kind == "LVM2_member").then(|| "--norestorefile".to_string()));
+        match uuid {
+            "" => {
+                return Err(ModuleError::failed(format!(
+                    "a file system of type {kind} takes no uuid"
+                )));
+            }
+            flag if flag.ends_with('=') => {
+                argv.extend(format!("{flag}{id}").split(' ').map(String::from))
+            }
+            flag => argv.extend([flag.to_string(), id.to_string()]),
+        }
+    }
+    argv.extend(args.opts.iter().flat_map(|o| o.split_whitespace()).map(str::to_string));
+    argv.push(args.dev.clone());
+    Ok(Command::new(argv))
+}
+
+/// Returns the size in bytes of a device or image file.
+fn capacity(device: &str, host: &mut Host) -> Result<i64, ModuleError> {
+    if let Some(stat) =
+        host.files().stat_followed(Path::new(device))?.filter(|stat| stat.kind == FileKind::File)
+    {
+        return Ok(i64::try_from(stat.size).unwrap_or(i64::MAX));
+    }
+    let said = host
+        .query(&Command::new(["blockdev", "--getsize64", device]))?
+        .require("the device's size is not known")?
+        .text();
+    said.trim().parse().map_err(|_| {
+        ModuleError::failed(format!("blockdev says {:?} of the size of {device}", said.trim()))
+    })
+}
+
+/// Grows the file system to the size of its device, if the type is supported.
+fn grow(args: &Args, kind: &str, host: &mut Host) -> Result<(), ModuleError> {
+    let setting = Setting { kind: "file system", name: &args.dev, field: "size" };
+    let number = |text: &str, key: &str| {
+        text.lines().find_map(|l| l.trim().strip_prefix(key)?.trim().parse::<i64>().ok())
+    };
+    match kind {
+        "ext2" | "ext3" | "ext4" => {
+            let device = capacity(&args.dev, host)?;
+            let observe = |host: &mut Host| {
+                let text = host.query(&Command::new(["dumpe2fs", "-h", &args.dev]))?.text();
+                let (blocks, size) = (
+                    number(&text, "Block count:").unwrap_or(0),
+                    number(&text, "Block size:").unwrap_or(1),
+                );
+                // A remainder of less than one block is unusable.
+                Ok(Value::from(if device - blocks * size < size { device } else { blocks * size }))
+            };
+            let act = |_: &Value| vec![Command::new(["resize2fs", &args.dev])];
+            host.converge_setting(setting, &Value::from(device), observe, act).map(|_| ())
+        }
+        "LVM2_member" => host
+            .execute(&Command::new(["pvresize", &args.dev]).whole())?
+            .map(|o| o.require("pvresize failed"))
+            .transpose()
+            .map(|_| ()),
+        _ => {
+            Err(Failure::new(format!("module does not support resizing {kind} filesystem yet"))
+                .into())
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use protocol::arguments::Arguments;
+    use serde_json::json;
+
+    #[test]
+    fn an_image_is_as_large_as_its_file() {
+        let mut bench = contract::test_support::Bench::new();
+        bench.write("image", [0; 2048]);
+        let path = bench.path("image").display().to_string();
+        assert_eq!(capacity(&path, &mut bench.host).unwrap(), 2048);
+        assert!(capacity("/dev/null", &mut bench.host).is_err());
+    }
+
+    #[test]
+    fn an_image_is_written_over_only_by_force() {
+        let mut bench = contract::test_support::Bench::new();
+        if !["mkfs.ext4", "wipefs", "mkswap"].iter().all(|program| bench.host.has_program(program))
+        {
+            return;
+        }
+        // A partition table with one Linux partition.
+        let mut disk = vec![0; 8 << 20];
+        disk[446..462].copy_from_slice(&[0, 0, 0, 0, 0x83, 0, 0, 0, 0, 8, 0, 0, 0, 16, 0, 0]);
+        disk[510..512].copy_from_slice(&[0x55, 0xaa]);
+        bench.write("disk", &disk);
+        let given = |fstype: &str, force: bool| json!({"dev": "/scratch/disk", "fstype": fstype, "force": force});
+        let planned = bench.run(false, &MODULE, given("ext4", false)).result;
+        let message = bench.failure(&MODULE, given("ext4", false));
+        assert!(planned.is_err() && message.contains("a table of partitions (dos)"), "{message}");
+        assert!(
+            bench
+                .run(true, &MODULE, json!({"dev": "/scratch/disk", "state": "absent"}))
+                .changes
+                .is_empty()
+        );
+        assert!(std::fs::read(bench.path("disk")).unwrap() == disk);
+        let (_, changes) = bench.apply(&MODULE, given("swap", true));
+        assert_eq!(changes[0].fields[0].before.to_string(), "a table of partitions (dos)");
+        bench.law(&MODULE, given("swap", false));
+        let message = bench.failure(&MODULE, given("ext4", false));
+        assert!(
+            message.ends_with("is already used as swap, use force=true to overwrite"),
+            "{message}"
+        );
+        bench.law(&MODULE, json!({"dev": "/scratch/disk", "state": "absent"}));
+        let (_, changes) = bench.law(&MODULE, given("ext4", false));
+        assert_eq!(changes.len(), 1);
+    }
+
+    #[test]
+    fn programs_that_make_them() {
+        let line = |json: serde_json::Value, kind: &str, replace: bool| {
+            let args =
+                Args::parse("filesystem", Value::from_json(&json).as_map().unwrap()).unwrap();
+            mkfs_command(&args, kind, replace)
+                .map(|c| c.line())
+                .unwrap_or_else(|_| "refused".into())
+        };
+        assert_eq!(
+            line(json!({"dev": "/dev/x", "opts": "-L data"}), "ext4", false),
+            "mkfs -t ext4 -F -L data /dev/x"
+        );
+        assert_eq!(
+            line(json!({"dev": "/dev/x", "uuid": "u"}), "xfs", true),
+            "mkfs.xfs -f -m uuid=u /dev/x"
+        );
+        assert_eq!(line(json!({"dev": "/dev/x"}), "swap", false), "mkswap /dev/x");
+        assert_eq!(line(json!({"dev": "/dev/x"}), "zfs", false), "refused");
+    }
+
+    #[test]
+    fn an_existing_file_system_gets_the_uuid() {
+        let mut bench = contract::test_support::Bench::new();
+        if !["mkfs.ext4", "tune2fs", "blkid", "wipefs", "mkswap", "swaplabel"]
+            .iter()
+            .all(|program| bench.host.has_program(program))
+        {
+            return;
+        }
+        let (old, new) =
+            ("11111111-1111-4111-8111-111111111111", "AAAAAAAA-2222-4222-8222-222222222222");
+        for fstype in ["ext4", "swap"] {
+            bench.write(fstype, vec![0; 8 << 20]);
+            let args = |uuid: &str| json!({"dev": format!("/scratch/{fstype}"), "fstype": fstype, "uuid": uuid});
+            bench.law(&MODULE, args(old));
+            let (_, changes) = bench.law(&MODULE, args(new));
+            let field = &changes[0].fields[0];
+            assert_eq!(
+                (field.before.to_string(), field.after.to_string()),
+                (old.to_string(), new.to_lowercase())
+            );
+        }
+        let random = json!({"dev": "/scratch/ext4", "fstype": "ext4", "uuid": "random"});
+        bench.apply(&MODULE, random.clone());
+        assert_ne!(
+            bench.apply(&MODULE, random).1[0].fields[0].before.to_string(),
+            new.to_lowercase()
+        );
+    }
+}

@@ -1,0 +1,134 @@
+//! The `gluster_peer` module: manages the members of a GlusterFS trusted pool.
+
+use super::{asked, gluster, tagged, told, written};
+use contract::{arguments, module};
+use host::{Command, Host};
+use protocol::change::{Action, Change};
+use protocol::choices;
+use protocol::outcome::{Failure, ModuleError, Outcome};
+use protocol::value::Value;
+use std::path::Path;
+
+choices! { pub enum State { Present = "present", Absent = "absent" } }
+
+arguments! {
+    pub struct Args {
+        /// Whether the nodes should be in the pool.
+        state: State = State::Present,
+        /// Hostnames or addresses of the nodes. The host that runs the task is skipped.
+        nodes: Vec<String>,
+        /// Detach nodes even if they hold bricks. This is dangerous: their data becomes
+        /// unavailable.
+        force: bool = false,
+    }
+}
+
+module! {
+    name: "gluster_peer", collection: "gluster.gluster", aliases: [], effects: World,
+    doc: "Manages the members of a GlusterFS trusted pool. Run it on one host of the pool, with \
+          `run_once`.",
+    examples: [r#"{"nodes": ["store-1", "store-2"]}"#, r#"{"nodes": ["store-2"], "state": "absent", "force": true}"#],
+}
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    let peers: Vec<String> = match asked(&gluster(["--xml", "peer", "status"]), host) {
+        Ok(output) => tagged(&output.require("gluster peer status")?.text(), "hostname")
+            .into_iter()
+            .map(str::to_string)
+            .collect(),
+        Err(ModuleError::Unknown(_)) => written("peers", host)?,
+        Err(failed) => return Err(failed),
+    };
+    let own = own_names(host)?;
+    let present = args.state == State::Present;
+    for node in &args.nodes {
+        let known = host.remembered("gluster peer", node);
+        let there = match known {
+            Some(known) => known.truthy(),
+            None => peers.contains(node) || is_among(node, &peers, host)?,
+        };
+        if there == present || own.contains(node) || present && is_among(node, &own, host)? {
+            continue;
+        }
+        let state = |on: bool| if on { Value::str("in the pool") } else { Value::Null };
+        let change = Change::new(
+            if present { Action::Create } else { Action::Delete },
+            "gluster peer",
+            node.as_str(),
+        );
+        host.make_so(
+            change.field("state", state(!present), state(present)),
+            Value::Bool(present),
+            |host| {
+                if !present {
+                    let words = ["peer", "detach", node.as_str(), "force"];
+                    return told(if args.force { &words } else { &words[..3] }, host);
+                }
+                told(&["peer", "probe", node], host).map_err(|halt| match halt {
+                    ModuleError::Failed(failure) => Failure::hint(
+                        *failure,
+                        "does glusterd run there, and do all hosts know each other's names?",
+                    )
+                    .into(),
+                    unknown => unknown,
+                })
+            },
+        )?;
+    }
+    Ok(Outcome::new())
+}
+
+/// Returns this host's names and addresses.
+fn own_names(host: &mut Host) -> Result<Vec<String>, ModuleError> {
+    let mut names = vec!["localhost".to_string(), "127.0.0.1".to_string(), "::1".to_string()];
+    for words in [&["hostname"][..], &["hostname", "-f"], &["hostname", "-I"]] {
+        if let Ok(output) = host.query(&Command::new(words.iter().copied())) {
+            names.extend(output.text().split_whitespace().map(str::to_string));
+        }
+    }
+    Ok(names)
+}
+
+/// Returns true if `node` resolves to an address of one of `hosts`. A pool may list its founding
+/// peer under a different name than the task uses.
+fn is_among(node: &str, hosts: &[String], host: &mut Host) -> Result<bool, ModuleError> {
+    if hosts.is_empty() {
+        return Ok(false);
+    }
+    // Also read `/etc/hosts`: in a plan, it may have entries that the resolver cannot see yet.
+    let listed = String::from_utf8_lossy(
+        &host.files().read(Path::new("/etc/hosts")).ok().flatten().unwrap_or_default(),
+    )
+    .into_owned();
+    let of_list = |names: &[String]| {
+        let lines = listed.lines().map(|line| {
+            line.split('#').next().unwrap_or_default().split_whitespace().collect::<Vec<_>>()
+        });
+        let named = lines
+            .filter(|words| words.iter().skip(1).any(|word| names.iter().any(|name| name == word)));
+        named.filter_map(|words| words.first().map(ToString::to_string)).collect::<Vec<_>>()
+    };
+    let mut addresses = |names: &[String]| -> Result<Vec<String>, ModuleError> {
+        let mut words = vec!["getent".to_string(), "ahosts".to_string()];
+        words.extend(names.iter().cloned());
+        let output = host.query(&Command::new(words))?.text();
+        let resolved =
+            output.lines().filter_map(|line| line.split_whitespace().next()).map(str::to_string);
+        Ok(resolved.chain(of_list(names)).collect())
+    };
+    let own = addresses(&[node.to_string()])?;
+    let others = addresses(hosts)?;
+    Ok(own.iter().any(|address| others.contains(address) || hosts.contains(address)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn peers_as_gluster_writes_them() {
+        let text = "<?xml version=\"1.0\"?>\n<cliOutput><opRet>0</opRet><peerStatus><peer><uuid>6a</uuid><hostname>m-1</hostname>\
+            <hostnames><hostname>m-1</hostname></hostnames><connected>1</connected></peer><peer><hostname>m-2</hostname></peer></peerStatus></cliOutput>";
+        assert_eq!(tagged(text, "hostname"), ["m-1", "m-1", "m-2"]);
+    }
+}

@@ -1,0 +1,485 @@
+//! The `gluster_volume` module: manages GlusterFS volumes.
+
+use super::{asked, gluster, tagged, told, written};
+use contract::{arguments, module};
+use host::{Command, Host};
+use protocol::change::{Action, Change};
+use protocol::choices;
+use protocol::outcome::{Failure, ModuleError, Outcome};
+use protocol::value::{Map, Value};
+
+choices! { pub enum State { Present = "present", Absent = "absent", Started = "started", Stopped = "stopped" } }
+choices! { pub enum Transport { Tcp = "tcp", Rdma = "rdma", Both = "tcp,rdma" } }
+
+arguments! {
+    pub struct Args {
+        /// Name of the volume.
+        name ["volume"]: String,
+        /// Whether the volume should exist, and whether it should be running.
+        state: State,
+        /// Hosts that provide the bricks. Defaults to this host.
+        cluster: Vec<String> = Vec::new(),
+        /// Name of this host, used if `cluster` is omitted.
+        host: Option<String>,
+        /// Brick directories on each host.
+        bricks ["brick"]: Vec<String> = Vec::new(),
+        /// Number of copies of each file.
+        replicas: Option<u64>,
+        /// Number of replicas that are arbiters, which only take part in the quorum.
+        arbiters: Option<u64>,
+        /// Not supported: GlusterFS no longer has striped volumes.
+        stripes: Option<u64>,
+        /// Number of bricks that each file is dispersed over.
+        disperses: Option<u64>,
+        /// Number of dispersed bricks that can be lost without losing data.
+        redundancies: Option<u64>,
+        /// Transport type of the volume.
+        transport: Transport = Transport::Tcp,
+        /// Start a newly created volume.
+        start_on_create: bool = true,
+        /// Rebalance the volume after adding bricks.
+        rebalance: bool = false,
+        /// Directory in the volume that `quota` applies to. Defaults to `/`.
+        directory: Option<String>,
+        /// Size limit for `directory`, such as `10GB`.
+        quota: Option<String>,
+        /// Volume options to set.
+        options: Map = Map::default(),
+        /// Allow bricks on the root file system.
+        force: bool = false,
+    }
+}
+
+module! {
+    name: "gluster_volume", collection: "gluster.gluster", aliases: [], effects: World,
+    doc: "Creates, expands, starts, stops and deletes GlusterFS volumes, and sets their options. \
+          Run it on one host of the pool, with `run_once`. Bricks are added but never removed, \
+          since that would lose files.",
+    examples: [
+        r#"{"name": "shared", "state": "present", "bricks": ["/data/shared"], "cluster": ["a", "b", "c"], "replicas": 3, "force": true}"#,
+        r#"{"name": "shared", "state": "absent"}"#,
+    ],
+}
+
+/// The current state of a volume.
+#[derive(Debug, Default, PartialEq, Eq)]
+struct Volume {
+    started: bool,
+    bricks: Vec<String>,
+    options: Vec<(String, String)>,
+}
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    if args.stripes.is_some() {
+        return Err(Failure::new(
+            "gluster_volume: `stripes` is not supported: GlusterFS has no striped volumes any more",
+        )
+        .hint("use `disperses`")
+        .into());
+    }
+    let name = args.name.as_str();
+    let there = observe(name, host)?;
+    if args.state == State::Absent {
+        if let Some(volume) = there {
+            let change = Change::new(Action::Delete, "gluster volume", name).field(
+                "state",
+                state(volume.started),
+                Value::Null,
+            );
+            host.make_so(change, Value::Null, |host| {
+                if volume.started {
+                    told(&["volume", "stop", name, "force"], host)?;
+                }
+                told(&["volume", "delete", name], host)
+            })?;
+        }
+        return Ok(Outcome::new());
+    }
+    let wanted = bricks(args, host)?;
+    let there = match there {
+        Some(volume) => volume,
+        None if args.state == State::Present && !wanted.is_empty() => create(args, &wanted, host)?,
+        None => {
+            let failure = Failure::new(format!("volume not found {name}"));
+            return Err(host.premature(if args.state == State::Present {
+                failure.hint("`bricks` says what to make it of")
+            } else {
+                failure
+            }));
+        }
+    };
+    add_bricks(args, &wanted, &there, host)?;
+    set_options(args, &there, host)?;
+    start_or_stop(args, &there, host)?;
+    Ok(Outcome::new())
+}
+
+fn state(started: bool) -> &'static str {
+    if started { "started" } else { "stopped" }
+}
+
+/// Returns the volume's current state, including the changes of earlier tasks in a plan.
+fn observe(name: &str, host: &mut Host) -> Result<Option<Volume>, ModuleError> {
+    if let Some(known) = host.remembered("gluster volume", name) {
+        let texts = |key: &str| {
+            known
+                .get(key)
+                .and_then(Value::as_list)
+                .unwrap_or_default()
+                .iter()
+                .map(ToString::to_string)
+                .collect()
+        };
+        let started = known.get("started").is_some_and(Value::truthy);
+        return Ok(known.truthy().then(|| Volume {
+            started,
+            bricks: texts("bricks"),
+            options: Vec::new(),
+        }));
+    }
+    match asked(&gluster(["--xml", "volume", "info"]), host) {
+        Ok(output) => Ok(parse(&output.require("gluster volume info")?.text(), name)),
+        Err(ModuleError::Unknown(_))
+            if !written("vols", host)?.iter().any(|there| there == name) =>
+        {
+            Ok(None)
+        }
+        Err(halt) => Err(halt),
+    }
+}
+
+fn parse(text: &str, name: &str) -> Option<Volume> {
+    let volume =
+        text.split("<volume>").skip(1).find(|part| tagged(part, "name").first() == Some(&name))?;
+    let bricks = volume
+        .split("<brick ")
+        .skip(1)
+        .filter_map(|part| tagged(part, "name").first().map(|brick| brick.to_string()));
+    let options = volume.split("<option>").skip(1).filter_map(|part| {
+        Some((
+            tagged(part, "name").first()?.to_string(),
+            tagged(part, "value").first()?.to_string(),
+        ))
+    });
+    Some(Volume {
+        started: tagged(volume, "statusStr").first() == Some(&"Started"),
+        bricks: bricks.collect(),
+        options: options.collect(),
+    })
+}
+
+/// Returns the wanted bricks as `host:/path`: each path on every host of `cluster`, or on this
+/// host, one path after the other.
+fn bricks(args: &Args, host: &mut Host) -> Result<Vec<String>, ModuleError> {
+    let mut hosts = args.cluster.clone();
+    if hosts.is_empty() && !args.bricks.is_empty() {
+        hosts.push(match &args.host {
+            Some(name) => name.clone(),
+            None => host.query(&Command::new(["hostname"]))?.text().trim().to_string(),
+        });
+    }
+    let paths = args
+        .bricks
+        .iter()
+        .flat_map(|given| given.split(','))
+        .map(str::trim)
+        .filter(|path| !path.is_empty());
+    Ok(paths.flat_map(|path| hosts.iter().map(move |name| format!("{name}:{path}"))).collect())
+}
+
+fn create(args: &Args, bricks: &[String], host: &mut Host) -> Result<Volume, ModuleError> {
+    let name = args.name.as_str();
+    let counts = [
+        ("replica", args.replicas.filter(|n| *n > 1)),
+        ("arbiter", args.arbiters),
+        ("disperse", args.disperses),
+        ("redundancy", args.redundancies),
+    ];
+    let mut words: Vec<String> = vec!["volume".into(), "create".into(), name.into()];
+    let mut change = Change::new(Action::Create, "gluster volume", name).field(
+        "bricks",
+        Value::Null,
+        bricks.to_vec(),
+    );
+    for (word, count) in counts.into_iter().filter_map(|(word, count)| Some((word, count?))) {
+        words.extend([word.to_string(), count.to_string()]);
+        change = change.field(word, Value::Null, count);
+    }
+    words.extend(["transport".to_string(), args.transport.word().to_string()]);
+    words.extend(bricks.iter().cloned());
+    words.extend(args.force.then(|| "force".to_string()));
+    let started = args.start_on_create;
+    let change = change.field("state", Value::Null, state(started));
+    let planned =
+        Value::map([("started", Value::Bool(started)), ("bricks", Value::from(bricks.to_vec()))]);
+    host.make_so(change, planned, |host| {
+        let words: Vec<&str> = words.iter().map(String::as_str).collect();
+        told(&words, host)?;
+        if started { told(&["volume", "start", name], host) } else { Ok(()) }
+    })?;
+    Ok(Volume { started, bricks: bricks.to_vec(), options: Vec::new() })
+}
+
+/// Adds the wanted bricks that the volume lacks, and rebalances if requested. Existing bricks that
+/// are not declared only cause a warning.
+fn add_bricks(
+    args: &Args,
+    wanted: &[String],
+    there: &Volume,
+    host: &mut Host,
+) -> Result<(), ModuleError> {
+    let name = args.name.as_str();
+    let new: Vec<&String> = wanted.iter().filter(|brick| !there.bricks.contains(brick)).collect();
+    let left: Vec<&str> = there
+        .bricks
+        .iter()
+        .filter(|brick| !wanted.is_empty() && !wanted.contains(brick))
+        .map(String::as_str)
+        .collect();
+    if !left.is_empty() {
+        host.warn(format!(
+            "the volume {name} keeps bricks that are not declared: {}",
+            left.join(", ")
+        ));
+    }
+    if new.is_empty() {
+        return Ok(());
+    }
+    let mut all = there.bricks.clone();
+    all.extend(new.iter().map(|brick| brick.to_string()));
+    let change = Change::new(Action::Update, "gluster volume", name).field(
+        "bricks",
+        there.bricks.clone(),
+        all.clone(),
+    );
+    let planned =
+        Value::map([("started", Value::Bool(there.started)), ("bricks", Value::from(all))]);
+    host.make_so(change, planned, |host| {
+        let replicas = args.replicas.filter(|n| *n > 1).map(|n| n.to_string());
+        let mut words = vec!["volume", "add-brick", name];
+        if let Some(replicas) = &replicas {
+            words.extend(["replica", replicas]);
+        }
+        words.extend(new.iter().map(|brick| brick.as_str()));
+        words.extend(args.force.then_some("force"));
+        told(&words, host)?;
+        if args.rebalance && there.started {
+            told(&["volume", "rebalance", name, "start"], host)
+        } else {
+            Ok(())
+        }
+    })
+}
+
+fn set_options(args: &Args, there: &Volume, host: &mut Host) -> Result<(), ModuleError> {
+    let name = args.name.as_str();
+    let mut change = Change::new(Action::Update, "gluster volume", name);
+    let mut sets: Vec<Vec<String>> = Vec::new();
+    for (option, value) in &args.options {
+        let option = option.to_string();
+        let value = match value.reveal() {
+            Value::Bool(on) => if *on { "on" } else { "off" }.to_string(),
+            value => value.to_string(),
+        };
+        // gluster accepts the last component of an option's name, but reports the full name.
+        let is_named = |name: &str| {
+            name == option || name.strip_suffix(&option).is_some_and(|before| before.ends_with('.'))
+        };
+        let now =
+            there.options.iter().find(|(name, _)| is_named(name)).map(|(_, value)| value.clone());
+        if now.as_ref() != Some(&value)
+            && host
+                .remembered("gluster option", &format!("{name} {option}"))
+                .is_none_or(|v| v != value.as_str().into())
+        {
+            change = change.field(&option, now, value.as_str());
+            host.foresee("gluster option", &format!("{name} {option}"), value.as_str().into());
+            sets.push(vec!["volume".into(), "set".into(), name.into(), option, value]);
+        }
+    }
+    if let Some(quota) = &args.quota {
+        let enabled = there.options.iter().any(|(n, v)| n == "features.quota" && v == "on");
+        let folder = args.directory.clone().unwrap_or_else(|| "/".into());
+        let now = if enabled { current_quota(name, &folder, host)? } else { None };
+        let is_same =
+            |now: &String| now == quota || bytes(now).is_some() && bytes(now) == bytes(quota);
+        if !now.as_ref().is_some_and(is_same)
+            && host.remembered("gluster quota", &format!("{name} {folder}")).is_none()
+        {
+            change = change.field(&format!("quota {folder}"), now, quota.as_str());
+            host.foresee("gluster quota", &format!("{name} {folder}"), quota.as_str().into());
+            sets.extend(
+                (!enabled).then(|| ["volume", "quota", name, "enable"].map(String::from).to_vec()),
+            );
+            sets.push(
+                ["volume", "quota", name, "limit-usage", &folder, quota].map(String::from).to_vec(),
+            );
+        }
+    }
+    if sets.is_empty() {
+        return Ok(());
+    }
+    host.record(change);
+    for words in &sets {
+        let words: Vec<&str> = words.iter().map(String::as_str).collect();
+        told(&words, host)?;
+    }
+    Ok(())
+}
+
+/// Returns a directory's quota, converted from gluster's notation (`10.0GB`) to a task's (`10GB`).
+fn current_quota(name: &str, folder: &str, host: &mut Host) -> Result<Option<String>, ModuleError> {
+    let output = asked(&gluster(["volume", "quota", name, "list", folder]), host)?;
+    let text = output.text();
+    let line = text.lines().find(|line| line.split_whitespace().next() == Some(folder));
+    let size = line.and_then(|line| line.split_whitespace().nth(1));
+    Ok(size.map(|size| {
+        let (number, unit) = size
+            .split_at(size.find(|letter: char| letter.is_ascii_alphabetic()).unwrap_or(size.len()));
+        format!("{}{unit}", number.strip_suffix(".0").unwrap_or(number))
+    }))
+}
+
+/// Parses a size in gluster's units into bytes. `1024MB` equals `1GB`.
+fn bytes(size: &str) -> Option<u64> {
+    let end =
+        size.find(|letter: char| !letter.is_ascii_digit() && letter != '.').unwrap_or(size.len());
+    let unit = match size[end..].trim().to_ascii_uppercase().trim_end_matches('B') {
+        "" | "BYTES" | "BYTE" => 0,
+        "K" => 1,
+        "M" => 2,
+        "G" => 3,
+        "T" => 4,
+        "P" => 5,
+        _ => return None,
+    };
+    let number: f64 = size[..end].parse().ok()?;
+    Some((number * 1024_f64.powi(unit)) as u64)
+}
+
+/// Starts or stops the volume for `state: started` or `stopped`, if needed.
+fn start_or_stop(args: &Args, there: &Volume, host: &mut Host) -> Result<(), ModuleError> {
+    let wanted = match args.state {
+        State::Started => true,
+        State::Stopped => false,
+        _ => return Ok(()),
+    };
+    if there.started == wanted {
+        return Ok(());
+    }
+    let name = args.name.as_str();
+    let change = Change::new(Action::Update, "gluster volume", name).field(
+        "state",
+        state(there.started),
+        state(wanted),
+    );
+    let planned = Value::map([
+        ("started", Value::Bool(wanted)),
+        ("bricks", Value::from(there.bricks.clone())),
+    ]);
+    host.make_so(change, planned, |host| {
+        told(&["volume", if wanted { "start" } else { "stop" }, name], host)
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use contract::test_support::{Bench, merged};
+    use serde_json::json;
+
+    #[test]
+    fn volumes_as_gluster_writes_them() {
+        let text = "<cliOutput><volInfo><volumes><volume><name>other</name><statusStr>Created</statusStr></volume>\
+            <volume><name>gvol0</name><statusStr>Started</statusStr><bricks><brick uuid=\"1\">m-0:/b<name>m-0:/b</name><isArbiter>0</isArbiter></brick>\
+            <brick uuid=\"2\">m-1:/b<name>m-1:/b</name></brick></bricks><options><option><name>nfs.disable</name><value>on</value></option></options>\
+            </volume><count>2</count></volumes></volInfo></cliOutput>";
+        let volume = parse(text, "gvol0").unwrap();
+        assert_eq!(
+            (volume.started, volume.bricks),
+            (true, vec!["m-0:/b".to_string(), "m-1:/b".to_string()])
+        );
+        assert_eq!(volume.options, [("nfs.disable".to_string(), "on".to_string())]);
+        assert_eq!(parse(text, "other"), Some(Volume::default()));
+        assert_eq!(parse(text, "gone"), None);
+    }
+
+    /// A fake `gluster` that reads its volume from a file and reports a quota once one is set.
+    const GLUSTER: &str = r#"#!/bin/sh
+here=$(dirname "$0"); shift
+case "$*" in
+  "--xml volume info") cat "$here/volume" 2>/dev/null ;;
+  "volume quota a list /logs") [ -e "$here/quota" ] && printf 'Path Hard-limit\n---\n/logs 10.0GB 80%%(8.0GB)\n' ;;
+  *) echo "$*" >>"$here/said" ;;
+esac
+"#;
+
+    #[test]
+    fn volumes_are_made_grown_and_limited_as_the_task_says() {
+        let mut bench = Bench::new();
+        bench.program("gluster", GLUSTER);
+        let mut said = |more: serde_json::Value, there: &str| {
+            let given = merged(json!({"name": "a", "state": "present", "host": "me"}), &more);
+            bench.write("volume", there);
+            bench.write("said", "");
+            bench.apply(&MODULE, given);
+            bench.read("said").unwrap().trim().replace('\n', "; ")
+        };
+        assert_eq!(
+            said(
+                json!({"bricks": "/1,/2,/3", "disperses": 3, "redundancies": 1, "transport": "tcp,rdma", "start_on_create": false}),
+                ""
+            ),
+            "volume create a disperse 3 redundancy 1 transport tcp,rdma me:/1 me:/2 me:/3"
+        );
+        assert_eq!(
+            said(
+                json!({"bricks": "/1,/2,/3", "replicas": 3, "arbiters": 1, "quota": "10GB", "directory": "/logs"}),
+                ""
+            ),
+            "volume create a replica 3 arbiter 1 transport tcp me:/1 me:/2 me:/3; volume start a; volume quota a enable; \
+             volume quota a limit-usage /logs 10GB"
+        );
+        let there = "<volume><name>a</name><statusStr>Started</statusStr><brick uuid=\"1\"><name>me:/1</name></brick><option>\
+                     <name>features.quota</name><value>on</value></option></volume>";
+        assert_eq!(
+            said(json!({"bricks": "/1,/2", "rebalance": true}), there),
+            "volume add-brick a me:/2; volume rebalance a start"
+        );
+        assert_eq!(
+            said(json!({"quota": "20GB", "directory": "/logs"}), there),
+            "volume quota a limit-usage /logs 20GB"
+        );
+        bench.write("quota", "");
+        bench.write("said", "");
+        for quota in ["10GB", "10240MB", "10737418240"] {
+            bench.apply(
+                &MODULE,
+                json!({"name": "a", "state": "present", "quota": quota, "directory": "/logs"}),
+            );
+        }
+        assert_eq!(bench.read("said").as_deref(), Some(""));
+        bench.write(
+            "volume",
+            there
+                .replace("features.quota", "performance.cache-size")
+                .replace("<value>on", "<value>32MB"),
+        );
+        bench.apply(
+            &MODULE,
+            json!({"name": "a", "state": "present", "options": {"cache-size": "32MB"}}),
+        );
+        assert_eq!(
+            bench.read("said").as_deref(),
+            Some(""),
+            "an option by the last part of its name"
+        );
+    }
+
+    #[test]
+    fn striped_volumes_are_refused() {
+        let said =
+            Bench::new().failure(&MODULE, json!({"name": "a", "state": "present", "stripes": 2}));
+        assert!(said.contains("no striped volumes"), "{said}");
+    }
+}

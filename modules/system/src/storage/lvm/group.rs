@@ -1,0 +1,359 @@
+//! The `lvg` module: manages LVM volume groups.
+
+use super::{Group, device, number, options, physical, report};
+use crate::storage::filesystem::wipe;
+use contract::{arguments, module};
+use host::system::devices::described;
+use host::system::settings::Setting;
+use host::{Command, Host};
+use protocol::change::{Action, Change};
+use protocol::choices;
+use protocol::outcome::{Failure, ModuleError, Outcome};
+use protocol::value::Value;
+
+choices! { pub enum State { Absent = "absent", Present = "present", Active = "active", Inactive = "inactive" } }
+
+arguments! {
+    pub struct Args {
+        /// Name of the volume group.
+        vg: String,
+        /// Devices that make up the group. Required to create it. By default, other devices are
+        /// removed from the group.
+        pvs: Option<Vec<String>>,
+        /// Whether the group should exist, and whether its volumes should be active.
+        state: State = State::Present,
+        /// Physical extent size, in megabytes unless it has a unit. It is not changed on an
+        /// existing group.
+        pesize: String = "4".to_string(),
+        /// Additional options for `pvcreate`.
+        pv_options: Option<String>,
+        /// Additional options for `vgcreate`.
+        vg_options: Option<String>,
+        /// Resize physical volumes to fill devices that have grown.
+        pvresize: bool = false,
+        /// Remove devices that are not listed in `pvs` from the group.
+        remove_extra_pvs: bool = true,
+        /// Remove the group even if it has volumes, and use devices that already hold data. This is
+        /// dangerous: that data is lost.
+        force: bool = false,
+        /// Assign new UUIDs to the group's physical volumes on every run.
+        reset_pv_uuid: bool = false,
+        /// Assign a new UUID to the group on every run.
+        reset_vg_uuid: bool = false,
+    }
+}
+
+module! {
+    name: "lvg", collection: "community.general", aliases: [], effects: World,
+    doc: "Manages LVM volume groups. A device with existing content is added only with `force`. \
+          `state: inactive` also disables automatic activation at boot, if the host's LVM \
+          supports that.",
+    examples: [
+        r#"{"vg": "data", "pvs": ["/dev/sdb", "/dev/sdc"], "pesize": "32"}"#,
+        r#"{"vg": "data", "state": "absent", "force": true}"#,
+    ],
+}
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    let setting = Setting { kind: "volume group", name: &args.vg, field: "devices" };
+    let vg = args.vg.clone();
+    let observe = |host: &mut Host| {
+        if Group::read(&vg, host)?.is_none() {
+            return Ok(Value::Null);
+        }
+        let mut devices: Vec<String> = members(host)?
+            .into_iter()
+            .filter(|(_, group)| *group == vg)
+            .map(|(name, _)| name)
+            .collect();
+        devices.sort();
+        Ok(Value::from(devices))
+    };
+    let now = host.setting(setting, observe)?;
+    if args.state == State::Absent {
+        let group = if now == Value::Null { None } else { Group::read(&args.vg, host)? };
+        let group_is_there = group.is_some();
+        if !args.force && group.is_some_and(|group| group.volumes > 0) {
+            let message =
+                format!("Refuse to remove non-empty volume group {} without force=true", args.vg);
+            return Err(host.premature(Failure::new(message).hint("its volumes would be lost")));
+        }
+        if group_is_there {
+            for volume in report("lvs", "lv_name", Some(&args.vg), host)?
+                .into_iter()
+                .filter_map(|row| row.into_iter().next())
+            {
+                let name = format!("{}/{volume}", args.vg);
+                host.require_unmounted(&format!("/dev/{name}"))?;
+                host.record(Change::new(Action::Delete, "logical volume", name).field(
+                    "state",
+                    "present",
+                    Value::Null,
+                ));
+            }
+        }
+        let act = |_: &Value| vec![Command::new(["vgremove", "--force", "--yes", &args.vg])];
+        host.converge_setting(setting, &Value::Null, observe, act)?;
+        return Ok(Outcome::new());
+    }
+    if now == Value::Null && args.pvs.is_none() {
+        return Err(ModuleError::failed("No physical volumes given."));
+    }
+    if let Some(pvs) = &args.pvs {
+        let mut wanted = Vec::new();
+        for name in pvs {
+            wanted.push(device(name, host)?);
+        }
+        let known = members(host)?;
+        if let Some((name, group)) = known
+            .iter()
+            .find(|(name, group)| wanted.contains(name) && !group.is_empty() && *group != args.vg)
+        {
+            return Err(ModuleError::failed(format!(
+                "Device {name} is already in {group} volume group."
+            )));
+        }
+        let there: Vec<String> =
+            now.as_list().unwrap_or_default().iter().map(Value::to_string).collect();
+        if !args.remove_extra_pvs {
+            wanted.extend(
+                there.iter().filter(|name| !wanted.contains(name)).cloned().collect::<Vec<_>>(),
+            );
+        }
+        wanted.sort();
+        let known: Vec<&String> = known.iter().map(|(name, _)| name).collect();
+        let told =
+            args.vg_options.as_ref().is_some_and(|options| options.contains("--setautoactivation"));
+        let sleeps = now == Value::Null
+            && args.state == State::Inactive
+            && !told
+            && supports_autoactivation(host)?;
+        let lost = claim(
+            args,
+            wanted.iter().filter(|name| !known.contains(name) && !there.contains(name)),
+            host,
+        )?;
+        let act = |before: &Value| steps(args, before, &wanted, &there, &known, &lost, sleeps);
+        host.converge_setting(setting, &Value::from(wanted.clone()), observe, act)?;
+        if args.pvresize {
+            wanted.iter().try_for_each(|device| grow(device, host))?;
+        }
+    }
+    for (asked, of, command) in [
+        (args.reset_vg_uuid, "group", vec!["vgchange", "--uuid", &args.vg]),
+        (
+            args.reset_pv_uuid,
+            "devices",
+            vec!["pvchange", "--uuid", "--select", &format!("vg_name={}", args.vg)],
+        ),
+    ] {
+        if asked {
+            let change = Change::new(Action::Update, "volume group", args.vg.as_str()).field(
+                "identity",
+                format!("that of its {of}"),
+                "(new)",
+            );
+            host.carry_out(change, &[Command::new(command)])?;
+        }
+    }
+    if matches!(args.state, State::Active | State::Inactive) {
+        activate(&args.vg, args.state == State::Active, host)?;
+        // A new group is already created with the right setting.
+        if now != Value::Null && supports_autoactivation(host)? {
+            autoactivate(&args.vg, args.state == State::Active, host)?;
+        }
+    }
+    Ok(Outcome::new())
+}
+
+/// Checks that the devices may become physical volumes. Returns those with existing signatures that
+/// `force` allows overwriting, which must be wiped first.
+fn claim<'a>(
+    args: &Args,
+    devices: impl Iterator<Item = &'a String>,
+    host: &mut Host,
+) -> Result<Vec<String>, ModuleError> {
+    let mut lost = Vec::new();
+    for device in devices {
+        if host.is_planned_physical(device) {
+            continue;
+        }
+        let found = host.claim_device(device, args.force)?;
+        if !found.is_empty() {
+            host.record(Change::new(Action::Update, "device", device.as_str()).field(
+                "holds",
+                described(&found),
+                "a physical volume of LVM",
+            ));
+            lost.push(device.clone());
+        }
+        host.foresee_signatures(device, &["LVM2_member"]);
+    }
+    Ok(lost)
+}
+
+/// Lists all physical volumes as (device, volume group). The group is empty for an unassigned one.
+fn members(host: &mut Host) -> Result<Vec<(String, String)>, ModuleError> {
+    let rows = physical("vg_name", host)?;
+    Ok(rows
+        .into_iter()
+        .filter_map(|row| Some((row.first()?.clone(), row.get(1).cloned().unwrap_or_default())))
+        .collect())
+}
+
+/// Returns the commands that create, extend or reduce the group from the devices `there` to
+/// `wanted`. `known` are physical volumes already, `lost` are wiped first, and `sleeps` turns off a
+/// new group's autoactivation.
+fn steps(
+    args: &Args,
+    before: &Value,
+    wanted: &[String],
+    there: &[String],
+    known: &[&String],
+    lost: &[String],
+    sleeps: bool,
+) -> Vec<Command> {
+    let new: Vec<String> = wanted.iter().filter(|name| !there.contains(name)).cloned().collect();
+    let old: Vec<String> = there.iter().filter(|name| !wanted.contains(name)).cloned().collect();
+    let with = |words: &[&str], options: Vec<String>, names: &[String]| {
+        let words = words.iter().map(|word| word.to_string());
+        Command::new(words.chain(options).chain(names.iter().cloned()))
+    };
+    let raw: Vec<&String> = new.iter().filter(|name| !known.contains(name)).collect();
+    let mut steps: Vec<Command> = lost.iter().map(|name| wipe(name)).collect();
+    // If pvcreate still finds a signature, it prompts, and without an answer it leaves the device
+    // unchanged.
+    let creation = |name| {
+        with(
+            &["pvcreate"],
+            options(args.pv_options.as_deref()).collect(),
+            std::slice::from_ref(name),
+        )
+    };
+    steps.extend(raw.into_iter().map(creation));
+    if *before == Value::Null {
+        let size = args.pesize.to_lowercase();
+        let size = if size.ends_with(|c: char| c.is_ascii_digit()) { size + "m" } else { size };
+        let asleep = sleeps
+            .then_some(["--setautoactivation", "n"])
+            .into_iter()
+            .flatten()
+            .map(str::to_string);
+        let options = options(args.vg_options.as_deref())
+            .chain(asleep)
+            .chain(["-s".to_string(), size, args.vg.clone()])
+            .collect();
+        steps.push(with(&["vgcreate"], options, &new));
+        return steps;
+    }
+    if !new.is_empty() {
+        steps.push(with(&["vgextend", &args.vg], Vec::new(), &new));
+    }
+    if !old.is_empty() {
+        steps.push(with(&["vgreduce", "--force", &args.vg], Vec::new(), &old));
+    }
+    steps
+}
+
+/// Runs `pvresize` if the device has room for at least one more extent.
+fn grow(device: &str, host: &mut Host) -> Result<(), ModuleError> {
+    let setting = Setting { kind: "physical volume", name: device, field: "size" };
+    let row = |host: &mut Host| -> Result<Vec<String>, ModuleError> {
+        let rows = physical("pv_size,dev_size,pe_start,vg_extent_size", host)?;
+        Ok(rows
+            .into_iter()
+            .find(|row| row.first().is_some_and(|name| name == device))
+            .unwrap_or_default())
+    };
+    let now = row(host)?;
+    if now.is_empty() {
+        // The plan has yet to create the physical volume, which will then fill the device.
+        return Ok(());
+    }
+    let (size, whole, start, extent) =
+        (number(&now, 1), number(&now, 2), number(&now, 3), number(&now, 4).max(1));
+    let usable = whole.saturating_sub(start) / extent * extent;
+    if usable <= size {
+        return Ok(());
+    }
+    let observe = |host: &mut Host| Ok(Value::from(number(&row(host)?, 1) as i64));
+    host.converge_setting(setting, &Value::from(usable as i64), observe, |_| {
+        vec![Command::new(["pvresize", device])]
+    })
+    .map(|_| ())
+}
+
+/// Activates or deactivates all volumes of a group.
+fn activate(vg: &str, active: bool, host: &mut Host) -> Result<(), ModuleError> {
+    let setting = Setting { kind: "volume group", name: vg, field: "active" };
+    let observe = |host: &mut Host| {
+        let rows = report("lvs", "lv_name,lv_attr", Some(vg), host)?;
+        let is =
+            |row: &Vec<String>| row.get(1).is_some_and(|attr| attr.chars().nth(4) == Some('a'));
+        Ok(Value::Bool(if active { rows.iter().all(is) } else { rows.iter().any(is) }))
+    };
+    let word = if active { "y" } else { "n" };
+    host.converge_setting(setting, &active.into(), observe, |_| {
+        vec![Command::new(["vgchange", "--activate", word, vg])]
+    })
+    .map(|_| ())
+}
+
+/// Returns true if the host's LVM supports `--setautoactivation`.
+fn supports_autoactivation(host: &mut Host) -> Result<bool, ModuleError> {
+    Ok(host.query(&Command::new(["vgcreate", "--help"]))?.text().contains("--setautoactivation"))
+}
+
+/// Sets whether a group's volumes are activated automatically at boot.
+fn autoactivate(vg: &str, active: bool, host: &mut Host) -> Result<(), ModuleError> {
+    let setting = Setting { kind: "volume group", name: vg, field: "active at boot" };
+    let observe = |host: &mut Host| {
+        let rows = report("vgs", "vg_name,vg_autoactivation", None, host)?;
+        let is = |row: &Vec<String>| {
+            row.first().is_some_and(|name| name == vg)
+                && row.get(1).is_some_and(|word| word == "enabled")
+        };
+        Ok(Value::Bool(rows.iter().any(is)))
+    };
+    let word = if active { "y" } else { "n" };
+    host.converge_setting(setting, &active.into(), observe, |_| {
+        vec![Command::new(["vgchange", "--setautoactivation", word, vg])]
+    })
+    .map(|_| ())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use protocol::arguments::Arguments;
+    use serde_json::json;
+
+    #[test]
+    fn steps_to_the_devices_wanted() {
+        let given = json!({"vg": "data", "pvs": "x", "pesize": "32", "vg_options": "--shared", "pv_options": "-M2"});
+        let args = Args::parse("lvg", Value::from_json(&given).as_map().unwrap()).unwrap();
+        let names = |text: &str| text.split_whitespace().map(str::to_string).collect::<Vec<_>>();
+        let lines = |before: &Value, wanted: &str, there: &str, known: &str| {
+            let known = names(known);
+            let steps = steps(
+                &args,
+                before,
+                &names(wanted),
+                &names(there),
+                &known.iter().collect::<Vec<_>>(),
+                &[],
+                false,
+            );
+            steps.iter().map(Command::line).collect::<Vec<_>>().join("; ")
+        };
+        assert_eq!(
+            lines(&Value::Null, "/dev/a /dev/b", "", "/dev/a"),
+            "pvcreate -M2 /dev/b; vgcreate --shared -s 32m data /dev/a /dev/b"
+        );
+        let some = Value::list([]);
+        assert_eq!(
+            lines(&some, "/dev/a /dev/c", "/dev/a /dev/b", "/dev/a /dev/b"),
+            "pvcreate -M2 /dev/c; vgextend data /dev/c; vgreduce --force data /dev/b"
+        );
+    }
+}

@@ -1,0 +1,161 @@
+//! The `mount` module: manages mounts and their fstab entries.
+
+use contract::{arguments, module};
+use host::Host;
+use host::files::{Desired, Entry};
+use host::system::mounts::Line;
+use protocol::choices;
+use protocol::outcome::{Failure, ModuleError, Outcome};
+use std::path::{Path, PathBuf};
+
+choices! {
+    pub enum State {
+        Mounted = "mounted", Unmounted = "unmounted", Present = "present", Absent = "absent", Remounted = "remounted",
+        AbsentFromFstab = "absent_from_fstab", Ephemeral = "ephemeral",
+    }
+}
+
+arguments! {
+    pub struct Args {
+        /// Path of the mount point.
+        path ["name"]: String,
+        /// What to mount, such as a device, `UUID=…`, `host:/export`, or a directory for a bind
+        /// mount.
+        src: Option<String>,
+        /// File system type.
+        fstype: Option<String>,
+        /// Comma-separated mount options.
+        opts: Option<String>,
+        /// The fstab field that selects the file system for `dump` backups.
+        dump: String = "0".to_string(),
+        /// The fstab field that sets the order of `fsck` checks.
+        passno: String = "0".to_string(),
+        /// Desired state of the mount and its fstab entry.
+        ///
+        /// `mounted` adds the entry and mounts it. `present` only adds the entry. `ephemeral`
+        /// mounts without an entry. `unmounted` only unmounts. `absent` unmounts, removes the
+        /// entry, and removes the mount point if it is empty. `absent_from_fstab` only removes the
+        /// entry. `remounted` remounts on every run.
+        state: State,
+        /// File to use instead of `/etc/fstab`.
+        fstab: Option<String>,
+        /// Mount the file system at boot. If false, `noauto` is added to the options.
+        boot: bool = true,
+        /// Back up fstab before changing it.
+        backup: bool = false,
+
+        /// Redact the mount options in the task's result.
+        opts_no_log: bool = false,
+    }
+}
+
+module! {
+    name: "mount", collection: "ansible.posix", aliases: [], effects: World,
+    foresight: Declares,
+    values: Lines,
+    doc: "Mounts file systems and manages their fstab entries. Other lines in fstab are left \
+          unchanged.",
+    examples: [
+        r#"{"path": "/mnt/data", "src": "/dev/sdb1", "fstype": "ext4", "opts": "noatime", "state": "mounted"}"#,
+        r#"{"path": "/mnt/data", "state": "absent"}"#,
+    ],
+}
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    let needs = matches!(args.state, State::Mounted | State::Present | State::Ephemeral);
+    if needs && (args.src.is_none() || args.fstype.is_none()) {
+        let missing = if args.src.is_none() { "src" } else { "fstype" };
+        return Err(Failure::new(format!(
+            "`mount` with state {} needs the argument `{missing}`",
+            args.state.word()
+        ))
+        .into());
+    }
+    if needs {
+        // Stop early if it is unknown whether the mount point exists, so that the task is not
+        // partially planned.
+        host.files().stat_followed(Path::new(&args.path))?;
+    }
+    let line = line(args);
+    let fstab = PathBuf::from(args.fstab.as_deref().unwrap_or("/etc/fstab"));
+    let swap = line.fstype == "swap";
+    let mut backup = None;
+    match args.state {
+        State::Present => {
+            backup = host.mounts().converge_fstab(&fstab, &line, true, args.backup)?.1
+        }
+        State::Mounted => {
+            let before = host.files().read(&fstab)?;
+            let (changed, kept) = host.mounts().converge_fstab(&fstab, &line, true, args.backup)?;
+            backup = kept;
+            if !swap && let Err(why) = host.mounts().mount(&line, Some(&fstab), changed) {
+                // Restore fstab: an entry that cannot be mounted would prevent the host from
+                // booting.
+                if changed {
+                    host.put_back(&fstab, before.map(Into::into))?;
+                }
+                return Err(why);
+            }
+        }
+        State::Ephemeral => host.mounts().mount_for_now(&line)?,
+        State::Remounted => host.mounts().remount(&line)?,
+        State::Unmounted => host.mounts().unmount(&line)?,
+        State::AbsentFromFstab => {
+            backup = host.mounts().converge_fstab(&fstab, &line, false, args.backup)?.1
+        }
+        State::Absent => {
+            // Unmount first, so that a busy file system keeps its fstab entry.
+            host.mounts().unmount(&line)?;
+            backup = host.mounts().converge_fstab(&fstab, &line, false, args.backup)?.1;
+            let folder = PathBuf::from(&line.path);
+            // Keep any files that the mount was hiding.
+            if host.files().list(&folder).ok().flatten().is_some_and(|names| names.is_empty()) {
+                host.files().converge(
+                    &folder,
+                    &Desired { entry: Some(Entry::Absent), ..Desired::default() },
+                )?;
+            }
+        }
+    }
+    Ok(outcome(args, &line, backup, host))
+}
+
+/// Builds the fstab entry from the task's arguments, adding `noauto` if `boot` is false.
+fn line(args: &Args) -> Line {
+    let mut options =
+        args.opts.clone().filter(|o| !o.is_empty()).unwrap_or_else(|| "defaults".into());
+    if !args.boot && !options.split(',').any(|o| o == "noauto") {
+        options.push_str(",noauto");
+    }
+    Line {
+        source: args.src.clone().unwrap_or_else(|| "none".into()),
+        path: if args.path.len() > 1 {
+            args.path.trim_end_matches('/').to_string()
+        } else {
+            args.path.clone()
+        },
+        fstype: args.fstype.clone().unwrap_or_else(|| "auto".into()),
+        options,
+        dump: args.dump.clone(),
+        passno: args.passno.clone(),
+    }
+}
+
+fn outcome(args: &Args, line: &Line, backup: Option<PathBuf>, host: &Host) -> Outcome {
+    let outcome = args
+        .fstype
+        .iter()
+        .fold(Outcome::new(), |outcome, fstype| outcome.with("fstype", fstype.as_str()));
+    let outcome = outcome
+        .with("name", args.path.as_str())
+        .with("src", args.src.clone())
+        .with(
+            "opts",
+            if args.opts_no_log { "VALUE_SPECIFIED_IN_NO_LOG_PARAMETER" } else { &line.options },
+        )
+        .with("dump", args.dump.as_str())
+        .with("passno", args.passno.as_str())
+        .with("boot", if args.boot { "yes" } else { "no" })
+        .with("fstab", args.fstab.as_deref().unwrap_or("/etc/fstab"));
+    outcome.with("backup_file", backup.map_or_else(|| "".into(), |copy| host.copy_name(&copy)))
+}

@@ -1,0 +1,310 @@
+//! The `zfs` module: manages ZFS file systems, volumes and snapshots.
+
+use contract::{arguments, module};
+use host::{Command, Host};
+use protocol::change::{Action, Change};
+use protocol::choices;
+use protocol::outcome::{Failure, ModuleError, Outcome};
+use protocol::value::{Map, Value};
+use std::collections::BTreeMap;
+use std::path::Path;
+
+const KIND: &str = "zfs dataset";
+
+choices! { pub enum State { Present = "present", Absent = "absent" } }
+
+arguments! {
+    pub struct Args {
+        /// Name of the file system, volume or snapshot, such as `pool/name` or
+        /// `pool/name@snapshot`.
+        name: String,
+        /// Whether the dataset should exist. `absent` also destroys all its descendants.
+        state: State,
+        /// Snapshot to clone a new dataset from.
+        origin: Option<String>,
+        /// ZFS properties of the dataset. Setting `volsize` creates a volume.
+        extra_zfs_properties: Map = Map::default(),
+    }
+}
+
+module! {
+    name: "zfs", collection: "community.general", aliases: [], effects: Local,
+    doc: "Manages ZFS file systems, volumes and snapshots, and their properties. Missing parents \
+          are created, and removing a dataset destroys its descendants. The module is tested \
+          against a fake `zfs` command, not on a host with ZFS.",
+    examples: [
+        r#"{"name": "tank/home", "state": "present", "extra_zfs_properties": {"quota": "10G", "setuid": "off"}}"#,
+        r#"{"name": "tank/home@monday", "state": "absent"}"#,
+    ],
+}
+
+type Properties = BTreeMap<String, String>;
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    if !host.has_program("zfs") {
+        return Err(host.missing_program("zfs", "install the package `zfsutils-linux` or `zfs`"));
+    }
+    let name = args.name.as_str();
+    if name.starts_with('-') {
+        return Err(ModuleError::failed(format!("`{name}` is no name of ZFS")));
+    }
+    let there = match host.remembered(KIND, name) {
+        Some(planned) => planned.as_map().map(|map| {
+            map.iter().map(|(key, value)| (key.to_string(), value.to_string())).collect()
+        }),
+        None => read_properties(name, host)?,
+    };
+    let outcome = Outcome::new().with("name", name).with("state", args.state.word());
+    if args.state == State::Absent {
+        if there.is_some() {
+            let mut change =
+                Change::new(Action::Delete, KIND, name).field("state", "present", Value::Null);
+            let all = host
+                .query(&Command::new(["zfs", "list", "-H", "-r", "-t", "all", "-o", "name", name]))?
+                .text();
+            let below: Vec<&str> = all.lines().filter(|other| *other != name).collect();
+            if !below.is_empty() {
+                change = change.field("below", below.join("\n"), Value::Null);
+            }
+            host.make_so(change, Value::Null, |host| {
+                host.carry_out_quietly(&[Command::new(["zfs", "destroy", "-r", name])])
+            })?;
+        }
+        return Ok(outcome);
+    }
+    let wanted: Properties = args
+        .extra_zfs_properties
+        .iter()
+        .map(|(key, value)| (key.to_string(), text(value)))
+        .collect();
+    let differs = |there: &Properties, key: &String, value: &String| {
+        there.get(key).map(|is| normalize_value(is)) != Some(normalize_value(value))
+    };
+    let steps = match &there {
+        None => vec![create(args, &wanted)],
+        Some(there) => {
+            let differing = wanted.iter().filter(|(key, value)| differs(there, key, value));
+            differing
+                .map(|(key, value)| {
+                    Command::new([
+                        "zfs".to_string(),
+                        "set".into(),
+                        format!("{key}={value}"),
+                        name.into(),
+                    ])
+                })
+                .collect()
+        }
+    };
+    if steps.is_empty() {
+        return Ok(outcome);
+    }
+    let mut change =
+        Change::new(if there.is_some() { Action::Update } else { Action::Create }, KIND, name);
+    if there.is_none() {
+        change = change.field("state", Value::Null, "present");
+    }
+    let is_new = there.is_none();
+    let before = there.unwrap_or_default();
+    for (key, value) in wanted.iter().filter(|(key, value)| differs(&before, key, value)) {
+        change = change.field(key, Value::from(before.get(key).cloned()), value.as_str());
+    }
+    let becomes =
+        Value::map(before.iter().chain(&wanted).map(|(key, value)| (key, Value::str(value))));
+    host.make_so(change, becomes, |host| {
+        host.carry_out_quietly(&steps)?;
+        let now = read_properties(name, host)?.unwrap_or_default();
+        match wanted.iter().find(|(key, value)| differs(&now, key, value)) {
+            None => Ok(()),
+            Some((key, value)) => {
+                let is = now.get(key).map_or("nothing", String::as_str);
+                Err(Failure::new(format!("{name} did not converge: its {key} is {is}, not {value}, though zfs did not complain")).into())
+            }
+        }
+    })?;
+    let shows_files = !name.contains('@') && !wanted.contains_key("volsize");
+    if !host.is_live()
+        && is_new
+        && shows_files
+        && let Some(place) = mount_point(name, &wanted, host)?
+    {
+        // A clone starts with its snapshot's content.
+        let by = args.origin.as_ref().map(|origin| format!("the snapshot {origin}"));
+        host.replace_directory(Path::new(&place), by.as_deref())?;
+    }
+    Ok(outcome)
+}
+
+/// Returns the mount point of a new file system: its `mountpoint` property, or else a path below
+/// its parent's; see zfsprops(7).
+fn mount_point(
+    name: &str,
+    wanted: &Properties,
+    host: &mut Host,
+) -> Result<Option<String>, ModuleError> {
+    if let Some(given) = wanted.get("mountpoint") {
+        return Ok(Some(given.clone()).filter(|given| given.starts_with('/')));
+    }
+    let Some((above, own)) = name.rsplit_once('/') else { return Ok(Some(format!("/{name}"))) };
+    let there = match host.remembered(KIND, above) {
+        Some(_) => None,
+        None => read_properties(above, host)?,
+    };
+    let above = mount_point(above, &there.unwrap_or_default(), host)?;
+    Ok(above.map(|above| format!("{}/{own}", above.trim_end_matches('/'))))
+}
+
+/// Reads all properties of a dataset, with sizes in bytes; `None` if it does not exist.
+fn read_properties(name: &str, host: &mut Host) -> Result<Option<Properties>, ModuleError> {
+    let output =
+        host.query(&Command::new(["zfs", "get", "-H", "-p", "-o", "property,value", "all", name]))?;
+    if !output.success() {
+        let missing = output.errors().contains("does not exist");
+        return if missing {
+            Ok(None)
+        } else {
+            output.require(&format!("cannot look at {name}")).map(|_| None)
+        };
+    }
+    Ok(Some(
+        output
+            .text()
+            .lines()
+            .filter_map(|line| line.split_once('\t'))
+            .map(|(key, value)| (key.into(), value.into()))
+            .collect(),
+    ))
+}
+
+/// Builds the `zfs create`, `clone` or `snapshot` command with the wanted properties.
+fn create(args: &Args, wanted: &Properties) -> Command {
+    let verb = match &args.origin {
+        Some(_) => "clone",
+        None if args.name.contains('@') => "snapshot",
+        None => "create",
+    };
+    let mut argv = vec!["zfs".to_string(), verb.into()];
+    argv.extend((verb != "snapshot").then(|| "-p".to_string()));
+    for (key, value) in wanted {
+        match (verb, key.as_str()) {
+            ("create", "volsize") => argv.extend(["-V".to_string(), value.clone()]),
+            ("create", "volblocksize") => argv.extend(["-b".to_string(), value.clone()]),
+            _ => argv.extend(["-o".to_string(), format!("{key}={value}")]),
+        }
+    }
+    argv.extend(args.origin.clone());
+    argv.push(args.name.clone());
+    Command::new(argv)
+}
+
+/// Formats a property's value for zfs: booleans as `on` or `off`.
+fn text(value: &Value) -> String {
+    match value.reveal() {
+        Value::Bool(on) => if *on { "on" } else { "off" }.to_string(),
+        other => other.to_string(),
+    }
+}
+
+/// Normalises a property's value for comparison: sizes like `10M` become bytes, and `-` and `0`
+/// become `none`.
+fn normalize_value(text: &str) -> String {
+    let end = text.find(|c: char| !c.is_ascii_digit() && c != '.').unwrap_or(text.len());
+    let power = match text[end..].trim_end_matches(['B', 'b', 'i']).to_uppercase().as_str() {
+        "" => 0,
+        unit if unit.len() == 1 => "KMGTPEZ".find(unit).map_or(0, |at| at + 1),
+        _ => 0,
+    };
+    match (text, text[..end].parse::<f64>()) {
+        ("none" | "-" | "0", _) => "none".into(),
+        (_, Ok(number)) if power > 0 => format!("{:.0}", number * 1024_f64.powi(power as i32)),
+        _ => text.to_string(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use contract::test_support::Bench;
+    use serde_json::json;
+
+    #[test]
+    fn sizes_in_other_words() {
+        for (one, other) in [
+            ("10M", "10485760"),
+            ("1.5G", "1610612736"),
+            ("none", "0"),
+            ("off", "off"),
+            ("8K", "8192"),
+        ] {
+            assert_eq!(normalize_value(one), normalize_value(other), "{one}");
+        }
+        assert_ne!(normalize_value("sha256"), normalize_value("sha512"));
+    }
+
+    /// A fake `zfs` that stores a single dataset's properties in a file.
+    const ZFS: &str = r#"#!/bin/sh
+here=$(dirname "$0")
+case "$1" in
+  get) [ -e "$here/set" ] || { echo "cannot open 'tank/a': dataset does not exist" >&2; exit 1; }
+    printf 'type\tfilesystem\n'; cat "$here/set" ;;
+  create|set) for word; do case "$word" in *=*) printf '%s\t%s\n' "${word%%=*}" "${word#*=}" >>"$here/set" ;; esac; done; touch "$here/set" ;;
+  destroy) rm "$here/set" ;;
+esac
+"#;
+
+    #[test]
+    fn datasets_come_change_and_go() {
+        let mut bench = Bench::new();
+        bench.program("bin/zfs", ZFS);
+        for (given, fields) in [
+            (json!({"state": "present", "extra_zfs_properties": {"quota": "10M"}}), "state quota"),
+            (
+                json!({"state": "present", "extra_zfs_properties": {"quota": "10M", "atime": false}}),
+                "atime",
+            ),
+            (json!({"state": "absent"}), "state"),
+        ] {
+            let mut given = given.clone();
+            given["name"] = json!("tank/a");
+            let args = Value::from_json(&given);
+            let changes = [false, true, true].map(|live| {
+                let environment = bench.environment.clone();
+                bench.host.begin(live, environment);
+                (MODULE.converge)(args.as_map().unwrap(), &mut bench.host).expect("it works");
+                let changes = bench.host.finish();
+                bench.host.forget();
+                changes
+                    .iter()
+                    .flat_map(|change| &change.fields)
+                    .map(|field| field.name.clone())
+                    .collect::<Vec<_>>()
+                    .join(" ")
+            });
+            assert_eq!(changes, [fields, fields, ""], "{given}");
+        }
+    }
+
+    #[test]
+    fn a_plan_has_the_folder_of_a_new_one() {
+        let mut bench = Bench::new();
+        bench.program("bin/zfs", ZFS);
+        let place = bench.path("data");
+        let args = json!({"name": "tank/a", "state": "present", "extra_zfs_properties": {"mountpoint": place}});
+        bench.run(false, &MODULE, args).result.expect("planned");
+        assert!(bench.host.files().stat(&place).expect("known").is_some());
+        let mount_point = |bench: &mut Bench, name: &str| {
+            mount_point(name, &Properties::default(), &mut bench.host).expect("known")
+        };
+        assert_eq!(mount_point(&mut bench, "tank").as_deref(), Some("/tank"));
+        assert_eq!(mount_point(&mut bench, "tank/b/c").as_deref(), Some("/tank/b/c"));
+    }
+
+    #[test]
+    fn a_copy_of_a_snapshot() {
+        let args =
+            Value::from_json(&json!({"name": "tank/b", "state": "present", "origin": "tank/a@1"}));
+        let args =
+            <Args as protocol::arguments::Arguments>::parse("zfs", args.as_map().unwrap()).unwrap();
+        assert_eq!(create(&args, &Properties::default()).line(), "zfs clone -p tank/a@1 tank/b");
+    }
+}

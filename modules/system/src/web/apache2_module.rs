@@ -1,0 +1,139 @@
+//! The `apache2_module` module: enables and disables Apache modules with `a2enmod` and `a2dismod`.
+
+use contract::{arguments, module};
+use host::system::settings::Setting;
+use host::{Command, Host};
+use protocol::choices;
+use protocol::outcome::{Failure, ModuleError, Outcome};
+use protocol::value::Value;
+use std::path::Path;
+
+choices! { pub enum State { Present = "present", Absent = "absent" } }
+
+arguments! {
+    pub struct Args {
+        /// Name of the module as `a2enmod` expects it, such as `rewrite`.
+        name: String,
+        /// Whether the module should be enabled.
+        state: State = State::Present,
+        /// Allow disabling modules that Debian marks as essential.
+        force: bool = false,
+        /// Ignored. The module is detected in the configuration by `name`.
+        identifier: Option<String>,
+        /// Continue if Apache's configuration check fails, as it does while switching between MPM
+        /// modules (`mpm_…`).
+        ignore_configcheck: bool = false,
+        /// With `ignore_configcheck`, warn if the check fails because no MPM module is loaded.
+        warn_mpm_absent: bool = true,
+    }
+}
+
+module! {
+    name: "apache2_module", collection: "community.general", aliases: [], effects: Local,
+    foresight: Declares,
+    doc: "Enables or disables Apache modules on hosts that have `a2enmod`. The change takes \
+          effect when Apache next starts or reloads. The task fails if the resulting \
+          configuration is invalid.",
+    examples: [r#"{"name": "rewrite"}"#, r#"{"name": "autoindex", "state": "absent", "force": true}"#],
+}
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    let name = args.name.as_str();
+    let program = if args.state == State::Present { "a2enmod" } else { "a2dismod" };
+    if !host.has_program(program) {
+        return Err(host.missing_program(program, "install the package `apache2`"));
+    }
+    let available = Path::new("/etc/apache2/mods-available");
+    let is_debian = host.files().stat_followed(available)?.is_some();
+    if is_debian
+        && args.state == State::Present
+        && host.files().stat_followed(&available.join(format!("{name}.load")))?.is_none()
+    {
+        let failure = Failure::new(format!(
+            "Failed to set module {name} to enabled: there is no module {name}"
+        ));
+        return Err(failure.hint("is the package that brings it installed?").into());
+    }
+    check_config(args, host)?;
+    let observe = |host: &mut Host| {
+        let enabled = if is_debian {
+            host.files()
+                .stat(&Path::new("/etc/apache2/mods-enabled").join(format!("{name}.load")))?
+                .is_some()
+        } else {
+            host.query(&Command::new(["a2enmod", "-q", name]))?.success()
+        };
+        Ok(if enabled { Value::str("enabled") } else { Value::Null })
+    };
+    let wanted = if args.state == State::Present { Value::str("enabled") } else { Value::Null };
+    let command =
+        Command::new([program].into_iter().chain(args.force.then_some("-f")).chain([name]));
+    let settled = host.converge_setting(
+        Setting { kind: "apache module", name, field: "state" },
+        &wanted,
+        observe,
+        |_| vec![command],
+    )?;
+    if settled.differed && host.is_live() {
+        check_config(args, host)?;
+    }
+    let word = if args.state == State::Present { "enabled" } else { "disabled" };
+    Ok(Outcome::new().with("result", format!("Module {name} {word}")))
+}
+
+/// Runs Apache's configuration check.
+fn check_config(args: &Args, host: &mut Host) -> Result<(), ModuleError> {
+    if host.supposes() {
+        // The plan has yet to install Apache.
+        return Ok(());
+    }
+    let Some(program) =
+        ["apache2ctl", "apachectl"].into_iter().find(|program| host.has_program(program))
+    else {
+        return Ok(());
+    };
+    let output = host.query(&Command::new([program, "-M"]))?;
+    if output.success() {
+        return Ok(());
+    }
+    let said = output.errors().trim().to_string();
+    // Apache's error code for a missing MPM.
+    let lacks_mpm = said.contains("AH00534");
+    match args.ignore_configcheck {
+        true if lacks_mpm && !args.warn_mpm_absent => {}
+        true if lacks_mpm => host
+            .warn("No MPM module loaded! apache2 reload AND other module actions will fail if no MPM module is loaded immediately.".into()),
+        true => host.warn(format!("Apache refuses its configuration: {said}")),
+        false => {
+            let failure =
+                Failure::new(format!("Error executing {program}: {said}")).hint("`ignore_configcheck: true` goes on all the same");
+            return Err(host.premature(failure));
+        }
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use contract::test_support::Bench;
+    use serde_json::json;
+
+    #[test]
+    fn a_configuration_that_apache_refuses() {
+        let mut bench = Bench::new();
+        bench.program(
+            "a2enmod",
+            "#!/bin/sh\n[ \"$1\" = -q ] && exec test -e \"$0.done\"\ntouch \"$0.done\"\n",
+        );
+        bench.program("apache2ctl", "#!/bin/sh\necho 'AH00534: No MPM loaded.' >&2\nexit 1\n");
+        let mut args = json!({"name": "mpm_event", "identifier": "mpm_event_module"});
+        assert!(bench.failure(&MODULE, args.clone()).contains("AH00534"));
+        args["ignore_configcheck"] = json!(true);
+        bench.apply(&MODULE, args.clone());
+        assert!(bench.host.take_warnings().concat().contains("No MPM module loaded"));
+        args["warn_mpm_absent"] = json!(false);
+        bench.apply(&MODULE, args);
+        assert_eq!(bench.host.take_warnings(), Vec::<String>::new());
+    }
+}

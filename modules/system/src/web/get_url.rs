@@ -1,0 +1,516 @@
+//! The `get_url` module: downloads a file to the host.
+
+use host::Host;
+use host::clients::http::{Request, Response, without_password};
+use host::files::{Content, Desired, FileKind};
+use host::formats::digest;
+use protocol::outcome::{Failure, ModuleError, Outcome};
+use protocol::value::{Map, Value};
+use std::os::unix::ffi::OsStrExt;
+use std::path::PathBuf;
+use std::time::{Duration, Instant};
+
+contract::arguments! {
+    pub struct Args {
+        /// URL to download, with the scheme `http`, `https` or `file`.
+        url: String,
+        /// Destination path. If it is a directory, the file name comes from the server's response
+        /// or the URL.
+        dest: PathBuf,
+        /// Download on every run, and replace the file if its content differs. If false, download
+        /// only if the remote file is newer or the local file does not match `checksum`.
+        force: bool = false,
+        /// Back up the existing file before replacing it.
+        backup: bool = false,
+        /// Required checksum, as `ALGORITHM:HEX`, or as `ALGORITHM:URL` of a checksum file. An
+        /// existing file that matches is not downloaded again.
+        checksum: String = String::new(),
+        /// Deprecated: use `checksum`. A SHA-256 digest, which Ansible 2.14 removed and which
+        /// causes a warning.
+        sha256sum: String = String::new(),
+        /// Use the proxies set in the environment.
+        use_proxy: bool = true,
+        /// Verify the server's TLS certificate. Disabling this is insecure.
+        validate_certs: bool = true,
+        /// Seconds to wait for the server to respond.
+        timeout: u64 = 10,
+        /// HTTP headers to send.
+        headers: Option<Map>,
+        /// User name for HTTP authentication.
+        url_username ["username"]: Option<String>,
+        /// Password for HTTP authentication.
+        url_password ["password"]: Option<String>,
+        /// Send the credentials with the first request instead of waiting for a challenge.
+        force_basic_auth: bool = false,
+        /// Path of a TLS client certificate.
+        client_cert: Option<PathBuf>,
+        /// Path of the client certificate's key, if it is not in `client_cert`.
+        client_key: Option<PathBuf>,
+        /// Value of the `User-Agent` header.
+        http_agent: String = "ansible-httpget".to_string(),
+        /// Must be an existing directory, but is otherwise ignored. Downloads are not staged on
+        /// disk.
+        tmp_dest: Option<PathBuf>,
+        /// Decompress a response that was compressed only for transfer.
+        decompress: bool = true,
+        /// Ignored. The built-in TLS client uses its own cipher suites.
+        ciphers: Option<Vec<String>>,
+        /// Use matching credentials from `~/.netrc`, or from the file named by `NETRC`.
+        use_netrc: bool = true,
+        /// Ignored. Kerberos is not supported.
+        use_gssapi: bool = false,
+        /// Headers to omit when following redirects. `Authorization` and `Cookie` are never sent to
+        /// another host, or from `https` to `http`.
+        unredirected_headers: Vec<String> = Vec::new(),
+    } with file attributes
+}
+
+contract::module! {
+    name: "get_url", collection: "ansible.builtin", aliases: [], effects: World,
+    foresight: Declares,
+    doc: "Downloads a file to the host, verifies its checksum and moves it into place atomically.",
+    examples: [r#"{"url": "file:///etc/passwd", "dest": "/scratch/passwd", "mode": "0600"}"#],
+}
+
+/// The overall time limit for a download that keeps making progress.
+pub(crate) const DAY: Duration = Duration::from_secs(86_400);
+
+fn request(args: &Args, url: &str) -> Request {
+    let headers =
+        args.headers.iter().flatten().map(|(name, value)| (name.to_string(), value.to_string()));
+    Request {
+        headers: headers.collect(),
+        // A large file can take much longer than `timeout`.
+        timeout: DAY,
+        patience: Duration::from_secs(args.timeout.max(1)),
+        validate_certs: args.validate_certs,
+        use_proxy: args.use_proxy,
+        login: args
+            .url_username
+            .clone()
+            .map(|user| (user, args.url_password.clone().unwrap_or_default())),
+        eager_login: args.force_basic_auth,
+        client_certificate: args
+            .client_cert
+            .clone()
+            .map(|certificate| (certificate, args.client_key.clone())),
+        agent: args.http_agent.clone(),
+        decompress: args.decompress,
+        unredirected: args.unredirected_headers.clone(),
+        use_netrc: args.use_netrc,
+        ..Request::get(url)
+    }
+}
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    let began = Instant::now();
+    let wanted = Checksum::wanted(args, host)?;
+    let into = is_dest_directory(args, host)?;
+    let there = if into { None } else { host.files().stat_followed(&args.dest)? };
+    if let Some(folder) = &args.tmp_dest
+        && host.files().stat_followed(folder)?.is_none_or(|stat| stat.kind != FileKind::Directory)
+    {
+        return Err(ModuleError::failed(format!("{} directory does not exist.", folder.display())));
+    }
+    let outcome = Outcome::new().with("url", without_password(&args.url));
+    let mut asked = request(args, &args.url);
+    if let (Some(stat), false) = (&there, args.force) {
+        match &wanted {
+            Some(wanted)
+                if host.files().digest(&args.dest, &wanted.algorithm)?.as_deref()
+                    == Some(&wanted.hex) =>
+            {
+                return kept(args, host, outcome.with("msg", "file already exists"), began);
+            }
+            // The checksum does not match, so download regardless of the file's age.
+            Some(_) => {}
+            None => asked.headers.push(("If-Modified-Since".into(), http_date(stat.times.1))),
+        }
+    }
+    let answer = match host.fetch(&asked) {
+        // If the file does not exist yet, the task will create it whatever the server sends.
+        Err(ModuleError::Unknown(_)) if there.is_none() && !host.is_live() => {
+            return plan_download(args, host, into, outcome);
+        }
+        answer => answer.map_err(|halt| with_url_and_dest(halt, args))?,
+    };
+    if answer.status == Some(304) {
+        return kept(
+            args,
+            host,
+            outcome.with("msg", "HTTP Error 304: Not Modified").with("status_code", 304),
+            began,
+        );
+    }
+    if answer.status.is_some_and(|status| !(200..300).contains(&status)) {
+        return Err(host.premature_in_plan(refused(args, &answer)));
+    }
+    if let Some(wanted) = &wanted {
+        wanted.require(&answer.body, &args.url).map_err(|failure| host.premature(failure))?;
+    }
+    let dest = if into { args.dest.join(file_name(&answer)) } else { args.dest.clone() };
+    save_download(args, host, answer, dest, outcome, began)
+}
+
+/// Records that the file will be created, with unknown checksums and size, in a plan that cannot
+/// reach the server yet. `into` is true if `dest` is a directory.
+fn plan_download(
+    args: &Args,
+    host: &mut Host,
+    into: bool,
+    outcome: Outcome,
+) -> Result<Outcome, ModuleError> {
+    let name = file_name(&Response { url: args.url.clone(), ..Response::default() });
+    let dest = if into { args.dest.join(name) } else { args.dest.clone() };
+    host.foresee_file(
+        &dest,
+        args.desired(),
+        &format!("the answer of {}", without_password(&args.url)),
+    )?;
+    let open = ["checksum_src", "md5sum", "size"].map(|name| (name, Value::unknown(name)));
+    let outcome = outcome.with("dest", dest.display().to_string());
+    Ok(open.into_iter().fold(outcome, |outcome, (name, value)| outcome.with(name, value)))
+}
+
+/// Adds `url`, without its password, and `dest` to a failure's result.
+fn with_url_and_dest(halt: ModuleError, args: &Args) -> ModuleError {
+    match halt {
+        ModuleError::Failed(failure) => failure
+            .with("url", without_password(&args.url))
+            .with("dest", args.dest.display().to_string())
+            .into(),
+        unknown => unknown,
+    }
+}
+
+/// Returns the failure for a response with an unsuccessful HTTP status.
+fn refused(args: &Args, answer: &Response) -> Failure {
+    let status = answer.status.unwrap_or_default();
+    Failure::new(format!(
+        "Request failed: {} answered {status} {}",
+        without_password(&args.url),
+        answer.reason
+    ))
+    .with("status_code", i64::from(status))
+    .with("response", format!("HTTP Error {status}: {}", answer.reason))
+    .with("url", without_password(&args.url))
+    .with("dest", args.dest.display().to_string())
+}
+
+/// Returns true if `dest` is an existing directory. Fails if the destination's parent directory is
+/// missing.
+fn is_dest_directory(args: &Args, host: &mut Host) -> Result<bool, ModuleError> {
+    if let Some(stat) = host.files().stat_followed(&args.dest)? {
+        return Ok(stat.kind == FileKind::Directory);
+    }
+    let slash = args.dest.as_os_str().as_bytes().ends_with(b"/");
+    let parent = if slash { Some(args.dest.as_path()) } else { args.dest.parent() };
+    if let Some(parent) = parent.filter(|p| !p.as_os_str().is_empty())
+        && host.files().stat_followed(parent)?.is_none()
+    {
+        return Err(Failure::new(format!("Destination {} does not exist", parent.display()))
+            .hint("make the directory with `file: state=directory` before")
+            .into());
+    }
+    Ok(false)
+}
+
+/// Finishes the task without a download: only sets the attributes of the existing file, and builds
+/// the result.
+fn kept(
+    args: &Args,
+    host: &mut Host,
+    outcome: Outcome,
+    began: Instant,
+) -> Result<Outcome, ModuleError> {
+    host.files().converge(&args.dest, &args.desired())?;
+    let outcome = outcome
+        .with("dest", args.dest.display().to_string())
+        .with("elapsed", began.elapsed().as_secs());
+    host.describe(&args.dest, outcome)
+}
+
+/// Writes the response body to `dest` and adds status, checksums and file attributes to the result.
+fn save_download(
+    args: &Args,
+    host: &mut Host,
+    answer: Response,
+    dest: PathBuf,
+    outcome: Outcome,
+    began: Instant,
+) -> Result<Outcome, ModuleError> {
+    let before = match host.files().stat_followed(&dest)? {
+        Some(_) => host.files().digest(&dest, "sha1")?,
+        None => None,
+    };
+    let outcome = outcome
+        .with(
+            "msg",
+            format!(
+                "OK ({} bytes)",
+                answer.header("content-length").unwrap_or_else(|| answer.body.len().to_string())
+            ),
+        )
+        .with("status_code", answer.status.map(i64::from))
+        .with("checksum_dest", before.clone())
+        .with("checksum_src", digest::hex("sha1", &answer.body))
+        .with("md5sum", digest::hex("md5", &answer.body))
+        .with("dest", dest.display().to_string())
+        .with("elapsed", began.elapsed().as_secs());
+    // Keep a symlink if its target already has this content; otherwise replace it with the file.
+    let follow = before == digest::hex("sha1", &answer.body);
+    let kept = host.edit(
+        &dest,
+        Content::of(answer.body),
+        Desired { follow, ..args.desired() },
+        args.backup,
+        None,
+    )?;
+    let outcome = host.with_copy(outcome, kept);
+    host.describe(&dest, outcome)
+}
+
+/// Returns the file name from the `Content-Disposition` header, or else the last segment of the
+/// URL.
+pub(crate) fn file_name(answer: &Response) -> String {
+    let given = answer.header("content-disposition").and_then(|value| {
+        let name = value.split(';').find_map(|part| {
+            part.trim().strip_prefix("filename=").map(|n| n.trim_matches('"').to_string())
+        })?;
+        // Never let the server choose the directory.
+        name.rsplit('/').next().map(str::to_string).filter(|name| !name.is_empty() && name != "..")
+    });
+    given.unwrap_or_else(|| {
+        let path = answer.url.split(['?', '#']).next().unwrap_or_default();
+        let path = path.split_once("://").map_or(path, |(_, rest)| rest);
+        match path.rsplit_once('/') {
+            Some((_, name)) if !name.is_empty() && name != ".." => name.to_string(),
+            _ => "index.html".to_string(),
+        }
+    })
+}
+
+/// The checksum that a file must match.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Checksum {
+    algorithm: String,
+    hex: String,
+}
+
+impl Checksum {
+    /// Parses `ALGORITHM:HEX`. Returns `None` for an empty string, and fails on anything else.
+    pub(crate) fn parse(text: &str) -> Result<Option<Checksum>, ModuleError> {
+        if text.is_empty() {
+            return Ok(None);
+        }
+        let malformed = || {
+            Failure::new(format!("the checksum {text:?} does not have the form ALGORITHM:HEX"))
+                .hint("for example sha256:9f86d081…")
+                .into()
+        };
+        let (algorithm, hex) = text.split_once(':').ok_or_else(malformed)?;
+        let Some(sample) = digest::hex(algorithm, b"") else {
+            return Err(ModuleError::failed(format!(
+                "the digest {algorithm:?} is not known: md5, sha1, sha224, sha256, sha384, sha512, sha3_224 to sha3_512, blake2b and blake2s are"
+            )));
+        };
+        // As in Ansible, ignore punctuation and whitespace that were copied along with the digest.
+        let hex: String =
+            hex.chars().filter(|c| c.is_alphanumeric()).collect::<String>().to_lowercase();
+        if hex.len() != sample.len() || !hex.chars().all(|c| c.is_ascii_hexdigit()) {
+            return Err(malformed());
+        }
+        Ok(Some(Checksum { algorithm: algorithm.to_lowercase(), hex }))
+    }
+
+    /// Returns the checksum that the task requires, if any. For `ALGORITHM:URL`, downloads that
+    /// list and looks up the file's digest in it.
+    fn wanted(args: &Args, host: &mut Host) -> Result<Option<Checksum>, ModuleError> {
+        if !args.sha256sum.is_empty() {
+            host.warn("`sha256sum` is gone from Ansible: write `checksum: sha256:…`".to_string());
+            if args.checksum.is_empty() {
+                return Checksum::parse(&format!("sha256:{}", args.sha256sum));
+            }
+        }
+        let Some((algorithm, list)) =
+            args.checksum.split_once(':').filter(|(_, rest)| rest.contains("://"))
+        else {
+            return Checksum::parse(&args.checksum);
+        };
+        let answer = host.fetch(&request(args, list))?;
+        if answer.status.is_some_and(|status| status != 200) {
+            return Err(host.premature(refused(args, &answer)));
+        }
+        let text = String::from_utf8_lossy(&answer.body).into_owned();
+        let name = file_name(&Response { url: args.url.clone(), ..Response::default() });
+        match find_digest(&text, &name) {
+            Some(hex) => Checksum::parse(&format!("{algorithm}:{hex}")),
+            None => Err(ModuleError::failed(format!(
+                "{} holds no digest of {name:?}",
+                without_password(list)
+            ))),
+        }
+    }
+
+    /// Fails unless the bytes have this digest; `what` names their source in the message.
+    pub(crate) fn require(&self, bytes: &[u8], what: &str) -> Result<(), Failure> {
+        let found = digest::hex(&self.algorithm, bytes).unwrap_or_default();
+        if found == self.hex {
+            return Ok(());
+        }
+        Err(Failure::new(format!("The checksum for {} did not match {}; it was {found}.", without_password(what), self.hex))
+            .hint("either the file was changed where it comes from, or the checksum in the task belongs to another version"))
+    }
+}
+
+/// Looks up a file's digest in a checksum file in `sha256sum` format. A file that holds only one
+/// digest needs no file name.
+fn find_digest(text: &str, name: &str) -> Option<String> {
+    let lines: Vec<&str> = text.lines().filter(|line| !line.trim().is_empty()).collect();
+    if let [only] = lines.as_slice()
+        && only.split_whitespace().count() == 1
+    {
+        return Some(only.trim().to_string());
+    }
+    lines.iter().find_map(|line| {
+        // The format of the BSDs and of `sha256sum --tag`: `SHA256 (file) = digest`.
+        if let Some((_, rest)) = line.split_once(" (")
+            && let Some((file, digest)) = rest.split_once(") = ")
+        {
+            return (file == name).then(|| digest.trim().to_string());
+        }
+        let (digest, file) = line.split_once(char::is_whitespace)?;
+        let file = file.trim().trim_start_matches('*').trim_start_matches("./");
+        (file == name || file.rsplit('/').next() == Some(name)).then(|| digest.to_string())
+    })
+}
+
+/// Formats a time as an HTTP date, such as `Sun, 06 Nov 1994 08:49:37 GMT` (RFC 9110, section
+/// 5.6.7).
+pub(crate) fn http_date(seconds: f64) -> String {
+    const DAYS: [&str; 7] = ["Thu", "Fri", "Sat", "Sun", "Mon", "Tue", "Wed"];
+    const MONTHS: [&str; 12] =
+        ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];
+    let seconds = seconds as i64;
+    let (days, of_day) = (seconds.div_euclid(86_400), seconds.rem_euclid(86_400));
+    // Civil date by Howard Hinnant's `civil_from_days`.
+    let shifted = days + 719_468;
+    let (era, of_era) = (shifted.div_euclid(146_097), shifted.rem_euclid(146_097));
+    let year_of_era = (of_era - of_era / 1460 + of_era / 36_524 - of_era / 146_096) / 365;
+    let of_year = of_era - (365 * year_of_era + year_of_era / 4 - year_of_era / 100);
+    let month = (5 * of_year + 2) / 153;
+    let day = of_year - (153 * month + 2) / 5 + 1;
+    let month = if month < 10 { month + 2 } else { month - 10 };
+    let year = year_of_era + era * 400 + i64::from(month < 2);
+    let (hours, minutes, seconds) = (of_day / 3600, of_day / 60 % 60, of_day % 60);
+    let (weekday, month) = (DAYS[days.rem_euclid(7) as usize], MONTHS[month as usize]);
+    format!("{weekday}, {day:02} {month} {year} {hours:02}:{minutes:02}:{seconds:02} GMT")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use contract::test_support::{Bench, Server, returned};
+    use serde_json::json;
+
+    #[test]
+    fn dates_of_http() {
+        assert_eq!(http_date(784_111_777.0), "Sun, 06 Nov 1994 08:49:37 GMT");
+        assert_eq!(http_date(951_782_400.5), "Tue, 29 Feb 2000 00:00:00 GMT");
+    }
+
+    #[test]
+    fn digests_in_lists() {
+        let list = "aa  ./other\nbb *dir/file.tgz\n";
+        assert_eq!(find_digest(list, "file.tgz").as_deref(), Some("bb"));
+        let tagged = "SHA256 (a b.tgz) = 11\nSHA256 (file.tgz) = 22.\n";
+        assert_eq!(
+            (find_digest(tagged, "file.tgz").as_deref(), find_digest(tagged, "a b.tgz").as_deref()),
+            (Some("22."), Some("11"))
+        );
+        assert_eq!(find_digest("cc\n", "x").as_deref(), Some("cc"));
+        assert_eq!(find_digest(list, "no"), None);
+        let (bare, copied) = (
+            Checksum::parse("md5:d41d8cd98f00b204e9800998ecf8427e"),
+            Checksum::parse("md5: D41D8CD9-8F00B204E9800998ECF8427E."),
+        );
+        assert!(bare.is_ok() && bare.ok() == copied.ok());
+        assert!(Checksum::parse("sha256:zz").is_err() && Checksum::parse("crc:00").is_err());
+    }
+
+    #[test]
+    fn the_older_form_of_a_checksum_counts_too() {
+        let mut bench = Bench::new();
+        bench.write("src", "x");
+        let of = |sum: &str| json!({"url": "file:///scratch/src", "dest": "/scratch/f", "sha256sum": sum});
+        bench.law(&MODULE, of("2d711642b726b04401627ca9fbac32f5c8530fb1903cc4db02258717921a4881"));
+        assert_eq!(bench.read("f").as_deref(), Some("x"));
+        assert!(bench.host.take_warnings().iter().any(|text| text.contains("`sha256sum` is gone")));
+        assert!(bench.failure(&MODULE, of(&"0".repeat(64))).contains("checksum"));
+    }
+
+    #[test]
+    fn names_of_files() {
+        let answer = |url: &str, disposition: Option<&str>| Response {
+            url: url.into(),
+            headers: disposition
+                .map(|d| ("content-disposition".to_string(), d.to_string()))
+                .into_iter()
+                .collect(),
+            ..Response::default()
+        };
+        assert_eq!(file_name(&answer("http://h/a/b.tgz?x=1/2", None)), "b.tgz");
+        assert_eq!(file_name(&answer("http://h/", None)), "index.html");
+        assert_eq!(
+            file_name(&answer("http://h/x", Some("attachment; filename=\"../../etc/y\""))),
+            "y"
+        );
+    }
+
+    #[test]
+    fn downloads_once() {
+        let server = Server::start(&[
+            ("/f.txt", "200 OK", "text"),
+            (
+                "/sums",
+                "200 OK",
+                "982d9e3eb996f559e633f4d194def3761d909f5a3b647d1a851fead67c32c9d1  f.txt\n",
+            ),
+        ]);
+        let mut bench = Bench::new();
+        let url = format!("{}/f.txt", server.url);
+        let (outcome, changes) =
+            bench.law(&MODULE, json!({"url": url, "dest": "/scratch", "checksum": format!("sha256:{}/sums", server.url)}));
+        assert_eq!((bench.read("f.txt").as_deref(), changes.len()), (Some("text"), 1));
+        assert_eq!(
+            (returned(&outcome, "status_code"), returned(&outcome, "msg")),
+            ("200".into(), "OK (4 bytes)".into())
+        );
+        bench.law(&MODULE, json!({"url": url, "dest": "/scratch/g", "mode": "0600"}));
+        let wrong = json!({"url": url, "dest": "/scratch/h", "checksum": format!("sha1:{}", "0".repeat(40))});
+        assert!(bench.failure(&MODULE, wrong).contains("did not match 0000"));
+        assert!(bench.read("h").is_none());
+        assert!(
+            bench
+                .failure(
+                    &MODULE,
+                    json!({"url": format!("{}/no", server.url), "dest": "/scratch/h"})
+                )
+                .contains("404")
+        );
+        let refused = json!({"url": "http://127.0.0.1:1/x", "dest": "/scratch/h"});
+        assert!(bench.failure(&MODULE, refused.clone()).starts_with("Request failed: "));
+        let planned = bench.run(false, &MODULE, refused);
+        let content = planned.changes[0]
+            .fields
+            .iter()
+            .find(|field| field.name == "content")
+            .map(|field| field.after.to_string());
+        assert_eq!(
+            (planned.result.is_ok(), content.as_deref()),
+            (true, Some("(known after apply)")),
+            "it may answer by then"
+        );
+        assert_eq!(returned(&outcome, "url"), url);
+    }
+}

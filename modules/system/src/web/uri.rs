@@ -1,0 +1,593 @@
+//! The `uri` module: sends HTTP requests.
+
+use crate::web::get_url::{DAY, file_name, http_date};
+use base64::Engine;
+use host::Host;
+use host::clients::http;
+use host::clients::http::{Redirects, Request, Response, without_password};
+use host::files::content::large_content::LargeContent;
+use host::files::{Content, Desired, FileKind};
+use host::formats::digest;
+use protocol::byte_text;
+use protocol::outcome::{Failure, ModuleError, Outcome};
+use protocol::value::{Map, Value};
+use std::path::PathBuf;
+use std::time::{Duration, Instant};
+
+protocol::choices! {
+    pub enum BodyFormat {
+        Raw = "raw",
+        Json = "json",
+        FormUrlencoded = "form-urlencoded",
+        FormMultipart = "form-multipart",
+    }
+}
+
+protocol::choices! {
+    pub enum Follow { Safe = "safe", All = "all" | "yes" | "true" | "True", None = "none" | "no" | "false" | "False", Urllib2 = "urllib2" }
+}
+
+contract::arguments! {
+    pub struct Args {
+        /// URL to request.
+        url: String,
+        /// HTTP method. Methods other than `GET`, `HEAD` and `OPTIONS` are sent only during apply,
+        /// so their response is unknown in a plan.
+        method: String = "GET".to_string(),
+        /// Request body.
+        body: Option<Value>,
+        /// How to encode `body`.
+        body_format: BodyFormat = BodyFormat::Raw,
+        /// File to send instead of `body`.
+        src: Option<PathBuf>,
+        /// Read `src` from the host instead of the controller.
+        remote_src: bool = false,
+        /// Path to save the response body to.
+        dest: Option<PathBuf>,
+        /// Return the response body as `content`, even if the request fails.
+        return_content: bool = false,
+        /// Status codes that are treated as success.
+        status_code: Vec<i64> = vec![200],
+        /// HTTP headers to send.
+        headers: Map = Map::default(),
+        /// Seconds to wait for the server to respond.
+        timeout: u64 = 30,
+        /// Which redirects to follow. `safe` follows them only for `GET` and `HEAD`.
+        follow_redirects: Follow = Follow::Safe,
+        /// Skip the task if this file exists.
+        creates: Option<PathBuf>,
+        /// Skip the task if this file does not exist.
+        removes: Option<PathBuf>,
+        /// Bypass caches by sending `Cache-Control: no-cache`.
+        force: bool = false,
+        /// User name for HTTP authentication.
+        url_username ["user"]: Option<String>,
+        /// Password for HTTP authentication.
+        url_password ["password"]: Option<String>,
+        /// Send the credentials with the first request instead of waiting for a challenge.
+        force_basic_auth: bool = false,
+        /// Path of a TLS client certificate.
+        client_cert: Option<PathBuf>,
+        /// Path of the client certificate's key, if it is not in `client_cert`.
+        client_key: Option<PathBuf>,
+        /// Path of CA certificates to trust instead of the system's.
+        ca_path: Option<PathBuf>,
+        /// Verify the server's TLS certificate. Disabling this is insecure.
+        validate_certs: bool = true,
+        /// Use the proxies set in the environment.
+        use_proxy: bool = true,
+        /// Value of the `User-Agent` header.
+        http_agent: String = "ansible-httpget".to_string(),
+        /// Decompress a compressed response.
+        decompress: bool = true,
+        /// Ignored. The built-in TLS client uses its own cipher suites.
+        ciphers: Option<Vec<String>>,
+        /// Use matching credentials from `~/.netrc`, or from the file named by `NETRC`.
+        use_netrc: bool = true,
+        /// Ignored. Kerberos is not supported.
+        use_gssapi: bool = false,
+        /// Headers to omit when following redirects. `Authorization` and `Cookie` are never sent to
+        /// another host, or from `https` to `http`.
+        unredirected_headers: Vec<String> = Vec::new(),
+        /// Internal: the content of `src`, set by the controller.
+        blob as "_blob": Option<String>,
+        /// Internal: the file name of `src`, set by the controller.
+        source_name as "_source_name": Option<String>,
+    } with file attributes
+}
+
+contract::module! {
+    name: "uri", collection: "ansible.builtin", aliases: [], effects: World, foresight: Reads,
+    doc: "Sends an HTTP request and returns the response. Read-only requests are also sent during \
+          a plan.",
+    examples: [r#"{"url": "http://127.0.0.1:1/", "creates": "/etc/passwd"}"#],
+}
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    let began = Instant::now();
+    for (path, skip_if, word) in
+        [(&args.creates, true, "exists"), (&args.removes, false, "does not exist")]
+    {
+        if let Some(path) = path
+            && host.files().stat_followed(path)?.is_some() == skip_if
+        {
+            let said = format!("skipped, since '{}' {word}", path.display());
+            let mut outcome = Outcome::new()
+                .with("stdout_lines", Value::list([Value::str(&said)]))
+                .with("stdout", said);
+            outcome.skipped = true;
+            return Ok(outcome);
+        }
+    }
+    let asked = request(args, host)?;
+    let answer = match host.fetch(&asked) {
+        Err(ModuleError::Failed(failure)) if args.status_code.contains(&-1) => {
+            let outcome = Outcome { returns: failure.returns, ..Outcome::new() };
+            return Ok(outcome
+                .with("msg", failure.message)
+                .with("url", without_password(&args.url))
+                .with("redirected", false));
+        }
+        answer => answer.map_err(|halt| connection_failure(halt, args))?,
+    };
+    let outcome = response_outcome(args, &answer, began);
+    let status = i64::from(answer.status.unwrap_or(200));
+    if !args.status_code.contains(&status) {
+        let wanted: Vec<String> = args.status_code.iter().map(ToString::to_string).collect();
+        let message = format!(
+            "Status code was {status} and not [{}]: HTTP Error {status}: {}",
+            wanted.join(", "),
+            answer.reason
+        );
+        return Err(host.premature(
+            Failure { returns: outcome.returns, ..Failure::new(message) }.hint(address(args)),
+        ));
+    }
+    let outcome = match status {
+        ..300 => outcome.with(
+            "msg",
+            format!(
+                "OK ({} bytes)",
+                answer.header("content-length").unwrap_or_else(|| "unknown".into())
+            ),
+        ),
+        _ => {
+            let body =
+                (!args.return_content).then(|| String::from_utf8_lossy(&answer.body).into_owned());
+            let outcome = outcome.with("msg", format!("HTTP Error {status}: {}", answer.reason));
+            if let Some(body) = body { outcome.with("body", body) } else { outcome }
+        }
+    };
+    save_to_dest(args, host, answer, outcome)
+}
+
+/// Returns a hint with the requested URL, without its password, since the URL may point to a
+/// different host than the task's.
+fn address(args: &Args) -> String {
+    format!("the address was {}", without_password(&args.url))
+}
+
+/// Rewrites a connection failure as Ansible's "Status code was -1", adding `url` and `redirected`
+/// to its result.
+fn connection_failure(halt: ModuleError, args: &Args) -> ModuleError {
+    match halt {
+        ModuleError::Failed(mut failure) => {
+            let wanted: Vec<String> = args.status_code.iter().map(ToString::to_string).collect();
+            failure.message =
+                format!("Status code was -1 and not [{}]: {}", wanted.join(", "), failure.message);
+            let failure = if args.return_content { failure.with("content", "") } else { *failure };
+            let failure =
+                if failure.hint.is_some() { failure } else { failure.hint(address(args)) };
+            failure.with("url", without_password(&args.url)).with("redirected", false).into()
+        }
+        unknown => unknown,
+    }
+}
+
+fn request(args: &Args, host: &mut Host) -> Result<Request, ModuleError> {
+    let mut headers: Vec<(String, String)> =
+        args.headers.iter().map(|(name, value)| (name.to_string(), value.to_string())).collect();
+    let typed = headers.iter().any(|(name, _)| name.eq_ignore_ascii_case("content-type"));
+    let (body, kind) = match (&args.blob, &args.src) {
+        (Some(blob), _) => (Some(host.content(blob)?.into_vec()), None),
+        (None, Some(path)) => {
+            let bytes = host.files().read(path)?.ok_or_else(|| {
+                ModuleError::failed(format!("Unable to open source file {}", path.display()))
+            })?;
+            (Some(bytes), None)
+        }
+        (None, None) => body(args, host)?,
+    };
+    let kind = kind.or_else(|| match args.body_format {
+        BodyFormat::Json if args.src.is_some() || args.blob.is_some() => {
+            Some("application/json".into())
+        }
+        _ if args.src.is_some() || args.blob.is_some() => {
+            Some("application/x-www-form-urlencoded".into())
+        }
+        _ => None,
+    });
+    if let Some(kind) = kind.filter(|_| !typed) {
+        headers.push(("Content-Type".into(), kind));
+    }
+    if args.force {
+        headers.push(("Cache-Control".into(), "no-cache".into()));
+    } else if let Some(dest) = &args.dest
+        && let Some(stat) =
+            host.files().stat_followed(dest)?.filter(|stat| stat.kind == FileKind::File)
+    {
+        headers.push(("If-Modified-Since".into(), http_date(stat.times.1)));
+    }
+    let method = args.method.to_uppercase();
+    let asks = matches!(method.as_str(), "GET" | "HEAD");
+    let redirects = match args.follow_redirects {
+        Follow::None => Redirects::None,
+        Follow::Urllib2 => Redirects::Plain,
+        Follow::Safe if !asks => Redirects::None,
+        _ => Redirects::All,
+    };
+    Ok(Request {
+        method,
+        headers,
+        body,
+        timeout: DAY,
+        patience: Duration::from_secs(args.timeout),
+        validate_certs: args.validate_certs,
+        use_proxy: args.use_proxy,
+        redirects,
+        login: args
+            .url_username
+            .clone()
+            .map(|user| (user, args.url_password.clone().unwrap_or_default())),
+        eager_login: args.force_basic_auth,
+        ca_path: args.ca_path.clone(),
+        client_certificate: args
+            .client_cert
+            .clone()
+            .map(|certificate| (certificate, args.client_key.clone())),
+        agent: args.http_agent.clone(),
+        decompress: args.decompress,
+        unredirected: args.unredirected_headers.clone(),
+        use_netrc: args.use_netrc,
+        ..Request::get(&args.url)
+    })
+}
+
+type Body = (Option<Vec<u8>>, Option<String>);
+
+/// Encodes `body` according to `body_format`. Returns the bytes and the content type, each if there
+/// is one.
+fn body(args: &Args, host: &mut Host) -> Result<Body, ModuleError> {
+    let Some(body) = &args.body else {
+        return Ok((None, None));
+    };
+    Ok(match (args.body_format, body.reveal()) {
+        (BodyFormat::Json, Value::Str(text)) => {
+            (Some(text.as_bytes().to_vec()), Some("application/json".into()))
+        }
+        (BodyFormat::Json, body) => (
+            Some(body.revealed().to_json().to_string().into_bytes()),
+            Some("application/json".into()),
+        ),
+        (BodyFormat::FormUrlencoded, Value::Str(text)) => {
+            (Some(text.as_bytes().to_vec()), Some("application/x-www-form-urlencoded".into()))
+        }
+        (BodyFormat::FormUrlencoded, body) => {
+            (Some(form(body)?.into_bytes()), Some("application/x-www-form-urlencoded".into()))
+        }
+        (BodyFormat::FormMultipart, body) => multipart(body, host)?,
+        (BodyFormat::Raw, body @ (Value::Map(_) | Value::List(_))) => (
+            Some(body.revealed().to_json().to_string().into_bytes()),
+            Some("application/json".into()),
+        ),
+        (BodyFormat::Raw, body) => (Some(byte_text::restored(&body.to_string())), None),
+    })
+}
+
+/// Encodes a dictionary or a list of pairs as `application/x-www-form-urlencoded`; a list value
+/// repeats its name.
+fn form(body: &Value) -> Result<String, ModuleError> {
+    let refused = || {
+        let told = "failed to parse body as form_urlencoded: too many values to unpack";
+        ModuleError::failed(format!("{told}; it must be a dictionary, a list of pairs or text"))
+    };
+    let mut pairs: Vec<(String, Value)> = Vec::new();
+    match body {
+        Value::Map(map) => pairs.extend(map.iter().map(|(k, v)| (k.to_string(), v.clone()))),
+        Value::List(list) => {
+            for item in list.iter() {
+                let [name, value] = item.as_list().ok_or_else(refused)? else {
+                    return Err(refused());
+                };
+                pairs.push((name.to_string(), value.clone()));
+            }
+        }
+        _ => return Err(refused()),
+    }
+    let flat = pairs.iter().flat_map(|(name, value)| match value.reveal() {
+        Value::List(values) => values.iter().map(|v| (name, v.to_string())).collect(),
+        value => vec![(name, value.to_string())],
+    });
+    Ok(flat
+        .map(|(name, value)| format!("{}={}", form_encode(name), form_encode(&value)))
+        .collect::<Vec<_>>()
+        .join("&"))
+}
+
+/// Percent-encodes text for a form: a space becomes `+`, and all but letters, digits and `_.-~`
+/// becomes `%XX`.
+fn form_encode(text: &str) -> String {
+    let quote = |byte: u8| match byte {
+        b' ' => "+".to_string(),
+        b'a'..=b'z' | b'A'..=b'Z' | b'0'..=b'9' | b'_' | b'.' | b'-' | b'~' => {
+            char::from(byte).to_string()
+        }
+        byte => format!("%{byte:02X}"),
+    };
+    text.bytes().map(quote).collect()
+}
+
+fn multipart(body: &Value, host: &mut Host) -> Result<Body, ModuleError> {
+    let map = body
+        .as_map()
+        .ok_or_else(|| ModuleError::failed("the `body` of form-multipart must be a dictionary"))?;
+    // Derive the boundary from the content, so that identical requests are byte-for-byte equal.
+    let digest = digest::hex("sha256", body.to_string().as_bytes()).unwrap_or_default();
+    let boundary = format!("{:=<15}{}", "", &digest[..24]);
+    let mut out = Vec::new();
+    for (name, part) in map {
+        let text = |key: &str| {
+            part.get(key).filter(|value| !matches!(value, Value::Null)).map(ToString::to_string)
+        };
+        let clean = |text: &str| text.replace(['"', '\r', '\n'], "_");
+        let mut head = format!(
+            "Content-Type: {}\r\n",
+            clean(&text("mime_type").unwrap_or_else(|| "text/plain".to_string()))
+        );
+        head += &format!("Content-Disposition: form-data; name=\"{}\"", clean(&name.to_string()));
+        let content = match part.reveal() {
+            Value::Str(plain) => byte_text::restored(plain),
+            Value::Map(_) => {
+                let path = text("filename");
+                if let Some(path) = &path {
+                    head += &format!(
+                        "; filename=\"{}\"",
+                        clean(path.rsplit('/').next().unwrap_or_default())
+                    );
+                }
+                match (text("content"), path) {
+                    (Some(content), _) => byte_text::restored(&content),
+                    (None, Some(path)) => {
+                        let file = file_of(part, &path, host)?;
+                        let (encoding, file) =
+                            encode_part(file, text("multipart_encoding").as_deref());
+                        head += &format!("\r\nContent-Transfer-Encoding: {encoding}");
+                        file
+                    }
+                    (None, None) => {
+                        return Err(ModuleError::failed(format!(
+                            "the part {name} of the form has neither `content` nor `filename`"
+                        )));
+                    }
+                }
+            }
+            other => {
+                let kind = other.type_name();
+                let told = "failed to parse body as form-multipart: value must be a string, or mapping, cannot be type";
+                return Err(ModuleError::failed(format!("{told} {kind} ({name})")));
+            }
+        };
+        out.extend_from_slice(format!("--{boundary}\r\n{head}\r\n\r\n").as_bytes());
+        out.extend_from_slice(&content);
+        out.extend_from_slice(b"\r\n");
+    }
+    out.extend_from_slice(format!("--{boundary}--\r\n").as_bytes());
+    Ok((Some(out), Some(format!("multipart/form-data; boundary=\"{boundary}\""))))
+}
+
+/// Reads a form part's file: the controller's copy if one was transferred, otherwise the file on
+/// the host.
+fn file_of(part: &Value, path: &str, host: &mut Host) -> Result<Vec<u8>, ModuleError> {
+    match part.get("_blob").map(ToString::to_string) {
+        Some(blob) => host.content(&blob).map(LargeContent::into_vec),
+        None => host
+            .files()
+            .read(path.as_ref())?
+            .ok_or_else(|| ModuleError::failed(format!("{path} does not exist"))),
+    }
+}
+
+/// Encodes a file for a multipart body: Base64, or for `7or8bit` with CR LF line endings. Returns
+/// the `Content-Transfer-Encoding` and the bytes.
+fn encode_part(file: Vec<u8>, how: Option<&str>) -> (&'static str, Vec<u8>) {
+    if how == Some("7or8bit") {
+        let name = if file.is_ascii() { "7bit" } else { "8bit" };
+        let mut lines = Vec::with_capacity(file.len());
+        for byte in file {
+            if byte == b'\n' && lines.last() != Some(&b'\r') {
+                lines.push(b'\r');
+            }
+            lines.push(byte);
+        }
+        return (name, lines);
+    }
+    ("base64", base64::engine::general_purpose::STANDARD.encode(file).into_bytes())
+}
+
+/// Builds the result that every response gives, successful or not: headers, status, URL, cookies,
+/// parsed `json` and, if asked for, `content`.
+fn response_outcome(args: &Args, answer: &Response, began: Instant) -> Outcome {
+    let mut outcome = Outcome::new();
+    for (name, _) in &answer.headers {
+        let value = answer.header(name).unwrap_or_default();
+        let value = if name == "location" { http::joined(&answer.url, &value) } else { value };
+        outcome = outcome.with(&name.replace('-', "_"), value);
+    }
+    let kind = answer.header("content-type").unwrap_or_default();
+    let kind = kind.split(';').next().unwrap_or_default().trim();
+    if (kind == "application/json" || kind.ends_with("+json") || kind == "text/json")
+        && let Ok(json) = Value::parse_json(&String::from_utf8_lossy(&answer.body))
+    {
+        outcome = outcome.with("json", json);
+    }
+    if args.return_content {
+        outcome = outcome.with("content", byte_text::lossless(&answer.body));
+    }
+    let redirected =
+        answer.url.trim_end_matches('/') != without_password(&args.url).trim_end_matches('/');
+    let jar = cookies(answer);
+    let jar_text: Vec<String> = jar.iter().map(|(name, value)| format!("{name}={value}")).collect();
+    outcome
+        .with("status", answer.status.map(i64::from))
+        .with("url", answer.url.as_str())
+        .with("redirected", redirected)
+        .with("cookies", Value::map(jar.into_iter().map(|(name, value)| (name, Value::str(value)))))
+        .with("cookies_string", jar_text.join("; "))
+        .with("elapsed", began.elapsed().as_secs())
+}
+
+fn cookies(answer: &Response) -> Vec<(String, String)> {
+    let set = answer.headers.iter().filter(|(name, _)| name == "set-cookie");
+    let pair = |value: &str| {
+        value
+            .split(';')
+            .next()?
+            .split_once('=')
+            .map(|(n, v)| (n.trim().to_string(), v.trim().to_string()))
+    };
+    set.filter_map(|(_, value)| pair(value)).collect()
+}
+
+/// Saves the response body to `dest` and adds the file's details to the result. Does nothing
+/// without `dest` or on status 304.
+fn save_to_dest(
+    args: &Args,
+    host: &mut Host,
+    answer: Response,
+    outcome: Outcome,
+) -> Result<Outcome, ModuleError> {
+    let Some(dest) = args.dest.as_ref().filter(|_| answer.status != Some(304)) else {
+        return Ok(outcome);
+    };
+    let into =
+        host.files().stat_followed(dest)?.is_some_and(|stat| stat.kind == FileKind::Directory);
+    let path = if into { dest.join(file_name(&answer)) } else { dest.clone() };
+    if let Some(folder) = path.parent().filter(|folder| !folder.as_os_str().is_empty())
+        && host.files().stat_followed(folder)?.is_none()
+    {
+        let failure =
+            Failure::new(format!("Could not replace file: {} does not exist", folder.display()));
+        return Err(failure.hint("make the directory with `file: state=directory` before").into());
+    }
+    // As with `get_url`, a symlink is replaced unless its target has the same content.
+    let follow = host.files().stat_followed(&path)?.is_some()
+        && host.files().digest(&path, "sha1")? == digest::hex("sha1", &answer.body);
+    host.edit(&path, Content::of(answer.body), Desired { follow, ..args.desired() }, false, None)?;
+    host.describe(&path, outcome.with("path", path.display().to_string()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use contract::test_support::{Bench, Server, returned};
+    use serde_json::json;
+
+    #[test]
+    fn asks_and_reads_json() {
+        let server = Server::start(&[(
+            "/j",
+            "200 OK\r\nContent-Type: application/json\r\nX-My: 1\r\nSet-Cookie: a=b; Path=/",
+            r#"{"a": [1, 2.5]}"#,
+        )]);
+        let mut bench = Bench::new();
+        let url = format!("{}/j", server.url);
+        let (outcome, changes) = bench.law(&MODULE, json!({"url": url, "return_content": true}));
+        assert!(changes.is_empty());
+        assert_eq!(returned(&outcome, "json"), "{'a': [1, 2.5]}");
+        assert_eq!(
+            (returned(&outcome, "x_my"), returned(&outcome, "status")),
+            ("1".into(), "200".into())
+        );
+        assert_eq!(
+            (returned(&outcome, "cookies"), returned(&outcome, "redirected")),
+            ("{'a': 'b'}".into(), "False".into())
+        );
+        let odd = Server::start(&[("/tea", "418 Short AND stout", "")]);
+        let failed = bench.failure(&MODULE, json!({"url": format!("{}/tea", odd.url)}));
+        assert!(failed.contains("HTTP Error 418: Short AND stout"), "{failed}");
+        let (outcome, _) =
+            bench.law(&MODULE, json!({"url": url, "dest": "/scratch/j", "mode": "0600"}));
+        assert!(returned(&outcome, "path").ends_with("/j"));
+        assert!(
+            bench
+                .failure(&MODULE, json!({"url": format!("{}/no", server.url)}))
+                .starts_with("Status code was 404 and not [200]")
+        );
+        bench
+            .apply(&MODULE, json!({"url": format!("{}/no", server.url), "status_code": "200,404"}));
+    }
+
+    #[test]
+    fn only_apply_sends_what_may_change() {
+        let server = Server::start(&[("/p", "201 Created", "")]);
+        let mut bench = Bench::new();
+        let args = json!({"url": format!("{}/p", server.url), "method": "post", "body": {"a": 1}, "body_format": "json", "status_code": [201]});
+        assert!(matches!(
+            bench.run(false, &MODULE, args.clone()).result,
+            Err(ModuleError::Unknown(_))
+        ));
+        assert_eq!(server.seen().len(), 0);
+        let (_, changes) = bench.apply(&MODULE, args);
+        assert_eq!(changes, []);
+        let seen = server.seen();
+        assert!(
+            seen[0].contains("application/json") && seen[0].ends_with(r#"{"a":1}"#),
+            "{seen:?}"
+        );
+    }
+
+    #[test]
+    fn writes_forms() {
+        let value = Value::map([
+            ("a", Value::Int(1)),
+            ("b", Value::list([Value::str("x"), Value::str("y z&")])),
+        ]);
+        assert_eq!(form(&value).unwrap(), "a=1&b=x&b=y+z%26");
+    }
+
+    #[test]
+    fn writes_forms_of_parts() {
+        let server = Server::start(&[("/p", "200 OK", "")]);
+        let mut bench = Bench::new();
+        let (blob, address) = (bench.blob(b"a\nb\n"), format!("{}/p", server.url));
+        let mut send = |body: serde_json::Value| {
+            bench.apply(&MODULE, json!({"url": address, "method": "POST", "body": body, "body_format": "form-multipart"}));
+            server.seen().pop().unwrap()
+        };
+        let text = send(json!({"f": {"content": "hi", "filename": "d/x.txt"}, "t": "plain"}));
+        assert!(
+            text.contains("multipart/form-data; boundary=")
+                && text.contains("name=\"t\"\r\n\r\nplain\r\n"),
+            "{text}"
+        );
+        assert!(text.contains("form-data; name=\"f\"; filename=\"x.txt\"\r\n\r\nhi\r\n"), "{text}");
+        let text = send(
+            json!({"f": {"filename": "x", "_blob": blob}, "g": {"filename": "x", "_blob": blob, "multipart_encoding": "7or8bit"}}),
+        );
+        assert!(text.contains("Content-Transfer-Encoding: base64\r\n\r\nYQpiCg==\r\n"), "{text}");
+        assert!(text.contains("Content-Transfer-Encoding: 7bit\r\n\r\na\r\nb\r\n\r\n"), "{text}");
+        let wrong = json!({"url": address, "method": "POST", "body": {"n": 1}, "body_format": "form-multipart"});
+        assert!(bench.failure(&MODULE, wrong).starts_with(
+            "failed to parse body as form-multipart: value must be a string, or mapping"
+        ));
+    }
+
+    #[test]
+    fn skips_by_files() {
+        let mut bench = Bench::new();
+        let (outcome, _) =
+            bench.law(&MODULE, json!({"url": "http://127.0.0.1:1/", "creates": "/scratch"}));
+        assert!(outcome.skipped && returned(&outcome, "stdout").ends_with("exists"));
+        bench.law(&MODULE, json!({"url": "http://127.0.0.1:1/", "removes": "/scratch/no"}));
+    }
+}
