@@ -5,14 +5,26 @@ use petgraph::graphmap::DiGraphMap;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-const CRATES: [&str; 6] = [
+/// The crates that have several subjects. Cargo prevents cycles between the others.
+const CRATES: [&str; 8] = [
     "engine/src",
     "engine/language/src",
+    "engine/run/src",
     "engine/services/src",
     "modules/src",
     "modules/host/src",
     "modules/protocol/src",
+    "modules/system/src",
 ];
+
+/// Lists the source directories of all crates under `engine` and `modules`.
+fn source_directories(root: &Path) -> Vec<PathBuf> {
+    let mut crates = vec![root.join("engine"), root.join("modules")];
+    for facade in crates.clone() {
+        crates.extend(std::fs::read_dir(facade).unwrap().map(|entry| entry.unwrap().path()));
+    }
+    crates.iter().map(|path| path.join("src")).filter(|path| path.is_dir()).collect()
+}
 
 /// Lists a crate's source files, excluding tests.
 fn files(folder: &Path) -> Vec<PathBuf> {
@@ -67,9 +79,9 @@ fn names(code: &str, from: &str) -> BTreeSet<String> {
 fn deprecated_paths_are_not_used() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
     let last_name = regex::Regex::new(r"(\w+)[,;}]").unwrap();
-    let sources = CRATES
-        .iter()
-        .flat_map(|place| files(&root.join(place)))
+    let sources = source_directories(&root)
+        .into_iter()
+        .flat_map(|directory| files(&directory))
         .filter(|path| !path.to_string_lossy().contains("compat"));
     let sources: Vec<(PathBuf, String)> =
         sources.map(|path| (path.clone(), std::fs::read_to_string(path).unwrap())).collect();

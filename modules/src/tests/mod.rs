@@ -2,7 +2,6 @@
 
 mod expected;
 mod laws;
-#[expect(unreachable_pub, reason = "it is written as modules are, which others reach")]
 mod motd;
 mod option_names;
 mod permitted;
