@@ -1,6 +1,6 @@
 //! Output of a run on many hosts: it does not grow with the host count, and it names every failure.
 
-use super::support::owned_by;
+use crate::support::owned_by;
 use std::process::Command;
 
 const SITE: &str = r#"

@@ -1,6 +1,6 @@
 //! Custom callback plugins, built-in callbacks and notifications.
 
-use crate::called::Place;
+use super::called::Place;
 use serde_json::{Value as Json, json};
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpListener;

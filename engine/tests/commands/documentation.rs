@@ -2,7 +2,7 @@
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
-use crate::called::Place;
+use super::called::Place;
 use serde_json::{Value as Json, json};
 
 const MODULE: &str = "#!/usr/bin/python\nDOCUMENTATION = r'''\nmodule: gate\nshort_description: Opens C(it)\ndescription: [Opens or closes.]\n\

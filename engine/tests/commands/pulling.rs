@@ -2,7 +2,7 @@
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
-use crate::called::Place;
+use super::called::Place;
 use crate::support::galaxy::Site;
 use std::process::Command;
 

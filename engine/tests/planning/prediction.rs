@@ -1,7 +1,7 @@
 //! A plan either shows what the apply will do or marks it as unknown, so a saved plan always
 //! applies to an untouched host.
 
-use crate::refusals::MARKER_MODULE;
+use super::refusals::MARKER_MODULE;
 use crate::support::project::Project;
 
 /// A module that returns whether it runs in check mode.

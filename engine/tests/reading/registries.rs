@@ -1,7 +1,7 @@
 //! Inventory plugins such as NetBox, Consul, OpenStack, SSH config and Terraform state. The
 //! services are local mocks built from the documented responses.
 
-use crate::clouds::{host, inventory};
+use super::clouds::{host, inventory};
 use serde_json::json;
 use services::test_support::{serve, serve_with_headers};
 

@@ -2,7 +2,7 @@
 
 #![expect(clippy::unwrap_used, reason = "a case may panic")]
 
-use crate::cluster::{expect_refused, unreachable_inventory};
+use super::cluster::{expect_refused, unreachable_inventory};
 use serde_json::{Value, json};
 use std::path::PathBuf;
 use tests::ethereum::client;

@@ -3,7 +3,7 @@
 
 #![expect(clippy::unwrap_used, reason = "a case may panic")]
 
-use crate::cluster::{expect_refused, unreachable_inventory};
+use super::cluster::{expect_refused, unreachable_inventory};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::net::TcpListener;

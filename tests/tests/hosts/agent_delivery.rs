@@ -125,7 +125,7 @@ fn containers_and_sockets() {
     apply(&hosts, &inventory("chroot", root), &[]);
     check_and_reset(&hosts, "chroot", "root", true);
 
-    hosts.sh(0, crate::connections::SOCKET);
+    hosts.sh(0, super::connections::SOCKET);
     apply(&hosts, &inventory("socket", &root.join("srv/agent.sock")), &[]);
     check_and_reset(&hosts, "socket", "root", false);
 }

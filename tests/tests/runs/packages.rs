@@ -3,9 +3,7 @@
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
-#[path = "packages/architectures.rs"]
 mod architectures;
-#[path = "packages/plans.rs"]
 mod plans;
 
 use serde_json::{Value, json};

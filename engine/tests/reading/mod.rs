@@ -1,0 +1,18 @@
+//! Loading and validating playbooks, inventories, settings and vaults.
+
+mod bad_input;
+mod before_2_19;
+mod check;
+mod check_files;
+mod clouds;
+mod config_file;
+mod language;
+mod limits;
+mod parsers;
+mod registered_secrets;
+mod registries;
+mod settings;
+mod trust;
+mod variable_files;
+mod vault;
+mod vsphere;

@@ -1,0 +1,13 @@
+//! Playbooks that deploy clusters on real hosts.
+
+mod cluster;
+mod engines;
+mod ethereum;
+mod geth;
+mod jubatus;
+mod kubernetes;
+mod public_playbooks;
+mod quorum;
+mod redhat;
+mod swarm;
+mod vagrant;

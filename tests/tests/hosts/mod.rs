@@ -1,0 +1,16 @@
+//! Connections, agents and modules on real hosts.
+
+mod access;
+mod agent_delivery;
+mod bus;
+mod connections;
+mod containers;
+mod databases;
+mod disks;
+mod guard;
+mod harness;
+mod ledger;
+mod revocation;
+mod services;
+mod sessions;
+mod systems;

@@ -1,0 +1,14 @@
+//! Complete runs on real hosts: plans, pipelining, interruptions and secrets.
+
+mod bus_faults;
+mod canary;
+mod contract;
+mod fresh;
+mod handover;
+mod interrupted;
+mod libraries;
+mod packages;
+mod pipeline;
+mod plans;
+mod resume;
+mod tools;
