@@ -5,6 +5,7 @@
 #![warn(clippy::print_stdout, clippy::print_stderr)]
 
 pub mod collections;
+pub mod commands;
 pub mod diagnostic;
 pub mod files;
 pub mod locks;

@@ -3,6 +3,8 @@
 use crate::builder::InventoryBuilder;
 use crate::sources::folder_of;
 use crate::{Var, host_names};
+use host::formats::shell::quoted;
+use language::commands::{last_lines, split_args};
 use language::diagnostic::{Diagnostic, Result};
 use language::source::Place;
 use protocol::value::Value;
@@ -10,7 +12,6 @@ use std::io::Write;
 use std::path::Path;
 use std::process::{Command, Output, Stdio};
 use std::time::{Duration, Instant};
-use transport::{last_lines, quote, split_args};
 
 /// A script that prints a machine's bridges, default route and addresses. It needs only a shell and
 /// `ip`.
@@ -139,7 +140,7 @@ fn ssh_config_error(folder: &Path, output: &Output) -> Diagnostic {
     let (noun, verb) = if down.len() == 1 { ("machine", "does") } else { ("machines", "do") };
     Diagnostic::input(format!("{noun} {} {verb} not run", down.join(", "))).hint(format!(
         "boot what is down: cd {} && vagrant up",
-        quote(&folder.display().to_string())
+        quoted(&folder.display().to_string())
     ))
 }
 
@@ -162,7 +163,7 @@ fn machines(config: &str) -> Result<Vec<Machine>> {
     {
         let (key, value) = line.split_once(char::is_whitespace).unwrap_or((line, ""));
         let value = match value.trim() {
-            quoted if quoted.starts_with('"') => split_args(quoted)?.join(" "),
+            text if text.starts_with('"') => split_args(text)?.join(" "),
             plain => plain.to_owned(),
         };
         match machines.last_mut() {
@@ -187,10 +188,10 @@ fn variables(machine: &Machine) -> Vec<(&'static str, Value)> {
                     value.parse::<i64>().map_or_else(|_| Value::str(value), Value::from),
                 ));
             }
-            _ if key == "Include" => args.push(format!("-F {}", quote(value))),
+            _ if key == "Include" => args.push(format!("-F {}", quoted(value))),
             // A quieter level would hide why `ssh` cannot reach a machine.
             _ if key == "LogLevel" => args.push("-o LogLevel=ERROR".to_owned()),
-            _ => args.push(format!("-o {}", quote(&format!("{key}={value}")))),
+            _ => args.push(format!("-o {}", quoted(&format!("{key}={value}")))),
         }
     }
     if !args.is_empty() {

@@ -5,12 +5,13 @@
 
 use super::{Findings, Found, Plugin};
 use crate::options::Options;
+use host::formats::shell::quoted;
 use indexmap::IndexMap;
+use language::commands::split_args;
 use language::diagnostic::Result;
 use protocol::value::{Map, Value};
 use services::{Environment, Failure};
 use std::path::{Path, PathBuf};
-use transport::split_args;
 
 pub(super) const PLUGIN: Plugin = Plugin {
     name: "engine.ssh_config",
@@ -139,7 +140,7 @@ fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
         let mut vars = Map::from_iter([(Value::str("ssh_config"), known.clone())]);
         if let Some(path) = &path {
             let path = std::path::absolute(path).unwrap_or_else(|_| path.clone());
-            let words = format!("-F {}", transport::quote(&path.display().to_string()));
+            let words = format!("-F {}", quoted(&path.display().to_string()));
             vars.insert(Value::str("ansible_ssh_common_args"), words.into());
         }
         if options.holds_all("filters", &vars)? {

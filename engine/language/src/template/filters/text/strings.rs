@@ -229,8 +229,7 @@ fn comment(value: &Value, call: &Call) -> Result<Value, Error> {
 
 /// Shell-quotes a string, as Python's `shlex.quote` does.
 pub(crate) fn quoted(text: &str) -> String {
-    let plain = |c: char| c.is_ascii_alphanumeric() || "@%+=:,./-_".contains(c);
-    if !text.is_empty() && text.chars().all(plain) {
+    if !host::formats::shell::needs_quotes(text) {
         return text.to_owned();
     }
     format!("'{}'", text.replace('\'', "'\"'\"'"))
