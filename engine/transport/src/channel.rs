@@ -170,7 +170,5 @@ impl Tail {
 
 /// Returns the last five non-empty lines of a text.
 pub fn last_lines(text: &str) -> Vec<String> {
-    let lines: Vec<&str> =
-        text.lines().map(str::trim_end).filter(|line| !line.is_empty()).collect();
-    lines[lines.len().saturating_sub(5)..].iter().map(|line| (*line).to_owned()).collect()
+    language::commands::last_lines(text)
 }
