@@ -1,6 +1,7 @@
 //! Finds and parses `ansible.cfg`. Ignoring a file always produces a warning, because without its
 //! settings a run may select different hosts or none.
 
+use host::formats::ini;
 use language::diagnostic::Diagnostic;
 use language::files::inputs;
 use language::files::trust::is_open_to_all;
@@ -104,13 +105,11 @@ fn warn_once(warning: Diagnostic) {
 fn parse(text: &str) -> HashMap<(String, String), String> {
     let mut values = HashMap::new();
     let mut section = String::new();
-    for line in text.lines().map(str::trim).filter(|l| !l.is_empty() && !l.starts_with(['#', ';']))
-    {
-        if let Some(name) = line.strip_prefix('[').and_then(|l| Some(l.split_once(']')?.0)) {
+    for line in ini::lines(text) {
+        if let Some(name) = line.section() {
             section = name.trim().to_string();
-        } else if let Some((key, value)) = line.split_once(['=', ':']) {
-            let value = value.split(" ;").next().unwrap_or_default().trim();
-            values.insert((section.clone(), key.trim().to_string()), value.to_string());
+        } else if let Some((key, value)) = line.entry(&['=', ':'], &[" ;"]) {
+            values.insert((section.clone(), key.to_string()), value.to_string());
         }
     }
     values
