@@ -5,9 +5,10 @@ use super::lock::Locked;
 use super::version::{self, Range};
 use super::{in_parallel, shown_list};
 use language::diagnostic::{Diagnostic, Result};
+use language::locks::lock;
 use semver::Version;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 
 /// The maximum number of versions to try before giving up.
 const MAX_STEPS: usize = 20_000;
@@ -106,7 +107,7 @@ impl<'a> Solver<'a> {
         if self.step(&mut wants, &mut chosen)? {
             return Ok(chosen);
         }
-        let conflict = locked(&self.conflict).take();
+        let conflict = lock(&self.conflict).take();
         Err(conflict.unwrap_or_else(|| {
             Box::new(Diagnostic::input("no versions of the collections fit together"))
         }))
@@ -161,7 +162,7 @@ impl<'a> Solver<'a> {
             let known =
                 self.list(&name)?.map(|(_, versions)| versions.to_vec()).unwrap_or_default();
             let why = self.conflict_error(&name, wants, &known);
-            locked(&self.conflict).get_or_insert(why);
+            lock(&self.conflict).get_or_insert(why);
         }
         Ok(false)
     }
@@ -175,8 +176,8 @@ impl<'a> Solver<'a> {
         wants: &mut Vec<Want>,
         chosen: &mut BTreeMap<String, Choice>,
     ) -> Result<bool> {
-        *locked(&self.steps) += 1;
-        if *locked(&self.steps) > MAX_STEPS {
+        *lock(&self.steps) += 1;
+        if *lock(&self.steps) > MAX_STEPS {
             return Ok(false);
         }
         let Some(choice) = self.choice(name, version)? else { return Ok(false) };
@@ -184,7 +185,7 @@ impl<'a> Solver<'a> {
         let required =
             choice.release.as_ref().and_then(|(release, _)| release.requires_ansible.as_deref());
         if let Some(why) = version::unsuited(required).filter(|_| !self.any_ansible) {
-            locked(&self.conflict).get_or_insert_with(|| Box::new(unsuited(&by, &why)));
+            lock(&self.conflict).get_or_insert_with(|| Box::new(unsuited(&by, &why)));
             return Ok(false);
         }
         let length = wants.len();
@@ -201,7 +202,7 @@ impl<'a> Solver<'a> {
         });
         if let Some((other, has)) = broken {
             let why = self.conflict_error(&other, wants, &[has]);
-            locked(&self.conflict).get_or_insert(why);
+            lock(&self.conflict).get_or_insert(why);
         } else {
             chosen.insert(name.to_owned(), choice);
             if self.step(wants, chosen)? {
@@ -293,7 +294,7 @@ impl<'a> Solver<'a> {
     /// servers are ignored to prevent dependency confusion, in which someone publishes a private
     /// name elsewhere with a higher version.
     fn list(&self, name: &str) -> Result<Option<Listed>> {
-        if let Some(known) = locked(&self.lists).get(name) {
+        if let Some(known) = lock(&self.lists).get(name) {
             return known.clone();
         }
         let ask = || {
@@ -309,7 +310,7 @@ impl<'a> Solver<'a> {
             Ok(None)
         };
         let found = ask();
-        locked(&self.lists).insert(name.to_owned(), found.clone());
+        lock(&self.lists).insert(name.to_owned(), found.clone());
         found
     }
 
@@ -317,11 +318,11 @@ impl<'a> Solver<'a> {
     /// collection. Returns `None` if that server lacks the version.
     fn release(&self, name: &str, version: &Version) -> Result<Option<(Arc<Release>, Arc<Api>)>> {
         let key = (name.to_owned(), version.clone());
-        if let Some(known) = locked(&self.releases).get(&key) {
+        if let Some(known) = lock(&self.releases).get(&key) {
             return known.clone();
         }
         let ask = || {
-            let listed = locked(&self.lists).get(name).cloned().transpose()?.flatten();
+            let listed = lock(&self.lists).get(name).cloned().transpose()?.flatten();
             let servers = match listed {
                 Some((api, _)) => vec![api],
                 None => (self.servers)(name)?,
@@ -339,7 +340,7 @@ impl<'a> Solver<'a> {
             Ok(None)
         };
         let found = ask();
-        locked(&self.releases).insert(key, found.clone());
+        lock(&self.releases).insert(key, found.clone());
         found
     }
 }
@@ -350,10 +351,4 @@ pub(super) fn unsuited(name: &str, why: &str) -> Diagnostic {
     error.hint(
         "`collections_on_ansible_version_mismatch = ignore` in `ansible.cfg` takes it nevertheless",
     )
-}
-
-/// Locks a mutex, even if it is poisoned.
-fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    // Every update is a single step, so a panicking thread cannot leave inconsistent data.
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
