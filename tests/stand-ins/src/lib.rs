@@ -1,7 +1,8 @@
-//! Code shared by the stand-ins: peer connections and an HTTP server.
+//! Code shared by the stand-ins: node keys, peer connections and an HTTP server.
 //!
 //! A stand-in is a small program that imitates the external behaviour of a system whose real
 //! program is not available to the tests.
 
+pub mod geth_key;
 pub mod http;
 pub mod links;

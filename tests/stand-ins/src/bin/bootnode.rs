@@ -1,10 +1,7 @@
 //! A stand-in for geth's `bootnode`: generates node keys and prints the IDs used in enodes.
 
-#[path = "geth/key.rs"]
-#[cfg_attr(not(test), expect(dead_code, reason = "the node uses the rest"))]
-mod key;
-
 use clap::Parser;
+use stand_ins::geth_key::Key;
 use std::io::Write;
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::PathBuf;
@@ -28,7 +25,7 @@ struct Cli {
 fn run(cli: &Cli) -> Result<(), String> {
     let words = |e: std::io::Error| e.to_string();
     if let Some(path) = &cli.genkey {
-        let key = key::Key::generate().map_err(words)?;
+        let key = Key::generate().map_err(words)?;
         let file = std::fs::OpenOptions::new()
             .write(true)
             .create(true)
@@ -41,7 +38,7 @@ fn run(cli: &Cli) -> Result<(), String> {
     }
     let path = cli.nodekey.clone().unwrap_or_default();
     let text = std::fs::read_to_string(&path).map_err(|e| format!("{}: {e}", path.display()))?;
-    let key = key::Key::parse(&text).ok_or_else(|| format!("{}: not a key", path.display()))?;
+    let key = Key::parse(&text).ok_or_else(|| format!("{}: not a key", path.display()))?;
     println!("{}", key.id());
     Ok(())
 }

@@ -1,9 +1,9 @@
 //! The replicated state, built entry by entry: the members, the retired IDs and the chain.
 
-use crate::key::Enode;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use sha3::{Digest, Keccak256};
+use stand_ins::geth_key::Enode;
 use stand_ins::links::hex;
 use std::collections::{BTreeMap, BTreeSet};
 

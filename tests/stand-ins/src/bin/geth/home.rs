@@ -2,9 +2,9 @@
 
 use crate::Error;
 use crate::agreed::{Change, keccak};
-use crate::key::Key;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
+use stand_ins::geth_key::Key;
 use std::io::Write;
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};

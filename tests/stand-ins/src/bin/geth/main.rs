@@ -9,7 +9,6 @@
 
 mod agreed;
 mod home;
-mod key;
 mod node;
 mod raft;
 mod rpc;

@@ -1,10 +1,10 @@
 //! A running node: its Raft member, peer connections and services.
 
 use crate::home::{self, Ledger};
-use crate::key::{Enode, Key, is_signed};
 use crate::raft::{Raft, Start};
 use crate::{Error, Options, rpc};
 use serde_json::{Value, json};
+use stand_ins::geth_key::{Enode, Key, is_signed};
 use stand_ins::links::{Identity, Links};
 use std::collections::BTreeSet;
 use std::net::TcpListener;

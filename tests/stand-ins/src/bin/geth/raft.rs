@@ -6,8 +6,8 @@
 
 use crate::agreed::{Agreed, Change};
 use crate::home::{Entry, Ledger, State};
-use crate::key::Enode;
 use crate::wire::{self, Answer, Cluster, Message};
+use stand_ins::geth_key::Enode;
 use stand_ins::links::{lock, random};
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::TcpListener;

@@ -2,9 +2,9 @@
 
 use crate::agreed::Change;
 use crate::home::Entry;
-use crate::key::Enode;
 use crate::raft::Raft;
 use serde::{Deserialize, Serialize};
+use stand_ins::geth_key::Enode;
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::{TcpListener, TcpStream, ToSocketAddrs};
 use std::sync::Arc;

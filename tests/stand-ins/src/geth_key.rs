@@ -1,14 +1,14 @@
 //! Node keys in geth's format, and the enode URLs that identify nodes.
 
+use crate::links::{hex, random};
 use k256::ecdsa::signature::{Signer, Verifier};
 use k256::ecdsa::{Signature, SigningKey, VerifyingKey};
-use stand_ins::links::{hex, random};
 use std::fmt::{Display, Formatter};
 use std::str::FromStr;
 
 /// A key pair on secp256k1.
 #[derive(Clone)]
-pub(crate) struct Key(SigningKey);
+pub struct Key(SigningKey);
 
 fn unhex(text: &str) -> Option<Vec<u8>> {
     let pairs = text
@@ -20,7 +20,7 @@ fn unhex(text: &str) -> Option<Vec<u8>> {
 
 impl Key {
     /// Generates a random key.
-    pub(crate) fn generate() -> std::io::Result<Key> {
+    pub fn generate() -> std::io::Result<Key> {
         loop {
             if let Ok(key) = SigningKey::from_slice(&random::<32>()?) {
                 return Ok(Key(key));
@@ -29,29 +29,29 @@ impl Key {
     }
 
     /// Parses 64 hexadecimal digits, as stored in `nodekey`.
-    pub(crate) fn parse(text: &str) -> Option<Key> {
+    pub fn parse(text: &str) -> Option<Key> {
         SigningKey::from_slice(&unhex(text.trim())?).ok().map(Key)
     }
 
     /// Returns the private key as hexadecimal digits.
-    pub(crate) fn private(&self) -> String {
+    pub fn private(&self) -> String {
         hex(&self.0.to_bytes())
     }
 
     /// Returns the node ID: the uncompressed public point without its first byte.
-    pub(crate) fn id(&self) -> String {
+    pub fn id(&self) -> String {
         hex(&self.0.verifying_key().to_encoded_point(false).as_bytes()[1..])
     }
 
     /// Signs a message.
-    pub(crate) fn sign(&self, message: &str) -> String {
+    pub fn sign(&self, message: &str) -> String {
         let signature: Signature = self.0.sign(message.as_bytes());
         hex(&signature.to_bytes())
     }
 }
 
 /// Whether the message was signed by the key with this ID.
-pub(crate) fn is_signed(id: &str, message: &str, signature: &str) -> bool {
+pub fn is_signed(id: &str, message: &str, signature: &str) -> bool {
     let checked = || {
         let key = VerifyingKey::from_sec1_bytes(&unhex(&format!("04{id}"))?).ok()?;
         let signature = Signature::from_slice(&unhex(signature)?).ok()?;
@@ -62,11 +62,15 @@ pub(crate) fn is_signed(id: &str, message: &str, signature: &str) -> bool {
 
 /// `enode://ID@HOST:PORT?discport=0&raftport=PORT`
 #[derive(Debug, Clone, PartialEq)]
-pub(crate) struct Enode {
-    pub(crate) id: String,
-    pub(crate) host: String,
-    pub(crate) port: u16,
-    pub(crate) raft_port: u16,
+pub struct Enode {
+    /// The node ID, as returned by [`Key::id`].
+    pub id: String,
+    /// The host name or IP address.
+    pub host: String,
+    /// The peer-to-peer port.
+    pub port: u16,
+    /// The port for Raft messages.
+    pub raft_port: u16,
 }
 
 impl Display for Enode {
