@@ -9,6 +9,7 @@ pub(crate) mod sops;
 
 use crate::diagnostic::{Diagnostic, Kind, Result};
 use crate::files::file_cache::FileCache;
+use crate::locks::lock;
 use crate::source::{Place, Source};
 use envelope::Envelope;
 pub use password::{Ask, Wanted, collect};
@@ -18,7 +19,7 @@ pub use redaction::{REDACTED, Redaction};
 use std::collections::{BTreeSet, HashMap};
 use std::fmt;
 use std::path::Path;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 
 /// The vault ID of passwords that were given without one.
 pub const DEFAULT_ID: &str = "default";
@@ -120,11 +121,11 @@ impl Vault {
     /// # Errors
     /// The ciphertext is corrupt, or no password decrypts it.
     pub fn open(&self, text: &str, place: &Place) -> Result<Arc<[u8]>> {
-        if let Some(known) = locked(&self.opened).get(text) {
+        if let Some(known) = lock(&self.opened).get(text) {
             return Ok(known.clone());
         }
         let (plain, _) = self.opened_by(text, place)?;
-        locked(&self.opened).insert(text.to_owned(), plain.clone());
+        lock(&self.opened).insert(text.to_owned(), plain.clone());
         Ok(plain)
     }
 
@@ -173,19 +174,19 @@ impl Vault {
     pub fn text(&self, text: &str, place: &Place) -> Result<Arc<str>> {
         let plain: Arc<str> = byte_text::lossless(&self.open(text, place)?).into();
         self.remember(plain.clone());
-        locked(&self.sealed).entry(plain.clone()).or_insert_with(|| text.into());
+        lock(&self.sealed).entry(plain.clone()).or_insert_with(|| text.into());
         Ok(plain)
     }
 
     /// Returns the ciphertext that was decrypted to this plaintext earlier, if there is one.
     pub fn sealed(&self, plain: &str) -> Option<Arc<str>> {
-        locked(&self.sealed).get(plain).cloned()
+        lock(&self.sealed).get(plain).cloned()
     }
 
     /// Records a string from an encrypted file, so that it can be redacted in results.
     pub fn remember(&self, text: Arc<str>) {
-        locked(&self.masking).add_known(text.clone());
-        locked(&self.texts).insert(text);
+        lock(&self.masking).add_known(text.clone());
+        lock(&self.texts).insert(text);
     }
 
     /// Remembers the strings of a secret value that a template has used. If only some members of a
@@ -203,11 +204,11 @@ impl Vault {
                 && member.reveal().as_str().is_none_or(|text| text.len() >= MIN_MEMBER_BYTES)
         };
         match value.reveal() {
-            _ if locked(&self.texts).len() >= MAX_TEXTS => {}
+            _ if lock(&self.texts).len() >= MAX_TEXTS => {}
             whole if !is_partly_secret && whole.has_secret() => {
                 self.remember_used(&whole.revealed())
             }
-            Value::Str(text) => _ = locked(&self.texts).insert(text.clone()),
+            Value::Str(text) => _ = lock(&self.texts).insert(text.clone()),
             Value::List(items) => items
                 .iter()
                 .take(MAX_MEMBERS)
@@ -224,7 +225,7 @@ impl Vault {
 
     /// Returns the recorded secrets that occur in `text`.
     pub fn within(&self, text: &str) -> Vec<Arc<str>> {
-        locked(&self.texts)
+        lock(&self.texts)
             .iter()
             .filter(|t| !t.is_empty() && text.contains(t.as_ref()))
             .cloned()
@@ -313,10 +314,6 @@ impl Vault {
         };
         error.note(format!("tried {}", ids.join(", "))).hint(hint)
     }
-}
-
-fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// Returns the location of the `$ANSIBLE_VAULT` header at the start of a source.

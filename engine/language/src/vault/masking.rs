@@ -1,6 +1,7 @@
 //! The secrets that the `register_secret` and `mask_secrets` filters use.
 
-use super::{Vault, locked};
+use super::Vault;
+use crate::locks::lock;
 use protocol::value::Value;
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -26,11 +27,11 @@ impl Vault {
     /// Marks a string as secret wherever it occurs from now on.
     pub(crate) fn register(&self, secret: &str) {
         self.remember(secret.into());
-        locked(&self.masking).registered.insert(secret.into());
+        lock(&self.masking).registered.insert(secret.into());
     }
 
     pub(super) fn registered(&self) -> Vec<Arc<str>> {
-        locked(&self.masking).registered.iter().cloned().collect()
+        lock(&self.masking).registered.iter().cloned().collect()
     }
 
     /// Marks the strings in a value that contain a registered secret as secret.
@@ -45,7 +46,7 @@ impl Vault {
         let passwords =
             self.secrets.iter().map(|secret| String::from_utf8_lossy(&secret.password).into());
         let secrets: Vec<Arc<str>> =
-            locked(&self.masking).known.iter().cloned().chain(passwords).collect();
+            lock(&self.masking).known.iter().cloned().chain(passwords).collect();
         let forms = secrets
             .iter()
             .map(|secret| secret.trim())

@@ -6,15 +6,12 @@ use super::errors::{Known, Owner, missed_entry, missed_variable, refuse};
 use super::lazy_value::LazyValue;
 use super::{comparison, limits, sequences};
 use crate::diagnostic::Diagnostic;
+use crate::locks::lock;
 use indexmap::IndexMap;
 use minijinja::value::{Enumerator, Kwargs, Object, ObjectRepr, Tuple, ValueKind, from_args};
 use minijinja::{Error, ErrorKind, State, Value as JinjaValue};
 use std::fmt;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-
-fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
-}
+use std::sync::{Arc, Mutex};
 
 /// A mutable list.
 #[derive(Debug, Default)]
@@ -46,22 +43,22 @@ impl List {
     }
     /// Returns the items without rendering them.
     pub(crate) fn slots(&self) -> Vec<LazyValue> {
-        locked(&self.0).clone()
+        lock(&self.0).clone()
     }
     /// Returns the items, each rendered; unknown values and secrets among them taint the running
     /// template.
     pub(crate) fn items(&self) -> Vec<JinjaValue> {
-        let length = locked(&self.0).len();
+        let length = lock(&self.0).len();
         (0..length).filter_map(|i| self.item(i)).collect()
     }
     /// Returns the item at an index, rendering it on first use.
     fn item(&self, index: usize) -> Option<JinjaValue> {
-        let slot = locked(&self.0).get(index)?.clone();
+        let slot = lock(&self.0).get(index)?.clone();
         if slot.is_resolved() {
             return Some(slot.value());
         }
         let settled = slot.resolve(None);
-        if let Some(place) = locked(&self.0).get_mut(index) {
+        if let Some(place) = lock(&self.0).get_mut(index) {
             *place = settled.clone();
         }
         Some(settled.value())
@@ -71,7 +68,7 @@ impl List {
     pub(crate) fn item_or_undefined(&self, index: usize) -> Option<JinjaValue> {
         let item = self.item(index)?;
         if item.kind() == ValueKind::Invalid
-            && let Some(LazyValue::Undefined(cause)) = locked(&self.0).get(index)
+            && let Some(LazyValue::Undefined(cause)) = lock(&self.0).get(index)
         {
             missed_variable(&index.to_string(), Some(cause.as_ref().clone()));
             return Some(JinjaValue::UNDEFINED);
@@ -79,20 +76,20 @@ impl List {
         Some(item)
     }
     pub(crate) fn has_undefined_item(&self) -> bool {
-        locked(&self.0)
+        lock(&self.0)
             .iter()
             .any(|slot| matches!(slot, LazyValue::Ready(item) if item.is_undefined()))
     }
     pub(crate) fn len(&self) -> usize {
-        locked(&self.0).len()
+        lock(&self.0).len()
     }
     fn edit<T>(&self, f: impl FnOnce(&mut Vec<LazyValue>) -> T) -> T {
-        f(&mut locked(&self.0))
+        f(&mut lock(&self.0))
     }
     /// Converts a Python index, which counts from the end if negative, to a position; `None` if it
     /// is out of range.
     fn index(&self, index: i64) -> Option<usize> {
-        let length = locked(&self.0).len() as i64;
+        let length = lock(&self.0).len() as i64;
         usize::try_from(if index < 0 { index + length } else { index })
             .ok()
             .filter(|i| (*i as i64) < length)
@@ -110,7 +107,7 @@ impl Object for List {
         Enumerator::Values(self.items())
     }
     fn enumerator_len(self: &Arc<Self>) -> Option<usize> {
-        Some(locked(&self.0).len())
+        Some(lock(&self.0).len())
     }
     fn render(self: &Arc<Self>, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(
@@ -128,14 +125,14 @@ impl Object for List {
         Ok(match method {
             "append" => {
                 let (v,): (JinjaValue,) = from_args(args)?;
-                limits::items(locked(&self.0).len() + 1)?;
+                limits::items(lock(&self.0).len() + 1)?;
                 self.edit(|l| l.push(LazyValue::Ready(v)));
                 none
             }
             "extend" => {
                 let (v,): (JinjaValue,) = from_args(args)?;
                 let more = sequences::items(&v)?;
-                limits::items(locked(&self.0).len() + more.len())?;
+                limits::items(lock(&self.0).len() + more.len())?;
                 self.edit(|l| l.extend(more.into_iter().map(LazyValue::Ready)));
                 none
             }
@@ -182,7 +179,7 @@ impl Object for List {
                 none
             }
             "copy" => JinjaValue::from_object(List::new(self.slots())),
-            "__len__" => JinjaValue::from(locked(&self.0).len()),
+            "__len__" => JinjaValue::from(lock(&self.0).len()),
             _ => return Err(Error::from(ErrorKind::UnknownMethod)),
         })
     }
@@ -195,7 +192,7 @@ impl Dict {
     }
     /// Returns the entries without rendering them.
     pub(crate) fn slots(&self) -> Vec<(JinjaValue, LazyValue)> {
-        locked(&self.entries).iter().map(|(k, v)| (k.clone(), v.clone())).collect()
+        lock(&self.entries).iter().map(|(k, v)| (k.clone(), v.clone())).collect()
     }
     /// Returns the entries, each rendered; unknown values and secrets among them taint the running
     /// template.
@@ -203,7 +200,7 @@ impl Dict {
         self.keys().into_iter().filter_map(|k| self.item(&k).map(|v| (k, v))).collect()
     }
     fn keys(&self) -> Vec<JinjaValue> {
-        locked(&self.entries).keys().cloned().collect()
+        lock(&self.entries).keys().cloned().collect()
     }
     /// Returns the form in which a key is stored. `true` and `1` are the same key, but MiniJinja
     /// hashes them differently.
@@ -220,23 +217,23 @@ impl Dict {
                 .map(|number| JinjaValue::from(number == 1)),
             _ => None,
         };
-        twin.and_then(|twin| Some(locked(&self.entries).get_key_value(&twin)?.0.clone()))
+        twin.and_then(|twin| Some(lock(&self.entries).get_key_value(&twin)?.0.clone()))
             .unwrap_or_else(|| key.clone())
     }
     fn insert(&self, key: JinjaValue, value: JinjaValue) {
         let key = self.stored_key(&key);
-        locked(&self.entries).insert(key, LazyValue::Ready(value));
+        lock(&self.entries).insert(key, LazyValue::Ready(value));
     }
     /// Returns the value under a key, rendering it on first use.
     fn item(&self, key: &JinjaValue) -> Option<JinjaValue> {
         let key = &self.stored_key(key);
-        let slot = locked(&self.entries).get(key)?.clone();
+        let slot = lock(&self.entries).get(key)?.clone();
         if slot.is_resolved() {
             return Some(slot.value());
         }
         let name = self.name.as_ref().map(|n| format!("{n}.{key}"));
         let settled = slot.resolve(name.as_deref());
-        if let Some(place) = locked(&self.entries).get_mut(key) {
+        if let Some(place) = lock(&self.entries).get_mut(key) {
             *place = settled.clone();
         }
         Some(settled.value())
@@ -244,7 +241,7 @@ impl Dict {
     /// Returns the error of an entry whose own template turned out to be undefined.
     fn undefined(&self, key: &JinjaValue) -> Option<Arc<Diagnostic>> {
         let key = self.stored_key(key);
-        match locked(&self.entries).get(&key)? {
+        match lock(&self.entries).get(&key)? {
             LazyValue::Undefined(cause) => Some(cause.clone()),
             _ => None,
         }
@@ -312,7 +309,7 @@ impl Object for Dict {
         Enumerator::Values(self.keys())
     }
     fn enumerator_len(self: &Arc<Self>) -> Option<usize> {
-        Some(locked(&self.entries).len())
+        Some(lock(&self.entries).len())
     }
     fn render(self: &Arc<Self>, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(
@@ -358,7 +355,7 @@ impl Object for Dict {
                     .item(&key)
                     .or_else(|| args.get(1).cloned())
                     .ok_or_else(|| refuse(format!("the dictionary has no key {key:?} to pop")))?;
-                locked(&self.entries).shift_remove(&key);
+                lock(&self.entries).shift_remove(&key);
                 found
             }
             "popitem" => {
@@ -366,11 +363,11 @@ impl Object for Dict {
                     .items()
                     .pop()
                     .ok_or_else(|| refuse("the dictionary to pop from is empty"))?;
-                locked(&self.entries).pop();
+                lock(&self.entries).pop();
                 JinjaValue::from(Tuple::from([last.0, last.1]))
             }
             "clear" => {
-                locked(&self.entries).clear();
+                lock(&self.entries).clear();
                 none
             }
             "copy" => JinjaValue::from_object(Dict {
@@ -385,7 +382,7 @@ impl Object for Dict {
             "has_key" => {
                 let (key,): (JinjaValue,) = from_args(args)?;
                 let key = self.stored_key(&key);
-                JinjaValue::from(locked(&self.entries).contains_key(&key))
+                JinjaValue::from(lock(&self.entries).contains_key(&key))
             }
             _ => return Err(Error::from(ErrorKind::UnknownMethod)),
         })
