@@ -1,5 +1,6 @@
 //! The GitHub Action that users run in their own repositories.
 
+use crate::support::launcher;
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
@@ -22,7 +23,7 @@ impl Runner {
         let steps = steps.map(|step| (text(&step["name"]), text(&step["run"]))).collect();
         let runner = Runner { folder: tempfile::tempdir().unwrap(), steps };
         std::fs::create_dir(runner.at("bin")).unwrap();
-        std::os::unix::fs::symlink(env!("CARGO_BIN_EXE_engine"), runner.at("bin/engine")).unwrap();
+        std::os::unix::fs::symlink(launcher::ENGINE, runner.at("bin/engine")).unwrap();
         runner
     }
 

@@ -3,6 +3,7 @@
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 use crate::support::galaxy::{Galaxy, Site, role_archive, write};
+use crate::support::launcher;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::{Duration, Instant};
@@ -41,16 +42,14 @@ impl Project {
 
     fn called(&self, program: &str, words: &str) -> CommandOutput {
         let name = self.at(program);
-        if !name.exists() {
-            std::os::unix::fs::symlink(env!("CARGO_BIN_EXE_engine"), &name).unwrap();
-        }
-        let mut command = Command::new(name);
+        let mut command = launcher::engine_as(&name);
         command
             .args(words.split_whitespace())
             .current_dir(self.0.path())
             .env_clear()
-            .env("PATH", std::env::var_os("PATH").unwrap());
-        command.env("HOME", self.at("home")).env("GIT_CONFIG_GLOBAL", "/dev/null");
+            .env("PATH", std::env::var_os("PATH").unwrap())
+            .env("HOME", self.at("home"))
+            .env("GIT_CONFIG_GLOBAL", "/dev/null");
         let output = command.output().unwrap();
         let text = |bytes: &[u8]| {
             String::from_utf8_lossy(bytes).replace(&self.0.path().display().to_string(), "[here]")

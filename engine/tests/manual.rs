@@ -10,7 +10,7 @@
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
-use super::support::owned_by;
+use crate::support::{launcher, owned_by};
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -68,7 +68,7 @@ impl Sandbox {
         for name in ["programs", "home/ann/shop/group_vars", "srv", "etc", "opt"] {
             std::fs::create_dir_all(at(name)).unwrap();
         }
-        std::os::unix::fs::symlink(env!("CARGO_BIN_EXE_engine"), at("programs/engine")).unwrap();
+        std::os::unix::fs::symlink(launcher::ENGINE, at("programs/engine")).unwrap();
         std::fs::write(at("home/ann/shop/group_vars/all.yaml"), LOCAL_HOST_VARS).unwrap();
         Sandbox { folder, code: 0 }
     }

@@ -42,6 +42,15 @@ pub fn agents() -> Vec<PathBuf> {
         .collect()
 }
 
+/// Returns a command for `engine` with `home` as its home directory and `folder` as its working
+/// directory, for tests that interact with the running process. Unlike [`Program`], it inherits the
+/// rest of the test's environment.
+pub fn engine_command(home: &Path, folder: &Path) -> Command {
+    let mut command = Command::new(built("engine"));
+    command.current_dir(folder).env("HOME", home);
+    command
+}
+
 /// A command with an isolated environment: no colours, no configuration and its own home directory.
 #[derive(Debug, Clone)]
 pub struct Program {

@@ -1,7 +1,6 @@
 //! Output of a run on many hosts: it does not grow with the host count, and it names every failure.
 
-use crate::support::owned_by;
-use std::process::Command;
+use crate::support::{launcher, owned_by};
 
 const SITE: &str = r#"
 - name: Shop
@@ -31,12 +30,9 @@ fn engine(args: &[&str]) -> String {
     };
     std::fs::write(folder.path().join("hosts"), (1..=30).map(host).collect::<String>()).unwrap();
     std::fs::write(folder.path().join("site.yaml"), SITE).unwrap();
-    let mut command = Command::new(env!("CARGO_BIN_EXE_engine"));
-    command.args(args).args(["-i", "hosts"]).current_dir(folder.path()).env_clear();
-    command
-        .env("PATH", std::env::var_os("PATH").unwrap())
-        .env("HOME", folder.path())
-        .env("XDG_STATE_HOME", folder.path().join(".state"));
+    let mut command =
+        launcher::isolated(folder.path(), folder.path(), folder.path().join(".state"));
+    command.args(args).args(["-i", "hosts"]);
     let output = command.output().unwrap();
     let said = [output.stdout, output.stderr].concat();
     let said = owned_by("root", &String::from_utf8_lossy(&said))

@@ -2,8 +2,7 @@
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
-use std::os::unix::fs::symlink;
-use std::process::Command;
+use crate::support::launcher;
 
 const SITE: &str = r#"
 - hosts: all
@@ -32,19 +31,17 @@ const SITE: &str = r#"
 fn run(settings: &[(&str, &str)], args: &[&str]) -> String {
     let folder = tempfile::tempdir().unwrap();
     let program = folder.path().join("ansible-playbook");
-    symlink(env!("CARGO_BIN_EXE_engine"), &program).unwrap();
     std::fs::write(folder.path().join("site.yml"), SITE).unwrap();
     std::fs::write(folder.path().join("more.yml"), "- debug: {msg: more}\n").unwrap();
-    let mut command = Command::new(program);
+    let mut command = launcher::isolate(
+        launcher::engine_as(&program),
+        folder.path(),
+        folder.path(),
+        folder.path().join(".state"),
+    );
     command
         .args(["-i", "localhost,", "-c", "local", "site.yml"])
         .args(args)
-        .current_dir(folder.path())
-        .env_clear();
-    command
-        .env("PATH", std::env::var_os("PATH").unwrap())
-        .env("HOME", folder.path())
-        .env("XDG_STATE_HOME", folder.path().join(".state"))
         .envs(settings.iter().copied());
     let output = command.output().unwrap();
     let log = std::fs::read_to_string(folder.path().join("log")).unwrap_or_default();
@@ -89,11 +86,10 @@ fn results_in_yaml_with_a_log() {
 fn settings_are_told_as_ansible_config_does() {
     let folder = tempfile::tempdir().unwrap();
     let program = folder.path().join("ansible-config");
-    symlink(env!("CARGO_BIN_EXE_engine"), &program).unwrap();
     let text = "[defaults]\nforks = 20\nroles_path = roles:/x\nhost_key_checking = no\n";
     std::fs::write(folder.path().join("ansible.cfg"), text).unwrap();
     let run = |args: &[&str]| {
-        let mut command = Command::new(&program);
+        let mut command = launcher::engine_as(&program);
         command
             .args(args)
             .current_dir(folder.path())
@@ -134,20 +130,18 @@ fn settings_are_told_as_ansible_config_does() {
 fn events_are_there_for_who_starts_it_by_ansible_runner() {
     let folder = tempfile::tempdir().unwrap();
     let program = folder.path().join("ansible-playbook");
-    symlink(env!("CARGO_BIN_EXE_engine"), &program).unwrap();
     let site = "- hosts: all\n  gather_facts: false\n  tasks:\n    - name: Say\n      debug: {msg: hi}\n    - name: Fail\n      command: 'false'\n\
                       \x20     ignore_errors: true\n      no_log: true\n    - set_stats: {data: {built: 7}}\n";
     std::fs::write(folder.path().join("site.yml"), site).unwrap();
-    let mut command = Command::new(program);
+    let mut command = launcher::engine_as(&program);
     command
         .args(["-i", "here,", "-c", "local", "site.yml"])
         .current_dir(folder.path())
         .env_clear()
-        .env("HOME", folder.path());
-    command
+        .env("HOME", folder.path())
         .env("PATH", std::env::var_os("PATH").unwrap())
-        .env("ANSIBLE_STDOUT_CALLBACK", "awx_display");
-    command.env("AWX_ISOLATED_DATA_DIR", folder.path().join("artifacts"));
+        .env("ANSIBLE_STDOUT_CALLBACK", "awx_display")
+        .env("AWX_ISOLATED_DATA_DIR", folder.path().join("artifacts"));
     let output = String::from_utf8(command.output().unwrap().stdout).unwrap();
     let marks = regex::Regex::new(r"\x1b\[K((?:[A-Za-z0-9+/=]+\x1b\[\d+D)+)\x1b\[K").unwrap();
     let back = regex::Regex::new(r"\x1b\[\d+D").unwrap();

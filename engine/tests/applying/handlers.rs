@@ -2,6 +2,7 @@
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
+use crate::support::launcher;
 use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::Duration;
@@ -33,19 +34,15 @@ fn site() -> tempfile::TempDir {
 }
 
 fn engine(folder: &Path, args: &[&str]) -> Command {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_engine"));
     // Use a separate home directory to isolate the test from this machine's configuration.
-    command.args(args).args(["-i", "hosts", "-l", "web"]).current_dir(folder).env_clear();
-    command
-        .env("PATH", std::env::var_os("PATH").unwrap())
-        .env("HOME", folder.join("home"))
-        .env("XDG_STATE_HOME", folder.join("state"));
+    let mut command = launcher::isolated(folder, folder.join("home"), folder.join("state"));
+    command.args(args).args(["-i", "hosts", "-l", "web"]);
     command
 }
 
 fn run(folder: &Path, args: &[&str]) -> String {
     let output = engine(folder, args).output().unwrap();
-    String::from_utf8_lossy(&output.stdout).into_owned() + &String::from_utf8_lossy(&output.stderr)
+    launcher::output_text(&output)
 }
 
 fn log(folder: &Path) -> String {
@@ -63,7 +60,7 @@ fn a_handler_survives_a_failing_task() {
         plan.contains("echo reloaded >> ") && plan.contains("was notified by an earlier run"),
         "{plan}"
     );
-    let other = Command::new(env!("CARGO_BIN_EXE_engine"))
+    let other = launcher::engine()
         .args(["plan", "-i", "hosts", "-l", "other", "-e", "words=one", "-e", "then=true"])
         .env("XDG_STATE_HOME", folder.join("state"))
         .current_dir(folder)

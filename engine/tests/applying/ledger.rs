@@ -3,8 +3,8 @@
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
+use crate::support::launcher;
 use std::path::Path;
-use std::process::Command;
 
 const SITE: &str = r#"
 - name: Web
@@ -56,17 +56,9 @@ impl Site {
     /// Runs `engine`, asserts its exit code and returns its output.
     fn engine(&self, code: i32, args: &[&str]) -> String {
         let home: &Path = self.0.path();
-        let mut command = Command::new(env!("CARGO_BIN_EXE_engine"));
-        command.args(args).args(["-i", "hosts"]).current_dir(home).env_clear().env("USER", "me");
-        command
-            .env("PATH", std::env::var_os("PATH").unwrap())
-            .env("HOME", home)
-            .env("XDG_STATE_HOME", home.join("state"));
-        let output = command.output().unwrap();
-        let said = String::from_utf8_lossy(&output.stdout).into_owned()
-            + &String::from_utf8_lossy(&output.stderr);
-        assert_eq!(output.status.code(), Some(code), "{args:?}: {said}");
-        said
+        let mut command = launcher::isolated(home, home, home.join("state"));
+        command.args(args).args(["-i", "hosts"]).env("USER", "me");
+        launcher::run(&mut command, code)
     }
 
     fn apply(&self, words: &str) -> String {

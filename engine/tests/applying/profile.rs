@@ -2,11 +2,11 @@
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
+use crate::support::launcher;
 use std::path::Path;
-use std::process::Command;
 
 fn engine(folder: &Path, args: &[&str]) -> String {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_engine"));
+    let mut command = launcher::engine();
     command
         .args(args)
         .args(["-i", "hosts", "site.yaml"])

@@ -3,11 +3,12 @@
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
+use crate::support::launcher;
 use protocol::messages::{self, ToAgent};
 use std::os::fd::OwnedFd;
 use std::os::unix::net::UnixListener;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::process::Stdio;
 use std::time::{Duration, UNIX_EPOCH};
 
 const SITE: &str = r#"- hosts: all
@@ -51,17 +52,9 @@ impl Site {
 
     fn engine(&self, code: i32, args: &[&str]) -> String {
         let home: &Path = self.0.path();
-        let mut command = Command::new(env!("CARGO_BIN_EXE_engine"));
-        command.args(args).args(["-i", "hosts"]).current_dir(home).env_clear().env("USER", "me");
-        command
-            .env("PATH", std::env::var_os("PATH").unwrap())
-            .env("HOME", home)
-            .env("XDG_STATE_HOME", home.join("state"));
-        let output = command.output().unwrap();
-        let said = String::from_utf8_lossy(&output.stdout).into_owned()
-            + &String::from_utf8_lossy(&output.stderr);
-        assert_eq!(output.status.code(), Some(code), "{args:?}: {said}");
-        said
+        let mut command = launcher::isolated(home, home, home.join("state"));
+        command.args(args).args(["-i", "hosts"]).env("USER", "me");
+        launcher::run(&mut command, code)
     }
 
     fn made(&self) -> Vec<String> {
@@ -193,7 +186,7 @@ fn applies_tell_of_other_names_and_of_what_stays() {
 /// arrives. Returns that message, or `None` if the controller waits for a response first.
 fn message_after_ledger_queries(listener: &UnixListener, home: &Path) -> Option<ToAgent> {
     let (mut controller, _) = listener.accept().unwrap();
-    let mut agent = Command::new(env!("CARGO_BIN_EXE_engine"));
+    let mut agent = launcher::engine();
     agent.arg("agent").env("HOME", home).env("XDG_STATE_HOME", home.join("state"));
     let mut agent = agent
         .stdin(Stdio::piped())

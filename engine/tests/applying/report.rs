@@ -4,20 +4,13 @@
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 use crate::support::browser::Browser;
+use crate::support::launcher;
 use serde_json::{Value, json};
 use std::path::Path;
-use std::process::Command;
 
 fn engine(folder: &Path, args: &[&str]) -> String {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_engine"));
-    command
-        .args(args)
-        .current_dir(folder)
-        .env_clear()
-        .env("HOME", "/dev/null")
-        .env("PATH", std::env::var_os("PATH").unwrap());
-    command.env("XDG_STATE_HOME", folder.join(".state"));
-    let output = command.output().unwrap();
+    let mut command = launcher::isolated(folder, "/dev/null", folder.join(".state"));
+    let output = command.args(args).output().unwrap();
     assert!(output.status.success(), "{args:?}: {}", String::from_utf8_lossy(&output.stderr));
     String::from_utf8(output.stdout).unwrap()
 }

@@ -2,6 +2,7 @@
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
+use crate::support::launcher;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
@@ -31,26 +32,13 @@ impl Site {
 
     fn command(&self, args: &[&str]) -> Command {
         let home: &Path = self.0.path();
-        let mut command = Command::new(env!("CARGO_BIN_EXE_engine"));
-        command
-            .args(args)
-            .current_dir(home)
-            .env_clear()
-            .env("PATH", std::env::var_os("PATH").unwrap());
-        command
-            .env("HOME", home)
-            .env("XDG_STATE_HOME", home.join("state"))
-            .env("ANSIBLE_INVENTORY", "hosts")
-            .stdin(Stdio::null());
+        let mut command = launcher::isolated(home, home, home.join("state"));
+        command.args(args).env("ANSIBLE_INVENTORY", "hosts").stdin(Stdio::null());
         command
     }
 
     fn engine(&self, code: i32, args: &[&str]) -> String {
-        let output = self.command(args).output().unwrap();
-        let said = String::from_utf8_lossy(&output.stdout).into_owned()
-            + &String::from_utf8_lossy(&output.stderr);
-        assert_eq!(output.status.code(), Some(code), "{args:?}: {said}");
-        said
+        launcher::run(&mut self.command(args), code)
     }
 
     /// Starts an apply and waits until it has created `file`.

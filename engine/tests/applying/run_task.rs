@@ -1,6 +1,7 @@
 //! `engine run`: runs a single task on hosts without a playbook.
 
-use std::process::{Command, Stdio};
+use crate::support::launcher;
+use std::process::Stdio;
 
 #[test]
 fn runs_lines_commands_and_modules_at_once() {
@@ -11,18 +12,15 @@ fn runs_lines_commands_and_modules_at_once() {
     )
     .unwrap();
     let run = |code: i32, args: &[&str]| {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_engine"));
+        let mut command = launcher::engine();
         command
             .args(["run", "-i", "hosts"])
             .args(args)
             .current_dir(dir.path())
-            .env("HOME", dir.path());
-        command.env("XDG_STATE_HOME", dir.path().join("state")).stdin(Stdio::null());
-        let output = command.output().unwrap();
-        let said = String::from_utf8_lossy(&output.stdout).into_owned()
-            + &String::from_utf8_lossy(&output.stderr);
-        assert_eq!(output.status.code(), Some(code), "{args:?}: {said}");
-        said
+            .env("HOME", dir.path())
+            .env("XDG_STATE_HOME", dir.path().join("state"))
+            .stdin(Stdio::null());
+        launcher::run(&mut command, code)
     };
     let said = run(0, &["all", "echo $((6 * 7)) | cat"]);
     assert!(

@@ -1,6 +1,6 @@
 //! SSH connections to a private sshd on loopback, with the real binary as the agent.
 
-use crate::support::{Server, left_out};
+use crate::support::{Server, launcher, left_out};
 use engine::remote::{Contents, Remotes};
 use engine::transport::{Become, Connection, ConnectionKind, Ssh};
 use language::diagnostic::Kind;
@@ -47,7 +47,7 @@ impl Connects for Server {
 }
 
 fn remotes() -> Remotes {
-    Remotes::with_program(Arc::new(Contents::default()), Path::new(env!("CARGO_BIN_EXE_engine")))
+    Remotes::with_program(Arc::new(Contents::default()), Path::new(launcher::ENGINE))
 }
 
 fn user(name: &str) -> Become {
@@ -200,10 +200,7 @@ async fn agents_are_sent_once_and_answer() {
     };
     let sent = agents();
     assert_eq!(sent.len(), 1, "{sent:?}");
-    let again = Remotes::with_program(
-        Arc::new(Contents::default()),
-        Path::new(env!("CARGO_BIN_EXE_engine")),
-    );
+    let again = Remotes::with_program(Arc::new(Contents::default()), Path::new(launcher::ENGINE));
     again.run(&connection, None, ping(false)).await.unwrap();
     again.reset(&connection).await;
     again.run(&connection, None, ping(true)).await.unwrap();

@@ -1,6 +1,7 @@
 //! `engine test`, with playbooks that pass its checks and playbooks that do not.
 
-use std::process::{Command, Stdio};
+use crate::support::launcher;
+use std::process::Stdio;
 
 const SITE: &str = r#"
 - hosts: all
@@ -30,22 +31,9 @@ fn promises_are_tried() {
         write(&format!("out/{host}/there"), "before\n");
     }
     let engine = |code: i32, args: &[&str]| {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_engine"));
-        command
-            .args(args)
-            .args(["-i", "hosts"])
-            .current_dir(folder.path())
-            .env_clear()
-            .env("PATH", std::env::var_os("PATH").unwrap());
-        command
-            .env("HOME", folder.path())
-            .env("XDG_STATE_HOME", path("state"))
-            .stdin(Stdio::null());
-        let output = command.output().unwrap();
-        let said = String::from_utf8_lossy(&output.stdout).into_owned()
-            + &String::from_utf8_lossy(&output.stderr);
-        assert_eq!(output.status.code(), Some(code), "{args:?}: {said}");
-        said
+        let mut command = launcher::isolated(folder.path(), folder.path(), path("state"));
+        command.args(args).args(["-i", "hosts"]).stdin(Stdio::null());
+        launcher::run(&mut command, code)
     };
     let nobody = engine(1, &["test", "--limit", "all:!all"]);
     assert!(nobody.contains("no host"), "{nobody}");

@@ -2,10 +2,10 @@
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
+use crate::support::launcher;
 use std::io::Write;
-use std::os::unix::fs::symlink;
 use std::path::Path;
-use std::process::{Command, Stdio};
+use std::process::Stdio;
 
 /// A temporary directory that is both the working directory and the home directory.
 pub(crate) struct Place(pub(crate) tempfile::TempDir);
@@ -38,17 +38,13 @@ impl Place {
     ) -> (String, String, i32) {
         let link = self.path().join("bin").join(program);
         std::fs::create_dir_all(self.path().join("bin")).unwrap();
-        let _ = symlink(env!("CARGO_BIN_EXE_engine"), &link);
-        let mut command = Command::new(link);
-        command
-            .args(args)
-            .current_dir(self.path())
-            .env_clear()
-            .env("PATH", std::env::var_os("PATH").unwrap());
-        command
-            .env("HOME", self.path())
-            .env("XDG_STATE_HOME", self.path().join(".state"))
-            .envs(settings.iter().copied());
+        let mut command = launcher::isolate(
+            launcher::engine_as(&link),
+            self.path(),
+            self.path(),
+            self.path().join(".state"),
+        );
+        command.args(args).envs(settings.iter().copied());
         let mut process = command
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())

@@ -2,7 +2,7 @@
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
-use std::process::Command;
+use crate::support::launcher;
 
 /// Counts the barriers in a two-host play with these tasks.
 fn count_barriers(tasks: &str) -> usize {
@@ -13,7 +13,7 @@ fn count_barriers(tasks: &str) -> usize {
         format!("- hosts: all\n  gather_facts: false\n  tasks: [{tasks}]\n"),
     )
     .unwrap();
-    let mut engine = Command::new(env!("CARGO_BIN_EXE_engine"));
+    let mut engine = launcher::engine();
     let output = engine
         .args(["graph", "-i", "hosts", "site.yaml"])
         .current_dir(folder.path())

@@ -6,9 +6,9 @@
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
+use crate::support::launcher;
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
-use std::process::Command;
 
 fn folder() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/checkmode")
@@ -18,17 +18,9 @@ fn folder() -> PathBuf {
 fn plan(situation: &Path) -> String {
     let root = tempfile::tempdir().unwrap();
     let extra = format!("root={}", root.path().display());
-    let mut command = Command::new(env!("CARGO_BIN_EXE_engine"));
-    command
-        .args(["plan", "-i", "host,", "-c", "local", "-e", &extra, "site.yaml"])
-        .current_dir(situation);
-    let output = command
-        .env_clear()
-        .env("HOME", "/dev/null")
-        .env("XDG_STATE_HOME", situation.join(".state"))
-        .env("PATH", std::env::var_os("PATH").unwrap())
-        .output()
-        .unwrap();
+    let mut command = launcher::isolated(situation, "/dev/null", situation.join(".state"));
+    command.args(["plan", "-i", "host,", "-c", "local", "-e", &extra, "site.yaml"]);
+    let output = command.output().unwrap();
     assert_eq!(
         std::fs::read_dir(root.path()).unwrap().count(),
         0,

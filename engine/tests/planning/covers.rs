@@ -1,7 +1,7 @@
 //! Plans show files that contain secrets with only the secret-derived text redacted.
 
+use crate::support::launcher;
 use std::path::Path;
-use std::process::Command;
 
 const SITE: &str = r#"
 - hosts: all
@@ -30,17 +30,9 @@ const FILES: &[(&str, &str)] = &[
 ];
 
 fn engine(folder: &Path, pin: &str, code: i32, args: &[&str]) -> String {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_engine"));
-    command.args(args).current_dir(folder).env_clear().env("PIN", pin);
-    command
-        .env("PATH", std::env::var_os("PATH").unwrap())
-        .env("HOME", folder)
-        .env("XDG_STATE_HOME", folder.join("state"));
-    let output = command.output().unwrap();
-    let said = String::from_utf8_lossy(&output.stdout).into_owned()
-        + &String::from_utf8_lossy(&output.stderr);
-    assert_eq!(output.status.code(), Some(code), "{args:?}: {said}");
-    let said = said.to_lowercase();
+    let mut command = launcher::isolated(folder, folder, folder.join("state"));
+    command.args(args).env("PIN", pin);
+    let said = launcher::run(&mut command, code).to_lowercase();
     assert!(
         !said.contains("canary") && !said.contains("y2fuyx") && !said.contains("q2fuyx"),
         "{args:?}: {said}"

@@ -5,6 +5,7 @@
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
+use crate::support::launcher;
 use engine::event::{Changed, Status};
 use engine::plan::saved::{Command as Asked, FORMAT, Saved, VERSION};
 use engine::plan::{Plan, PlannedChange, PlannedField, PlannedPlay, PlannedTask, Row};
@@ -305,21 +306,15 @@ fn plans_show_everything_and_nothing_acts() {
 
 /// Runs a program and returns its stdout followed by its stderr.
 fn said(folder: &Path, program: &Path, args: &[&str]) -> String {
-    let mut command = Command::new(program);
-    command
-        .args(args)
-        .current_dir(folder)
-        .env_clear()
-        .env("PATH", std::env::var_os("PATH").unwrap())
-        .env("HOME", folder);
-    let output =
-        command.env("XDG_STATE_HOME", folder.join(".state")).stdin(Stdio::null()).output().unwrap();
+    let mut command =
+        launcher::isolate(Command::new(program), folder, folder, folder.join(".state"));
+    let output = command.args(args).stdin(Stdio::null()).output().unwrap();
     String::from_utf8(output.stdout).unwrap() + &String::from_utf8(output.stderr).unwrap()
 }
 
 #[test]
 fn no_command_lets_anything_act() {
-    let engine = Path::new(env!("CARGO_BIN_EXE_engine"));
+    let engine = Path::new(launcher::ENGINE);
     for seed in seeds(3) {
         let mut dice = Dice(seed);
         let folder = tempfile::tempdir().unwrap();

@@ -3,8 +3,8 @@
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
+use crate::support::launcher;
 use std::os::unix::fs::PermissionsExt;
-use std::process::Command;
 
 const SITE: &str = r#"
 - name: Every host
@@ -56,19 +56,13 @@ impl Site {
             serde_json::json!({"all": {"hosts": names}, "_meta": {"hostvars": vars}}).to_string(),
         )
         .unwrap();
-        let mut command = Command::new(env!("CARGO_BIN_EXE_engine"));
-        command
-            .args(args)
-            .current_dir(path)
-            .env_clear()
-            .env("PATH", std::env::var_os("PATH").unwrap());
-        command.env("HOME", path).env("XDG_STATE_HOME", path.join(".state"));
+        let mut command = launcher::isolated(path, path, path.join(".state"));
+        command.args(args);
         for (number, host) in hosts.iter().enumerate() {
             command.env(format!("DELAY_{host}"), format!("0.{}", number * 3));
         }
         let output = command.output().unwrap();
-        let said = String::from_utf8_lossy(&output.stdout).into_owned()
-            + &String::from_utf8_lossy(&output.stderr);
+        let said = launcher::output_text(&output);
         (output.status.code().unwrap(), said)
     }
 

@@ -3,6 +3,7 @@
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
+use crate::support::launcher;
 use engine::plan::saved::Saved;
 use std::path::Path;
 use std::process::{Command, Stdio};
@@ -31,7 +32,7 @@ impl Site {
 
     /// Runs a shell command with `engine` on `PATH`, and returns its exit code and output.
     fn shell(&self, line: &str) -> (i32, String) {
-        let bin = Path::new(env!("CARGO_BIN_EXE_engine")).parent().unwrap();
+        let bin = Path::new(launcher::ENGINE).parent().unwrap();
         let path = format!("{}:{}", bin.display(), std::env::var("PATH").unwrap());
         let mut command = Command::new("bash");
         command
@@ -45,8 +46,7 @@ impl Site {
             .stdin(Stdio::null())
             .output()
             .unwrap();
-        let said = String::from_utf8_lossy(&output.stdout).into_owned()
-            + &String::from_utf8_lossy(&output.stderr);
+        let said = launcher::output_text(&output);
         (output.status.code().unwrap(), said)
     }
 }

@@ -2,9 +2,9 @@
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
+use crate::support::launcher;
 use insta::assert_snapshot;
 use std::path::Path;
-use std::process::Command;
 
 const SITE: &str = r#"
 - hosts: all
@@ -58,18 +58,10 @@ impl Site {
 
     /// Returns the exit code and output, with anything that varies between runs masked.
     fn engine(&self, args: &[&str]) -> String {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_engine"));
-        command
-            .args(args)
-            .current_dir(self.path())
-            .env_clear()
-            .env("HOME", "/dev/null")
-            .env("PATH", std::env::var_os("PATH").unwrap());
         // Other tests use the same host names, so keep their state separate.
-        command.env("XDG_STATE_HOME", self.path().join(".state")).env("USER", "me");
-        let output = command.output().unwrap();
-        let said = String::from_utf8_lossy(&output.stdout).into_owned()
-            + &String::from_utf8_lossy(&output.stderr);
+        let mut command = launcher::isolated(self.path(), "/dev/null", self.path().join(".state"));
+        let output = command.args(args).env("USER", "me").output().unwrap();
+        let said = launcher::output_text(&output);
         let machine = std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap();
         let said = said
             .replace(&self.path().display().to_string(), "[site]")

@@ -1,6 +1,7 @@
 //! `--target`: limiting a run to individual hosts or resources.
 
-use std::process::{Command, Stdio};
+use crate::support::launcher;
+use std::process::Stdio;
 
 const SITE: &str = r#"
 - hosts: all
@@ -38,23 +39,9 @@ fn only_what_is_asked_for_is_planned_and_done() {
         .unwrap();
     std::fs::create_dir(path("out")).unwrap();
     let engine = |code: i32, args: &[&str]| {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_engine"));
-        command
-            .args(args)
-            .current_dir(site.path())
-            .env_clear()
-            .env("PATH", std::env::var_os("PATH").unwrap())
-            .env("HOME", site.path());
-        let output = command
-            .env("ANSIBLE_INVENTORY", "hosts")
-            .env("XDG_STATE_HOME", site.path().join("state"))
-            .stdin(Stdio::null())
-            .output()
-            .unwrap();
-        let said = String::from_utf8_lossy(&output.stdout).into_owned()
-            + &String::from_utf8_lossy(&output.stderr);
-        assert_eq!(output.status.code(), Some(code), "{args:?}: {said}");
-        said.replace(&site.path().display().to_string(), "")
+        let mut command = launcher::isolated(site.path(), site.path(), site.path().join("state"));
+        command.args(args).env("ANSIBLE_INVENTORY", "hosts").stdin(Stdio::null());
+        launcher::run(&mut command, code).replace(&site.path().display().to_string(), "")
     };
     let target = |name: &str| format!("a:{}/out/a/{name}", site.path().display());
     let motd = target("etc/motd");

@@ -1,7 +1,7 @@
 //! `serial` and `max_fail_percentage`: plans show the waves, and failed and unreachable hosts count
 //! towards the same limit.
 
-use std::process::Command;
+use crate::support::launcher;
 
 const SITE: &str = r#"
 - name: Deploy
@@ -29,21 +29,9 @@ fn a_rollout_is_shown_and_ends_where_too_many_are_lost() {
         &format!("[web]\nweb[1:9]\n[web:vars]\nansible_connection=local\n[lost]\nweb3 {away}\n"),
     );
     let engine = |code: i32, args: &[&str]| {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_engine"));
-        command
-            .args(args)
-            .current_dir(folder.path())
-            .env_clear()
-            .env("PATH", std::env::var_os("PATH").unwrap());
-        let output = command
-            .env("HOME", folder.path())
-            .env("XDG_STATE_HOME", folder.path().join("state"))
-            .output()
-            .unwrap();
-        let said = String::from_utf8_lossy(&output.stdout).into_owned()
-            + &String::from_utf8_lossy(&output.stderr);
-        assert_eq!(output.status.code(), Some(code), "{args:?}: {said}");
-        said
+        let mut command =
+            launcher::isolated(folder.path(), folder.path(), folder.path().join("state"));
+        launcher::run(command.args(args), code)
     };
     let said = engine(0, &["plan", "-i", "hosts", "--limit", "!web3", "--out", "plan.json"]);
     let rule = "more than 40 % of the hosts fail or cannot be reached. Checked by: Listens.";

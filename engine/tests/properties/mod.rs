@@ -12,6 +12,7 @@ mod playbook;
 mod pruning;
 mod tampering;
 
+use crate::support::launcher;
 use playbook::{Dice, make};
 use std::collections::{BTreeMap, BTreeSet};
 use std::os::unix::fs::{MetadataExt, PermissionsExt};
@@ -91,17 +92,8 @@ impl Site {
 
     fn command(&self, args: &[&str]) -> Command {
         let home = self.0.path();
-        let mut command = Command::new(env!("CARGO_BIN_EXE_engine"));
-        command
-            .args(args)
-            .current_dir(home)
-            .env_clear()
-            .env("PATH", std::env::var_os("PATH").unwrap())
-            .env("HOME", home);
-        command
-            .env("XDG_STATE_HOME", home.join("state"))
-            .env("ANSIBLE_INVENTORY", "hosts")
-            .stdin(Stdio::null());
+        let mut command = launcher::isolated(home, home, home.join("state"));
+        command.args(args).env("ANSIBLE_INVENTORY", "hosts").stdin(Stdio::null());
         command
     }
 

@@ -2,7 +2,7 @@
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
-use crate::support::{Server, left_out};
+use crate::support::{Server, launcher, left_out};
 use insta::assert_snapshot;
 use std::fmt::Write;
 use std::net::TcpListener;
@@ -57,7 +57,7 @@ impl Folder {
     }
 
     fn engine(&self, args: &[&str]) -> String {
-        self.run(Command::new(env!("CARGO_BIN_EXE_engine")).args(args))
+        self.run(launcher::engine().args(args))
     }
 
     fn plan(&self) -> String {
@@ -516,7 +516,7 @@ fn failing_tasks() {
 
 /// Runs `engine` without root's capability to bypass file permissions.
 fn run_unprivileged(folder: &Folder, args: &[&str]) -> String {
-    let drop = ["--bounding-set=-all", "--inh-caps=-all", "--", env!("CARGO_BIN_EXE_engine")];
+    let drop = ["--bounding-set=-all", "--inh-caps=-all", "--", launcher::ENGINE];
     match rustix::process::geteuid().is_root() {
         true => folder.run(Command::new("setpriv").args(drop).args(args)),
         false => folder.engine(args),
@@ -567,7 +567,7 @@ fn disk_full() {
     folder.file("small/.keep", "");
     let line = format!(
         "mount -t tmpfs -o size=64k tmpfs small && {{ {} apply --yes -i hosts site.yaml; code=$?; ls -A small; exit $code; }}",
-        env!("CARGO_BIN_EXE_engine")
+        launcher::ENGINE
     );
     assert_snapshot!(folder.run(Command::new("unshare").args(mounts).args(["sh", "-c", &line])));
 }

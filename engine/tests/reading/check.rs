@@ -3,9 +3,9 @@
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
+use crate::support::launcher;
 use insta::assert_snapshot;
 use std::path::Path;
-use std::process::Command;
 
 fn folder(files: &[(&str, &str)]) -> tempfile::TempDir {
     let folder = tempfile::tempdir().unwrap();
@@ -18,11 +18,10 @@ fn folder(files: &[(&str, &str)]) -> tempfile::TempDir {
 }
 
 fn check(folder: &Path, args: &[&str]) -> String {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_engine"));
+    let mut command = launcher::engine();
     command.arg("check").args(args).current_dir(folder).env_clear().env("HOME", "/dev/null");
     let output = command.output().unwrap();
-    let said = String::from_utf8_lossy(&output.stdout).into_owned()
-        + &String::from_utf8_lossy(&output.stderr);
+    let said = launcher::output_text(&output);
     format!(
         "exit {}\n{}",
         output.status.code().unwrap(),

@@ -1,16 +1,16 @@
 //! Cloud inventory plugins, against local mock APIs built from the documented responses. The
 //! original plugins produce the same hosts from these responses.
 
+use crate::support::launcher;
 use serde_json::{Value, json};
 use services::test_support::{serve, serve_with_headers};
-use std::process::Command;
 
 /// Lists an inventory file with only `variables` in the environment. Returns the JSON inventory and
 /// stderr.
 pub(crate) fn inventory(name: &str, text: &str, variables: &[(&str, &str)]) -> (Value, String) {
     let folder = tempfile::tempdir().unwrap();
     std::fs::write(folder.path().join(name), text).unwrap();
-    let mut command = Command::new(env!("CARGO_BIN_EXE_engine"));
+    let mut command = launcher::engine();
     command
         .args(["inventory", "--list", "-i", name])
         .current_dir(folder.path())

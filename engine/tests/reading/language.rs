@@ -14,11 +14,11 @@
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
-use crate::support::owned_by;
+use crate::support::{launcher, owned_by};
 use std::collections::BTreeMap;
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::process::Stdio;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
@@ -65,14 +65,18 @@ fn write_files(dir: &Path, files: &BTreeMap<String, String>) {
 /// remote.
 fn run(dir: &Path, args: &[&str], far: bool) -> (String, Option<i32>) {
     let said = std::fs::File::create(dir.join("said")).unwrap();
-    let mut command = Command::new(env!("CARGO_BIN_EXE_engine"));
-    command.args(args).args(["-i", "hosts", "site.yml"]).current_dir(dir).stdin(Stdio::null());
-    command.stdout(std::fs::File::create(dir.join("told")).unwrap()).stderr(said);
+    let mut command = launcher::engine();
     command
+        .args(args)
+        .args(["-i", "hosts", "site.yml"])
+        .current_dir(dir)
+        .stdin(Stdio::null())
+        .stdout(std::fs::File::create(dir.join("told")).unwrap())
+        .stderr(said)
         .env("NO_COLOR", "1")
         .env("XDG_CACHE_HOME", dir.join("cache"))
-        .env("XDG_STATE_HOME", dir.join("state"));
-    command.envs(far.then_some(("ENGINE_ASSUME_FAR", "1")));
+        .env("XDG_STATE_HOME", dir.join("state"))
+        .envs(far.then_some(("ENGINE_ASSUME_FAR", "1")));
     let mut child = command.spawn().unwrap();
     let started = Instant::now();
     while child.try_wait().unwrap().is_none() {

@@ -3,6 +3,7 @@
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
+use crate::support::launcher;
 use std::path::Path;
 use std::process::Command;
 
@@ -10,12 +11,7 @@ use std::process::Command;
 fn run(dir: &Path, args: &[&str]) -> (String, Option<i32>) {
     let mut command = Command::new("sh");
     command
-        .args([
-            "-c",
-            "ulimit -c 0; ulimit -v 2097152; exec \"$@\" 2>&1",
-            "sh",
-            env!("CARGO_BIN_EXE_engine"),
-        ])
+        .args(["-c", "ulimit -c 0; ulimit -v 2097152; exec \"$@\" 2>&1", "sh", launcher::ENGINE])
         .args(args);
     let output = command
         .current_dir(dir)

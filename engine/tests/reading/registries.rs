@@ -2,6 +2,7 @@
 //! services are local mocks built from the documented responses.
 
 use super::clouds::{host, inventory};
+use crate::support::launcher;
 use serde_json::json;
 use services::test_support::{serve, serve_with_headers};
 
@@ -223,11 +224,8 @@ fn parents_of_groups_may_be_templates() {
     .unwrap();
     let text = "plugin: constructed\nkeyed_groups: [{key: role, prefix: \"{{ x }}\", parent_group: \"in_{{ region }}\"}]\n";
     std::fs::write(folder.path().join("b.yml"), text).unwrap();
-    let command = std::process::Command::new(env!("CARGO_BIN_EXE_engine"))
-        .args(["inventory", "--list", "-i"])
-        .arg(folder.path())
-        .output()
-        .unwrap();
+    let command =
+        launcher::engine().args(["inventory", "--list", "-i"]).arg(folder.path()).output().unwrap();
     let found: serde_json::Value = serde_json::from_slice(&command.stdout).unwrap();
     assert_eq!(found["in_eu"]["children"], json!(["___x____a"]), "{found:#}");
     assert_eq!(found["in_"], json!(null));

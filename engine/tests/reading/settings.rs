@@ -2,9 +2,9 @@
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
+use crate::support::launcher;
 use std::os::unix::process::CommandExt;
 use std::path::Path;
-use std::process::Command;
 
 const SITE: &str = r#"
 - hosts: all
@@ -35,20 +35,13 @@ fn site() -> tempfile::TempDir {
 
 /// Runs an apply and returns its output and exit code.
 fn apply(folder: &Path, args: &[&str], settings: &[(&str, &str)]) -> (String, Option<i32>) {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_engine"));
+    let mut command = launcher::isolated(folder, folder, folder.join("state"));
     command
         .args(["apply", "--yes", "-vv", "-i", "hosts", "site.yaml"])
         .args(args)
-        .current_dir(folder)
-        .env_clear();
-    command
-        .env("PATH", std::env::var_os("PATH").unwrap())
-        .env("HOME", folder)
-        .env("XDG_STATE_HOME", folder.join("state"))
         .envs(settings.iter().copied());
     let output = command.output().unwrap();
-    let said = String::from_utf8_lossy(&output.stdout).into_owned()
-        + &String::from_utf8_lossy(&output.stderr);
+    let said = launcher::output_text(&output);
     (said, output.status.code())
 }
 
@@ -168,7 +161,7 @@ fn patterns_without_hosts_are_judged_as_the_configuration_says() {
     let playbook = "- hosts: all\n  gather_facts: false\n  tasks: [{group_by: {key: made}}]\n\
                     - hosts: made\n  gather_facts: false\n  tasks: [{debug: {msg: it is there}}]\n";
     std::fs::write(folder.path().join("made.yaml"), playbook).unwrap();
-    let mut command = Command::new(env!("CARGO_BIN_EXE_engine"));
+    let mut command = launcher::engine();
     command
         .arg0("ansible-playbook")
         .args(["-i", "a,", "-c", "local", "made.yaml"])
@@ -196,7 +189,7 @@ fn files_beside_inventories_are_left_out_by_name() {
         .unwrap();
     }
     let hosts = |settings: &[(&str, &str)]| {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_engine"));
+        let mut command = launcher::engine();
         command
             .args(["inventory", "-i", "inventory", "--list"])
             .current_dir(folder.path())
@@ -226,13 +219,13 @@ fn groups_and_scripts_of_inventories_are_as_the_configuration_says() {
     std::fs::write(&script, "#!/bin/sh\necho '{\"eu-west\": {\"hosts\": [\"h\"]}}'\n").unwrap();
     std::fs::set_permissions(&script, std::fs::Permissions::from_mode(0o755)).unwrap();
     let list = |setting: (&str, &str)| {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_engine"));
+        let mut command = launcher::engine();
         command
             .args(["inventory", "-i", "script", "--list"])
             .current_dir(folder.path())
             .env("HOME", folder.path());
         let told = command.envs([setting]).output().unwrap();
-        String::from_utf8_lossy(&told.stdout).into_owned() + &String::from_utf8_lossy(&told.stderr)
+        launcher::output_text(&told)
     };
     assert!(list(("X", "")).contains("\"eu-west\""));
     assert!(list(("ANSIBLE_TRANSFORM_INVALID_GROUP_CHARS", "silently")).contains("\"eu_west\""));

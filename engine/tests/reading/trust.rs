@@ -3,7 +3,8 @@
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
-use std::os::unix::fs::{PermissionsExt, symlink};
+use crate::support::launcher;
+use std::os::unix::fs::PermissionsExt;
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
 
@@ -41,16 +42,12 @@ impl Project {
     /// Runs the binary under the name `program`, in the project directory.
     fn run(&self, program: &str, args: &[&str]) -> RunOutput {
         let link = self.path(program);
-        if !link.exists() {
-            symlink(env!("CARGO_BIN_EXE_engine"), &link).unwrap();
-        }
-        let mut command = Command::new(link);
+        let mut command = launcher::engine_as(&link);
         command
             .args(args)
             .current_dir(self.0.path())
             .env("HOME", self.path("home"))
-            .env("XDG_STATE_HOME", self.path("state"));
-        command
+            .env("XDG_STATE_HOME", self.path("state"))
             .env("XDG_CACHE_HOME", self.path("cache"))
             .env("NO_COLOR", "1")
             .env("ANSIBLE_NOCOLOR", "1")

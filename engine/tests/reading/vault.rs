@@ -2,6 +2,7 @@
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
+use crate::support::launcher;
 use std::io::Write;
 use std::os::unix::process::CommandExt;
 use std::path::Path;
@@ -28,7 +29,7 @@ impl Folder {
         std::fs::read_to_string(self.path(name)).unwrap()
     }
     fn command(&self, args: &[&str]) -> Command {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_engine"));
+        let mut command = launcher::engine();
         command
             .args(args)
             .current_dir(self.0.path())

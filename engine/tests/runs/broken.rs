@@ -1,6 +1,7 @@
 //! Interrupted runs: what they print, what keeps running, and the state that the next run finds.
 
 use super::local::{Folder, children_of, ended, send};
+use crate::support::launcher;
 use std::time::Duration;
 
 /// A slow fake package manager.
@@ -74,9 +75,7 @@ fn a_package_manager_comes_to_its_end_whatever_ends_the_run() {
 fn a_run_that_is_to_outlive_its_terminal_does() {
     let folder = site();
     let mut run = std::process::Command::new("nohup");
-    run.arg(env!("CARGO_BIN_EXE_engine"))
-        .args(["apply", "--yes", "-i", "hosts"])
-        .current_dir(folder.path(""));
+    run.arg(launcher::ENGINE).args(["apply", "--yes", "-i", "hosts"]).current_dir(folder.path(""));
     run.env("HOME", folder.path(""))
         .env("XDG_STATE_HOME", folder.path("state"))
         .stdin(std::process::Stdio::null());

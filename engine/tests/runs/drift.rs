@@ -2,6 +2,7 @@
 //! runs.
 
 use super::orphans::{declare, site};
+use crate::support::launcher;
 use crate::support::project::Project;
 use std::process::Command;
 
@@ -220,8 +221,7 @@ fn history_and_plans_show_the_commit() {
 #[test]
 fn ansible_playbook_keeps_a_ledger_on_request() {
     let project = site("\n  - copy: {dest: @/own, content: x}");
-    std::os::unix::fs::symlink(env!("CARGO_BIN_EXE_engine"), project.path("ansible-playbook"))
-        .unwrap();
+    std::os::unix::fs::symlink(launcher::ENGINE, project.path("ansible-playbook")).unwrap();
     let apply = || {
         shell(
             &project,

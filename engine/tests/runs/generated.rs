@@ -1,5 +1,6 @@
 //! Runs a sample of the generated projects in `tests/projects`.
 
+use crate::support::launcher;
 use std::path::Path;
 use std::process::Command;
 
@@ -8,7 +9,7 @@ fn compare(arguments: &[&str]) {
     let output = Command::new("python3")
         .arg("-B")
         .arg(script)
-        .args(["--engine", env!("CARGO_BIN_EXE_engine")])
+        .args(["--engine", launcher::ENGINE])
         .args(arguments)
         .output()
         .unwrap();

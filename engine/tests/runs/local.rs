@@ -1,6 +1,7 @@
 //! A temporary project with local hosts and its own home directory, isolated from the machine's
 //! configuration.
 
+use crate::support::launcher;
 use std::path::PathBuf;
 use std::process::{Child, Command, Output, Stdio};
 use std::time::{Duration, Instant};
@@ -42,19 +43,13 @@ impl Folder {
     /// Starts `engine`. Saved plans need no `-i`, because they record their inventory.
     pub(crate) fn start(&self, args: &[&str]) -> Child {
         let home = self.0.path();
-        let mut command = Command::new(env!("CARGO_BIN_EXE_engine"));
-        command
-            .args(args)
-            .current_dir(home)
-            .env_clear()
-            .env("USER", "me")
-            .env("PATH", std::env::var_os("PATH").unwrap());
+        let mut command = launcher::isolated(home, home, self.path("state"));
+        command.args(args).env("USER", "me");
         if args[0] != "serve"
             && !args.iter().any(|arg| arg.ends_with(".json") && args.contains(&"apply"))
         {
             command.args(["-i", "hosts"]);
         }
-        command.env("HOME", home).env("XDG_STATE_HOME", self.path("state"));
         command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap()
     }
 
@@ -114,7 +109,7 @@ fn large_files_are_fetched_in_pieces() {
     )
     .unwrap();
     let run = |command: &[&str]| {
-        let mut program = std::process::Command::new(env!("CARGO_BIN_EXE_engine"));
+        let mut program = launcher::engine();
         program
             .args(command)
             .arg("site.yaml")
@@ -122,8 +117,7 @@ fn large_files_are_fetched_in_pieces() {
             .env("HOME", dir.path())
             .env("XDG_STATE_HOME", dir.path().join("state"));
         let output = program.stdin(std::process::Stdio::null()).output().unwrap();
-        let said = String::from_utf8_lossy(&output.stdout).into_owned()
-            + &String::from_utf8_lossy(&output.stderr);
+        let said = launcher::output_text(&output);
         assert!(output.status.success(), "{said}");
         said
     };

@@ -2,6 +2,7 @@
 
 pub(crate) mod browser;
 pub(crate) mod galaxy;
+pub(crate) mod launcher;
 pub(crate) mod project;
 
 use std::net::TcpListener;

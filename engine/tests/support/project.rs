@@ -1,7 +1,8 @@
 //! A project in a temporary directory, and runs of `engine` in it.
 
+use super::launcher;
 use std::path::PathBuf;
-use std::process::{Command, Stdio};
+use std::process::Stdio;
 
 pub(crate) struct Project(tempfile::TempDir);
 
@@ -66,17 +67,8 @@ impl Project {
         arguments: &str,
         environment: &[(&str, &str)],
     ) -> (Option<i32>, String) {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_engine"));
-        command
-            .args(arguments.split(' '))
-            .current_dir(self.0.path())
-            .stdin(Stdio::null())
-            .env_clear()
-            .envs(environment.iter().copied());
-        command
-            .env("PATH", std::env::var_os("PATH").unwrap())
-            .env("HOME", self.0.path())
-            .env("XDG_STATE_HOME", self.path(".state"));
+        let mut command = launcher::isolated(self.0.path(), self.0.path(), self.path(".state"));
+        command.args(arguments.split(' ')).stdin(Stdio::null()).envs(environment.iter().copied());
         let output = command.output().unwrap();
         let text = String::from_utf8_lossy(&[output.stderr, output.stdout].concat()).into_owned();
         (output.status.code(), text)

@@ -1,6 +1,7 @@
 //! `revert_after` on real hosts: changes that block ssh are reverted, and others are kept.
 
 use std::time::Duration;
+use tests::program::engine_command;
 use tests::{Hosts, Program, soon};
 
 const SITE: &str = r#"
@@ -70,11 +71,9 @@ fn what_shuts_ssh_out_is_put_back() {
     assert!(refused.out.contains("the package cron cannot be put back"), "{}", refused.out);
 
     // Kill the controller mid-run, so that it never confirms the change.
-    let mut run = std::process::Command::new(tests::program::built("engine"));
-    run.args(["apply", "--yes", "-i", "hosts.yaml", "-T", "3", "-e", "port=22", "-e", "time=6s"])
-        .current_dir(folder.path());
-    let mut run =
-        run.env("HOME", folder.path()).stderr(std::process::Stdio::null()).spawn().unwrap();
+    let mut run = engine_command(folder.path(), folder.path());
+    run.args(["apply", "--yes", "-i", "hosts.yaml", "-T", "3", "-e", "port=22", "-e", "time=6s"]);
+    let mut run = run.stderr(std::process::Stdio::null()).spawn().unwrap();
     std::thread::sleep(Duration::from_secs(4));
     run.kill().unwrap();
     run.wait().unwrap();

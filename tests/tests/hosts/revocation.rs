@@ -4,9 +4,9 @@
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 use rustix::process::{Pid, Signal, kill_process};
-use std::process::{Child, Command, Stdio};
+use std::process::{Child, Stdio};
 use std::time::Duration;
-use tests::program::built;
+use tests::program::engine_command;
 use tests::{Hosts, soon};
 
 /// Longer than a host takes to detect a cut connection and roll back.
@@ -38,12 +38,8 @@ impl<'a> Apply<'a> {
         )
         .unwrap();
         hosts.sh(index, "echo '# bob' >>/root/.ssh/authorized_keys");
-        let mut command = Command::new(built("engine"));
-        command
-            .args(["apply", "--yes", "-T", "3", "-i", "hosts.yaml"])
-            .current_dir(&folder)
-            .env("HOME", &folder)
-            .stdin(Stdio::null());
+        let mut command = engine_command(&folder, &folder);
+        command.args(["apply", "--yes", "-T", "3", "-i", "hosts.yaml"]).stdin(Stdio::null());
         let process =
             command.stderr(std::fs::File::create(folder.join("log")).unwrap()).spawn().unwrap();
         let apply = Apply { hosts, index, process };

@@ -1,8 +1,9 @@
 //! A login session or service is killed, with all its processes, while a package manager is
 //! running. The package manager still finishes, and the next run sees its result.
 
-use std::process::{Command, Stdio};
+use std::process::Stdio;
 use std::time::{Duration, Instant};
+use tests::program::engine_command;
 use tests::{Hosts, Program};
 
 const SITE: &str = r"
@@ -48,11 +49,8 @@ fn package_managers_outlive_the_session_and_the_service_that_began_them() {
     hosts.sh(0, STRICT);
 
     hosts.sh(0, PACKAGE);
-    let mut apply = Command::new(tests::program::built("engine"));
-    apply
-        .args(["apply", "--yes", "-i", "hosts.yaml"])
-        .current_dir(folder.path())
-        .env("HOME", folder.path());
+    let mut apply = engine_command(folder.path(), folder.path());
+    apply.args(["apply", "--yes", "-i", "hosts.yaml"]);
     let mut apply =
         apply.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();
     wait(&hosts, "srv/begun");

@@ -7,10 +7,11 @@
 
 #![expect(clippy::unwrap_used, reason = "a case may panic")]
 
-use std::process::{Child, Command, Stdio};
+use std::process::{Child, Stdio};
 use std::time::{Duration, Instant};
 use tests::bus::{Bus, Running};
-use tests::{Hosts, Program, program};
+use tests::program::engine_command;
+use tests::{Hosts, Program};
 
 const MOMENTS: usize = 60;
 const DEFAULT_SAMPLE_SIZE: usize = 3;
@@ -84,12 +85,10 @@ impl Fleet {
 
     fn begin(&self) -> Child {
         let home = self.bus.path(CONTROLLERS[0]);
-        let mut line = Command::new(program::built("engine"));
+        let mut line = engine_command(&home, &home.join("shop"));
         line.args(self.words())
-            .current_dir(home.join("shop"))
-            .env("HOME", &home)
-            .env_remove("XDG_CONFIG_HOME");
-        line.stdin(Stdio::null())
+            .env_remove("XDG_CONFIG_HOME")
+            .stdin(Stdio::null())
             .stdout(Stdio::null())
             .stderr(std::fs::File::create(home.join("said")).unwrap())
             .spawn()

@@ -3,9 +3,9 @@
 
 #![expect(clippy::unwrap_used, reason = "a case may panic")]
 
-use std::process::{Command, Stdio};
+use std::process::Stdio;
 use std::time::{Duration, Instant};
-use tests::program::built;
+use tests::program::{built, engine_command};
 use tests::{Hosts, Program, Run};
 
 /// A host, and a working directory that contains both agents.
@@ -178,17 +178,9 @@ fn the_lock_and_the_way_back_in_outlast_a_handover() {
     - find: {paths: /srv}
     - shell: touch /srv/begun; sleep 600",
     );
-    let mut apply = Command::new(built("engine"));
-    apply
-        .args(["apply", "--yes", "-i", "hosts.yaml"])
-        .current_dir(desk.folder.path())
-        .stdin(Stdio::null())
-        .stderr(Stdio::null());
-    let mut apply = apply
-        .env("HOME", desk.folder.path())
-        .env("ENGINE_AGENTS", desk.folder.path())
-        .spawn()
-        .unwrap();
+    let mut apply = engine_command(desk.folder.path(), desk.folder.path());
+    apply.args(["apply", "--yes", "-i", "hosts.yaml"]).stdin(Stdio::null()).stderr(Stdio::null());
+    let mut apply = apply.env("ENGINE_AGENTS", desk.folder.path()).spawn().unwrap();
     desk.wait_for("test -e /srv/begun");
     assert_eq!(desk.agents(), BOTH);
     let second = desk.engine(&["apply", "--yes", "--lock-timeout", "0"]);

@@ -12,6 +12,7 @@ use std::io::{BufRead, BufReader};
 use std::process::{Command, Stdio};
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
+use tests::program::engine_command;
 use tests::tree::State;
 use tests::{Hosts, Program, Run};
 
@@ -192,12 +193,8 @@ impl Disturbed<'_> {
 
     /// Starts an apply and interrupts it shortly after it has printed `moment` lines.
     fn disturb(&self, moment: usize) {
-        let mut apply = Command::new(tests::program::built("engine"));
-        apply
-            .args(self.words(&[]))
-            .current_dir(self.folder.path())
-            .env("HOME", self.folder.path())
-            .env("NO_COLOR", "1");
+        let mut apply = engine_command(self.folder.path(), self.folder.path());
+        apply.args(self.words(&[])).env("NO_COLOR", "1");
         let mut apply = apply
             .stdin(Stdio::null())
             .stdout(Stdio::null())

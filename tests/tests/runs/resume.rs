@@ -3,8 +3,9 @@
 
 #![expect(clippy::unwrap_used, reason = "a case may panic")]
 
-use std::process::{Command, Stdio};
+use std::process::Stdio;
 use std::time::{Duration, Instant};
+use tests::program::engine_command;
 use tests::tree::State;
 use tests::{Hosts, Program};
 
@@ -72,11 +73,8 @@ fn reboots_and_lost_connections_leave_no_trace() {
             .map(|o| o.stdout)
     };
     let first_boot = boot().unwrap();
-    let mut apply = Command::new(tests::program::built("engine"));
-    apply
-        .args(["apply", "--yes", "-i", "hosts.yaml", "-T", "5"])
-        .current_dir(folder.path())
-        .env("HOME", folder.path());
+    let mut apply = engine_command(folder.path(), folder.path());
+    apply.args(["apply", "--yes", "-i", "hosts.yaml", "-T", "5"]);
     let apply =
         apply.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::piped()).spawn().unwrap();
     wait("the long task begins", || {
@@ -176,12 +174,9 @@ fn a_machine_with_the_same_key_repeats_no_command_with_secrets() {
     let folder = folder(&hosts.inventory("root"), SECRET);
     // Separate state directories simulate two controllers.
     let apply = |machine: &str| {
-        let mut apply = Command::new(tests::program::built("engine"));
+        let mut apply = engine_command(folder.path(), folder.path());
         apply
             .args(["apply", "--yes", "-i", "hosts.yaml"])
-            .current_dir(folder.path())
-            .env("HOME", folder.path());
-        apply
             .env("XDG_STATE_HOME", folder.path().join(machine))
             .stdin(Stdio::null())
             .stdout(Stdio::null());

@@ -1,0 +1,63 @@
+//! Launches the `engine` binary under test.
+
+use std::io::ErrorKind;
+use std::path::Path;
+use std::process::{Command, Output};
+
+/// The path of the binary, for tests that start it through another program.
+pub(crate) const ENGINE: &str = env!("CARGO_BIN_EXE_engine");
+
+/// Returns a command that inherits the test's environment and working directory.
+pub(crate) fn engine() -> Command {
+    Command::new(ENGINE)
+}
+
+/// Like `engine`, but runs the binary through the symlink `link`, whose name selects the Ansible
+/// command to imitate. Creates the symlink if it does not exist.
+pub(crate) fn engine_as(link: &Path) -> Command {
+    if let Err(error) = std::os::unix::fs::symlink(ENGINE, link) {
+        assert_eq!(error.kind(), ErrorKind::AlreadyExists, "{}: {error}", link.display());
+    }
+    Command::new(link)
+}
+
+/// Returns a command that runs in `directory`, isolated from this machine's configuration. Its
+/// environment contains only `PATH`, `HOME` and `XDG_STATE_HOME`.
+pub(crate) fn isolated(
+    directory: impl AsRef<Path>,
+    home: impl AsRef<Path>,
+    state: impl AsRef<Path>,
+) -> Command {
+    isolate(engine(), directory, home, state)
+}
+
+/// Like `isolated`, for an existing command.
+pub(crate) fn isolate(
+    mut command: Command,
+    directory: impl AsRef<Path>,
+    home: impl AsRef<Path>,
+    state: impl AsRef<Path>,
+) -> Command {
+    command
+        .current_dir(directory)
+        .env_clear()
+        .env("PATH", std::env::var_os("PATH").unwrap())
+        .env("HOME", home.as_ref())
+        .env("XDG_STATE_HOME", state.as_ref());
+    command
+}
+
+/// Runs a command to completion, asserts its exit code and returns its `output_text`.
+#[track_caller]
+pub(crate) fn run(command: &mut Command, code: i32) -> String {
+    let output = command.output().unwrap();
+    let text = output_text(&output);
+    let arguments: Vec<_> = command.get_args().collect();
+    assert_eq!(output.status.code(), Some(code), "{arguments:?}: {text}");
+    text
+}
+
+/// Returns the standard output followed by the standard error.
+pub(crate) fn output_text(output: &Output) -> String {
+    String::from_utf8_lossy(&output.stdout).into_owned() + &String::from_utf8_lossy(&output.stderr)
+}
