@@ -15,6 +15,7 @@ use super::package_files::PackageLists;
 use approvals::Approvals;
 use host::RollbackState;
 use language::diagnostic::{Diagnostic, Kind, Result};
+use language::locks::lock;
 use later_packages::LaterPackages;
 use protocol::change::Change;
 use protocol::hash_map::HashMap;
@@ -25,7 +26,7 @@ use protocol::messages::{
 };
 use reader::{Reader, ended};
 use std::collections::VecDeque;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 use tokio::io::BufReader;
 use tokio::sync::{mpsc, oneshot, watch};
@@ -529,10 +530,6 @@ fn encode_frame(message: &ToAgent) -> Result<Vec<u8>> {
 /// Returns the error for an agent that has exited.
 fn gone() -> Box<Diagnostic> {
     Box::new(Diagnostic::new(Kind::Unreachable, "the agent has ended"))
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 #[cfg(test)]

@@ -1,12 +1,13 @@
 //! Reads an agent's messages: routes responses to their callers and serves content requests.
 
-use super::{Callbacks, Running, Waiting, gone, lock};
+use super::{Callbacks, Running, Waiting, gone};
 use crate::compression::{Compression, Link};
 use crate::contents::Contents;
 use crate::frames::{frame, send_content, send_full_agent};
 use crate::package_files::PackageLists;
 use crate::startup::executable::Executable;
 use language::diagnostic::{Diagnostic, Kind};
+use language::locks::lock;
 use protocol::messages::{self, FromAgent, Response, Status, ToAgent};
 use protocol::review::{APPROVAL, APPROVED};
 use std::io;

@@ -1,7 +1,8 @@
 //! The `FindUndeclared` message. A ledger's names are prefetched to avoid an extra round trip.
 
-use super::{Agent, gone, lock, unreadable_ledger};
+use super::{Agent, gone, unreadable_ledger};
 use language::diagnostic::Result;
+use language::locks::lock;
 use protocol::ledger::{Name, Run};
 use protocol::messages::{FromAgent, ToAgent, Undeclared};
 
