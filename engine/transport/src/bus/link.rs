@@ -12,10 +12,11 @@ use crate::{Channel, Connection, StartError, lost};
 use async_nats::Client;
 use futures::StreamExt;
 use language::diagnostic::{Diagnostic, Kind, Result};
+use language::locks::lock;
 use ring::rand::{SecureRandom, SystemRandom};
 use std::collections::HashMap;
 use std::sync::atomic::{AtomicU32, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, Mutex, Weak};
 use std::time::Duration;
 use tokio::io::{AsyncWriteExt, DuplexStream};
 use tokio::sync::{Semaphore, mpsc, oneshot};
@@ -363,8 +364,4 @@ impl Route {
     pub(crate) async fn shut(&self) {
         self.link.tell(&ToWorker::Shut { route: self.number }).await;
     }
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -15,10 +15,11 @@ use async_nats::{Client, Message};
 use data_encoding::BASE64;
 use futures::StreamExt;
 use language::diagnostic::{Diagnostic, Kind, Result};
+use language::locks::lock;
 use snow::HandshakeState;
 use std::collections::HashMap;
 use std::path::PathBuf;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::sync::{Notify, Semaphore, mpsc};
 
@@ -434,8 +435,4 @@ impl Service {
         }
         self.send_to_controller(&FromWorker::OutputEnd { channel, stream }).await;
     }
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
