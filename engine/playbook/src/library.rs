@@ -95,9 +95,6 @@ pub(super) const REPLACED_BY_ACTION: &str = "action.";
 /// Actions that determine a play's tasks and cannot be overridden.
 const NON_OVERRIDABLE_ACTIONS: [&str; 7] =
     ["import_role", "import_tasks", "include", "include_role", "include_tasks", "meta", "set_fact"];
-/// Modules that run partly on the controller, and so cannot be overridden by a module file.
-const PARTLY_CONTROLLER_MODULES: [&str; 6] =
-    ["assemble", "binary", "copy", "synchronize", "unarchive", "uri"];
 
 /// Cached file names in the module directories, keyed by the number of playbooks and roles loaded.
 static MODULE_FILE_NAMES: Mutex<BTreeMap<usize, Arc<BTreeSet<String>>>> =
@@ -141,7 +138,7 @@ fn replacement(name: &str, collections: &[String]) -> Option<String> {
         return Some(format!("{REPLACED_BY_ACTION}{short}"));
     }
     if short.contains('.')
-        || PARTLY_CONTROLLER_MODULES.contains(&short)
+        || modules::registry::traits(short).runs_partly_on_controller
         || controller_action(name).is_some()
         || !known_module(name)
     {

@@ -8,9 +8,6 @@ use terminal::legible::{json, lines};
 use terminal::output::{print, tell};
 use terminal::paint::Paint;
 
-/// Modules whose output is printed verbatim.
-const COMMAND_MODULES: [&str; 4] = ["command", "shell", "raw", "script"];
-
 /// Writes to standard output.
 pub struct Minimal {
     paint: Paint,
@@ -65,7 +62,9 @@ impl Minimal {
         // Included tasks print their own results.
         map.shift_remove("include");
         map.shift_remove("diff");
-        let is_command = COMMAND_MODULES.contains(&short_name(&task.module))
+        // A command's output is printed verbatim.
+        let module = short_name(&task.module);
+        let is_command = (module == "raw" || modules::registry::traits(module).starts_process)
             && !map.contains_key("ansible_job_id");
         let text = match map.get("rc") {
             Some(rc) if is_command => self.command(host, word, rc, &map),

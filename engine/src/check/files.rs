@@ -171,19 +171,8 @@ impl Walk<'_> {
         {
             return;
         }
-        // These modules can create files that are not named in their arguments.
-        self.has_unknown_effects |= matches!(
-            module,
-            "command"
-                | "shell"
-                | "script"
-                | "raw"
-                | "make"
-                | "git"
-                | "unarchive"
-                | "fetch"
-                | "synchronize"
-        );
+        self.has_unknown_effects |= modules::registry::traits(module).writes_unnamed_files
+            || matches!(module, "raw" | "fetch");
         for node in OUTPUT_ARGUMENTS.iter().filter_map(|name| argument(task, name)) {
             let resolved = self.resolve(node, Some(task), ground, stage);
             self.has_unknown_effects |= !resolved.is_complete;

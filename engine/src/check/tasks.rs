@@ -13,15 +13,6 @@ use run::graph::check::{has_template, may_have_defaults, mistakes, refused_unles
 use std::path::Path;
 use std::sync::Arc;
 
-/// Modules that set facts as top-level variables, and the names of those variables.
-const FACT_VARIABLES: &[(&str, &[&str])] = &[
-    ("mount_facts", &["mount_points", "aggregate_mounts"]),
-    ("package_facts", &["packages"]),
-    ("service_facts", &["services"]),
-    ("virt_net", &["ansible_libvirt_networks"]),
-    ("virt_pool", &["ansible_libvirt_pools"]),
-];
-
 impl Walk<'_> {
     /// Checks a task file, once per play.
     pub(super) fn task_file(&mut self, path: &Path, ground: &SearchPath, stage: &mut PlayScope) {
@@ -125,9 +116,7 @@ impl Walk<'_> {
             self.names.define(name);
         }
         let module = short_name(&task.action.module);
-        for name in
-            FACT_VARIABLES.iter().filter(|(of, _)| *of == module).flat_map(|(_, names)| *names)
-        {
+        for name in modules::registry::traits(module).fact_variables {
             self.names.define(name);
         }
         match module {

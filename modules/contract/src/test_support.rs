@@ -97,6 +97,24 @@ impl Bench {
     /// and predicts the changes, and the second apply changes nothing. Returns the outcome and
     /// changes of the first apply.
     pub fn law(&mut self, module: &Module, args: serde_json::Value) -> (Outcome, Vec<Change>) {
+        self.assert_contract(module, args, true)
+    }
+
+    /// Asserts the module contract like `law`, for a module whose result a plan cannot predict.
+    pub fn law_ignoring_result(
+        &mut self,
+        module: &Module,
+        args: serde_json::Value,
+    ) -> (Outcome, Vec<Change>) {
+        self.assert_contract(module, args, false)
+    }
+
+    fn assert_contract(
+        &mut self,
+        module: &Module,
+        args: serde_json::Value,
+        compares_result: bool,
+    ) -> (Outcome, Vec<Change>) {
         let before = self.tree();
         let mut planned = Host::new(Box::new(self.stock.clone()));
         std::mem::swap(&mut planned, &mut self.0.host);
@@ -107,8 +125,7 @@ impl Bench {
         let (outcome, changes) = self.apply(module, args.clone());
         assert_eq!(plan.changes, changes, "the plan is what happens");
         let told = otherwise(&foretold.returns.into(), &outcome.returns.clone().into(), "");
-        // A cluster adds fields to its objects, and rsync produces some output only in a real run.
-        let wrong = if matches!(module.name, "k8s" | "synchronize") { Vec::new() } else { told };
+        let wrong = if compares_result { told } else { Vec::new() };
         assert_eq!(
             wrong,
             Vec::<String>::new(),

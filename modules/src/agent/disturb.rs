@@ -2,6 +2,7 @@
 //! and repaired.
 
 use crate::agent::Find;
+use crate::registry;
 use host::Host;
 use host::files::{Content, Desired, Entry, FileKind};
 use protocol::ledger::{Resource, Task};
@@ -9,55 +10,41 @@ use protocol::outcome::ModuleError;
 use protocol::value::{Map, Value};
 use std::path::Path;
 
-/// Modules that set a file's whole content.
-const WHOLE_CONTENT_MODULES: [&str; 3] = ["copy", "get_url", "assemble"];
-const SERVICE_MODULES: [&str; 3] = ["systemd", "service", "sysvinit"];
-/// Modules whose resources are left alone, because several tasks share them or they cannot be
-/// restored exactly.
-const SPARED_MODULES: [&str; 3] = ["user", "group", "docker_network"];
-
 /// Modifies, stops or removes a task's resources, as far as the same task can restore them.
 ///
 /// # Errors
 /// Returns the host's errors.
 pub(crate) fn disturb(find: Find, task: &Task, host: &mut Host) -> Result<(), ModuleError> {
     let module = find(&task.module).map_or(task.module.as_str(), |module| module.name);
-    if task.args.is_none() || SPARED_MODULES.contains(&module) {
+    let traits = registry::traits(module);
+    if task.args.is_none() {
         return Ok(());
     }
-    if SERVICE_MODULES.contains(&module) {
+    if traits.manages_service {
         return stop(find, task, host);
     }
-    if matches!(module, "copy" | "get_url" | "assemble" | "file") {
+    if traits.manages_paths {
         let made = task.resources.iter().filter(|resource| resource.made && !resource.absent);
-        return made.rev().try_for_each(|resource| {
-            disturb_path(resource, WHOLE_CONTENT_MODULES.contains(&module), host)
-        });
+        return made
+            .rev()
+            .try_for_each(|resource| disturb_path(resource, traits.sets_whole_content, host));
     }
     remove(find, task, host)
 }
 
 /// Runs a task again with the argument that removes what it has created, if its module has one.
+/// Modules declare none if several tasks share their resources or cannot restore them exactly.
 fn remove(find: Find, task: &Task, host: &mut Host) -> Result<(), ModuleError> {
     let args = task.args.as_ref().map(Value::from_json).and_then(|args| args.as_map().cloned());
     let has_created = task.resources.iter().any(|resource| resource.made && !resource.absent);
     let Some((module, mut args)) = find(&task.module).zip(args).filter(|_| has_created) else {
         return Ok(());
     };
-    let (argument, value) = match module.name {
-        // The line may have replaced another one.
-        "lineinfile"
-            if ["regexp", "search_string", "regex"].iter().any(|name| args.contains_key(*name)) =>
-        {
-            return Ok(());
-        }
-        "apt_repository" | "authorized_key" | "blockinfile" | "cron" | "deb822_repository"
-        | "docker_container" | "firewall" | "htpasswd" | "iptables" | "known_hosts"
-        | "lineinfile" | "systemd_unit" | "yum_repository" => ("state", "absent"),
-        "firewalld" => ("state", "disabled"),
-        "ufw" => ("delete", "true"),
-        _ => return Ok(()),
-    };
+    let traits = registry::traits(module.name);
+    let Some((argument, value)) = traits.removal_argument else { return Ok(()) };
+    if traits.replacing_arguments.iter().any(|name| args.contains_key(*name)) {
+        return Ok(());
+    }
     args.insert(argument.into(), value.into());
     (module.converge)(&args, host).map(drop)
 }

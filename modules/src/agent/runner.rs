@@ -39,14 +39,11 @@ fn is_refused(request: &Request, failed: Option<QueuePosition>, held: &AtomicBoo
         .is_some_and(|turn| turn.ahead && (unforeseen(turn) || held.load(Ordering::Relaxed)))
 }
 
-/// Modules that only work on files. They finish quickly and cannot affect the connection.
-const FILE_MODULES: [&str; 6] = ["blockinfile", "copy", "file", "lineinfile", "replace", "stat"];
-
 /// Returns true if a response may be batched with that of the `next` job. Changes and failures are
 /// sent immediately. So is everything before a task that may cut the connection, or the controller
 /// would blame the earlier task.
 pub(super) fn may_wait(response: &Response, live: bool, next: Option<&ToAgent>) -> bool {
-    let is_harmless = matches!(next, Some(ToAgent::Run(next)) if !next.live || FILE_MODULES.contains(&next.module.as_str()));
+    let is_harmless = matches!(next, Some(ToAgent::Run(next)) if !next.live || crate::registry::traits(&next.module).only_touches_files);
     is_harmless && matches!(response.status, Status::Done) && (!live || response.changes.is_empty())
 }
 

@@ -9,6 +9,7 @@ mod released_paths;
 mod removal;
 mod symlinks;
 mod text_edits;
+mod traits;
 mod untrusted_input;
 
 use contract::test_support::Bench;

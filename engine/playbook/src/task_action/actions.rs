@@ -16,9 +16,6 @@ pub const CONTROLLER_ACTIONS: &[&str] = &{
     names
 };
 
-/// Modules whose free-form text is a command line. Only `COMMAND_OPTIONS` are extracted from it.
-const COMMANDS: &[&str] = &["command", "shell", "raw", "script", "expect"];
-
 /// The `key=value` words that are options in a command line. All other words belong to the command.
 const COMMAND_OPTIONS: &[&str] = &[
     "creates",
@@ -74,9 +71,11 @@ pub(crate) fn is_module(name: &str) -> bool {
     known_module(name) || name.split('.').count() > 2
 }
 
-/// Returns true if this module's free-form text is a command line.
+/// Returns true if this module's free-form text is a command line. Only `COMMAND_OPTIONS` are
+/// extracted from it.
 pub(crate) fn is_command(name: &str) -> bool {
-    COMMANDS.contains(&short_name(name))
+    let name = short_name(name);
+    name == "raw" || registry::traits(name).takes_command_line
 }
 
 /// Returns true if a word's key is an option of the modules that run commands.

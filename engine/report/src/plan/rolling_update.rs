@@ -6,8 +6,6 @@ use playbook::short_name;
 
 /// A longer host list is abbreviated to its first and last host.
 const MAX_HOST_LIST_LEN: usize = 300;
-/// Modules whose tasks count as health checks for a wave.
-const HEALTH_CHECK_MODULES: [&str; 3] = ["wait_for", "wait_for_connection", "uri"];
 
 /// A play that runs in waves.
 #[derive(Debug, Clone, PartialEq)]
@@ -62,11 +60,10 @@ fn rollout(plays: &[PlannedPlay]) -> Rollout {
         waves[0].push_str(" (canary)");
     }
     let mut checks: Vec<&str> = Vec::new();
-    for task in plays
-        .iter()
-        .flat_map(|play| &play.tasks)
-        .filter(|task| HEALTH_CHECK_MODULES.contains(&short_name(&task.module)))
-    {
+    for task in plays.iter().flat_map(|play| &play.tasks).filter(|task| {
+        let module = short_name(&task.module);
+        module == "wait_for_connection" || modules::registry::traits(module).is_health_check
+    }) {
         if !checks.contains(&task.name.as_str()) {
             checks.push(&task.name);
         }

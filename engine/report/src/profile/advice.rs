@@ -19,10 +19,6 @@ const LIST_MODULES: [&str; 3] = ["pip", "homebrew", "snap"];
 /// if that gives the same result.
 const BATCHED_MODULES: [&str; 8] =
     ["apt", "package", "dnf", "dnf5", "yum", "zypper", "apk", "pacman"];
-/// Modules that start a process for each item.
-const COMMAND_MODULES: [&str; 4] = ["command", "shell", "raw", "script"];
-/// Modules that gather facts.
-const FACT_MODULES: [&str; 2] = ["setup", "gather_facts"];
 
 /// A way to save time.
 #[derive(Debug, PartialEq)]
@@ -67,7 +63,7 @@ impl Profile {
             let facts: Vec<&Span> = spans
                 .iter()
                 .copied()
-                .filter(|span| FACT_MODULES.contains(&span.module()))
+                .filter(|span| modules::registry::traits(span.module()).gathers_standard_facts)
                 .collect();
             if let [_, again @ ..] = &facts[..] {
                 let what = format!(
@@ -77,7 +73,9 @@ impl Profile {
                 add("facts".to_owned(), again.iter().map(|span| span.length()).sum(), what);
             }
             for span in spans.iter().filter(|span| {
-                span.items >= MIN_REPEATED_CALLS && COMMAND_MODULES.contains(&span.module())
+                span.items >= MIN_REPEATED_CALLS
+                    && (span.module() == "raw"
+                        || modules::registry::traits(span.module()).starts_process)
             }) {
                 let (module, items, place) =
                     (span.module(), span.items, span.place.as_deref().unwrap_or_default());

@@ -151,9 +151,11 @@ pub(crate) async fn on_host(
     if let Some(how) = job.filter(|_| ctx.run.live && ctx.only().is_none()) {
         return Box::pin(background::run(ctx, scope, &target, known.name, args, how)).await;
     }
-    // These depend only on files, so even a plan can determine whether the command would run.
-    let decided = matches!(known.name, "command" | "shell")
-        && ["creates", "removes"].iter().any(|name| args.contains_key(*name));
+    let traits = modules::registry::traits(known.name);
+    // `creates` and `removes` depend only on files, so even a plan can determine whether the
+    // command would run.
+    let decided =
+        traits.runs_command && ["creates", "removes"].iter().any(|name| args.contains_key(*name));
     // External modules report their own secret arguments.
     let invocation = (includes_invocation(ctx, scope) && known.name != "foreign")
         .then(|| invocation::invocation(known, &args));
@@ -178,8 +180,7 @@ pub(crate) async fn on_host(
     if ctx.only().is_some() {
         return Ok(ctx.selected_result(response, &target));
     }
-    let left_out = matches!(known.name, "script" | "unarchive" | "foreign")
-        && matches!(response.status, WireStatus::Skipped);
+    let left_out = traits.reports_skipped && matches!(response.status, WireStatus::Skipped);
     let mut done = performed(response, target.delegate);
     done.returns.extend(invocation.map(|told| ("invocation".into(), told)));
     if done.returns.contains_key("invocation") && !includes_invocation(ctx, scope) {
@@ -196,7 +197,7 @@ pub(crate) async fn on_host(
     }
     let runs = |change: &Change| change.action == ChangeAction::Run;
     if checks(ctx, scope)? && !done.changes.is_empty() && done.changes.iter().all(runs) {
-        let is_command = matches!(known.name, "command" | "shell");
+        let is_command = traits.runs_command;
         let mut returns = if is_command { without_output(done.returns) } else { Map::default() };
         let msg = if is_command {
             "Command would have run if not in check mode"

@@ -320,7 +320,9 @@ impl TaskContext<'_> {
     /// nothing or is not selected by `--target`.
     fn without_unreported(&self, mut outcome: TaskOutcome) -> TaskOutcome {
         // A temporary file is a change unless `changed_when` overrides that.
-        let fleeting = !self.run.live && short_name(&self.task.action.module) == "tempfile";
+        let fleeting = !self.run.live
+            && modules::registry::traits(short_name(&self.task.action.module))
+                .returns_temporary_path;
         if outcome.status != Status::Unknown && !fleeting {
             return outcome;
         }

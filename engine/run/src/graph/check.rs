@@ -10,9 +10,6 @@ use playbook::{Loop, Task, Vars, controller_actions, is_task_keyword, known_modu
 use protocol::arguments::{Argument, ArgumentError, refuse_other_words, refuse_unknown};
 use protocol::value::{Map, Value};
 
-/// Modules whose arguments the controller completes later, so only the names can be checked now.
-const CONTROLLER_COMPLETED_MODULES: [&str; 4] = ["copy", "unarchive", "script", "binary"];
-
 /// Arguments that a task may set although their names start with `_`.
 const ALLOWED_UNDERSCORE_ARGUMENTS: [&str; 2] = [FREE, "_diff_peek"];
 
@@ -242,12 +239,13 @@ fn module_argument_error(
     let missing = declared.iter().find(|argument| argument.required && !names(argument));
     let open = task.action.args.iter().any(|(_, node)| has_template(node))
         || task.action.free_form.as_ref().is_some_and(has_template);
+    let is_completed_later = modules::registry::traits(module.name).completed_on_controller;
     match missing {
-        Some(argument) if open || CONTROLLER_COMPLETED_MODULES.contains(&module.name) => {
+        Some(argument) if open || is_completed_later => {
             let message = format!("`{}` needs the argument `{}`", module.name, argument.name);
             Some(ArgumentError { argument: None, message, hint: None, familiar: None })
         }
-        _ if open || CONTROLLER_COMPLETED_MODULES.contains(&module.name) => {
+        _ if open || is_completed_later => {
             let plain = task.action.args.iter().filter(|(_, node)| !has_template(node));
             refuse_other_words(
                 module.name,

@@ -42,10 +42,6 @@ const FILE_ACCESS_WORDS: [&str; 14] = [
     "same_file",
 ];
 
-/// Modules that read files on the controller.
-const FILE_READING_MODULES: [&str; 8] =
-    ["assemble", "binary", "copy", "k8s", "script", "synchronize", "unarchive", "uri"];
-
 /// Loop lookups that read only variables.
 const VARIABLE_ONLY_LOOKUPS: [&str; 10] = [
     "dict",
@@ -214,7 +210,8 @@ impl Dependencies {
         Needs {
             files: needs.files
                 || looks
-                || FILE_READING_MODULES.contains(&step.module())
+                || (modules::registry::traits(step.module()).reads_controller_files
+                    && step.module() != "kubernetes")
                 || controller_actions::has(step.module(), Trait::ReadsControllerFiles),
             ..needs
         }

@@ -16,6 +16,7 @@ choices! { pub enum State { Present = "present", Absent = "absent" } }
 
 arguments! {
     pub struct Args {
+        @no_leading_dash ["repo_name", "repo_url"];
         /// Name of the repository.
         repo_name ["name"]: String,
         /// URL of the repository.

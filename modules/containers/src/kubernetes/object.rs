@@ -129,6 +129,7 @@ arguments! {
 
 module! {
     name: "k8s", collection: "kubernetes.core", aliases: ["kubernetes"], effects: World,
+    traits: [reads_controller_files],
     doc: "Manages Kubernetes objects with server-side apply. A plan shows the result of a \
           server-side dry run. Fields that the task no longer declares are removed, and fields \
           owned by others are kept. Kubeconfigs with tokens and client certificates are \

@@ -30,6 +30,7 @@ choices! { pub enum Mutation { Uuid = "ADD_UUID", Mac = "ADD_MAC_ADDRESSES", Fuz
 
 arguments! {
     pub struct Args {
+        @no_leading_dash ["name"];
         /// Name of the virtual machine.
         name ["guest"]: Option<String>,
         /// Desired power state. `shutdown` asks the guest to shut down, which can take a while;

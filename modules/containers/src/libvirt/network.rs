@@ -22,6 +22,7 @@ choices! {
 
 arguments! {
     pub struct Args {
+        @no_leading_dash ["name"];
         /// Name of the network.
         name ["network"]: Option<String>,
         /// Whether the network should be defined (`present`, `absent`) or running (`active`,
@@ -41,6 +42,7 @@ arguments! {
 module! {
     name: "virt_net", collection: "community.libvirt", aliases: [], effects: World,
     tells_facts: true,
+    traits: [fact_variables = &["ansible_libvirt_networks"]],
     doc: "Manages libvirt networks with `virsh`. An existing network is not redefined.",
     examples: [
         r#"{"name": "lab", "state": "present", "xml": "<network><name>lab</name><bridge name='virbr9'/></network>"}"#,

@@ -28,6 +28,7 @@ choices! {
 
 arguments! {
     pub struct Args {
+        @no_leading_dash ["name"];
         /// Name of the pool.
         name ["pool"]: Option<String>,
         /// Whether the pool should be defined (`present`, `absent`) or running (`active`,
@@ -50,6 +51,7 @@ arguments! {
 module! {
     name: "virt_pool", collection: "community.libvirt", aliases: [], effects: World,
     tells_facts: true,
+    traits: [fact_variables = &["ansible_libvirt_pools"]],
     doc: "Manages libvirt storage pools with `virsh`. An existing pool is not redefined.",
     examples: [
         r#"{"name": "vms", "state": "present", "xml": "<pool type='dir'><name>vms</name><target><path>/srv/vms</path></target></pool>"}"#,

@@ -121,6 +121,8 @@ pub struct Args {
 }
 
 impl Arguments for Args {
+    const NO_LEADING_DASH: &'static [&'static str] = &["name", "image", "pod"];
+
     fn declared() -> &'static [Argument] {
         static ALL: LazyLock<Vec<Argument>> = LazyLock::new(|| {
             Own::declared().iter().copied().chain(OPTIONS.iter().map(Row::argument)).collect()

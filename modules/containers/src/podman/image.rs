@@ -21,6 +21,7 @@ choices! { pub enum State { Present = "present", Absent = "absent", Build = "bui
 
 arguments! {
     pub struct Args {
+        @no_leading_dash ["name"];
         /// Name of the image, optionally with its registry and tag.
         name: String,
         /// Tag to use if `name` has none.

@@ -166,6 +166,8 @@ pub struct Args {
 }
 
 impl Arguments for Args {
+    const NO_LEADING_DASH: &'static [&'static str] = &["name"];
+
     fn declared() -> &'static [Argument] {
         static ALL: LazyLock<Vec<Argument>> = LazyLock::new(|| {
             Own::declared().iter().copied().chain(rows().map(Row::argument)).collect()

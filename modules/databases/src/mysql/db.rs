@@ -16,6 +16,7 @@ choices! { pub enum State { Present = "present", Absent = "absent", Dump = "dump
 
 arguments! {
     pub struct Args {
+        @no_leading_dash ["name"];
         /// The database names. A dump or import also accepts `all`.
         name ["db"]: Vec<String>,
         /// Whether the databases should exist, or be dumped to or imported from `target`.

@@ -14,6 +14,7 @@ choices! { pub enum BrokerState { Online = "online", Offline = "offline" } }
 
 arguments! {
     pub struct Args {
+        @no_leading_dash ["names"];
         /// The plugin names.
         names ["name"]: Vec<String>,
         /// Whether to enable or disable the plugins.

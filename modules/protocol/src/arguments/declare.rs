@@ -24,6 +24,9 @@
 /// `T` is required, `Option<T>` is optional, and `T = default` has a default. Braces after a type
 /// declare the suboptions of its dictionaries. The module receives them under their canonical
 /// names, coerced to their types; undeclared keys are rejected.
+///
+/// A first line such as `@no_leading_dash ["name"];` lists the arguments whose values are passed to
+/// programs, and so must not begin with a dash.
 #[macro_export]
 macro_rules! arguments {
     (@default) => { None };
@@ -51,6 +54,7 @@ macro_rules! arguments {
     (
         $(#[$meta:meta])*
         $vis:vis struct $name:ident {
+            $(@no_leading_dash [$($guarded:literal),* $(,)?];)?
             $( $(#[doc = $doc:literal])* $field:ident $(as $rename:literal)? $([$($alias:literal),* $(,)?])? : $ty:ty $({ $($option:tt)* })? $(= $default:expr)? ),* $(,)?
         }
     ) => {
@@ -66,6 +70,7 @@ macro_rules! arguments {
         }
 
         impl $crate::arguments::Arguments for $name {
+            const NO_LEADING_DASH: &'static [&'static str] = &[$($($guarded),*)?];
             fn declared() -> &'static [$crate::arguments::Argument] {
                 Self::DECLARED
             }

@@ -20,6 +20,7 @@ choices! { pub enum State { Present = "present", Absent = "absent" } }
 
 arguments! {
     pub struct Args {
+        @no_leading_dash ["user"];
         /// The user whose authorized keys are managed.
         user: String,
         /// Public keys, one per line, or a URL that the host downloads them from. If `null`, the
@@ -48,6 +49,7 @@ module! {
     name: "authorized_key", collection: "ansible.posix", aliases: [], effects: Local,
     foresight: Edits,
     values: Lines,
+    traits: [removal_argument = Some(("state", "absent"))],
     doc: "Manages the SSH keys that can log in as a user. Comments in the file are preserved, and \
           so are other keys unless `exclusive` is set.",
     examples: [r#"{"user": "root", "key": "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIExample me@example.org"}"#],

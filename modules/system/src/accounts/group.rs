@@ -10,6 +10,7 @@ choices! { pub enum State { Present = "present", Absent = "absent" } }
 
 arguments! {
     pub struct Args {
+        @no_leading_dash ["name"];
         /// The group name.
         name: String,
         /// Whether the group should exist.

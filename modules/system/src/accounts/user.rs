@@ -13,6 +13,7 @@ choices! { pub enum UpdatePassword { Always = "always", OnCreate = "on_create" }
 
 arguments! {
     pub struct Args {
+        @no_leading_dash ["name", "groups"];
         /// The user name.
         name ["user"]: String,
         /// Whether the user should exist.

@@ -6,6 +6,7 @@ use protocol::value::{Map, Value};
 
 contract::arguments! {
     pub struct Args {
+        @no_leading_dash ["target", "targets"];
         /// The directory to run `make` in.
         chdir: String,
         /// The target to build. Defaults to the Makefile's default target.
@@ -25,6 +26,7 @@ contract::arguments! {
 
 contract::module! {
     name: "make", collection: "community.general", aliases: [], effects: World,
+    traits: [fills_directory, writes_unnamed_files],
     doc: "Builds Makefile targets that are out of date. Both plan and apply check them with \
           `make --question`.",
     examples: [r#"{"chdir": "/srv/app", "target": "install", "params": {"PREFIX": "/usr/local"}}"#],

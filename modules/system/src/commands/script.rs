@@ -32,6 +32,15 @@ arguments! {
 
 module! {
     name: "script", collection: "ansible.builtin", aliases: [], effects: World, foresight: Declares,
+    traits: [
+        completed_on_controller,
+        only_runs,
+        reads_controller_files,
+        reports_skipped,
+        starts_process,
+        takes_command_line,
+        writes_unnamed_files,
+    ],
     doc: "Runs a script from the playbook's directory on the host, with arguments. The host only \
           needs the interpreter named in the script's shebang line.",
     examples: [

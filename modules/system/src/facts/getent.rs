@@ -9,6 +9,7 @@ use std::path::Path;
 
 arguments! {
     pub struct Args {
+        @no_leading_dash ["database", "key", "service"];
         /// The database to query, e.g. `passwd`, `group` or `hosts`.
         database: String,
         /// The key to look up. If omitted, all entries are returned.

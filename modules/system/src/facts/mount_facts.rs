@@ -40,6 +40,7 @@ module! {
     name: "mount_facts", collection: "ansible.builtin", aliases: [], effects: Local,
     foresight: Reads,
     tells_facts: true,
+    traits: [fact_variables = &["mount_points", "aggregate_mounts"]],
     doc: "Gathers mounts as the facts `mount_points`, keyed by mount point, and \
           `aggregate_mounts`. If several sources list a mount point, the first one wins.",
     examples: [r#"{"devices": "[!/]*"}"#, r#"{"sources": ["static"], "fstypes": ["nfs", "nfs4"]}"#],

@@ -27,6 +27,7 @@ module! {
     name: "package_facts", collection: "ansible.builtin", aliases: [], effects: Local,
     foresight: Reads,
     tells_facts: true,
+    traits: [fact_variables = &["packages"]],
     doc: "Gathers the installed packages as the fact `packages`, which maps each name to a list \
           of installed versions.",
     examples: [r#"{"manager": "auto"}"#],

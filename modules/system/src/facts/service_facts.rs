@@ -24,6 +24,7 @@ module! {
     name: "service_facts", collection: "ansible.builtin", aliases: [], effects: World,
     foresight: Reads,
     tells_facts: true,
+    traits: [fact_variables = &["services"]],
     doc: "Gathers systemd, sysvinit and OpenRC services as the fact `services`, including whether \
           they are running and whether they start at boot.",
     examples: ["{}"],

@@ -25,6 +25,7 @@ module! {
     name: "setup", collection: "ansible.builtin", aliases: ["gather_facts"], effects: Local,
     foresight: Reads,
     tells_facts: true,
+    traits: [gathers_standard_facts],
     doc: "Gathers facts about the host natively, under Ansible's names. Python facts are omitted, \
           because the host does not need Python.",
     examples: [r#"{}"#, r#"{"gather_subset": ["!all", "network"], "filter": "ansible_default_ipv4"}"#],

@@ -20,6 +20,7 @@ protocol::choices! {
 
 contract::arguments! {
     pub struct Args {
+        @no_leading_dash ["entity"];
         /// The file or directory.
         path ["name"]: PathBuf,
         /// Whether the entry should exist. `query` only returns the current list.

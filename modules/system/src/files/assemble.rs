@@ -38,6 +38,13 @@ contract::arguments! {
 contract::module! {
     name: "assemble", collection: "ansible.builtin", aliases: [], effects: Local,
     foresight: Declares,
+    traits: [
+        ignores_home_variable,
+        manages_paths,
+        reads_controller_files,
+        runs_partly_on_controller,
+        sets_whole_content,
+    ],
     doc: "Concatenates the files in a directory, sorted by name, into one file.",
     examples: [r#"{"src": "/scratch/app.conf.d", "dest": "/scratch/app.conf", "regexp": "\\.conf$", "mode": "0644"}"#],
 }

@@ -114,6 +114,19 @@ contract::arguments! {
 contract::module! {
     name: "copy", collection: "ansible.builtin", aliases: [], effects: Local,
     foresight: Declares,
+    traits: [
+        completed_on_controller,
+        diff_is_list,
+        fills_directory,
+        ignores_home_variable,
+        manages_paths,
+        only_touches_files,
+        reads_controller_files,
+        runs_partly_on_controller,
+        sets_whole_content,
+        uploads_src,
+        file_content_arguments = &["content"],
+    ],
     doc: "Copies a file or a directory to the host, or writes content given in the task.",
     examples: [
         r#"{"dest": "/scratch/motd", "content": "Hello\n", "mode": "0644"}"#,

@@ -44,6 +44,7 @@ contract::arguments! {
 contract::module! {
     name: "stat", collection: "ansible.builtin", aliases: [], effects: Local,
     foresight: Reads,
+    traits: [only_touches_files],
     doc: "Returns a path's metadata as `stat`: whether it exists (`stat.exists`), its type, mode, \
           owner, size, timestamps and checksum.",
     examples: [r#"{"path": "/etc/passwd", "checksum_algorithm": "sha256"}"#, r#"{"path": "/scratch/none"}"#],

@@ -18,6 +18,7 @@ const MAX_REPORTED_CHANGES: usize = 500;
 
 arguments! {
     pub struct Args {
+        @no_leading_dash ["src", "dest", "link_dest"];
         /// The source path.
         src: String,
         /// The destination path.
@@ -87,6 +88,13 @@ arguments! {
 
 module! {
     name: "synchronize", collection: "ansible.posix", aliases: [], effects: World,
+    traits: [
+        fills_directory,
+        not_pipelined,
+        reads_controller_files,
+        runs_partly_on_controller,
+        writes_unnamed_files,
+    ],
     doc: "Synchronizes a directory from the controller to a host, or the reverse, with rsync over \
           SSH. A plan uses rsync's dry run to list every file that would change.",
     examples: [
@@ -383,14 +391,15 @@ mod tests {
         bench.write("from/sub/b", "2");
         bench.write("to/old", "3");
         let given = json!({"src": "/scratch/from/", "dest": "/scratch/to", "delete": true});
-        let (_, changes) = bench.law(&MODULE, given);
+        // rsync produces some of its output only in a real run.
+        let (_, changes) = bench.law_ignoring_result(&MODULE, given);
         assert!(
             changes.iter().any(|c| c.action == Action::Delete && c.name.ends_with("/to/old")),
             "{changes:?}"
         );
         assert_eq!((bench.read("to/sub/b").as_deref(), bench.read("to/old")), (Some("2"), None));
         let linked = json!({"src": "/scratch/from/", "dest": "/scratch/today", "link_dest": [bench.path("to")]});
-        bench.law(&MODULE, linked);
+        bench.law_ignoring_result(&MODULE, linked);
         let inode = |name: &str| {
             std::os::unix::fs::MetadataExt::ino(&std::fs::metadata(bench.path(name)).unwrap())
         };

@@ -16,6 +16,7 @@ choices! { pub enum Target { Default = "default", Accept = "ACCEPT", Drop = "DRO
 
 arguments! {
     pub struct Args {
+        @no_leading_dash ["zone", "service", "interface", "source"];
         /// `enabled` or `disabled` adds the setting to the zone or removes it. `present` and
         /// `absent` apply to zones themselves and their targets.
         state: State,
@@ -68,6 +69,7 @@ arguments! {
 module! {
     name: "firewalld", collection: "ansible.posix", aliases: [], effects: World,
     foresight: Declares,
+    traits: [removal_argument = Some(("state", "disabled"))],
     doc: "Manages the services, ports, rules, sources and interfaces of firewalld zones, in the \
           runtime configuration, the permanent configuration or both.",
     examples: [

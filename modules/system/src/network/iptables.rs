@@ -16,6 +16,7 @@ choices! { pub enum Syn { Ignore = "ignore", Match = "match", Negate = "negate" 
 
 arguments! {
     pub struct Args {
+        @no_leading_dash ["chain", "rule_num", "jump"];
         /// Table to operate on.
         table: Table = Table::Filter,
         /// Chain to operate on.
@@ -121,6 +122,7 @@ arguments! {
 module! {
     name: "iptables", collection: "ansible.builtin", aliases: [], effects: World,
     foresight: Declares,
+    traits: [removal_argument = Some(("state", "absent"))],
     doc: "Manages iptables rules, policies and chains in the running kernel. Changes do not \
           survive a reboot unless you save them separately.",
     examples: [

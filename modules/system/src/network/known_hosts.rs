@@ -20,6 +20,7 @@ protocol::choices! {
 
 contract::arguments! {
     pub struct Args {
+        @no_leading_dash ["name"];
         /// Hostname as it appears in the file. Use `[host]:port` for a port other than 22.
         name ["host"]: String,
         /// The full `known_hosts` line, including the hostname. If omitted with `state: absent`,
@@ -38,6 +39,7 @@ contract::module! {
     name: "known_hosts", collection: "ansible.builtin", aliases: [], effects: Local,
     foresight: Edits,
     values: Lines,
+    traits: [removal_argument = Some(("state", "absent"))],
     doc: "Adds or removes a host's key in a `known_hosts` file. A new key replaces the host's \
           existing key of the same type. Other hosts that share the line keep their key.",
     examples: [

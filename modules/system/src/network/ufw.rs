@@ -23,6 +23,16 @@ choices! { pub enum Logging { On = "on" | "yes", Off = "off" | "no", Low = "low"
 
 arguments! {
     pub struct Args {
+        @no_leading_dash [
+            "from_ip",
+            "from_port",
+            "to_ip",
+            "to_port",
+            "name",
+            "interface",
+            "interface_in",
+            "interface_out",
+        ];
         /// Enable or disable the firewall. `reloaded` and `reset` act on every run, and `reset`
         /// deletes all rules.
         state: Option<State>,
@@ -71,6 +81,7 @@ arguments! {
 module! {
     name: "ufw", collection: "community.general", aliases: [], effects: World,
     foresight: Declares,
+    traits: [removal_argument = Some(("delete", "true"))],
     doc: "Manages the Uncomplicated Firewall (ufw): whether it is enabled, its default policies \
           and its rules. Rule changes are detected with ufw's own dry run.",
     examples: [

@@ -10,6 +10,7 @@ use std::path::Path;
 
 arguments! {
     pub struct Args {
+        @no_leading_dash ["name", "repository"];
         /// The package names.
         name: Option<Vec<String>>,
         /// The desired state of the packages.

@@ -19,6 +19,7 @@ choices! {
 
 arguments! {
     pub struct Args {
+        @no_leading_dash ["name", "default_release", "deb"];
         /// The package names. Use `name=1.2*` or `name>=1.2` to request a version.
         name ["package", "pkg"]: Option<Vec<String>>,
         /// The desired state of the packages.
@@ -77,6 +78,7 @@ arguments! {
 
 module! {
     name: "apt", collection: "ansible.builtin", aliases: [], effects: Local,
+    traits: [resolves_packages_ahead],
     doc: "Manages packages on Debian, Ubuntu and their derivatives. The plan shows every package \
           that apt-get would install or remove, with its version.",
     examples: [

@@ -9,6 +9,7 @@ use protocol::value::Value;
 
 arguments! {
     pub struct Args {
+        @no_leading_dash ["name", "list"];
         /// Package names, or paths of package files on the host.
         name ["pkg"]: Option<Vec<String>>,
         /// The desired state of the packages.
@@ -82,6 +83,7 @@ arguments! {
 
 module! {
     name: "dnf", collection: "ansible.builtin", aliases: ["yum", "dnf5"], effects: Local,
+    traits: [resolves_packages_ahead],
     doc: "Manages packages on Fedora, RHEL and their derivatives with dnf, or with yum if dnf is \
           not installed.",
     examples: [r#"{"name": ["curl", "tar"]}"#, r#"{"name": "telnet", "state": "absent"}"#],

@@ -1,7 +1,7 @@
 //! The `package` module: manages packages with the host's package manager.
 
 use contract::arguments;
-use contract::module::{Effects, Foresight, Module, converge_with};
+use contract::module::{Effects, Foresight, Module, ModuleTraits, converge_with};
 use host::Host;
 use host::packages::{Manager, Wanted};
 use protocol::arguments as args;
@@ -52,6 +52,9 @@ pub const MODULE: Module = Module {
     check,
     converge,
 };
+
+/// What the core needs to know about the module.
+pub const MODULE_TRAITS: ModuleTraits = contract::module_traits![resolves_packages_ahead];
 
 /// Returns the union of all package manager modules' arguments.
 fn declared() -> &'static [Argument] {

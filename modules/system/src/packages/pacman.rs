@@ -14,6 +14,7 @@ choices! { pub enum ReasonFor { All = "all", New = "new" } }
 
 arguments! {
     pub struct Args {
+        @no_leading_dash ["name"];
         /// The package names.
         name ["package", "pkg"]: Option<Vec<String>>,
         /// The desired state of the packages.

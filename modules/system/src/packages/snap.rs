@@ -14,6 +14,7 @@ choices! { pub enum State { Present = "present", Absent = "absent", Enabled = "e
 
 arguments! {
     pub struct Args {
+        @no_leading_dash ["name", "channel"];
         /// Snap names, or paths of snap files on the host.
         name: Vec<String>,
         /// Whether the snaps should be installed, removed, enabled or disabled.

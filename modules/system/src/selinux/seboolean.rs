@@ -8,6 +8,7 @@ use protocol::value::Value;
 
 arguments! {
     pub struct Args {
+        @no_leading_dash ["name"];
         /// Name of the boolean.
         name: String,
         /// Value of the boolean.

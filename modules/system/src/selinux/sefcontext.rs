@@ -17,6 +17,7 @@ choices! {
 
 arguments! {
     pub struct Args {
+        @no_leading_dash ["target", "substitute"];
         /// Regular expression for the paths that the rule applies to.
         target ["path"]: String,
         /// SELinux type, such as `httpd_sys_content_t`.

@@ -8,6 +8,7 @@ use protocol::value::Value;
 
 arguments! {
     pub struct Args {
+        @no_leading_dash ["domain"];
         /// Name of the domain, such as `httpd_t`.
         domain ["name"]: String,
         /// Make the domain permissive: SELinux logs its violations but does not deny them.

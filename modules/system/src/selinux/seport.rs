@@ -13,6 +13,7 @@ choices! { pub enum State { Present = "present", Absent = "absent" } }
 
 arguments! {
     pub struct Args {
+        @no_leading_dash ["ports"];
         /// Ports or port ranges, such as `10000-10100`.
         ports: Vec<String>,
         /// Protocol of the ports.

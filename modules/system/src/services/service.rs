@@ -2,7 +2,7 @@
 
 use crate::services::systemd::{State, outcome};
 use contract::arguments;
-use contract::module::{Effects, Foresight, Module, converge_with};
+use contract::module::{Effects, Foresight, Module, ModuleTraits, converge_with};
 use host::Host;
 use host::services::init_scripts::{Init, Service};
 use protocol::arguments as args;
@@ -13,6 +13,7 @@ use std::sync::LazyLock;
 
 arguments! {
     pub struct Args {
+        @no_leading_dash ["name"];
         /// The service name.
         name: String,
         /// The desired state. `restarted` and `reloaded` take effect on every run.
@@ -49,6 +50,10 @@ pub const MODULE: Module = Module {
     check,
     converge,
 };
+
+/// What the core needs to know about the module.
+pub const MODULE_TRAITS: ModuleTraits =
+    contract::module_traits![controls_systemd_units, manages_service];
 
 fn declared() -> &'static [Argument] {
     static ALL: LazyLock<Vec<Argument>> = LazyLock::new(|| {

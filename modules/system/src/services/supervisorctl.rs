@@ -18,6 +18,7 @@ choices! {
 
 arguments! {
     pub struct Args {
+        @no_leading_dash ["name", "signal"];
         /// The name of a program, the name of a group followed by `:`, or `all` for every program.
         name: String,
         /// The desired state. `restarted` and `signalled` take effect on every run.

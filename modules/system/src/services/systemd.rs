@@ -40,6 +40,7 @@ impl ManagerOf {
 
 arguments! {
     pub struct Args {
+        @no_leading_dash ["name"];
         /// The unit name. `.service` is appended if the name has no unit type.
         name ["service", "unit"]: Option<String>,
         /// The desired state. `restarted` and `reloaded` take effect on every run.
@@ -65,6 +66,7 @@ arguments! {
 module! {
     name: "systemd", collection: "ansible.builtin", aliases: ["systemd_service"], effects: World,
     foresight: Declares,
+    traits: [controls_systemd_units, manages_service],
     doc: "Starts, stops, restarts, reloads, enables and masks systemd units.",
     examples: [
         r#"{"name": "cron", "state": "started", "enabled": true}"#,

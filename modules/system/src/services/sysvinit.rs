@@ -9,6 +9,7 @@ use protocol::value::Value;
 
 arguments! {
     pub struct Args {
+        @no_leading_dash ["name"];
         /// The service name.
         name ["service"]: String,
         /// The desired state. `restarted` and `reloaded` take effect on every run.
@@ -30,6 +31,7 @@ arguments! {
 
 module! {
     name: "sysvinit", collection: "ansible.builtin", aliases: [], effects: World,
+    traits: [manages_service],
     doc: "Starts and stops services with the scripts in `/etc/init.d`, and manages the links that \
           start them at boot.",
     examples: [r#"{"name": "apache2", "state": "started", "enabled": true}"#],

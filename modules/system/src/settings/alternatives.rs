@@ -13,6 +13,7 @@ choices! { pub enum State { Present = "present", Absent = "absent", Selected = "
 
 arguments! {
     pub struct Args {
+        @no_leading_dash ["name", "link", "path"];
         /// Generic name of the link group, such as `editor`.
         name: String,
         /// Path of the program.

@@ -14,6 +14,7 @@ choices! { pub enum State { Present = "present", Absent = "absent" } }
 
 arguments! {
     pub struct Args {
+        @no_leading_dash ["capability"];
         /// Path of the executable.
         path ["key"]: PathBuf,
         /// Capability with its operator and flags, such as `cap_net_bind_service+ep`.

@@ -17,6 +17,7 @@ choices! {
 
 arguments! {
     pub struct Args {
+        @no_leading_dash ["name"];
         /// Hostname to set.
         name: String,
         /// Ignored. The module always sets `/etc/hostname` and the kernel's hostname.

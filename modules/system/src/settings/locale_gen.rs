@@ -14,6 +14,7 @@ choices! { pub enum State { Present = "present", Absent = "absent" } }
 
 arguments! {
     pub struct Args {
+        @no_leading_dash ["name"];
         /// Names of the locales, such as `en_GB.UTF-8`.
         name: Vec<String>,
         /// Whether the locales should be available.

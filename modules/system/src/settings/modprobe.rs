@@ -15,6 +15,7 @@ choices! { pub enum Persistent { Disabled = "disabled", Present = "present", Abs
 
 arguments! {
     pub struct Args {
+        @no_leading_dash ["name"];
         /// Name of the kernel module.
         name: String,
         /// Whether the module should be loaded.

@@ -19,6 +19,7 @@ choices! { pub enum State { Present = "present", Absent = "absent" } }
 
 arguments! {
     pub struct Args {
+        @no_leading_dash ["name"];
         /// Name of the parameter, such as `net.ipv4.ip_forward`.
         name ["key"]: String,
         /// Value of the parameter.

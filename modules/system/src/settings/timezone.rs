@@ -12,6 +12,7 @@ choices! { pub enum Clock { Utc = "UTC", Local = "local" } }
 
 arguments! {
     pub struct Args {
+        @no_leading_dash ["name"];
         /// Name of the time zone, such as `Europe/Berlin`.
         name: Option<String>,
         /// Whether the hardware clock keeps UTC or local time.

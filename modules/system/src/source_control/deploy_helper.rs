@@ -44,6 +44,7 @@ arguments! {
 module! {
     name: "deploy_helper", collection: "community.general", aliases: [], effects: Local,
     tells_facts: true,
+    traits: [fills_directory],
     doc: "Manages a project's release directories and a symlink to the current release. The \
           `deploy_helper` fact contains the path for a new release.",
     examples: [

@@ -16,6 +16,7 @@ use std::path::PathBuf;
 
 contract::arguments! {
     pub struct Args {
+        @no_leading_dash ["repo", "remote", "refspec", "version", "reference"];
         /// The repository: a URL, `host:path` for SSH, or a path on the host.
         repo ["name"]: String,
         /// The directory of the checkout. Not required with `clone: false`.
@@ -75,6 +76,7 @@ contract::arguments! {
 contract::module! {
     name: "git", collection: "ansible.builtin", aliases: [], effects: World,
     foresight: Declares,
+    traits: [fills_directory, writes_unnamed_files],
     doc: "Clones a git repository or updates a checkout to a version. Needs `git` on the host. A \
           plan queries the remote for the version and shows the commits before and after.",
     examples: [

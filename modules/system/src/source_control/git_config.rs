@@ -15,6 +15,7 @@ choices! { pub enum AddMode { Add = "add", ReplaceAll = "replace-all" } }
 
 arguments! {
     pub struct Args {
+        @no_leading_dash ["name"];
         /// The name of the setting, e.g. `user.name`.
         name: String,
         /// The value to set.

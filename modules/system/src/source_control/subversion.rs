@@ -8,6 +8,7 @@ use std::path::PathBuf;
 
 contract::arguments! {
     pub struct Args {
+        @no_leading_dash ["repo", "revision"];
         /// The repository URL.
         repo ["name", "repository"]: String,
         /// The directory of the checkout. Not required if `checkout`, `update` and `export` are all
@@ -42,6 +43,7 @@ contract::arguments! {
 
 contract::module! {
     name: "subversion", collection: "ansible.builtin", aliases: [], effects: World,
+    traits: [fills_directory],
     doc: "Checks out a Subversion repository or updates a checkout to a revision. Needs `svn` on \
           the host. A plan queries the repository for the revision.",
     examples: [

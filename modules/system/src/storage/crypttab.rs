@@ -12,6 +12,7 @@ choices! { pub enum State { Present = "present", Absent = "absent", OptsPresent 
 
 arguments! {
     pub struct Args {
+        @no_leading_dash ["name"];
         /// Name of the unlocked device. A leading `/dev/mapper/` is removed.
         name: String,
         /// Whether the entry should exist. `opts_present` and `opts_absent` add or remove only the

@@ -17,6 +17,7 @@ choices! {
 
 arguments! {
     pub struct Args {
+        @no_leading_dash ["path", "src"];
         /// Path of the mount point.
         path ["name"]: String,
         /// What to mount, such as a device, `UUID=…`, `host:/export`, or a directory for a bind

@@ -30,6 +30,7 @@ choices! {
 
 arguments! {
     pub struct Args {
+        @no_leading_dash ["device"];
         /// Path of the disk device or image file.
         device: String,
         /// Partition number. Required unless `state` is `info`.

@@ -15,6 +15,7 @@ choices! { pub enum State { Present = "present", Absent = "absent" } }
 
 arguments! {
     pub struct Args {
+        @no_leading_dash ["name", "origin"];
         /// Name of the file system, volume or snapshot, such as `pool/name` or
         /// `pool/name@snapshot`.
         name: String,

@@ -12,6 +12,7 @@ choices! { pub enum State { Present = "present", Absent = "absent" } }
 
 arguments! {
     pub struct Args {
+        @no_leading_dash ["name"];
         /// Name of the module as `a2enmod` expects it, such as `rewrite`.
         name: String,
         /// Whether the module should be enabled.

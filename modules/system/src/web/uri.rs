@@ -98,6 +98,7 @@ contract::arguments! {
 
 contract::module! {
     name: "uri", collection: "ansible.builtin", aliases: [], effects: World, foresight: Reads,
+    traits: [is_health_check, only_runs, reads_controller_files, runs_partly_on_controller],
     doc: "Sends an HTTP request and returns the response. Read-only requests are also sent during \
           a plan.",
     examples: [r#"{"url": "http://127.0.0.1:1/", "creates": "/etc/passwd"}"#],

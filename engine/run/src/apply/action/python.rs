@@ -22,10 +22,6 @@ use std::sync::mpsc;
 use tokio::sync::mpsc::unbounded_channel;
 use transport::ConnectionKind;
 
-/// Modules whose `src` is a file on the host, whereas the action of the same name uploads it from
-/// the controller.
-const REMOTE_SRC_MODULES: [&str; 2] = ["copy", "unarchive"];
-
 /// State accumulated while an action plugin runs.
 #[derive(Default)]
 struct PluginState {
@@ -221,7 +217,9 @@ impl PluginState {
                     let path = external::find(ctx, scope, &name).ok_or_else(unknown)?;
                     return external::run(ctx, scope, short_name(&name), &path, args).await;
                 }
-                if REMOTE_SRC_MODULES.contains(&short_name(&name)) && args.contains_key("src") {
+                if modules::registry::traits(short_name(&name)).uploads_src
+                    && args.contains_key("src")
+                {
                     args.insert("remote_src".into(), true.into());
                 }
                 act(ctx, scope, &name, args).await

@@ -95,9 +95,8 @@ fn allows_pipelining(run: &Run, step: &Step) -> bool {
 fn is_repeatable(task: &Task, live: bool) -> bool {
     let name = short_name(&task.action.module);
     let is_module = || {
-        modules::registry::find(name).is_some_and(|module| {
-            !matches!(module.name, "foreign" | "async_status" | "synchronize")
-        })
+        modules::registry::find(name)
+            .is_some_and(|module| !modules::registry::traits(module.name).not_pipelined)
     };
     // Cached facts cannot be rolled back, and neither can facts that one loop item sets for the
     // next.

@@ -57,8 +57,9 @@ impl TaskContext<'_> {
             reviewer.redactors.push(attempt.redactor);
         }
         reviewer.hidden = scope.hidden;
-        reviewer.may_not_report =
-            self.task.changed_when.is_some() || short_name(&self.task.action.module) == "tempfile";
+        reviewer.may_not_report = self.task.changed_when.is_some()
+            || modules::registry::traits(short_name(&self.task.action.module))
+                .returns_temporary_path;
         Some(reviewer)
     }
 

@@ -14,9 +14,6 @@ use serde::{Serialize, Serializer};
 use sha2::{Digest, Sha256};
 use std::borrow::Cow;
 
-/// Modules that only wait or read. A resumed run repeats them.
-const UNJOURNALLED_MODULES: [&str; 2] = ["async_status", "wait_for"];
-
 /// Builds the journal entry that identifies a module call for `--resume`, by a digest of the call
 /// and how often it has occurred. Returns `None` for calls that are not journalled.
 pub(crate) fn step(
@@ -32,7 +29,10 @@ pub(crate) fn step(
         return Ok(None);
     };
     // Read-only calls are not journalled.
-    if UNJOURNALLED_MODULES.contains(&module) || ctx.flag("check_mode")? || ctx.only().is_some() {
+    if modules::registry::traits(module).not_journalled
+        || ctx.flag("check_mode")?
+        || ctx.only().is_some()
+    {
         return Ok(None);
     }
     let (environment, hidden) = environment(ctx, scope)?;

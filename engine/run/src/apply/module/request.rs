@@ -63,10 +63,6 @@ pub(crate) async fn send(
     }
 }
 
-/// In these modules' paths, `~` is the home directory of the user that the task runs as, regardless
-/// of its `environment`.
-const MODULES_IGNORING_HOME: [&str; 5] = ["assemble", "copy", "fetch", "template", "unarchive"];
-
 /// Sends a module call with the given journal entry (`None` for none), and returns the response
 /// with secrets redacted.
 pub(crate) async fn send_as(
@@ -92,10 +88,12 @@ pub(crate) async fn send_as(
     let (mut environment, hidden) = environment(ctx, scope)?;
     // Even with `check_mode: false`, a plan gains nothing from running these for real, and they
     // would miss the changes of earlier tasks.
-    let is_simulated =
-        ctx.run.fleet.prediction.is_some() && (module == "tempfile" || reads_own_host(module));
+    let is_simulated = ctx.run.fleet.prediction.is_some()
+        && (modules::registry::traits(module).returns_temporary_path || reads_own_host(module));
     let live = may_change(ctx, scope)? && !(module == "foreign" && only.is_some()) && !is_simulated;
-    if MODULES_IGNORING_HOME.contains(&module) {
+    if modules::registry::traits(module).ignores_home_variable
+        || matches!(module, "fetch" | "template")
+    {
         environment.retain(|(name, _)| name != "HOME");
     }
     // Even a plan must record declarations, in order to find orphans and conflicts with other

@@ -3,10 +3,6 @@
 use protocol::change::{Action as ChangeAction, Change};
 use protocol::value::Value;
 
-/// Modules whose `diff` is always a list, because they show content and attributes separately. For
-/// others, a single change is a dictionary.
-const LIST_DIFF_MODULES: [&str; 3] = ["copy", "template", "lineinfile"];
-
 /// Converts changes to `before` and `after` entries.
 pub(crate) fn diff(module: &str, changes: &[Change]) -> Value {
     let entry = |change: &Change| {
@@ -32,7 +28,9 @@ pub(crate) fn diff(module: &str, changes: &[Change]) -> Value {
         Value::map(others.into_iter().chain(before))
     };
     match changes {
-        [change] if !LIST_DIFF_MODULES.contains(&module) => entry(change),
+        [change] if module != "template" && !modules::registry::traits(module).diff_is_list => {
+            entry(change)
+        }
         changes => Value::list(changes.iter().map(entry)),
     }
 }

@@ -44,7 +44,7 @@ pub(crate) struct PackageTasks {
 /// Returns true if a task installs system packages that can be resolved together with those of
 /// other tasks.
 pub(crate) fn is_resolved_ahead(module: &str, context: &Context) -> bool {
-    matches!(module, "apt" | "dnf" | "dnf5" | "package" | "yum")
+    modules::registry::traits(module).resolves_packages_ahead
         && EXCLUDING_KEYWORDS.iter().all(|keyword| context.nearest(keyword).is_none())
 }
 

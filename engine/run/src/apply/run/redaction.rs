@@ -23,9 +23,6 @@ const OUTPUT_KEYS: [&str; 6] = ["cmd", "stdout", "stderr", "stdout_lines", "stde
 /// from.
 pub(crate) const PASSWORDS: [&str; 5] = ["password", "passphrase", "secret", "token", "api_key"];
 
-/// Secret arguments that cannot be recognized by name, with their modules.
-const SECRET_ARGUMENTS: [(&str, &str); 1] = [("docker_secret", "data")];
-
 /// Arguments that identify a task's resource. A plan shows them even with `no_log`.
 const IDENTIFYING_ARGUMENTS: [&str; 3] = ["path", "dest", "name"];
 /// Shorter arguments of a `no_log` task are common words such as `root`, and stay visible.
@@ -33,9 +30,9 @@ const MIN_SECRET_BYTES: usize = 8;
 
 /// Marks password arguments, and arguments hidden by `no_log`, as secret.
 pub(crate) fn with_secrets_marked(module: &str, mut args: Map, is_hidden: bool) -> Map {
+    let secret_arguments = modules::registry::traits(module).secret_arguments;
     let is_named = |name: &str| {
-        PASSWORDS.iter().any(|part| name.contains(part))
-            || SECRET_ARGUMENTS.contains(&(module, name))
+        PASSWORDS.iter().any(|part| name.contains(part)) || secret_arguments.contains(&name)
     };
     let known = modules::registry::find(module);
     // The other controller actions handle variables, which are left unchanged.

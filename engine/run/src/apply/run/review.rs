@@ -66,7 +66,9 @@ impl Reviewer<'_> {
     pub(crate) async fn approve(&self, mut changes: Vec<Change>) -> bool {
         if self.may_not_report && self.review().is_legacy() {
             // Earlier releases left these out of their plans.
-            let is_temporary_file = playbook::short_name(&self.task.module) == "tempfile";
+            let is_temporary_file =
+                modules::registry::traits(playbook::short_name(&self.task.module))
+                    .returns_temporary_path;
             changes.retain(|change| !change.may_be_none() && !is_temporary_file);
         }
         self.guard.approve(self.task, self.host, self.as_planned(changes)).await

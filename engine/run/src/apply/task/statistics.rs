@@ -51,5 +51,5 @@ pub(crate) fn count(run: &Run, host: &str, module: &str, result: &TaskResult) {
 fn declares_nothing(module: &str) -> bool {
     modules::registry::only_reads(module)
         || controller_actions::has(module, Trait::DeclaresNothing)
-        || matches!(module, "command" | "shell" | "script" | "expect" | "uri" | "wait_for")
+        || modules::registry::traits(module).only_runs
 }

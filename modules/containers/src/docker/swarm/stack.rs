@@ -22,6 +22,7 @@ choices! { pub enum Resolve { Always = "always", Changed = "changed", Never = "n
 
 arguments! {
     pub struct Args {
+        @no_leading_dash ["name", "cli_context"];
         /// Name of the stack.
         name: String,
         /// Whether the stack should exist.

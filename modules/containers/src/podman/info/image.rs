@@ -7,6 +7,7 @@ use protocol::outcome::{ModuleError, Outcome};
 
 arguments! {
     pub struct Args {
+        @no_leading_dash ["name"];
         /// Names of the images. Defaults to all images.
         name: Option<Vec<String>>,
         /// Name or path of the `podman` binary.

@@ -59,6 +59,16 @@ contract::arguments! {
 contract::module! {
     name: "unarchive", collection: "ansible.builtin", aliases: [], effects: World,
     foresight: Declares,
+    traits: [
+        completed_on_controller,
+        fills_directory,
+        ignores_home_variable,
+        reads_controller_files,
+        reports_skipped,
+        runs_partly_on_controller,
+        uploads_src,
+        writes_unnamed_files,
+    ],
     doc: "Extracts a tar archive (plain, gzip, xz, zstd or bzip2) or a zip archive into a \
           directory. Only files that differ are written.",
     examples: [r#"{"src": "/nowhere.tar.gz", "dest": "/scratch", "remote_src": true, "creates": "/etc/passwd"}"#],

@@ -54,6 +54,12 @@ contract::arguments! {
 contract::module! {
     name: "lineinfile", collection: "ansible.builtin", aliases: [], effects: Local,
     foresight: Edits,
+    traits: [
+        diff_is_list,
+        only_touches_files,
+        replacing_arguments = &["regexp", "search_string", "regex"],
+        removal_argument = Some(("state", "absent")),
+    ],
     doc: "Ensures that a line is present in or absent from a text file.",
     examples: [
         r#"{"path": "/scratch/sshd_config", "regexp": "^#?PermitRootLogin", "line": "PermitRootLogin no", "create": true}"#,

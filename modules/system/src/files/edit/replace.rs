@@ -36,6 +36,7 @@ contract::arguments! {
 contract::module! {
     name: "replace", collection: "ansible.builtin", aliases: [], effects: Local,
     foresight: Edits,
+    traits: [only_touches_files],
     doc: "Replaces every match of a regular expression in a file.",
     examples: [r#"{"path": "/etc/passwd", "regexp": "^(no-such-user:.*)/bin/sh$", "replace": "\\1/usr/sbin/nologin"}"#],
 }

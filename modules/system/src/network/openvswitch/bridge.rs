@@ -14,6 +14,7 @@ choices! { pub enum State { Present = "present", Absent = "absent" } }
 
 arguments! {
     pub struct Args {
+        @no_leading_dash ["bridge", "parent"];
         /// Name of the bridge.
         bridge: String,
         /// Whether the bridge should exist.

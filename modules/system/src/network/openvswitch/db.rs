@@ -12,6 +12,7 @@ choices! { pub enum State { Present = "present", Absent = "absent" } }
 
 arguments! {
     pub struct Args {
+        @no_leading_dash ["table", "record", "col"];
         /// Name of the table, such as `Bridge`.
         table: String,
         /// Name of the record, or `.` for a table with a single record.

@@ -12,6 +12,7 @@ choices! { pub enum State { Present = "present", Absent = "absent" } }
 
 arguments! {
     pub struct Args {
+        @no_leading_dash ["name", "flatpakrepo_url"];
         /// The remote's name.
         name: String,
         /// Whether the remote should exist. An existing remote's URL is not changed.

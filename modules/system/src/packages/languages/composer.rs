@@ -11,6 +11,7 @@ use std::path::{Path, PathBuf};
 
 contract::arguments! {
     pub struct Args {
+        @no_leading_dash ["command"];
         /// The Composer command, e.g. `install`, `update` or `require`.
         command: String = "install".to_string(),
         /// Arguments for the command, e.g. a package and its version.
@@ -46,6 +47,7 @@ contract::arguments! {
 
 contract::module! {
     name: "composer", collection: "community.general", aliases: [], effects: World,
+    traits: [fills_directory],
     doc: "Manages PHP dependencies with Composer. For `install` and `update`, both plan and apply \
           ask Composer whether there is anything to do. For `require` and `remove`, the task is \
           compared with `composer.json`.",

@@ -15,6 +15,7 @@ choices! { pub enum State { Present = "present", Absent = "absent", Latest = "la
 
 arguments! {
     pub struct Args {
+        @no_leading_dash ["name", "version"];
         /// The gem name.
         name: String,
         /// Whether the gem should be installed, up to date or removed.

@@ -15,6 +15,7 @@ choices! { pub enum State { Present = "present", Absent = "absent", Latest = "la
 
 arguments! {
     pub struct Args {
+        @no_leading_dash ["name"];
         /// The package name. If omitted, the task applies to the dependencies in the `package.json`
         /// in `path`.
         name: Option<String>,
@@ -49,6 +50,7 @@ arguments! {
 
 module! {
     name: "npm", collection: "community.general", aliases: [], effects: World,
+    traits: [fills_directory],
     doc: "Manages Node.js packages, in a project directory or globally. The installed versions \
           are queried from npm.",
     examples: [r#"{"name": "coffee-script", "version": "1.6.1", "global": true}"#, r#"{"path": "/srv/app", "ci": true}"#],

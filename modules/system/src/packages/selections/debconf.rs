@@ -18,6 +18,7 @@ choices! {
 
 arguments! {
     pub struct Args {
+        @no_leading_dash ["name", "question"];
         /// The package name.
         name ["pkg"]: String,
         /// The debconf question. If omitted, the package's current answers are returned.

@@ -15,6 +15,7 @@ choices! { pub enum State { Present = "present", Absent = "absent" } }
 
 arguments! {
     pub struct Args {
+        @no_leading_dash ["holder"];
         /// The path of the file, as packages install it.
         path: PathBuf,
         /// Whether the diversion should exist.

@@ -13,6 +13,7 @@ choices! { pub enum Selection { Install = "install", Hold = "hold", Deinstall = 
 
 arguments! {
     pub struct Args {
+        @no_leading_dash ["name"];
         /// The package name.
         name: String,
         /// The selection state. `hold` keeps the package at its current version.

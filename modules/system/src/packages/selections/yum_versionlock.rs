@@ -13,6 +13,7 @@ choices! { pub enum State { Present = "present", Absent = "absent" } }
 
 arguments! {
     pub struct Args {
+        @no_leading_dash ["name"];
         /// The packages, each as a name, a name with a version, or a glob pattern.
         name: Vec<String>,
         /// Whether the packages should be locked.

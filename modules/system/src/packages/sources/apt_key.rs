@@ -15,6 +15,7 @@ choices! { pub enum State { Present = "present", Absent = "absent" } }
 
 arguments! {
     pub struct Args {
+        @no_leading_dash ["id", "keyserver"];
         /// The key ID: the full fingerprint, or its last 8 or 16 digits.
         id: Option<String>,
         /// The key data.

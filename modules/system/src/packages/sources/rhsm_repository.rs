@@ -13,6 +13,7 @@ choices! { pub enum State { Enabled = "enabled", Disabled = "disabled" } }
 
 arguments! {
     pub struct Args {
+        @no_leading_dash ["name"];
         /// The repository IDs. `*` is a wildcard.
         name: Vec<String>,
         /// Whether to enable or disable the repositories.

@@ -14,6 +14,7 @@ choices! { pub enum State { Present = "present", Absent = "absent" } }
 
 arguments! {
     pub struct Args {
+        @no_leading_dash ["key"];
         /// The key: a URL, a file on the host, or the ID of an imported key.
         key: String,
         /// Whether to import or remove the key.

@@ -13,6 +13,7 @@ choices! { pub enum State { Present = "present", Absent = "absent" } }
 
 arguments! {
     pub struct Args {
+        @no_leading_dash ["name"];
         /// The repository's alias. Optional with a `.repo` file, which defines its own alias.
         name: Option<String>,
         /// The repository's URL, or the URL or path of a `.repo` file.

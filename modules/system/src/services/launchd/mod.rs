@@ -20,6 +20,7 @@ choices! {
 
 arguments! {
     pub struct Args {
+        @no_leading_dash ["name"];
         /// The service's label.
         name: String,
         /// The desired state. `reloaded` reloads the plist on every run; `restarted` also starts

@@ -13,6 +13,7 @@ choices! { pub enum State { Present = "present", Absent = "absent" } }
 
 arguments! {
     pub struct Args {
+        @no_leading_dash ["nodes"];
         /// Whether the nodes should be in the pool.
         state: State = State::Present,
         /// Hostnames or addresses of the nodes. The host that runs the task is skipped.

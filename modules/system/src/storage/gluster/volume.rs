@@ -13,6 +13,7 @@ choices! { pub enum Transport { Tcp = "tcp", Rdma = "rdma", Both = "tcp,rdma" } 
 
 arguments! {
     pub struct Args {
+        @no_leading_dash ["name", "cluster", "bricks", "host", "directory"];
         /// Name of the volume.
         name ["volume"]: String,
         /// Whether the volume should exist, and whether it should be running.

@@ -15,6 +15,7 @@ choices! { pub enum State { Absent = "absent", Present = "present", Active = "ac
 
 arguments! {
     pub struct Args {
+        @no_leading_dash ["vg", "pvs"];
         /// Name of the volume group.
         vg: String,
         /// Devices that make up the group. Required to create it. By default, other devices are

@@ -12,6 +12,7 @@ choices! { pub enum State { Absent = "absent", Present = "present" } }
 
 arguments! {
     pub struct Args {
+        @no_leading_dash ["vg", "lv", "pvs", "snapshot", "thinpool"];
         /// Name of the volume group.
         vg: String,
         /// Name of the logical volume. With `snapshot`, the origin volume.

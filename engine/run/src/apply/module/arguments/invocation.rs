@@ -4,8 +4,6 @@ use crate::apply::run::redaction::PASSWORDS;
 use contract::module::Module;
 use protocol::value::{Map, Value};
 
-/// Arguments that hold the content of a whole file, which may be secret.
-const FILE_CONTENT_ARGUMENTS: [(&str, &str); 1] = [("copy", "content")];
 /// The placeholder for secret values in results.
 const NO_LOG_PLACEHOLDER: &str = "VALUE_SPECIFIED_IN_NO_LOG_PARAMETER";
 
@@ -26,7 +24,11 @@ pub(crate) fn invocation(module: &Module, args: &Map) -> Value {
             Some(_) if PASSWORDS.iter().any(|part| argument.name.contains(part)) => {
                 NO_LOG_PLACEHOLDER.into()
             }
-            Some(_) if FILE_CONTENT_ARGUMENTS.contains(&(module.name, argument.name)) => {
+            Some(_)
+                if modules::registry::traits(module.name)
+                    .file_content_arguments
+                    .contains(&argument.name) =>
+            {
                 NO_LOG_PLACEHOLDER.into()
             }
             Some(value) => value.clone(),

@@ -1,0 +1,123 @@
+//! What the controller and the agent need to know about a module, beyond its registry entry.
+
+/// A module's traits, declared with the key `traits` of `module!`. A flag is true if its
+/// description applies to the module.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct ModuleTraits {
+    /// The controller completes its arguments, so only their names can be checked before it runs.
+    pub completed_on_controller: bool,
+    /// It can stop, disable or mask the systemd unit in its argument `name`.
+    pub controls_systemd_units: bool,
+    /// Its `diff` is always a list, because it shows content and attributes separately. Otherwise,
+    /// a single change is a dictionary.
+    pub diff_is_list: bool,
+    /// It fills a directory with content that a plan may not know: a copied directory, a checkout,
+    /// an archive's files, libraries.
+    pub fills_directory: bool,
+    /// It gathers the facts that a play starts with.
+    pub gathers_standard_facts: bool,
+    /// In its paths, `~` is the home directory of the user that the task runs as, regardless of the
+    /// task's `environment`.
+    pub ignores_home_variable: bool,
+    /// Its tasks count as health checks for a wave of a rolling update.
+    pub is_health_check: bool,
+    /// It restores the paths that it created, so `engine test` may remove them.
+    pub manages_paths: bool,
+    /// It starts and enables services, so `engine test` may stop and disable them.
+    pub manages_service: bool,
+    /// It only waits, so a resumed run repeats it.
+    pub not_journalled: bool,
+    /// Its tasks cannot safely be prepared twice, so they are not pipelined.
+    pub not_pipelined: bool,
+    /// It only runs something, so the statistics do not expect it to declare resources.
+    pub only_runs: bool,
+    /// It only works on files, so it finishes quickly and cannot affect the connection.
+    pub only_touches_files: bool,
+    /// It reads files on the controller, so it must wait for tasks that write them.
+    pub reads_controller_files: bool,
+    /// If the agent skips it, the task counts as skipped.
+    pub reports_skipped: bool,
+    /// The packages that it installs can be resolved together with those of other tasks.
+    pub resolves_packages_ahead: bool,
+    /// It returns a temporary path, which differs between runs.
+    pub returns_temporary_path: bool,
+    /// It runs a command that is on the host, unless `creates` or `removes` prevents that.
+    pub runs_command: bool,
+    /// It runs partly on the controller, so a module file cannot override it.
+    pub runs_partly_on_controller: bool,
+    /// It sets a file's whole content, so `engine test` may append to the file.
+    pub sets_whole_content: bool,
+    /// Each call starts one process, whose output is the result.
+    pub starts_process: bool,
+    /// Its free-form text is a command line, not a list of `key=value` words.
+    pub takes_command_line: bool,
+    /// The controller uploads its `src`. If an action plugin calls the module, `src` is already on
+    /// the host.
+    pub uploads_src: bool,
+    /// It can create files that its arguments do not name.
+    pub writes_unnamed_files: bool,
+    /// The top-level variables that it sets as facts.
+    pub fact_variables: &'static [&'static str],
+    /// The arguments that hold the content of a whole file, which may be secret.
+    pub file_content_arguments: &'static [&'static str],
+    /// The arguments with which a task may replace existing content. `removal_argument` does not
+    /// restore that content.
+    pub replacing_arguments: &'static [&'static str],
+    /// The secret arguments that cannot be recognized by name.
+    pub secret_arguments: &'static [&'static str],
+    /// The argument and value with which `engine test` makes a task remove what it has created.
+    pub removal_argument: Option<(&'static str, &'static str)>,
+}
+
+impl ModuleTraits {
+    /// The traits of a module that declares none.
+    pub const NONE: ModuleTraits = ModuleTraits {
+        completed_on_controller: false,
+        controls_systemd_units: false,
+        diff_is_list: false,
+        fills_directory: false,
+        gathers_standard_facts: false,
+        ignores_home_variable: false,
+        is_health_check: false,
+        manages_paths: false,
+        manages_service: false,
+        not_journalled: false,
+        not_pipelined: false,
+        only_runs: false,
+        only_touches_files: false,
+        reads_controller_files: false,
+        reports_skipped: false,
+        resolves_packages_ahead: false,
+        returns_temporary_path: false,
+        runs_command: false,
+        runs_partly_on_controller: false,
+        sets_whole_content: false,
+        starts_process: false,
+        takes_command_line: false,
+        uploads_src: false,
+        writes_unnamed_files: false,
+        fact_variables: &[],
+        file_content_arguments: &[],
+        replacing_arguments: &[],
+        secret_arguments: &[],
+        removal_argument: None,
+    };
+}
+
+/// Builds a [`ModuleTraits`] constant. A bare field name sets a flag; other fields take a value.
+///
+/// ```text
+/// module_traits![fills_directory, secret_arguments = &["data"]]
+/// ```
+#[macro_export]
+macro_rules! module_traits {
+    (@value) => { true };
+    (@value $value:expr) => { $value };
+    () => { $crate::module::ModuleTraits::NONE };
+    ($($field:ident $(= $value:expr)?),+ $(,)?) => {{
+        let mut traits = $crate::module::ModuleTraits::NONE;
+        $(traits.$field = $crate::module_traits!(@value $($value)?);)+
+        traits
+    }};
+}
