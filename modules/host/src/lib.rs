@@ -21,6 +21,7 @@ pub mod overlay;
 pub mod packages;
 mod privileges;
 pub mod processes;
+mod program_context;
 mod record;
 pub mod replacement;
 pub mod review;
@@ -39,24 +40,26 @@ pub use command::{Command, Output};
 pub use files::Files;
 pub use formats::calendar::Moment;
 use large_content::LargeContent;
-use memory::Memory;
+use memory::ScopedMemory;
 use overlay::Overlay;
 pub use overlay::guesses::Assumption;
 use overlay::guesses::Guesses;
+use program_context::ProgramContext;
 use protocol::change::Change;
-use protocol::ledger::Resource;
 use protocol::listing::Listing;
 use protocol::messages::{PackageFiles, PendingHandler};
 use protocol::outcome::ModuleError;
+use record::{ChangeLog, DeclaredResources};
 pub use rollback::RollbackState;
 pub use rollback::access::may_decide as may_decide_access;
+use secret_files::SecretFiles;
 pub use state::journal::own_key;
 pub use state::store::take_notices;
-use std::collections::{HashMap, HashSet};
+use std::collections::HashMap;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 /// The reason why the ledger alone cannot check a task for drift: it stores only the hash of the
 /// content.
@@ -128,18 +131,10 @@ fn tidy(path: &Path) -> String {
 pub struct Host {
     live: bool,
     overlay: Overlay,
-    changes: Vec<Change>,
-    early: record::Early,
-    /// The resources that this module run manages, whether or not they changed.
-    declared: Vec<Resource>,
+    changes: ChangeLog,
+    declared: DeclaredResources,
     /// If true, managed resources are not tracked, because no caller needs them.
     pub is_uncounted: bool,
-    /// The index of each resource in `declared`, keyed by the hash of its kind and name. A task may
-    /// manage hundreds of thousands.
-    noted: HashMap<u64, usize>,
-    /// True if the task is replayed from the ledger, so that content referenced by hash is
-    /// unavailable.
-    remembers: bool,
     /// True if earlier tasks may change something elsewhere that this task depends on.
     pub is_awaited: bool,
     /// Distinguishes this task from others that declare the same resources. May be empty.
@@ -149,14 +144,8 @@ pub struct Host {
     pub secret: bool,
     /// True if this module run's return values are unused.
     pub unseen: bool,
-    /// The files that contain secrets, loaded on first use.
-    secret_files: Option<HashSet<String>>,
-    /// True if the set of secret files is unknown, so that all files are treated as secret.
-    hides_all: bool,
-    warnings: Vec<String>,
-    /// Maps resolved symlink targets to the paths that the module requested.
-    led: HashMap<PathBuf, PathBuf>,
-    looks_only: bool,
+    secret_files: SecretFiles,
+    task: TaskState,
     /// The package changes that a reviewed plan allows for this module run, or `None` if they are
     /// unrestricted.
     pub reviewed: Option<protocol::messages::ReviewedPackages>,
@@ -169,26 +158,28 @@ pub struct Host {
     pub owes: Vec<PendingHandler>,
     /// The journal entry to write before the first change.
     pub beginning: Option<state_files::journal_files::Beginning>,
-    environment: Vec<(String, String)>,
-    /// This process's initial working directory. Local tasks change to another one.
-    start: PathBuf,
-    deadline: Option<Instant>,
     /// This module run's assumptions about uncertain paths, if it is running under `guess`.
     guesses: Option<Guesses>,
-    /// State that this crate keeps across module runs.
-    kept: Memory,
-    /// State that this crate keeps until the next live module run.
-    of_plan: Memory,
-    /// State that this crate keeps for the current module run.
-    current: Memory,
+    memory: ScopedMemory,
     /// The packages requested by tasks that are queued behind this one.
     pub packages_later: Vec<String>,
-    /// The query outputs that this plan has cached.
-    answers: Vec<command::Answer>,
-    children: Arc<command::Children>,
+    programs: ProgramContext,
     blobs: Box<dyn Blobs>,
     /// The function that sends HTTP requests.
     http: clients::http::Client,
+}
+
+/// The flags and notes of the current module run. Every module run starts with the defaults.
+#[derive(Default)]
+struct TaskState {
+    /// True if the task is replayed from the ledger, so that content referenced by hash is
+    /// unavailable.
+    is_replayed: bool,
+    /// True if the task sees the real host, without the simulated changes of earlier tasks.
+    is_check_only: bool,
+    warnings: Vec<String>,
+    /// Maps resolved symlink targets to the paths that the module requested.
+    requested_paths: HashMap<PathBuf, PathBuf>,
 }
 
 impl Host {
@@ -203,36 +194,24 @@ impl Host {
         Host {
             live: false,
             overlay: Overlay::default(),
-            changes: Vec::new(),
-            early: record::Early::default(),
-            declared: Vec::new(),
+            changes: ChangeLog::default(),
+            declared: DeclaredResources::default(),
             is_uncounted: false,
-            noted: HashMap::new(),
-            remembers: false,
             is_awaited: true,
             declarer: String::new(),
             secret: false,
             unseen: false,
-            secret_files: None,
-            hides_all: false,
-            warnings: Vec::new(),
-            led: HashMap::new(),
-            looks_only: false,
+            secret_files: SecretFiles::default(),
+            task: TaskState::default(),
             reviewed: None,
             restriction: None,
             new_lists: None,
             owes: Vec::new(),
             beginning: None,
-            environment: Vec::new(),
-            start: std::env::current_dir().unwrap_or_default(),
-            deadline: None,
             guesses: None,
-            kept: Memory::default(),
-            of_plan: Memory::default(),
-            current: Memory::default(),
+            memory: ScopedMemory::default(),
             packages_later: Vec::new(),
-            answers: Vec::new(),
-            children: Arc::default(),
+            programs: ProgramContext::in_current_dir(),
             blobs,
             http: |_| {
                 Err(clients::http::Trouble::Request("this agent has no client for HTTP".to_owned()))
@@ -244,29 +223,22 @@ impl Host {
     /// is true. A live run discards any preceding plan, whose predictions may no longer be valid.
     pub fn begin(&mut self, live: bool, environment: Vec<(String, String)>) {
         self.live = live;
-        self.environment = environment;
-        self.deadline = None;
-        self.changes.clear();
-        self.early.begin();
+        self.programs.reset(environment);
+        self.changes.reset();
         self.blobs.read_along(None);
         self.declared.clear();
         self.is_uncounted = false;
-        self.noted.clear();
-        self.remembers = false;
         self.is_awaited = true;
         self.declarer.clear();
         self.secret = false;
         self.unseen = false;
-        self.warnings.clear();
-        self.led.clear();
+        self.task = TaskState::default();
         self.reviewed = None;
         self.owes.clear();
-        self.current.clear();
+        self.memory.module_run.clear();
         self.beginning = None;
-        self.looks_only = false;
         if live {
-            self.answers.clear();
-            self.of_plan.clear();
+            self.memory.forget_plan();
             self.overlay = Overlay::default();
         }
     }
@@ -274,7 +246,7 @@ impl Host {
     /// Begins a dry run with the current environment and the timeout `time`, to check what the same
     /// module would still change.
     pub fn look_again(&mut self, time: Duration) {
-        let environment = std::mem::take(&mut self.environment);
+        let environment = std::mem::take(&mut self.programs.environment);
         self.begin(false, environment);
         self.limit(time);
     }
@@ -300,48 +272,48 @@ impl Host {
     /// so the task sees the real host without the simulated changes of earlier check-mode tasks.
     pub fn only_look(&mut self) {
         self.forget();
-        self.looks_only = true;
+        self.task.is_check_only = true;
     }
 
     /// Marks the current module run as a drift check replayed from the ledger, in which content
     /// named by hash is not available.
     pub fn remember(&mut self) {
-        self.remembers = true;
+        self.task.is_replayed = true;
     }
 
     /// Returns true if the current module run is a drift check replayed from the ledger.
     pub fn is_remembering(&self) -> bool {
-        self.remembers
+        self.task.is_replayed
     }
 
     /// Returns true if this is a plan in which earlier tasks, on this host or possibly another, may
     /// yet prevent a failure of the current one.
     pub(crate) fn may_be_helped(&self) -> bool {
-        !self.live && !self.remembers && (self.is_awaited || self.overlay.is_begun)
+        !self.live && !self.task.is_replayed && (self.is_awaited || self.overlay.is_begun)
     }
 
     /// Records a warning for the user, unless it is a duplicate. It is reported even if the module
     /// fails.
     pub fn warn(&mut self, text: String) {
-        if !self.warnings.contains(&text) {
-            self.warnings.push(text);
+        if !self.task.warnings.contains(&text) {
+            self.task.warnings.push(text);
         }
     }
 
     /// Removes and returns the warnings of the current module run.
     pub fn take_warnings(&mut self) -> Vec<String> {
-        std::mem::take(&mut self.warnings)
+        std::mem::take(&mut self.task.warnings)
     }
 
     /// Sets the timeout of the current module run. Once it expires, the run's programs are killed
     /// and it fails at its next step.
     pub fn limit(&mut self, time: Duration) {
-        self.deadline = Instant::now().checked_add(time);
+        self.programs.set_timeout(time);
     }
 
     /// Returns the time until this module run's timeout, or `None` if it has no timeout.
     pub fn time_left(&self) -> Option<Duration> {
-        self.deadline.map(|deadline| deadline.saturating_duration_since(Instant::now()))
+        self.programs.time_left()
     }
 
     /// Sleeps for `time`, or until the task's timeout if that comes first. Intended for modules
@@ -359,7 +331,7 @@ impl Host {
 
     /// Returns a shared handle on the running child process, with which another thread can kill it.
     pub fn children(&self) -> Arc<crate::command::Children> {
-        Arc::clone(&self.children)
+        Arc::clone(&self.programs.children)
     }
 
     /// Returns a resolver for user and group names and IDs.
@@ -374,7 +346,7 @@ impl Host {
 
     /// Returns the content with this digest, fetching it from the controller if necessary.
     pub fn content(&mut self, hash: &str) -> Result<LargeContent, ModuleError> {
-        if self.remembers {
+        if self.task.is_replayed {
             return Err(ModuleError::Unknown(ONLY_ITS_PLAYBOOK.into()));
         }
         self.blobs.fetch(hash)

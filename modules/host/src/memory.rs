@@ -1,8 +1,30 @@
 //! A type map in which parts of this crate keep per-host state, so that [`Host`](crate::Host) need
 //! not depend on their types.
 
+use crate::command::Answer;
 use std::any::{Any, TypeId};
 use std::collections::HashMap;
+
+/// The state that parts of this crate keep for a host, by how long it is valid.
+#[derive(Default)]
+pub(crate) struct ScopedMemory {
+    /// Kept across module runs, for as long as the agent runs.
+    pub(crate) agent: Memory,
+    /// Kept until the next live module run.
+    pub(crate) plan: Memory,
+    /// Kept for the current module run.
+    pub(crate) module_run: Memory,
+    /// The query outputs that this plan has cached.
+    pub(crate) query_outputs: Vec<Answer>,
+}
+
+impl ScopedMemory {
+    /// Discards everything that is valid only within a plan.
+    pub(crate) fn forget_plan(&mut self) {
+        self.query_outputs.clear();
+        self.plan.clear();
+    }
+}
 
 /// Stores at most one value of each type.
 #[derive(Default)]

@@ -15,9 +15,9 @@ impl Host {
     pub(crate) fn needs_root(&mut self, action: impl FnOnce() -> String) {
         if !self.live
             && !rustix::process::geteuid().is_root()
-            && self.current.get::<Forbidden>().is_none()
+            && self.memory.module_run.get::<Forbidden>().is_none()
         {
-            self.current.set(Forbidden(action()));
+            self.memory.module_run.set(Forbidden(action()));
         }
     }
 
@@ -48,7 +48,7 @@ impl Host {
     /// Returns the failure that the apply of the current module run would have because it does not
     /// run as root.
     pub fn take_missing_privilege(&mut self) -> Option<Failure> {
-        let Forbidden(action) = self.current.take::<Forbidden>()?;
+        let Forbidden(action) = self.memory.module_run.take::<Forbidden>()?;
         Some(Failure::new(format!("cannot {action}: that needs root")).hint(HINT))
     }
 }

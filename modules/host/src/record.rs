@@ -4,6 +4,7 @@ use crate::overlay::makers::PossibleEffects;
 use crate::{Host, tidy};
 use protocol::change::Change;
 use protocol::ledger::Resource;
+use std::collections::HashMap;
 use std::hash::BuildHasher;
 use std::path::Path;
 
@@ -14,33 +15,103 @@ const STREAM_THRESHOLD: usize = 2000;
 /// are still valid, and the batch.
 type ChangeSink = Box<dyn FnMut(u64, usize, Vec<Change>) + Send>;
 
-/// Streams changes before a module run ends. Hundreds of thousands of them would use much of a
-/// small host's memory.
+/// The changes of the current module run. They can be streamed before the run ends, because
+/// hundreds of thousands of them would use much of a small host's memory.
 #[derive(Default)]
-pub(crate) struct Early {
-    outlet: Option<ChangeSink>,
+pub(crate) struct ChangeLog {
+    /// The changes that have not been streamed.
+    pub(crate) pending: Vec<Change>,
+    sink: Option<ChangeSink>,
     /// The request whose changes may be streamed.
     request: Option<u64>,
     /// The number of its streamed changes that are still valid.
-    told: usize,
+    streamed: usize,
     /// True if any changes were streamed, even if they were discarded later.
-    has_told: bool,
+    has_streamed: bool,
 }
 
-impl Early {
-    /// Resets the streaming of changes for a new module run.
-    pub(crate) fn begin(&mut self) {
-        (self.request, self.told, self.has_told) = (None, 0, false);
+impl ChangeLog {
+    /// Prepares for a new module run. The sink is kept.
+    pub(crate) fn reset(&mut self) {
+        self.discard();
+        (self.request, self.has_streamed) = (None, false);
     }
 
-    /// Sends a batch of changes to the callback ahead of the response, if one is set and the
-    /// request allows it.
-    fn tell(&mut self, changes: Vec<Change>) {
-        if let (Some(outlet), Some(id)) = (&mut self.outlet, self.request) {
+    /// Discards all changes, including streamed ones.
+    fn discard(&mut self) {
+        self.pending.clear();
+        self.streamed = 0;
+    }
+
+    /// Sends a batch of changes to the sink ahead of the response, if one is set and the request
+    /// allows it.
+    fn stream(&mut self, changes: Vec<Change>) {
+        if let (Some(sink), Some(id)) = (&mut self.sink, self.request) {
             let count = changes.len();
-            outlet(id, self.told, changes);
-            self.told += count;
-            self.has_told = true;
+            sink(id, self.streamed, changes);
+            self.streamed += count;
+            self.has_streamed = true;
+        }
+    }
+
+    fn stream_if_many(&mut self) {
+        if self.pending.len() >= STREAM_THRESHOLD && self.request.is_some() && self.sink.is_some() {
+            let changes = std::mem::take(&mut self.pending);
+            self.stream(changes);
+        }
+    }
+
+    /// Removes and returns the changes that have not been streamed.
+    fn finish(&mut self) -> Vec<Change> {
+        if self.has_streamed {
+            // Some streamed changes may have been discarded since.
+            self.stream(Vec::new());
+        }
+        std::mem::take(&mut self.pending)
+    }
+}
+
+/// The resources that the current module run manages, whether or not they changed.
+#[derive(Clone, Default)]
+pub(crate) struct DeclaredResources {
+    resources: Vec<Resource>,
+    /// The position of each resource, keyed by the hash of its kind and name. A task may manage
+    /// hundreds of thousands.
+    positions: HashMap<u64, usize>,
+}
+
+impl DeclaredResources {
+    pub(crate) fn clear(&mut self) {
+        self.resources.clear();
+        self.positions.clear();
+    }
+
+    fn take(&mut self) -> Vec<Resource> {
+        self.positions.clear();
+        std::mem::take(&mut self.resources)
+    }
+
+    /// Adds a resource, merging it with an earlier entry of the same kind and name.
+    fn add(&mut self, resource: Resource) {
+        let hash = self.positions.hasher().hash_one((&resource.kind, &resource.name));
+        let found = match self.positions.get(&hash) {
+            Some(at) if self.resources.get(*at).is_some_and(|known| known.is(&resource)) => {
+                Some(*at)
+            }
+            // Hash collision.
+            Some(_) => self.resources.iter().position(|known| known.is(&resource)),
+            None => None,
+        };
+        match found.and_then(|at| self.resources.get_mut(at)) {
+            Some(known) => {
+                known.absent = resource.absent;
+                known.made |= resource.made;
+                known.secret |= resource.secret;
+            }
+            None => {
+                self.positions.entry(hash).or_insert(self.resources.len());
+                self.resources.push(resource);
+            }
         }
     }
 }
@@ -49,11 +120,7 @@ impl Host {
     /// Ends a module run and returns the changes recorded since `begin`, except those that were
     /// streamed already.
     pub fn finish(&mut self) -> Vec<Change> {
-        if self.early.has_told {
-            // Some streamed changes may have been discarded since.
-            self.early.tell(Vec::new());
-        }
-        std::mem::take(&mut self.changes)
+        self.changes.finish()
     }
 
     /// Sets the callback that receives batches of changes before a module run ends. Its arguments
@@ -62,55 +129,48 @@ impl Host {
         &mut self,
         outlet: impl FnMut(u64, usize, Vec<Change>) + Send + 'static,
     ) {
-        self.early.outlet = Some(Box::new(outlet));
+        self.changes.sink = Some(Box::new(outlet));
     }
 
     /// Allows the changes of the current module run to be streamed before its response, under this
     /// request id.
     pub fn may_tell_early(&mut self, request: u64) {
-        self.early.request = Some(request);
+        self.changes.request = Some(request);
     }
 
     /// Streams the recorded changes and frees them if there are at least `STREAM_THRESHOLD` and
     /// streaming is allowed. For modules that do not read their changes again.
     pub fn tell_many(&mut self) {
-        if self.changes.len() >= STREAM_THRESHOLD
-            && self.early.request.is_some()
-            && self.early.outlet.is_some()
-        {
-            let changes = std::mem::take(&mut self.changes);
-            self.early.tell(changes);
-        }
+        self.changes.stream_if_many();
     }
 
     /// Discards the recorded changes, because the module run is restarting.
     pub(crate) fn drop_changes(&mut self) {
-        self.changes.clear();
-        self.early.told = 0;
+        self.changes.discard();
     }
 
     /// Runs `work` and discards the changes that it records.
     pub(crate) fn without_changes<T>(&mut self, work: impl FnOnce(&mut Host) -> T) -> T {
-        let (changes, request) = (std::mem::take(&mut self.changes), self.early.request.take());
+        let (changes, request) =
+            (std::mem::take(&mut self.changes.pending), self.changes.request.take());
         let done = work(self);
-        (self.changes, self.early.request) = (changes, request);
+        (self.changes.pending, self.changes.request) = (changes, request);
         done
     }
 
     /// Removes and returns the resources that the module run manages. Call it after `finish`.
     pub fn take_declared(&mut self) -> Vec<Resource> {
-        self.noted.clear();
-        std::mem::take(&mut self.declared)
+        self.declared.take()
     }
 
     /// Returns the changes recorded so far.
     pub fn changes(&self) -> &[Change] {
-        &self.changes
+        &self.changes.pending
     }
 
     /// Returns the number of changes recorded so far, including streamed ones.
     pub fn count_changes(&self) -> usize {
-        self.early.told + self.changes.len()
+        self.changes.streamed + self.changes.pending.len()
     }
 
     /// Returns true if the task has recorded a change.
@@ -144,26 +204,7 @@ impl Host {
             // Paths that differ only in redundant slashes are the same resource.
             resource.name = tidy(Path::new(&resource.name));
         }
-        let hash = self.noted.hasher().hash_one((&resource.kind, &resource.name));
-        let found = match self.noted.get(&hash) {
-            Some(at) if self.declared.get(*at).is_some_and(|known| known.is(&resource)) => {
-                Some(*at)
-            }
-            // Hash collision.
-            Some(_) => self.declared.iter().position(|known| known.is(&resource)),
-            None => None,
-        };
-        match found.and_then(|at| self.declared.get_mut(at)) {
-            Some(known) => {
-                known.absent = resource.absent;
-                known.made |= resource.made;
-                known.secret |= resource.secret;
-            }
-            None => {
-                self.noted.entry(hash).or_insert(self.declared.len());
-                self.declared.push(resource);
-            }
-        }
+        self.declared.add(resource);
     }
 
     /// Writes the task's journal entry and pending handlers to disk before its first change, so
@@ -225,21 +266,21 @@ impl Host {
                 PossibleEffects::Started,
             );
         }
-        self.changes.push(change);
+        self.changes.pending.push(change);
     }
 
     /// Discards the last recorded change, which did not happen after all.
     pub fn take_back(&mut self) {
         // A refused change was never recorded.
         if self.require_not_refused().is_ok() {
-            self.changes.pop();
+            self.changes.pending.pop();
         }
     }
 
     /// In a plan, marks a time attribute that the recorded changes set to the current time as
     /// unknown. Its old value is unknown too, because ordinary use of a file changes it.
     pub fn leave_time_open(&mut self, name: &str) {
-        let fields = self.changes.iter_mut().flat_map(|change| &mut change.fields);
+        let fields = self.changes.pending.iter_mut().flat_map(|change| &mut change.fields);
         for field in fields.filter(|field| !self.live && field.name == name) {
             field.after = protocol::value::Value::unknown("the current time");
             if field.before != protocol::value::Value::Null {
@@ -251,7 +292,11 @@ impl Host {
     /// Redacts the `content` field of all changes from the index `from` on, showing `what` instead.
     /// For content that is secret or differs each time it is generated.
     pub fn veil(&mut self, from: usize, what: &str) {
-        self.changes.iter_mut().skip(from).for_each(|change| *change = veiled(change, what));
+        self.changes
+            .pending
+            .iter_mut()
+            .skip(from)
+            .for_each(|change| *change = veiled(change, what));
     }
 }
 

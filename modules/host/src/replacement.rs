@@ -4,6 +4,7 @@ use crate::Host;
 use crate::calls::memory_file;
 use crate::formats::shell::words_of;
 use crate::rollback::access;
+use crate::secret_files::SecretFiles;
 use protocol::messages;
 use rustix::io::{FdFlags, fcntl_setfd};
 use serde::de::DeserializeOwned;
@@ -35,8 +36,8 @@ impl Host {
         let overlay = self.take_overlay();
         HostMemory {
             overlay,
-            secret_files: self.secret_files.take(),
-            hides_all: self.hides_all,
+            secret_files: self.secret_files.paths.take(),
+            hides_all: self.secret_files.hides_all,
             guarded_run: access::kept_run(),
         }
     }
@@ -49,7 +50,7 @@ impl Host {
     pub fn restore(&mut self, memory: HostMemory) -> io::Result<()> {
         let HostMemory { overlay, secret_files, hides_all, guarded_run } = memory;
         guarded_run.as_deref().into_iter().for_each(access::stand_by);
-        (self.secret_files, self.hides_all) = (secret_files, hides_all);
+        self.secret_files = SecretFiles { paths: secret_files, hides_all };
         self.put_overlay(&overlay)
             .map_err(|_| io::Error::other("the plan's memory of this host cannot be read"))
     }

@@ -261,20 +261,17 @@ impl Host {
         module: &str,
         run: impl FnOnce(&mut Host) -> Result<Outcome, ModuleError>,
     ) -> Result<(), ModuleError> {
-        let (owes, declared, noted) =
-            (std::mem::take(&mut self.owes), self.declared.clone(), self.noted.clone());
-        let (warnings, overlay) = (self.warnings.len(), std::mem::take(&mut self.overlay));
+        let (owes, declared) = (std::mem::take(&mut self.owes), self.declared.clone());
+        let (warnings, overlay) = (self.task.warnings.len(), std::mem::take(&mut self.overlay));
         let was_awaited = std::mem::replace(&mut self.is_awaited, false);
         self.live = false;
         let result = run(self);
-        let mut changes = std::mem::take(&mut self.changes);
+        let mut changes = std::mem::take(&mut self.changes.pending);
         self.live = true;
-        (self.owes, self.declared, self.noted, self.is_awaited) =
-            (owes, declared, noted, was_awaited);
-        self.warnings.truncate(warnings);
+        (self.owes, self.declared, self.is_awaited) = (owes, declared, was_awaited);
+        self.task.warnings.truncate(warnings);
         self.overlay = overlay;
-        self.of_plan.clear();
-        self.answers.clear();
+        self.memory.forget_plan();
         if result.is_err() {
             changes.push(Change::new(Action::Run, UNPREDICTABLE_TASK, module));
         }

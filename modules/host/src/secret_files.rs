@@ -4,40 +4,62 @@
 use crate::{Host, tidy};
 use protocol::ledger::Resource;
 use protocol::value::{Map, Value};
+use std::collections::HashSet;
 use std::path::Path;
 
 /// A shorter line of output could occur in a file by chance.
 const MIN_LINE_BYTES: usize = 8;
 const MAX_COMPARED_FILE_BYTES: u64 = 1 << 20;
 
+/// The files that contain secrets.
+#[derive(Default)]
+pub(crate) struct SecretFiles {
+    /// Their normalised paths, loaded from the ledger on first use.
+    pub(crate) paths: Option<HashSet<String>>,
+    /// True if the ledger could not be read, so that all files are treated as secret.
+    pub(crate) hides_all: bool,
+}
+
+impl SecretFiles {
+    fn is_empty(&self) -> bool {
+        self.paths.as_ref().is_none_or(HashSet::is_empty)
+    }
+
+    fn contains(&self, path: &Path) -> bool {
+        self.paths.as_ref().is_some_and(|paths| paths.contains(&tidy(path)))
+    }
+
+    fn insert(&mut self, path: &Path) {
+        self.paths.get_or_insert_default().insert(tidy(path));
+    }
+}
+
 impl Host {
     /// Returns true if this run or a recorded one has written a secret into a file.
     pub fn holds_secret(&mut self, path: &Path) -> bool {
-        if self.secret_files.is_none() {
+        if self.secret_files.paths.is_none() {
             let ledger = crate::ledger::storage::read();
             if let Err(why) = &ledger {
-                self.hides_all = true;
+                self.secret_files.hides_all = true;
                 self.warn(format!("what files hold is not shown, since it may be secret: {why}"));
             }
-            self.secret_files =
+            self.secret_files.paths =
                 Some(ledger.map(|ledger| ledger.secret_files()).unwrap_or_default());
         }
-        if self.hides_all || self.secret_files.as_ref().is_none_or(|files| files.is_empty()) {
-            return self.hides_all;
+        if self.secret_files.hides_all || self.secret_files.is_empty() {
+            return self.secret_files.hides_all;
         }
         let resolved = self.files().followed(path).ok();
-        self.secret_files.iter().any(|files| {
-            [path].into_iter().chain(resolved.as_deref()).any(|path| files.contains(&tidy(path)))
-        })
+        [path].into_iter().chain(resolved.as_deref()).any(|path| self.secret_files.contains(path))
     }
 
     /// Marks a file as holding a secret, so that its content is redacted from now on.
     pub(crate) fn hold_secret(&mut self, path: &Path) {
         self.holds_secret(path);
         let resolved = self.files().followed(path).ok();
-        self.secret_files
-            .get_or_insert_default()
-            .extend([path].into_iter().chain(resolved.as_deref()).map(tidy));
+        for path in [path].into_iter().chain(resolved.as_deref()) {
+            self.secret_files.insert(path);
+        }
         let resource = Resource {
             kind: "file".into(),
             name: tidy(path),

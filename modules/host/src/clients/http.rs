@@ -193,7 +193,7 @@ impl Host {
             }
             self.require_approval()?;
         }
-        let request = Request { environment: self.environment.clone(), ..request.clone() };
+        let request = Request { environment: self.programs.environment.clone(), ..request.clone() };
         (self.http)(&request)
             .map_err(|trouble| self.premature(Failure::new(trouble.to_string()).with("status", -1)))
     }
@@ -207,8 +207,11 @@ impl Host {
         for tries in 0.. {
             let timeout =
                 self.time_left().map_or(request.timeout, |left| left.min(request.timeout));
-            let request =
-                Request { timeout, environment: self.environment.clone(), ..request.clone() };
+            let request = Request {
+                timeout,
+                environment: self.programs.environment.clone(),
+                ..request.clone()
+            };
             let answer = (self.http)(&request).map_err(|trouble| {
                 let hint = format!(
                     "{} was asked: is that the right server, and does it run?",
@@ -290,7 +293,7 @@ impl Host {
     /// Converts a failure like `premature`, except that it stays a failure for a check-mode task
     /// within a real run.
     pub fn premature_in_plan(&self, failure: Failure) -> ModuleError {
-        if self.looks_only { failure.into() } else { self.premature(failure) }
+        if self.task.is_check_only { failure.into() } else { self.premature(failure) }
     }
 }
 

@@ -279,7 +279,8 @@ impl Host {
         let mut environment: Map = std::env::vars_os()
             .map(|(k, v)| (Value::str(k.to_string_lossy()), Value::str(v.to_string_lossy())))
             .collect();
-        environment.extend(self.environment.iter().map(|(k, v)| (Value::str(k), Value::str(v))));
+        environment
+            .extend(self.programs.environment.iter().map(|(k, v)| (Value::str(k), Value::str(v))));
         put(facts, "env", environment);
     }
 

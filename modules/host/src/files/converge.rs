@@ -173,20 +173,21 @@ impl Files<'_> {
             let written = match content {
                 Content::Bytes(bytes) => Written::Here(bytes.clone()),
                 Content::Blob(hash)
-                    if let Some(size) =
-                        desired.brief.filter(|_| !self.host.live && !self.host.remembers) =>
+                    if let Some(size) = desired
+                        .brief
+                        .filter(|_| !self.host.live && !self.host.task.is_replayed) =>
                 {
                     Written::Sent { hash: hash.clone(), size }
                 }
                 // The ledger stores only the hash, so the content can be compared but not
                 // displayed.
-                Content::Blob(_) if self.host.remembers => Written::Here(Vec::new().into()),
+                Content::Blob(_) if self.host.task.is_replayed => Written::Here(Vec::new().into()),
                 Content::Blob(hash) => match self.host.content_at_most(hash, HELD as u64)? {
                     Ok(bytes) => Written::Here(bytes),
                     Err(size) => Written::Sent { hash: hash.clone(), size },
                 },
             };
-            let is_named = self.host.remembers && matches!(content, Content::Blob(_));
+            let is_named = self.host.task.is_replayed && matches!(content, Content::Blob(_));
             let part = match (&written, old) {
                 _ if is_named => None,
                 (Written::Here(bytes), Some(stat)) => self.part_of(&at, stat, bytes)?,
@@ -249,13 +250,13 @@ impl Files<'_> {
     ) -> Result<(Value, Value), ModuleError> {
         let Written::Here(bytes) = written else { return Ok((before, after)) };
         if !is_secret
-            || self.host.current.get::<CoveredText>().is_none()
+            || self.host.memory.module_run.get::<CoveredText>().is_none()
             || old.is_some_and(|stat| stat.size > SHOWN)
         {
             return Ok((before, after));
         }
         let there = if old.is_some() { self.read(at)? } else { None };
-        let covered = self.host.current.get::<CoveredText>();
+        let covered = self.host.memory.module_run.get::<CoveredText>();
         Ok(
             match covered
                 .and_then(|covered| covered.shown(there.as_deref().unwrap_or_default(), bytes))
@@ -608,7 +609,9 @@ impl Files<'_> {
         let or_missing = |found: Result<u32, ModuleError>, instead| match found {
             // In check mode, an earlier task that creates the account has not really run. A warning
             // was already issued.
-            Err(ModuleError::Failed(_)) if before.is_none() && self.host.looks_only => Ok(instead),
+            Err(ModuleError::Failed(_)) if before.is_none() && self.host.task.is_check_only => {
+                Ok(instead)
+            }
             found => found,
         };
         let uid = match (owner, before) {

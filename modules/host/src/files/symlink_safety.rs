@@ -83,7 +83,7 @@ impl Files<'_> {
 
     /// Like `refuse_lure`, but checks a symlink in the last component only if `follow` is true.
     fn refuse_foreign_link(&mut self, path: &Path, follow: bool) -> Result<(), ModuleError> {
-        let led = self.host.led.get(path).cloned();
+        let led = self.host.task.requested_paths.get(path).cloned();
         let Some(ForeignLink { link, target, uid }) =
             self.lure(led.as_deref().unwrap_or(path), follow || led.is_some())?
         else {
@@ -120,7 +120,7 @@ impl Files<'_> {
 
     /// Warns if `path` passes through another user's symlink to something that they do not own.
     fn warn_of_foreign_link(&mut self, path: &Path, follow: bool) -> Result<(), ModuleError> {
-        let led = self.host.led.get(path).cloned();
+        let led = self.host.task.requested_paths.get(path).cloned();
         let Some(ForeignLink { link, target, uid }) =
             self.lure(led.as_deref().unwrap_or(path), follow || led.is_some())?
         else {

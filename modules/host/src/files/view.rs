@@ -120,7 +120,7 @@ impl Files<'_> {
             _ => {}
         }
         let content = match stat.size <= HELD as u64 {
-            true => self.host.kept.of::<Seen>().read(at).map(LargeContent::from),
+            true => self.host.memory.agent.of::<Seen>().read(at).map(LargeContent::from),
             false => system::open(at).and_then(LargeContent::read),
         };
         content.map_err(|e| failed("read", path, &e))
@@ -164,7 +164,7 @@ impl Files<'_> {
             }
             Some(NodeKind::Sent { .. }) => digest::of(&*self.content_of(path, &stat)?, algorithms),
             Some(NodeKind::File(bytes)) => digest::of(&**bytes, algorithms),
-            _ => self.host.kept.of::<Seen>().digests(&at, algorithms),
+            _ => self.host.memory.agent.of::<Seen>().digests(&at, algorithms),
         };
         digests.map_err(|e| failed("read", path, &e)).map(Some)
     }

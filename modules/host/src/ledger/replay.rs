@@ -26,7 +26,7 @@ pub(super) fn plan(
     host.begin(false, task.environment.clone());
     host.remember();
     host.limit(TIMEOUT);
-    (host.looks_only, host.is_uncounted, host.unseen) = (true, true, true);
+    (host.task.is_check_only, host.is_uncounted, host.unseen) = (true, true, true);
     host.declarer.clone_from(&task.declarer);
     let previous = task.directory.as_ref().and_then(|directory| {
         std::env::current_dir().ok().filter(|_| std::env::set_current_dir(directory).is_ok())

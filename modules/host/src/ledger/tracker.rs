@@ -322,18 +322,18 @@ fn recorded_arguments(
 impl Host {
     /// Collects the resources of the current module run. Call it after `begin`.
     pub fn track(&mut self, task: TrackedTask) {
-        self.current.set(task);
+        self.memory.module_run.set(task);
     }
 
     /// Stops collecting resources.
     pub fn take_tracked(&mut self) -> Option<TrackedTask> {
-        self.current.take()
+        self.memory.module_run.take()
     }
 
     fn tracker(&mut self) -> Option<&mut TrackedTask> {
         // A live module run may be rehearsed as a plan first.
         let is_live = self.live;
-        self.current.get_mut::<TrackedTask>().filter(|tracker| tracker.is_live == is_live)
+        self.memory.module_run.get_mut::<TrackedTask>().filter(|tracker| tracker.is_live == is_live)
     }
 
     /// Runs `work` without recording the paths that it visits, for a task that sets attributes
@@ -415,7 +415,7 @@ impl Host {
         let mut links = Vec::new();
         let at = self.files().resolve_by(path, follow, &mut links)?;
         // The module may have followed a link itself.
-        if let Some(written) = self.led.get(path).cloned() {
+        if let Some(written) = self.task.requested_paths.get(path).cloned() {
             self.files().resolve_by(&written, true, &mut links)?;
         }
         let found = self.files().look(&at)?.map(|stat| stat.kind);

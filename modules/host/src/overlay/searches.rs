@@ -63,7 +63,7 @@ impl Host {
         if self.overlay.searches.len() == MAX_CACHED_SEARCHES {
             self.overlay.searches.remove(0);
         }
-        let warnings = self.warnings.clone();
+        let warnings = self.task.warnings.clone();
         self.overlay.searches.push(Search {
             question,
             extent,

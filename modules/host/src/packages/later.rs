@@ -49,7 +49,7 @@ impl Packages<'_> {
     /// Returns the packages that the controller expects later tasks to install, except those of
     /// tasks already queued here. Empty in an apply, or while guessing is paused.
     pub(super) fn guessed_packages(&mut self) -> Vec<String> {
-        let backoff = self.host.kept.of::<Backoff>();
+        let backoff = self.host.memory.agent.of::<Backoff>();
         let is_paused = backoff.pause > 0;
         backoff.pause = backoff.pause.saturating_sub(1);
         if is_paused || self.host.is_live() {
@@ -63,7 +63,7 @@ impl Packages<'_> {
     /// Records how many tasks a resolution with guesses has served. It takes about as long as two
     /// resolutions without guesses.
     pub(super) fn note_served(&mut self, tasks: usize) {
-        let backoff = self.host.kept.of::<Backoff>();
+        let backoff = self.host.memory.agent.of::<Backoff>();
         backoff.misses = if tasks < 2 { (backoff.misses + 1).min(PAUSES.len() - 1) } else { 0 };
         backoff.pause = backoff.pause.max(PAUSES[backoff.misses]);
     }
@@ -71,6 +71,6 @@ impl Packages<'_> {
     /// Stops guessing for the rest of the plan, because the manager cannot resolve the guessed
     /// packages.
     pub(super) fn stop_guessing(&mut self) {
-        self.host.kept.of::<Backoff>().pause = usize::MAX;
+        self.host.memory.agent.of::<Backoff>().pause = usize::MAX;
     }
 }

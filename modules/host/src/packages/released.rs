@@ -31,8 +31,8 @@ impl Host {
     /// Stores the queued tasks that may share the next task's transaction. `None` ends the batch.
     pub fn expect_packages(&mut self, waiting: Option<Vec<Waiting>>) {
         match waiting {
-            Some(waiting) => self.kept.of::<Batch>().waiting = waiting,
-            None => self.kept.set(Batch::default()),
+            Some(waiting) => self.memory.agent.of::<Batch>().waiting = waiting,
+            None => self.memory.agent.set(Batch::default()),
         }
     }
 }
@@ -42,7 +42,7 @@ impl Packages<'_> {
     /// failed.
     pub fn take_waiting(&mut self) -> Vec<Waiting> {
         let is_live = self.host.is_live();
-        let batch = self.host.kept.of::<Batch>();
+        let batch = self.host.memory.agent.of::<Batch>();
         let waiting = std::mem::take(&mut batch.waiting);
         if is_live && !batch.has_failed { waiting } else { Vec::new() }
     }
@@ -63,7 +63,7 @@ impl Packages<'_> {
     /// Like `take_waiting`, but empty if `own` was marked as unavailable by `lose_libraries`.
     pub fn take_waiting_with(&mut self, own: &[String]) -> Vec<Waiting> {
         let waiting = self.take_waiting();
-        if self.host.kept.of::<Batch>().unavailable.iter().any(|names| names == own) {
+        if self.host.memory.agent.of::<Batch>().unavailable.iter().any(|names| names == own) {
             Vec::new()
         } else {
             waiting
@@ -72,13 +72,13 @@ impl Packages<'_> {
 
     /// Marks a task's libraries as unavailable.
     pub fn lose_libraries(&mut self, names: Vec<String>) {
-        self.host.kept.of::<Batch>().unavailable.push(names);
+        self.host.memory.agent.of::<Batch>().unavailable.push(names);
     }
 
     /// Stores the names and the installer's output for each task whose libraries were installed
     /// early. `None` means that this failed.
     pub fn keep_libraries(&mut self, came: Option<Vec<(Vec<String>, String)>>) {
-        let batch = self.host.kept.of::<Batch>();
+        let batch = self.host.memory.agent.of::<Batch>();
         batch.has_failed = came.is_none();
         batch.libraries = came.unwrap_or_default();
     }
@@ -86,7 +86,7 @@ impl Packages<'_> {
     /// Removes and returns the installer's output for these libraries, if they were installed
     /// early.
     pub fn take_libraries(&mut self, names: &[String]) -> Option<String> {
-        let libraries = &mut self.host.kept.of::<Batch>().libraries;
+        let libraries = &mut self.host.memory.agent.of::<Batch>().libraries;
         let index = libraries.iter().position(|(stored, _)| stored == names)?;
         Some(libraries.remove(index).1)
     }

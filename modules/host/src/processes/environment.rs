@@ -15,7 +15,8 @@ use std::path::{Path, PathBuf};
 impl Host {
     /// Returns an environment variable as the task's programs see it.
     pub fn variable(&self, name: &str) -> Option<String> {
-        self.environment
+        self.programs
+            .environment
             .iter()
             .rev()
             .find(|(n, _)| n == name)
@@ -26,7 +27,7 @@ impl Host {
     /// Returns the task's environment variables and the home directories of users that this plan
     /// creates or changes, for expanding `$VAR` and `~user` in paths.
     pub fn path_names(&mut self) -> PathNames {
-        let variables = self.environment.clone();
+        let variables = self.programs.environment.clone();
         let homes = if self.is_live() { Vec::new() } else { self.overlay().homes() };
         PathNames { variables, homes }
     }
@@ -36,8 +37,8 @@ impl Host {
     /// unless the task itself sets the variable.
     pub fn paths_of_variable(&self, name: &str) -> Option<Vec<PathBuf>> {
         let list = self.variable(name).filter(|list| !list.is_empty())?;
-        let is_of_task = self.environment.iter().any(|(own, _)| own == name);
-        let folder = if is_of_task { Path::new("") } else { &self.start };
+        let is_of_task = self.programs.environment.iter().any(|(own, _)| own == name);
+        let folder = if is_of_task { Path::new("") } else { &self.programs.initial_dir };
         Some(
             list.split(':')
                 .filter(|path| !path.is_empty())

@@ -72,11 +72,7 @@ impl Host {
             return Ok(None);
         }
         self.require_approval()?;
-        let around = Surroundings {
-            environment: &self.environment,
-            deadline: self.deadline,
-            children: &self.children,
-        };
+        let around = self.programs.surroundings();
         let talked = run_on_terminal(command, dialogue, &around).map(Some);
         self.take_back_unbegun(&talked);
         talked

@@ -2,7 +2,7 @@
 
 use crate::Host;
 use crate::command::gate::{Gate, Passage};
-use crate::command::{Answer, Command, Output, Surroundings, TRUE_FOR};
+use crate::command::{Answer, Command, Output, TRUE_FOR};
 use crate::files::{FileKind, Stat};
 use crate::formats::command_line::words;
 use crate::overlay::makers::{HostObject, PossibleEffects};
@@ -27,16 +27,17 @@ impl Host {
     /// See [`Host::query`].
     pub fn query_once(&mut self, command: &Command) -> Result<Output, ModuleError> {
         let remembers = !self.live;
-        self.answers.retain(|answer| answer.since.elapsed() < TRUE_FOR);
-        let is_same =
-            |answer: &&Answer| answer.command == *command && answer.environment == self.environment;
-        if let Some(known) = self.answers.iter().find(is_same).filter(|_| remembers) {
+        self.memory.query_outputs.retain(|answer| answer.since.elapsed() < TRUE_FOR);
+        let is_same = |answer: &&Answer| {
+            answer.command == *command && answer.environment == self.programs.environment
+        };
+        if let Some(known) = self.memory.query_outputs.iter().find(is_same).filter(|_| remembers) {
             return Ok(known.output.clone());
         }
         let output = self.run(command)?;
         if remembers {
-            let (command, environment) = (command.clone(), self.environment.clone());
-            self.answers.push(Answer {
+            let (command, environment) = (command.clone(), self.programs.environment.clone());
+            self.memory.query_outputs.push(Answer {
                 command,
                 environment,
                 since: Instant::now(),
@@ -44,14 +45,6 @@ impl Host {
             });
         }
         Ok(output)
-    }
-
-    fn surroundings(&self) -> Surroundings<'_> {
-        Surroundings {
-            environment: &self.environment,
-            deadline: self.deadline,
-            children: &self.children,
-        }
     }
 
     fn run(&mut self, command: &Command) -> Result<Output, ModuleError> {
@@ -64,7 +57,7 @@ impl Host {
                 folder.display()
             )));
         }
-        let output = crate::command::run(command, &self.surroundings())?;
+        let output = crate::command::run(command, &self.programs.surroundings())?;
         if output.cut {
             let program = command.argv.first().map_or("", String::as_str);
             self.warn(format!(
@@ -114,7 +107,7 @@ impl Host {
         }
         Err(crate::command::cannot_start(
             command,
-            &self.surroundings(),
+            &self.programs.surroundings(),
             program,
             &std::io::ErrorKind::NotFound.into(),
         ))
@@ -123,7 +116,7 @@ impl Host {
     /// In a plan, returns true if a program is certain to be missing.
     fn lacks_program(&mut self, program: &str, from: Option<&Path>) -> bool {
         if program.contains('/') {
-            let path = from.unwrap_or(&self.start.clone()).join(program);
+            let path = from.unwrap_or(&self.programs.initial_dir.clone()).join(program);
             return matches!(self.files().stat_followed(&path), Ok(None));
         }
         // Also check the overlay, because programs that the plan installs are not on disk yet.
@@ -198,7 +191,7 @@ impl Host {
             return Ok(None);
         }
         self.require_approval()?;
-        self.answers.clear();
+        self.memory.query_outputs.clear();
         self.watch_program();
         self.expect_change();
         self.run(command).map(Some)
@@ -216,14 +209,15 @@ impl Host {
         self.require_not_refused()?;
         self.require_program(command)?;
         self.watch_program();
-        let waiting = gate.start(command, &self.surroundings())?;
+        let waiting = gate.start(command, &self.programs.surroundings())?;
         let opens = waiting.told.as_ref().map_or(Ok(false), |told| decide(self, told));
         let opens = self.require_not_refused().and(opens);
         if matches!(opens, Ok(true)) {
-            self.answers.clear();
+            self.memory.query_outputs.clear();
             self.expect_change();
         }
-        let ended = waiting.finish(matches!(opens, Ok(true)), command, &self.surroundings());
+        let ended =
+            waiting.finish(matches!(opens, Ok(true)), command, &self.programs.surroundings());
         opens.and(ended)
     }
 }

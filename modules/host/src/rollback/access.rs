@@ -73,7 +73,7 @@ impl Host {
     /// Enables lockout protection for the current module run: whatever affects logins is backed up
     /// under the ID `run` before it changes.
     pub fn keep_who_gets_in(&mut self, run: String) {
-        self.current.set(Access::of(run));
+        self.memory.module_run.set(Access::of(run));
     }
 
     /// Backs up what a change is about to replace if it may lock users out; a failed backup is only
@@ -81,17 +81,18 @@ impl Host {
     pub(crate) fn watch(&mut self, change: &Change) {
         if !self.is_live() {
             // A plan reports this at its end, once all rules are known.
-            self.current
+            self.memory
+                .module_run
                 .get_mut::<Access>()
                 .into_iter()
                 .for_each(|access| access.changed |= turns_on(change).is_some());
             return;
         }
-        if self.current.get::<Access>().is_none() || !decides(change) {
+        if self.memory.module_run.get::<Access>().is_none() || !decides(change) {
             return;
         }
         // Take the state out, so that the backup's own commands are not tracked.
-        let Some(mut access) = self.current.take::<Access>() else { return };
+        let Some(mut access) = self.memory.module_run.take::<Access>() else { return };
         access.changed = true;
         if let Err(ModuleError::Failed(failure)) = self.back_up_for_run(&access.id, change) {
             self.warn(format!(
@@ -99,18 +100,19 @@ impl Host {
                 failure.message
             ));
         }
-        self.current.set(access);
+        self.memory.module_run.set(access);
     }
 
     /// Snapshots the login configuration before the first command of a module run, for
     /// `take_access` to compare afterwards.
     pub(crate) fn watch_program(&mut self) {
-        if self.current.get::<Access>().is_none_or(|access| access.before.is_some()) {
+        if self.memory.module_run.get::<Access>().is_none_or(|access| access.before.is_some()) {
             return;
         }
         let Some(login) = login() else { return };
         let before = self.login_state(login);
-        self.current
+        self.memory
+            .module_run
             .get_mut::<Access>()
             .into_iter()
             .for_each(|access| access.before = Some(before.clone()));
@@ -137,7 +139,7 @@ impl Host {
     /// has changed. Compares snapshots to find what commands changed, and saves the steps to roll
     /// that back.
     pub fn take_access(&mut self) -> bool {
-        let Some(access) = self.current.take::<Access>() else { return false };
+        let Some(access) = self.memory.module_run.take::<Access>() else { return false };
         if access.changed {
             LAST_CHANGE.store(now(), Ordering::Relaxed);
         }

@@ -12,7 +12,7 @@ impl Files<'_> {
     pub fn accounts(&mut self, desired: &Desired) -> (Option<IdLookup>, Option<IdLookup>) {
         let owner = desired.owner.as_ref().map(|owner| self.host.names().owner(owner));
         let group = desired.group.as_ref().map(|group| self.host.names().owning_group(group));
-        if self.host.looks_only {
+        if self.host.task.is_check_only {
             for (word, number, name, found) in
                 [("user", "uid", &desired.owner, &owner), ("group", "gid", &desired.group, &group)]
             {

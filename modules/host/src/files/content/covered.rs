@@ -12,7 +12,7 @@ pub(in crate::files) struct CoveredText(String);
 impl Host {
     /// Sets the redacted version of the text that this module run writes, to be shown in its diff.
     pub fn show_covered(&mut self, text: String) {
-        self.current.set(CoveredText(text));
+        self.memory.module_run.set(CoveredText(text));
     }
 }
 

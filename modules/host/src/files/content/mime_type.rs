@@ -63,7 +63,7 @@ impl Files<'_> {
             return Ok(self.read(path)?.map(|bytes| of(&bytes)));
         }
         let at = self.followed(path)?;
-        match self.host.kept.of::<crate::files::Seen>().beginning(&at, SAMPLE_BYTES) {
+        match self.host.memory.agent.of::<crate::files::Seen>().beginning(&at, SAMPLE_BYTES) {
             Ok(bytes) => Ok(Some(of(&bytes))),
             Err(error) if error.kind() == std::io::ErrorKind::PermissionDenied => Ok(None),
             Err(error) => Err(failed("read", path, &error)),

@@ -150,11 +150,11 @@ impl Host {
         if !self.is_live() {
             return Ok(None);
         }
-        let recorded = self.changes.len();
+        let recorded = self.changes.pending.len();
         self.require_approval()?;
         let path =
             self.unrestricted(|host| host.temporary(&std::env::temp_dir(), "crontab", "", false))?;
-        self.changes.truncate(recorded);
+        self.changes.pending.truncate(recorded);
         if let Some(path) = &path {
             std::fs::write(path, encoding::restored(text)).map_err(|e| {
                 ModuleError::failed(format!("cannot write {}: {e}", path.display()))

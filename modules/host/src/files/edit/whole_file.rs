@@ -17,7 +17,7 @@ impl Host {
         match self.files().stat(path)? {
             Some(stat) if stat.kind == FileKind::Link => {
                 let target = self.files().followed(path)?;
-                self.led.insert(target.clone(), path.to_path_buf());
+                self.task.requested_paths.insert(target.clone(), path.to_path_buf());
                 Ok(target)
             }
             _ => Ok(path.to_path_buf()),

@@ -26,10 +26,10 @@ impl Host {
     /// apply.
     pub fn pass_through<T>(&mut self, work: impl FnOnce(&mut Host) -> T) -> T {
         if !self.live {
-            self.current.set(Passage::default());
+            self.memory.module_run.set(Passage::default());
         }
         let done = work(self);
-        self.current.take::<Passage>();
+        self.memory.module_run.take::<Passage>();
         done
     }
 
@@ -40,19 +40,21 @@ impl Host {
             let name = Path::new(&change.name).file_name().unwrap_or_default();
             change.kind == "file" && !ACCOUNT_DATABASE_FILES.iter().any(|other| name == *other)
         };
-        if let Some(passage) = self.current.get_mut::<Passage>().filter(|_| !is_plain(change)) {
+        if let Some(passage) =
+            self.memory.module_run.get_mut::<Passage>().filter(|_| !is_plain(change))
+        {
             *passage = Passage::default();
         }
     }
 
     /// Returns the name that `pass_through` has cached for a user or group ID, if any.
     pub(crate) fn known_name(&self, database: &'static str, id: u32) -> Option<String> {
-        self.current.get::<Passage>()?.names.get(&(database, id)).cloned()
+        self.memory.module_run.get::<Passage>()?.names.get(&(database, id)).cloned()
     }
 
     /// Caches the name of a user or group ID while `pass_through` runs.
     pub(crate) fn know_name(&mut self, database: &'static str, id: u32, name: &str) {
-        if let Some(passage) = self.current.get_mut::<Passage>() {
+        if let Some(passage) = self.memory.module_run.get_mut::<Passage>() {
             passage.names.insert((database, id), name.to_owned());
         }
     }
@@ -65,7 +67,7 @@ impl Files<'_> {
         &self,
         path: &'p Path,
     ) -> Option<(PathBuf, &'p std::ffi::OsStr)> {
-        let known = self.host.current.get::<Passage>()?.folder.borrow();
+        let known = self.host.memory.module_run.get::<Passage>()?.folder.borrow();
         let (folder, at) = known.as_ref()?;
         (path.parent()? == folder).then(|| Some((at.clone(), path.file_name()?)))?
     }
@@ -73,7 +75,8 @@ impl Files<'_> {
     /// Caches the parent of `at` as the resolved parent of the absolute `path` while `pass_through`
     /// runs.
     pub(in crate::files) fn know_folder(&self, path: &Path, at: &Path) {
-        let Some(passage) = self.host.current.get::<Passage>().filter(|_| path.is_absolute())
+        let Some(passage) =
+            self.host.memory.module_run.get::<Passage>().filter(|_| path.is_absolute())
         else {
             return;
         };
@@ -109,7 +112,7 @@ mod tests {
                     && host.files().stat(&other.join("c")).unwrap().is_some()
             );
         });
-        assert!(bench.host.current.get::<Passage>().is_none());
+        assert!(bench.host.memory.module_run.get::<Passage>().is_none());
     }
 
     #[test]

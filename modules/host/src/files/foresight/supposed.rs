@@ -37,12 +37,13 @@ impl Host {
         desired: Desired,
         why: &str,
     ) -> Result<(), ModuleError> {
-        let from = self.changes.len();
+        let from = self.changes.pending.len();
         let entry = Some(Entry::File(Content::of(format!("{GAP}\n"))));
         self.files().converge(path, &Desired { entry, ..desired })?;
         let at = self.files().followed(path)?;
         for field in self
             .changes
+            .pending
             .iter_mut()
             .skip(from)
             .flat_map(|change| &mut change.fields)
@@ -122,9 +123,9 @@ impl Host {
                 self.overlay.presume_since(&before.certain);
                 // Partly known content may have been copied to another file.
                 if let Some(by) = guesses.and_then(|guesses| guesses.parts.into_values().next()) {
-                    let mut changes = std::mem::take(&mut self.changes);
+                    let mut changes = std::mem::take(&mut self.changes.pending);
                     self.leave_gaps(&mut changes, &by);
-                    self.changes = changes;
+                    self.changes.pending = changes;
                 }
             }
             Err(_) => {

@@ -59,7 +59,7 @@ impl Packages<'_> {
                 && simulated.held == expected.held;
             is_known && is_alike && simulated.joint.fits(&there)
         };
-        if !self.host.kept.get::<Simulated>().is_some_and(holds) {
+        if !self.host.memory.agent.get::<Simulated>().is_some_and(holds) {
             if !self.simulate_later(command, words, &own)? {
                 return Ok(None);
             }
@@ -68,7 +68,8 @@ impl Packages<'_> {
             }
         }
         let is_live = self.host.is_live();
-        let Simulated { joint, not_upgraded, served, .. } = self.host.kept.of::<Simulated>();
+        let Simulated { joint, not_upgraded, served, .. } =
+            self.host.memory.agent.of::<Simulated>();
         let is_done = |name: &str| there.get(name) != joint.version_before(name);
         let share = joint
             .share_of(&own, is_done)
@@ -87,8 +88,12 @@ impl Packages<'_> {
 
     /// Returns true if a plan has simulated this package together with those of all later tasks.
     pub(in crate::packages) fn is_simulated(&self, name: &str) -> bool {
-        let simulated =
-            self.host.kept.get::<Simulated>().filter(|simulated| simulated.served.is_some());
+        let simulated = self
+            .host
+            .memory
+            .agent
+            .get::<Simulated>()
+            .filter(|simulated| simulated.served.is_some());
         simulated.is_some_and(|simulated| simulated.joint.knows(name))
     }
 
@@ -96,7 +101,7 @@ impl Packages<'_> {
     /// packages as missing, since a retry would fail the same way. An apply reports apt's output
     /// for the current task alone.
     fn refusal(&mut self, words: &[String], names: &[&str]) -> Option<Output> {
-        let refusals = &self.host.of_plan.get::<Refusals>().filter(|_| !self.host.is_live())?.0;
+        let refusals = &self.host.memory.plan.get::<Refusals>().filter(|_| !self.host.is_live())?.0;
         let is_of_these = |(command, said): &&(Vec<String>, Output)| {
             command == words && names.iter().any(|name| is_missing(name, said))
         };
@@ -134,7 +139,8 @@ impl Packages<'_> {
         words: &[String],
         own: &[&str],
     ) -> Result<bool, ModuleError> {
-        if let Some(served) = self.host.kept.take::<Simulated>().and_then(|earlier| earlier.served)
+        if let Some(served) =
+            self.host.memory.agent.take::<Simulated>().and_then(|earlier| earlier.served)
         {
             self.note_served(served);
         }
@@ -146,14 +152,14 @@ impl Packages<'_> {
             if simulated.joint.len() > 0
                 || all.iter().all(|name| self.refusal(words, &[name]).is_some())
             {
-                self.host.kept.set(Simulated { served: Some(0), ..simulated });
+                self.host.memory.agent.set(Simulated { served: Some(0), ..simulated });
                 return Ok(true);
             }
             self.stop_guessing();
         }
         if certain.len() > own.len() {
             let simulated = self.simulate_all(command, words, &certain)?;
-            self.host.kept.set(simulated);
+            self.host.memory.agent.set(simulated);
         }
         Ok(certain.len() > own.len())
     }
@@ -201,7 +207,7 @@ impl Packages<'_> {
             // In a plan, a repository that an earlier task adds does not exist yet.
             let count = left.len();
             left.retain(|name| !is_refused(name, &output));
-            self.host.of_plan.of::<Refusals>().0.push((words.to_vec(), output));
+            self.host.memory.plan.of::<Refusals>().0.push((words.to_vec(), output));
             if left.is_empty() || left.len() == count {
                 break;
             }

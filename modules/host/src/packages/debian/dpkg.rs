@@ -211,7 +211,8 @@ impl Packages<'_> {
             let found = std::fs::metadata(path).ok();
             found.map_or((None, 0, 0), |found| (found.modified().ok(), found.len(), found.ino()))
         });
-        if let Some(known) = self.host.kept.get::<DpkgStatus>().filter(|known| known.files == files)
+        if let Some(known) =
+            self.host.memory.agent.get::<DpkgStatus>().filter(|known| known.files == files)
         {
             return Ok(Arc::clone(&known.installed));
         }
@@ -228,8 +229,10 @@ impl Packages<'_> {
         // A running or interrupted dpkg writes to existing journal files, which the cache key would
         // not detect.
         match journal.is_empty() {
-            true => self.host.kept.set(DpkgStatus { files, installed: Arc::clone(&installed) }),
-            false => drop(self.host.kept.take::<DpkgStatus>()),
+            true => {
+                self.host.memory.agent.set(DpkgStatus { files, installed: Arc::clone(&installed) })
+            }
+            false => drop(self.host.memory.agent.take::<DpkgStatus>()),
         }
         Ok(installed)
     }

@@ -111,7 +111,7 @@ impl Packages<'_> {
         &mut self,
         versions: &[String],
     ) -> Result<Vec<Option<Arc<str>>>, ModuleError> {
-        let known = &self.host.of_plan.of::<Paragraphs>().0;
+        let known = &self.host.memory.plan.of::<Paragraphs>().0;
         let new: Vec<String> =
             versions.iter().filter(|version| !known.contains_key(*version)).cloned().collect();
         if !new.is_empty() {
@@ -127,7 +127,7 @@ impl Packages<'_> {
                 })?
                 .text();
             let installed = self.dpkg()?;
-            let known = &mut self.host.of_plan.of::<Paragraphs>().0;
+            let known = &mut self.host.memory.plan.of::<Paragraphs>().0;
             known.extend(new.into_iter().map(|version| (version, None)));
             for paragraph in shown.split("\n\n") {
                 let version =
@@ -135,7 +135,7 @@ impl Packages<'_> {
                 known.insert(version, Some(as_installed(paragraph).into()));
             }
         }
-        let known = &self.host.of_plan.of::<Paragraphs>().0;
+        let known = &self.host.memory.plan.of::<Paragraphs>().0;
         Ok(versions.iter().map(|version| known.get(version).cloned().flatten()).collect())
     }
 

@@ -183,11 +183,11 @@ impl Packages<'_> {
         let knows = |resolved: &Resolved| {
             resolved.given == given && names.iter().all(|name| resolved.asked.contains(name))
         };
-        if !self.host.of_plan.get::<Resolved>().is_some_and(knows) {
+        if !self.host.memory.plan.get::<Resolved>().is_some_and(knows) {
             let Some(resolved) = self.resolve_later(names, options)? else { return Ok(None) };
-            self.host.of_plan.set(Resolved { given, ..resolved });
+            self.host.memory.plan.set(Resolved { given, ..resolved });
         }
-        let resolved = self.host.of_plan.of::<Resolved>();
+        let resolved = self.host.memory.plan.of::<Resolved>();
         let rows = resolved.rows_for(names);
         resolved.served.iter_mut().for_each(|served| *served += usize::from(rows.is_some()));
         Ok(rows)
@@ -196,7 +196,8 @@ impl Packages<'_> {
     /// Returns true if a plan has resolved this package together with those of all later tasks.
     pub(in crate::packages) fn is_resolved(&self, name: &str) -> bool {
         self.host
-            .of_plan
+            .memory
+            .plan
             .get::<Resolved>()
             .is_some_and(|resolved| resolved.served.is_some() && resolved.asked.contains(name))
     }
@@ -209,7 +210,7 @@ impl Packages<'_> {
         options: &DnfOptions,
     ) -> Result<Option<Resolved>, ModuleError> {
         if let Some(served) =
-            self.host.of_plan.get_mut::<Resolved>().and_then(|earlier| earlier.served.take())
+            self.host.memory.plan.get_mut::<Resolved>().and_then(|earlier| earlier.served.take())
         {
             self.note_served(served);
         }

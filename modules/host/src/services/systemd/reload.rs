@@ -90,7 +90,8 @@ impl Units<'_> {
         }
         // The cached time is either still correct or errs towards a reload, so query again before
         // reloading.
-        let heard = self.host.kept.get::<Manager>().cloned().and_then(|Manager(manager)| manager);
+        let heard =
+            self.host.memory.agent.get::<Manager>().cloned().and_then(|Manager(manager)| manager);
         Ok(heard.is_some_and(|manager| has_read_all(&manager))
             || self.ask_manager()?.is_some_and(|manager| has_read_all(&manager)))
     }
@@ -112,7 +113,7 @@ impl Units<'_> {
             Err(_) => self.ask_by_systemctl()?,
         };
         let manager = Some(manager).filter(|manager| !manager.property("Version").is_empty());
-        self.host.kept.set(Manager(manager.clone()));
+        self.host.memory.agent.set(Manager(manager.clone()));
         Ok(manager)
     }
 
