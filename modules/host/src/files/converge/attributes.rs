@@ -1,0 +1,197 @@
+//! Computes the final owner, mode, times and flags of an entry, and how they differ from the
+//! current ones.
+
+use crate::files::attributes::described::mode_text;
+use crate::files::system::Attributes;
+use crate::files::{Desired, FileKind, Files, Mode, Stat, system};
+use protocol::arguments::FromValue;
+use protocol::change::Change;
+use protocol::outcome::ModuleError;
+use protocol::value::Value;
+use std::path::Path;
+
+impl Files<'_> {
+    /// Returns the final attributes. Desired values take precedence over existing ones, and those
+    /// over the system defaults.
+    pub(in crate::files) fn attributes(
+        &mut self,
+        at: &Path,
+        desired: &Desired,
+        before: Option<&Stat>,
+        kind: FileKind,
+    ) -> Result<Attributes, ModuleError> {
+        let is_directory = kind == FileKind::Directory;
+        let umask = system::umask();
+        let base =
+            before.map_or(if is_directory { 0o777 } else { 0o666 } & !umask, |stat| stat.mode);
+        let (own_user, own_group) =
+            (rustix::process::geteuid().as_raw(), rustix::process::getegid().as_raw());
+        let (owner, group) = self.accounts(desired);
+        let or_missing = |found: Result<u32, ModuleError>, instead| match found {
+            // In check mode, an earlier task that creates the account has not really run. A warning
+            // was already issued.
+            Err(ModuleError::Failed(_)) if before.is_none() && self.host.task.is_check_only => {
+                Ok(instead)
+            }
+            found => found,
+        };
+        let uid = match (owner, before) {
+            (Some(owner), _) => or_missing(owner, own_user)?,
+            (None, Some(stat)) => stat.uid,
+            (None, None) => own_user,
+        };
+        let gid = match (group, before) {
+            (Some(group), _) => or_missing(group, own_group)?,
+            (None, Some(stat)) => stat.gid,
+            (None, None) => own_group,
+        };
+        let mode = desired.mode.as_ref().map_or(base, |mode| mode.apply(base, is_directory, umask));
+        let flags = desired.flags.filter(|_| kind != FileKind::Link);
+        let usual = || {
+            self.host
+                .variable("ANSIBLE_UNSAFE_WRITES")
+                .is_some_and(|said| bool::from_value(&Value::from(said)).unwrap_or(false))
+        };
+        let in_place = desired.in_place.unwrap_or_else(usual);
+        let mut attributes = Attributes { uid, gid, mode, times: desired.times, in_place, flags };
+        // New entries in a setgid directory inherit its group.
+        if before.is_none()
+            && let Some(above) = at.parent().and_then(|p| self.look(p).ok().flatten())
+            && above.mode & 0o2000 != 0
+        {
+            let inherited = inherit_setgid((above.gid, above.mode), attributes, desired);
+            attributes.gid = inherited.0;
+            attributes.mode = if is_directory { inherited.1 } else { attributes.mode };
+        }
+        Ok(attributes)
+    }
+
+    /// Adjusts `attributes` for a file that a non-root user rewrites. Unless desired otherwise,
+    /// that user becomes the owner. If they cannot assign the file's group, their own group is
+    /// used, with no more permissions than others have.
+    pub(in crate::files) fn as_made_by_user(
+        &self,
+        at: &Path,
+        attributes: &mut Attributes,
+        desired: &Desired,
+    ) {
+        let (user, group) = (rustix::process::geteuid(), rustix::process::getegid().as_raw());
+        if user.is_root() {
+            return;
+        }
+        if desired.owner.is_none() {
+            attributes.uid = user.as_raw();
+        }
+        if desired.group.is_none()
+            && attributes.gid != group
+            && !self.can_assign_group(at, attributes.gid)
+        {
+            attributes.gid = group;
+            if desired.mode.is_none() {
+                attributes.mode &= !0o070 | (attributes.mode & 0o007) << 3;
+            }
+        }
+    }
+
+    /// Returns true if this user can create a file with group `gid`, through membership or a setgid
+    /// parent directory.
+    fn can_assign_group(&self, at: &Path, gid: u32) -> bool {
+        let above = at.parent().and_then(|above| self.look(above).ok().flatten());
+        above.is_some_and(|above| above.mode & 0o2000 != 0 && above.gid == gid)
+            || rustix::process::getgroups()
+                .is_ok_and(|all| all.iter().any(|group| group.as_raw() == gid))
+    }
+
+    /// Adds the attributes that differ to a change, or all of them for a new entry.
+    pub(super) fn with_attributes(
+        &mut self,
+        change: Change,
+        at: &Path,
+        before: Option<&Stat>,
+        after: &Attributes,
+        kind: FileKind,
+        desired: &Desired,
+    ) -> Result<Change, ModuleError> {
+        let mut change = change;
+        // If an attribute's current value is only assumed, show it whenever the task declares it.
+        let supposed = before.and_then(|_| self.supposed(at)).unwrap_or_default();
+        let was = |is_supposed: bool, value: Value| {
+            if is_supposed {
+                Value::unknown(format!("{} may be made by {}", at.display(), supposed.by))
+            } else {
+                value
+            }
+        };
+        let differs = |is_supposed: bool, is_declared: bool, is_other: bool| {
+            if is_supposed { is_declared } else { is_other }
+        };
+        if differs(
+            supposed.mode,
+            desired.mode.is_some(),
+            before.is_none_or(|b| b.mode != after.mode),
+        ) && kind != FileKind::Link
+        {
+            let will = match &desired.mode {
+                Some(Mode::Symbolic(_)) if supposed.mode => was(true, Value::Null),
+                _ => mode_text(after.mode).into(),
+            };
+            change = change.field(
+                "mode",
+                was(supposed.mode, before.map(|b| mode_text(b.mode)).into()),
+                will,
+            );
+        }
+        if differs(
+            supposed.owner,
+            desired.owner.is_some(),
+            before.is_none_or(|b| b.uid != after.uid),
+        ) {
+            let found = before.map(|b| self.host.names().user_name(b.uid)).transpose()?;
+            let will = self.host.names().user_name(after.uid)?;
+            change = change.field("owner", was(supposed.owner, found.into()), will);
+        }
+        if differs(
+            supposed.group,
+            desired.group.is_some(),
+            before.is_none_or(|b| b.gid != after.gid),
+        ) {
+            let found = before.map(|b| self.host.names().group_name(b.gid)).transpose()?;
+            let will = self.host.names().group_name(after.gid)?;
+            change = change.field("group", was(supposed.group, found.into()), will);
+        }
+        if before.is_none() && self.may_inherit_group(at) {
+            let inherits_mode = kind == FileKind::Directory && desired.mode.is_none();
+            change.fields.retain(|field| {
+                !(field.name == "group" && desired.group.is_none()
+                    || field.name == "mode" && inherits_mode)
+            });
+        }
+        let times = [
+            ("accessed", after.times.0, before.map(|b| b.times.0)),
+            ("modified", after.times.1, before.map(|b| b.times.1)),
+        ];
+        for (name, after, before) in times {
+            // Floating-point seconds are accurate to within a microsecond.
+            if let Some(after) = after
+                && before.is_none_or(|before| (before - after).abs() > 2e-6)
+            {
+                change = change.field(name, before, after);
+            }
+        }
+        match after.flags {
+            Some(flags) => self.with_flags(change, at, before, flags),
+            None => Ok(change),
+        }
+    }
+}
+
+/// Returns the group and mode of a new entry in a setgid directory. It inherits the group, and a
+/// subdirectory also inherits the setgid bit.
+pub(super) fn inherit_setgid(
+    (gid, mode): (u32, u32),
+    own: Attributes,
+    desired: &Desired,
+) -> (u32, u32) {
+    let gid = if desired.group.is_some() { own.gid } else { gid };
+    (gid, if desired.mode.is_some() { own.mode } else { own.mode | (mode & 0o2000) })
+}

@@ -1,0 +1,199 @@
+//! Compares a regular file with its desired content, and decides how a change shows that content.
+
+use super::steps::state_word;
+use crate::files::content::CoveredText;
+use crate::files::content::wanted::{
+    AS_DECLARED, SHOWN, Written, shown_bytes, shown_digest, shown_path, told_by_digest,
+};
+use crate::files::foresight::expected::Part;
+use crate::files::perform::{Act, Step};
+use crate::files::{Content, Desired, FileKind, Files, Stat};
+use crate::formats::digest;
+use crate::large_content::HELD;
+use protocol::change::{Action, Change, Partial};
+use protocol::outcome::ModuleError;
+use protocol::value::Value;
+use std::path::Path;
+
+/// The chunk size for comparing large files.
+const COMPARE_CHUNK_BYTES: usize = 1 << 20;
+
+impl Files<'_> {
+    pub(super) fn file_steps(
+        &mut self,
+        path: &Path,
+        content: &Content,
+        desired: &Desired,
+    ) -> Result<Vec<Step>, ModuleError> {
+        let at = self.resolve(path, desired.follow)?;
+        let before = self.look_or_unknown(&at)?;
+        match &before {
+            None => self.require_directory(path, &at)?,
+            Some(Stat { kind: FileKind::File | FileKind::Link, .. }) => {}
+            Some(other) => {
+                return Err(ModuleError::failed(format!(
+                    "cannot write {}: it is a {}",
+                    path.display(),
+                    other.kind.word()
+                )));
+            }
+        }
+        let old = before.as_ref().filter(|stat| stat.kind == FileKind::File);
+        let secret =
+            desired.secret || self.host.secret || old.is_some() && self.host.holds_secret(path);
+        let mut attributes = self.attributes(&at, desired, old, FileKind::File)?;
+        let action = if before.is_some() { Action::Update } else { Action::Create };
+        let mut change = Change::new(action, "file", shown_path(path));
+        if old.is_none() {
+            change = change.field("state", state_word(before.as_ref()), "file");
+        }
+        let mut act = Act::SetAttributes { is_link: false };
+        if old.is_none_or(|stat| !self.holds(&at, stat, content)) {
+            let written = match content {
+                Content::Bytes(bytes) => Written::Here(bytes.clone()),
+                Content::Blob(hash)
+                    if let Some(size) = desired
+                        .brief
+                        .filter(|_| !self.host.live && !self.host.task.is_replayed) =>
+                {
+                    Written::Sent { hash: hash.clone(), size }
+                }
+                // The ledger stores only the hash, so the content can be compared but not
+                // displayed.
+                Content::Blob(_) if self.host.task.is_replayed => Written::Here(Vec::new().into()),
+                Content::Blob(hash) => match self.host.content_at_most(hash, HELD as u64)? {
+                    Ok(bytes) => Written::Here(bytes),
+                    Err(size) => Written::Sent { hash: hash.clone(), size },
+                },
+            };
+            let is_named = self.host.task.is_replayed && matches!(content, Content::Blob(_));
+            let part = match (&written, old) {
+                _ if is_named => None,
+                (Written::Here(bytes), Some(stat)) => self.part_of(&at, stat, bytes)?,
+                _ => None,
+            };
+            let (shown, lines) = match (part, old) {
+                (Some((before, lines)), _) => (before, lines),
+                (None, Some(_)) if is_named => (Value::str("(changed)"), None),
+                (None, Some(stat)) => {
+                    (self.shown_content(&at, stat, secret, desired.brief.is_some())?, None)
+                }
+                (None, None) => (Value::Null, None),
+            };
+            let after = match &written {
+                _ if is_named => Value::str(AS_DECLARED),
+                Written::Here(bytes) if desired.brief.is_some() && lines.is_none() => {
+                    told_by_digest(bytes, secret)
+                }
+                Written::Here(_) if lines.is_some() => {
+                    shown_bytes(lines.as_deref().unwrap_or_default(), secret)
+                }
+                Written::Here(bytes) if desired.packed && old.is_none() => {
+                    told_by_digest(bytes, secret)
+                }
+                Written::Here(bytes) => shown_bytes(bytes, secret),
+                Written::Sent { hash, size } => shown_digest(hash, *size, secret),
+            };
+            let (shown, after) = self.with_redacted_texts(
+                &at,
+                old,
+                &written,
+                secret && lines.is_none() && !is_named,
+                (shown, after),
+            )?;
+            change = change.field("content", shown, after);
+            if lines.is_some() {
+                change.fields.iter_mut().for_each(|field| field.partial = Some(Partial::Lines));
+            }
+            act = Act::Write(written);
+            self.as_made_by_user(&at, &mut attributes, desired);
+        }
+        let change =
+            self.with_attributes(change, &at, old, &attributes, FileKind::File, desired)?;
+        Ok(if change.fields.is_empty() {
+            Vec::new()
+        } else {
+            vec![Step { at, change, act, attributes }]
+        })
+    }
+
+    /// Attaches the redacted texts from `show_covered` to a secret file's before and after values,
+    /// if they match the content being written.
+    fn with_redacted_texts(
+        &mut self,
+        at: &Path,
+        old: Option<&Stat>,
+        written: &Written,
+        is_secret: bool,
+        (before, after): (Value, Value),
+    ) -> Result<(Value, Value), ModuleError> {
+        let Written::Here(bytes) = written else { return Ok((before, after)) };
+        if !is_secret
+            || self.host.memory.module_run.get::<CoveredText>().is_none()
+            || old.is_some_and(|stat| stat.size > SHOWN)
+        {
+            return Ok((before, after));
+        }
+        let there = if old.is_some() { self.read(at)? } else { None };
+        let covered = self.host.memory.module_run.get::<CoveredText>();
+        Ok(
+            match covered
+                .and_then(|covered| covered.shown(there.as_deref().unwrap_or_default(), bytes))
+            {
+                Some((_, now)) if old.is_none() => (before, after.into_secret_shown_as(now)),
+                Some((then, now)) => {
+                    (before.into_secret_shown_as(then), after.into_secret_shown_as(now))
+                }
+                None => (before, after),
+            },
+        )
+    }
+
+    /// Returns true if the file at `at` already has this content. Returns false if it is
+    /// unreadable.
+    fn holds(&mut self, at: &Path, stat: &Stat, content: &Content) -> bool {
+        match content {
+            Content::Bytes(bytes) if stat.size != bytes.len() as u64 => false,
+            Content::Bytes(bytes) if bytes.len() > HELD => {
+                let mut pieces =
+                    bytes.chunks(COMPARE_CHUNK_BYTES).zip((0..).step_by(COMPARE_CHUNK_BYTES));
+                pieces.all(|(piece, from)| {
+                    self.part(at, from, COMPARE_CHUNK_BYTES as u64)
+                        .is_ok_and(|found| found == piece)
+                })
+            }
+            Content::Bytes(bytes) => self.bulk(at).is_ok_and(|found| found.as_ref() == Some(bytes)),
+            Content::Blob(hash) => self
+                .digest(at, digest::CONTENT)
+                .is_ok_and(|found| found.is_some_and(|f| f.eq_ignore_ascii_case(hash))),
+        }
+    }
+
+    /// Returns the before and after content to display, if only part of the existing file is known.
+    fn part_of(
+        &mut self,
+        at: &Path,
+        stat: &Stat,
+        after: &[u8],
+    ) -> Result<Option<Part>, ModuleError> {
+        let known = if self.host.guesses.is_some() && stat.size <= HELD as u64 {
+            self.known_part(at)?
+        } else {
+            None
+        };
+        Ok(known.and_then(|known| self.shown_part(at, &known, after)))
+    }
+
+    fn shown_content(
+        &mut self,
+        at: &Path,
+        stat: &Stat,
+        secret: bool,
+        briefly: bool,
+    ) -> Result<Value, ModuleError> {
+        if stat.size <= SHOWN && !briefly {
+            return Ok(self.read(at)?.map_or(Value::Null, |bytes| shown_bytes(&bytes, secret)));
+        }
+        Ok(shown_digest(&self.digest(at, digest::CONTENT)?.unwrap_or_default(), stat.size, secret))
+    }
+}

@@ -1,0 +1,311 @@
+//! Computes the steps that converge a path, for each kind of desired entry.
+
+use super::attributes::inherit_setgid;
+use crate::files::content::wanted::shown_path;
+use crate::files::perform::{Act, Step};
+use crate::files::system::Attributes;
+use crate::files::{Desired, Entry, FileKind, Files, Stat};
+use protocol::change::{Action, Change};
+use protocol::outcome::{Failure, ModuleError};
+use protocol::value::Value;
+use std::path::Path;
+
+impl Files<'_> {
+    /// Returns the steps that converge `path`, in execution order.
+    pub(super) fn steps(
+        &mut self,
+        path: &Path,
+        desired: &Desired,
+    ) -> Result<Vec<Step>, ModuleError> {
+        match &desired.entry {
+            None => self.attribute_steps(path, desired),
+            Some(Entry::File(content)) => self.file_steps(path, content, desired),
+            Some(Entry::Directory) => self.directory_steps(path, desired),
+            Some(Entry::Link(target)) => self.link_steps(path, target, desired),
+            Some(Entry::Hard(source)) => self.hard_link_steps(path, source, desired),
+            Some(Entry::Absent) => self.absent_steps(path),
+        }
+    }
+
+    fn attribute_steps(
+        &mut self,
+        path: &Path,
+        desired: &Desired,
+    ) -> Result<Vec<Step>, ModuleError> {
+        let at = self.resolve(path, desired.follow)?;
+        let Some(before) = self.look_or_unknown(&at)? else {
+            return Err(ModuleError::failed(format!(
+                "cannot set attributes of {}: it does not exist",
+                path.display()
+            )));
+        };
+        let attributes = self.attributes(&at, desired, Some(&before), before.kind)?;
+        let change = Change::new(Action::Update, change_kind(before.kind), shown_path(path));
+        let change =
+            self.with_attributes(change, &at, Some(&before), &attributes, before.kind, desired)?;
+        let act = Act::SetAttributes { is_link: before.kind == FileKind::Link };
+        Ok(if change.fields.is_empty() {
+            Vec::new()
+        } else {
+            vec![Step { at, change, act, attributes }]
+        })
+    }
+
+    fn directory_steps(
+        &mut self,
+        path: &Path,
+        desired: &Desired,
+    ) -> Result<Vec<Step>, ModuleError> {
+        let at = self.resolve(path, desired.follow)?;
+        match self.look_or_unknown(&at)? {
+            Some(stat) if stat.kind == FileKind::Directory => {
+                return self.attribute_steps(path, desired);
+            }
+            // A symlink to a directory is accepted as a directory.
+            Some(_)
+                if !has_attributes(desired)
+                    && self
+                        .stat_followed(path)?
+                        .is_some_and(|stat| stat.kind == FileKind::Directory) =>
+            {
+                return Ok(Vec::new());
+            }
+            Some(other) => {
+                return Err(ModuleError::failed(format!(
+                    "cannot make the directory {}: it exists as a {}",
+                    path.display(),
+                    other.kind.word()
+                )));
+            }
+            None => {}
+        }
+        let mut missing = vec![at.clone()];
+        for above in at.ancestors().skip(1) {
+            match self.look_or_unknown(above)? {
+                None => missing.push(above.to_path_buf()),
+                // The apply creates it, unless an earlier task has.
+                Some(_) if self.is_assumed(above)? && !self.has_planned_entries(above) => {
+                    missing.push(above.to_path_buf())
+                }
+                Some(stat) if stat.kind == FileKind::Directory => break,
+                Some(other) => {
+                    let why = format!("{} is a {}", above.display(), other.kind.word());
+                    return Err(ModuleError::failed(format!(
+                        "cannot make the directory {}: {why}",
+                        path.display()
+                    )));
+                }
+            }
+        }
+        let mut steps = Vec::new();
+        let mut above: Option<Attributes> = None;
+        for at in missing.into_iter().rev() {
+            let mut attributes = self.attributes(&at, desired, None, FileKind::Directory)?;
+            if let Some(above) = above.filter(|a| a.mode & 0o2000 != 0) {
+                (attributes.gid, attributes.mode) =
+                    inherit_setgid((above.gid, above.mode), attributes, desired);
+            }
+            above = Some(attributes);
+            let change = Change::new(Action::Create, "directory", shown_path(&at)).field(
+                "state",
+                "absent",
+                "directory",
+            );
+            let change =
+                self.with_attributes(change, &at, None, &attributes, FileKind::Directory, desired)?;
+            steps.push(Step { at, change, act: Act::MakeDirectory, attributes });
+        }
+        Ok(steps)
+    }
+
+    fn link_steps(
+        &mut self,
+        path: &Path,
+        target: &Path,
+        desired: &Desired,
+    ) -> Result<Vec<Step>, ModuleError> {
+        let at = self.resolve(path, false)?;
+        let before = self.look_or_unknown(&at)?;
+        self.require_replaceable(path, &at, before.as_ref())?;
+        let old = before.as_ref().filter(|stat| stat.kind == FileKind::Link);
+        let mut steps = Vec::new();
+        if old.and_then(|stat| stat.target.as_deref()) != Some(target) {
+            let own =
+                Desired { owner: None, group: None, mode: None, flags: None, ..desired.clone() };
+            let attributes = self.attributes(
+                &at,
+                if desired.follow { &own } else { desired },
+                old,
+                FileKind::Link,
+            )?;
+            let action = if before.is_some() { Action::Update } else { Action::Create };
+            let mut change = Change::new(action, "link", shown_path(path));
+            if old.is_none() {
+                change = change.field("state", state_word(before.as_ref()), "link");
+            }
+            let was = old.and_then(|stat| stat.target.as_ref()).map(|t| t.display().to_string());
+            let change = change.field("target", was, target.display().to_string());
+            steps.push(Step {
+                at: at.clone(),
+                change,
+                act: Act::MakeLink(target.to_path_buf()),
+                attributes,
+            });
+        }
+        if desired.follow {
+            let leads_to = at.parent().unwrap_or(Path::new("/")).join(target);
+            if has_attributes(desired) && self.stat_followed(&leads_to)?.is_some() {
+                steps.extend(self.attribute_steps(&leads_to, desired)?);
+            }
+        } else if steps.is_empty() {
+            steps.extend(self.attribute_steps(path, desired)?);
+        }
+        Ok(steps)
+    }
+
+    fn hard_link_steps(
+        &mut self,
+        path: &Path,
+        source: &Path,
+        desired: &Desired,
+    ) -> Result<Vec<Step>, ModuleError> {
+        let (at, from) = (self.resolve(path, false)?, self.resolve(source, true)?);
+        let Some(origin) = self.look_or_unknown(&from)? else {
+            return Err(ModuleError::failed(format!(
+                "cannot link {} to {}: that file does not exist",
+                path.display(),
+                source.display()
+            )));
+        };
+        let before = self.look_or_unknown(&at)?;
+        self.require_replaceable(path, &at, before.as_ref())?;
+        if before.as_ref().is_some_and(|stat| self.is_same_file(&at, stat, &from, &origin)) {
+            return if has_attributes(desired) {
+                self.attribute_steps(path, desired)
+            } else {
+                Ok(Vec::new())
+            };
+        }
+        let attributes = self.attributes(&from, desired, Some(&origin), FileKind::File)?;
+        let action = if before.is_some() { Action::Update } else { Action::Create };
+        let change = Change::new(action, "link", shown_path(path))
+            .field("state", state_word(before.as_ref()), "hard")
+            .field("target", Value::Null, source.display().to_string());
+        let change = if has_attributes(desired) {
+            self.with_attributes(
+                change,
+                &from,
+                Some(&origin),
+                &attributes,
+                FileKind::File,
+                desired,
+            )?
+        } else {
+            change
+        };
+        Ok(vec![Step { at, change, act: Act::MakeHardLink(from), attributes }])
+    }
+
+    fn absent_steps(&mut self, path: &Path) -> Result<Vec<Step>, ModuleError> {
+        let at = self.resolve(path, false)?;
+        let Some(before) = self.look_or_unknown(&at)? else { return Ok(Vec::new()) };
+        if at == Path::new("/") {
+            return Err(ModuleError::failed("will not remove /, the whole system"));
+        }
+        self.require_no_mounts(path)?;
+        let change = Change::new(Action::Delete, change_kind(before.kind), shown_path(path)).field(
+            "state",
+            before.kind.word(),
+            "absent",
+        );
+        let attributes = Attributes {
+            uid: before.uid,
+            gid: before.gid,
+            mode: before.mode,
+            times: (None, None),
+            in_place: false,
+            flags: None,
+        };
+        Ok(vec![Step { at, change, act: Act::Remove, attributes }])
+    }
+
+    /// Fails unless the parent of `at` is a directory; `path` is the name for messages.
+    pub(super) fn require_directory(&mut self, path: &Path, at: &Path) -> Result<(), ModuleError> {
+        let Some(directory) = at.parent() else { return Ok(()) };
+        match self.look_or_unknown(directory)? {
+            Some(stat) if stat.kind == FileKind::Directory => Ok(()),
+            Some(other) => Err(ModuleError::failed(format!(
+                "cannot write {}: {} is a {}",
+                path.display(),
+                directory.display(),
+                other.kind.word()
+            ))),
+            None => Err(Failure::new(format!(
+                "cannot write {}: the directory {} does not exist",
+                path.display(),
+                directory.display()
+            ))
+            .hint("make it first with the module `file` and `state: directory`")
+            .into()),
+        }
+    }
+
+    /// Fails unless a link can be created at `at`. It may replace a file, a link or an empty
+    /// directory, or be a new entry in an existing directory.
+    fn require_replaceable(
+        &mut self,
+        path: &Path,
+        at: &Path,
+        before: Option<&Stat>,
+    ) -> Result<(), ModuleError> {
+        match before.map(|stat| stat.kind) {
+            None => self.require_directory(path, at),
+            Some(FileKind::Link | FileKind::File) => Ok(()),
+            Some(FileKind::Directory) if self.list(at)?.is_none_or(|names| names.is_empty()) => {
+                Ok(())
+            }
+            Some(FileKind::Directory) => Err(ModuleError::failed(format!(
+                "cannot put a link at {}: it is a directory and not empty",
+                path.display()
+            ))),
+            Some(other) => Err(ModuleError::failed(format!(
+                "cannot put a link at {}: it is a {}",
+                path.display(),
+                other.word()
+            ))),
+        }
+    }
+
+    fn is_same_file(&mut self, at: &Path, stat: &Stat, from: &Path, origin: &Stat) -> bool {
+        let same_inode =
+            (stat.inode, stat.device) == (origin.inode, origin.device) && stat.inode != 0;
+        // Entries that exist only in the plan have no inode, and the overlay models a hard link as
+        // a copy.
+        let planned = stat.inode == 0
+            && stat.kind == FileKind::File
+            && self.read(at).ok() == self.read(from).ok();
+        same_inode || planned || at == from
+    }
+}
+
+fn has_attributes(desired: &Desired) -> bool {
+    let Desired { owner, group, mode, times, flags, .. } = desired;
+    owner.is_some()
+        || group.is_some()
+        || mode.is_some()
+        || flags.is_some()
+        || times.0.is_some()
+        || times.1.is_some()
+}
+
+fn change_kind(kind: FileKind) -> &'static str {
+    match kind {
+        FileKind::Directory => "directory",
+        FileKind::Link => "link",
+        _ => "file",
+    }
+}
+
+pub(super) fn state_word(before: Option<&Stat>) -> &'static str {
+    before.map_or("absent", |stat| stat.kind.word())
+}
