@@ -1,6 +1,7 @@
 //! The name that identifies a project on hosts. It is the same in every clone and differs between
 //! repositories.
 
+use host::formats::ini;
 use std::path::{Path, PathBuf};
 
 /// The file that sets the project name, for repositories with no remote or with several.
@@ -166,15 +167,15 @@ fn git_folders(root: &Path) -> Option<GitFolders> {
 /// Returns the name and URL of each remote in a git configuration file.
 fn remotes(config: &str) -> Vec<(String, String)> {
     let (mut all, mut section) = (Vec::<(String, String)>::new(), None::<String>);
-    for line in config.lines().map(str::trim) {
-        if let Some(head) = line.strip_prefix('[') {
+    for line in ini::lines(config) {
+        if let Some(head) = line.text.strip_prefix('[') {
             let name = head.strip_prefix("remote \"").and_then(|rest| rest.split_once('"'));
             section = name.map(|(name, _)| name.to_owned());
-        } else if let (Some(name), Some((key, url))) = (&section, line.split_once('='))
-            && key.trim().eq_ignore_ascii_case("url")
+        } else if let (Some(name), Some((key, url))) = (&section, line.entry(&['='], &[]))
+            && key.eq_ignore_ascii_case("url")
             && all.iter().all(|(known, _)| known != name)
         {
-            all.push((name.clone(), url.trim().trim_matches('"').to_owned()));
+            all.push((name.clone(), url.trim_matches('"').to_owned()));
         }
     }
     all

@@ -13,6 +13,7 @@ use crate::{Api, Environment, Failure, Result, encoded};
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use host::clients::http::{self, Request};
+use host::formats::ini;
 use ring::digest;
 use serde_json::{Value as Json, json};
 use std::collections::HashMap;
@@ -340,12 +341,12 @@ fn of_file(profile: &str, around: &Environment) -> HashMap<&'static str, String>
     let text = std::fs::read_to_string(around.path("~/.azure/credentials")).unwrap_or_default();
     let mut part = String::new();
     let mut found = HashMap::new();
-    for line in text.lines().map(str::trim) {
-        if let Some(name) = line.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')) {
+    for line in ini::lines(&text) {
+        if let Some(name) = line.text.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')) {
             name.trim().clone_into(&mut part);
-        } else if let Some((name, value)) = line.split_once('=').filter(|_| part == profile) {
-            let field = FIELDS.iter().find(|(field, _)| *field == name.trim());
-            found.extend(field.map(|(field, _)| (*field, value.trim().to_owned())));
+        } else if let Some((name, value)) = line.entry(&['='], &[]).filter(|_| part == profile) {
+            let field = FIELDS.iter().find(|(field, _)| *field == name);
+            found.extend(field.map(|(field, _)| (*field, value.to_owned())));
         }
     }
     found

@@ -2,6 +2,7 @@
 //! output is parsed.
 
 use super::super::{Command, Host};
+use crate::formats::ini;
 use protocol::outcome::ModuleError;
 use protocol::value::{Map, Value};
 use std::path::Path;
@@ -95,27 +96,24 @@ impl Ini {
         let mut sections: Vec<(String, Vec<(String, String)>)> =
             vec![("DEFAULT".into(), Vec::new())];
         let mut current = None;
-        for line in
-            text.lines().filter(|l| !l.trim().is_empty() && !l.trim_start().starts_with(['#', ';']))
-        {
-            let indented = line.starts_with([' ', '\t']);
+        for line in ini::lines(text) {
             let entries: Option<&mut Vec<(String, String)>> =
                 current.and_then(|at: usize| sections.get_mut(at)).map(|(_, e)| e);
-            if let Some((_, value)) = entries.and_then(|e| e.last_mut()).filter(|_| indented) {
-                value.push('\n');
-                value.push_str(line.trim());
-            } else if let Some(name) =
-                line.trim().strip_prefix('[').and_then(|l| l.split_once(']')).map(|(name, _)| name)
+            if let Some((_, value)) =
+                entries.and_then(|e| e.last_mut()).filter(|_| line.is_indented)
             {
+                value.push('\n');
+                value.push_str(line.text);
+            } else if let Some(name) = line.section() {
                 let known = sections.iter().position(|(n, _)| n == name);
                 current = Some(known.unwrap_or(sections.len()));
                 if known.is_none() {
                     sections.push((name.to_owned(), Vec::new()));
                 }
             } else {
-                let (key, value) = line.split_once(['=', ':'])?;
+                let (key, value) = line.entry(&['=', ':'], &[])?;
                 let (_, entries) = sections.get_mut(current?)?;
-                entries.push((key.trim().to_lowercase(), value.trim().to_owned()));
+                entries.push((key.to_lowercase(), value.to_owned()));
             }
         }
         Some(Ini(sections))

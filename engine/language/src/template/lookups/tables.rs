@@ -48,17 +48,9 @@ impl Ini {
     fn entries(&self, text: &str) -> Result<(Entries, Entries), Error> {
         let (mut own, mut usual, mut found) = (Entries::new(), Entries::new(), self.properties);
         let mut section = if self.properties { self.section.clone() } else { String::new() };
-        for line in text.lines() {
-            let bare = line.trim();
-            if bare.is_empty() || bare.starts_with(['#', ';']) {
-                continue;
-            }
-            if let Some(name) = bare
-                .strip_prefix('[')
-                .and_then(|l| l.split_once(']'))
-                .map(|(n, _)| n)
-                .filter(|_| !self.properties)
-            {
+        for line in host::formats::ini::lines(text) {
+            let bare = line.text;
+            if let Some(name) = line.section().filter(|_| !self.properties) {
                 section = name.to_owned();
                 found |= section == self.section;
                 continue;
@@ -68,14 +60,14 @@ impl Ini {
                 name if name == self.section => &mut own,
                 _ => continue,
             };
-            if line.starts_with([' ', '\t'])
+            if line.is_indented
                 && let Some((_, Some(last))) = target.last_mut()
             {
                 *last = format!("{last}\n{bare}");
                 continue;
             }
-            let (key, value) = match bare.split_once(['=', ':']) {
-                Some((key, value)) => (self.key(key.trim_end()), Some(value.trim().to_owned())),
+            let (key, value) = match line.entry(&['=', ':'], &[]) {
+                Some((key, value)) => (self.key(key), Some(value.to_owned())),
                 None if self.allow_no_value || self.properties => (self.key(bare), None),
                 None => {
                     return Err(refuse(format!(

@@ -3,6 +3,7 @@
 //! Source: <https://docs.aws.amazon.com/sdkref/latest/guide/file-format.html>.
 
 use crate::Environment;
+use host::formats::ini;
 use std::collections::HashMap;
 
 /// The merged contents of both files.
@@ -32,12 +33,9 @@ impl Profiles {
     /// credentials file, whose sections have no `profile` prefix.
     fn add(&mut self, text: &str, credentials: bool) {
         let (mut section, mut around) = (None, None);
-        for line in text.trim_start_matches('\u{feff}').lines() {
-            let trimmed = line.trim();
-            if trimmed.is_empty() || trimmed.starts_with(['#', ';']) {
-                continue;
-            }
-            if let Some(name) = trimmed.strip_prefix('[').and_then(|rest| rest.split(']').next()) {
+        for line in ini::lines(text.trim_start_matches('\u{feff}')) {
+            // A header without its closing bracket still starts a section.
+            if let Some(name) = line.section().or(line.text.strip_prefix('[')) {
                 let words: Vec<&str> = name.split_whitespace().collect();
                 section = match words[..] {
                     [name] if credentials || name == "default" => Some(format!("profile {name}")),
@@ -47,17 +45,13 @@ impl Profiles {
                 around = None;
                 continue;
             }
-            let (Some(section), Some((key, value))) = (&section, trimmed.split_once('=')) else {
+            let entry = line.entry(&['='], &[" #", " ;"]);
+            let (Some(section), Some((key, value))) = (&section, entry) else {
                 continue;
             };
-            let key = key.trim().to_ascii_lowercase();
-            // An inline comment must be preceded by a space.
-            let value = [" #", " ;"]
-                .iter()
-                .fold(value, |value, mark| value.split(mark).next().unwrap_or_default())
-                .trim();
+            let key = key.to_ascii_lowercase();
             let key = match &around {
-                Some(outer) if line.starts_with([' ', '\t']) => format!("{outer}.{key}"),
+                Some(outer) if line.is_indented => format!("{outer}.{key}"),
                 _ => {
                     around = value.is_empty().then(|| key.clone());
                     key
