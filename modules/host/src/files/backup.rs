@@ -4,6 +4,7 @@ use super::system::{self, Attributes, failed};
 use super::{Desired, FileKind, Files, Stat};
 use crate::Host;
 use crate::command::{Command, words};
+use crate::formats::calendar::Moment;
 use crate::overlay::{Node, NodeKind};
 use crate::state_files::private_folder::PrivateFolder;
 use protocol::outcome::{Failure, ModuleError, Outcome};
@@ -160,23 +161,9 @@ impl Files<'_> {
 
 /// Formats seconds since 1970 as, for example, `2026-01-31@23:59:59`.
 fn backup_timestamp(seconds: u64) -> String {
-    let (days, rest) = (seconds / 86_400, seconds % 86_400);
-    // Convert days to a civil date, using 400-year eras that start on 1 March 0000.
-    let shifted = days + 719_468;
-    let (era, day_of_era) = (shifted / 146_097, shifted % 146_097);
-    let year_of_era =
-        (day_of_era - day_of_era / 1460 + day_of_era / 36_524 - day_of_era / 146_096) / 365;
-    let day_of_year = day_of_era - (365 * year_of_era + year_of_era / 4 - year_of_era / 100);
-    let shifted_month = (5 * day_of_year + 2) / 153;
-    let day = day_of_year - (153 * shifted_month + 2) / 5 + 1;
-    let month = if shifted_month < 10 { shifted_month + 3 } else { shifted_month - 9 };
-    let year = era * 400 + year_of_era + u64::from(month <= 2);
-    format!(
-        "{year:04}-{month:02}-{day:02}@{:02}:{:02}:{:02}",
-        rest / 3600,
-        rest / 60 % 60,
-        rest % 60
-    )
+    let Moment { year, month, day, hour, minute, second, .. } =
+        Moment::at(std::time::Duration::from_secs(seconds), 0);
+    format!("{year:04}-{month:02}-{day:02}@{hour:02}:{minute:02}:{second:02}")
 }
 
 #[cfg(test)]

@@ -1,4 +1,4 @@
-//! Converts timestamps to calendar dates.
+//! Converts between timestamps and calendar dates. Agents use this instead of `jiff` to stay small.
 
 /// A calendar date and time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -30,7 +30,7 @@ impl Moment {
         let seconds = since.as_secs() as i64 + east * 60;
         let (days, rest) = (seconds.div_euclid(86400), seconds.rem_euclid(86400) as u32);
         let (year, month, day) = civil(days);
-        let first = days_before(year);
+        let first = days_from_civil(year, 1, 1);
         Moment {
             year,
             month,
@@ -64,17 +64,27 @@ pub fn civil(days: i64) -> (i64, u32, u32) {
     (yoe + era * 400 + i64::from(month <= 2), month, day)
 }
 
-/// Returns the number of days from the Unix epoch to 1 January of `year`.
-fn days_before(year: i64) -> i64 {
-    let y = year - 1;
-    365 * (year - 1970) + (y.div_euclid(4) - 492) - (y.div_euclid(100) - 19)
-        + (y.div_euclid(400) - 4)
+/// Converts a date to days since 1970; the inverse of [`civil`]. The date is not validated.
+pub fn days_from_civil(year: i64, month: i64, day: i64) -> i64 {
+    // Years start in March here, which puts the leap day last.
+    let (year, month) = if month > 2 { (year, month - 3) } else { (year - 1, month + 9) };
+    let leap_days = year.div_euclid(4) - year.div_euclid(100) + year.div_euclid(400);
+    let day_of_year = (month * 153 + 2) / 5 + day - 1;
+    year * 365 + leap_days + day_of_year - 719_468
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
     use std::time::Duration;
+
+    #[test]
+    fn days_from_civil_inverts_civil() {
+        for days in -150_000..150_000 {
+            let (year, month, day) = civil(days);
+            assert_eq!(days_from_civil(year, month.into(), day.into()), days);
+        }
+    }
 
     #[test]
     fn calendar() {

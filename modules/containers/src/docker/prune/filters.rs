@@ -1,6 +1,7 @@
 //! The filters of `docker system prune --filter`: `until`, `label`, `label!`, `dangling` and `all`.
 
 use super::super::nanoseconds;
+use host::formats::calendar::days_from_civil;
 use protocol::outcome::{Failure, ModuleError};
 use protocol::value::{Map, Value};
 use serde_json::Value as Json;
@@ -111,14 +112,7 @@ fn parse_timestamp(text: &str, minutes_east: i64) -> Option<f64> {
         }
         Some(_) => return None,
     };
-    // Compute days since 1970 in the Gregorian calendar, with years starting in March.
-    let (year, month) = if month > 2 { (year, month - 3) } else { (year - 1, month + 9) };
-    let days = year * 365 + year.div_euclid(4) - year.div_euclid(100)
-        + year.div_euclid(400)
-        + (month * 153 + 2) / 5
-        + day
-        - 1
-        - 719_468;
+    let days = days_from_civil(year, month, day);
     Some((days * 86400 - east * 60) as f64 + seconds)
 }
 
