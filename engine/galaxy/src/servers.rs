@@ -353,13 +353,7 @@ pub(super) enum JsonResponse {
 
 /// Percent-encodes a value for a form or a query string.
 pub fn escaped(value: &str) -> String {
-    let plain = |byte: &u8| byte.is_ascii_alphanumeric() || b"-._~".contains(byte);
-    value
-        .bytes()
-        .map(
-            |byte| if plain(&byte) { char::from(byte).to_string() } else { format!("%{byte:02X}") },
-        )
-        .collect()
+    host::formats::percent::encode(value)
 }
 
 /// Reads a signature from a local path, a `file://` URL or a web URL. Web requests use the settings

@@ -319,18 +319,7 @@ fn server_of(url: &str) -> String {
 
 /// Percent-decodes a part of a URL, replacing invalid UTF-8.
 fn decoded(path: &str) -> String {
-    let mut out = Vec::with_capacity(path.len());
-    let bytes = path.as_bytes();
-    let mut at = 0;
-    while at < bytes.len() {
-        let hex = path
-            .get(at + 1..at + 3)
-            .filter(|_| bytes[at] == b'%')
-            .and_then(|hex| u8::from_str_radix(hex, 16).ok());
-        out.push(hex.unwrap_or(bytes[at]));
-        at += if hex.is_some() { 3 } else { 1 };
-    }
-    String::from_utf8_lossy(&out).into_owned()
+    crate::formats::percent::decode(path)
 }
 
 /// A function that sends a request, such as [`ask`].

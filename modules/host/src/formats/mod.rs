@@ -9,6 +9,7 @@ pub mod ini;
 pub mod openpgp;
 pub mod passwd;
 pub mod path_serialization;
+pub mod percent;
 pub mod python_regex;
 pub mod shell;
 pub mod xml;

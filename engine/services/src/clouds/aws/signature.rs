@@ -29,17 +29,7 @@ fn sha256(bytes: &[u8]) -> String {
 
 /// Percent-encodes all but ASCII letters, digits and `-._~`.
 pub fn encoded(text: &str) -> String {
-    text.bytes().fold(String::new(), |mut out, byte| {
-        match byte {
-            b'A'..=b'Z' | b'a'..=b'z' | b'0'..=b'9' | b'-' | b'.' | b'_' | b'~' => {
-                out.push(char::from(byte))
-            }
-            _ => {
-                let _ = write!(out, "%{byte:02X}");
-            }
-        }
-        out
-    })
+    host::formats::percent::encode(text)
 }
 
 /// Signs a request with AWS Signature Version 4 at the Unix time `since`; without an access key it

@@ -338,10 +338,7 @@ fn decode_chunked(mut rest: &[u8]) -> Vec<u8> {
 
 /// Percent-encodes text for a URL's path segment or query value.
 pub fn escaped(text: &str) -> String {
-    let plain = |b: u8| b.is_ascii_alphanumeric() || b"-_.~".contains(&b);
-    text.bytes()
-        .map(|b| if plain(b) { char::from(b).to_string() } else { format!("%{b:02X}") })
-        .collect()
+    crate::formats::percent::encode(text)
 }
 
 /// Splits a container's multiplexed output into stdout and stderr.

@@ -6,6 +6,7 @@ use crate::template::values::errors::refuse;
 use base64::Engine;
 use base64::engine::general_purpose::{GeneralPurpose, GeneralPurposeConfig, STANDARD, URL_SAFE};
 use data_encoding::HEXLOWER;
+use host::formats::percent;
 use minijinja::Error;
 use protocol::byte_text;
 use protocol::value::Value;
@@ -117,24 +118,8 @@ fn to_uuid(value: &Value, call: &Call) -> Result<Value, Error> {
     Ok(Value::from(format!("{}-{}-{}-{}-{}", &h[..8], &h[8..12], &h[12..16], &h[16..20], &h[20..])))
 }
 
-/// Percent-encodes all but unreserved characters and those in `kept`.
-fn percent_encode(text: &str, kept: &str) -> String {
-    byte_text::restored(text)
-        .into_iter()
-        .map(|b| match b {
-            b if b.is_ascii_alphanumeric()
-                || b"-._~".contains(&b)
-                || kept.as_bytes().contains(&b) =>
-            {
-                char::from(b).to_string()
-            }
-            b => format!("%{b:02X}"),
-        })
-        .collect()
-}
-
 fn urlencode(value: &Value, _: &Call) -> Result<Value, Error> {
-    let plus = |v: &Value| percent_encode(&v.to_string(), " ").replace(' ', "+");
+    let plus = |v: &Value| percent::encode_form(&byte_text::restored(&v.to_string()));
     let pair = |k: &Value, v: &Value| format!("{}={}", plus(k), plus(v));
     Ok(Value::from(match value {
         Value::Map(m) => m.iter().map(|(k, v)| pair(k, v)).collect::<Vec<_>>().join("&"),
@@ -145,22 +130,10 @@ fn urlencode(value: &Value, _: &Call) -> Result<Value, Error> {
             });
             pairs.collect::<Result<Vec<_>, _>>()?.join("&")
         }
-        other => percent_encode(&other.to_string(), "/"),
+        other => percent::encode_except(&byte_text::restored(&other.to_string()), b"/"),
     }))
 }
 
 fn percent_decode(text: &str) -> String {
-    let bytes = text.as_bytes();
-    let mut out = Vec::with_capacity(bytes.len());
-    let mut i = 0;
-    while i < bytes.len() {
-        let coded = (bytes[i] == b'%')
-            .then(|| text.get(i + 1..i + 3))
-            .flatten()
-            .filter(|h| !h.starts_with('+'))
-            .and_then(|h| u8::from_str_radix(h, 16).ok());
-        out.push(coded.unwrap_or(if bytes[i] == b'+' { b' ' } else { bytes[i] }));
-        i += if coded.is_some() { 3 } else { 1 };
-    }
-    String::from_utf8_lossy(&out).into_owned()
+    percent::decode(&text.replace('+', " "))
 }
