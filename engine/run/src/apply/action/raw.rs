@@ -7,6 +7,7 @@ use crate::apply::module::target::target;
 use crate::apply::outcome::action_result::ActionResult;
 use crate::apply::run::redaction::Redactor;
 use crate::vars::HostScope;
+use host::formats::shell::single_quoted;
 use language::diagnostic::{Diagnostic, Kind, Result};
 use plan::event::{Changed, Status};
 use protocol::arguments::FromValue;
@@ -52,12 +53,12 @@ pub(crate) async fn raw(
     let target = target(ctx, scope)?;
     let line =
         match args.get("executable").map(|v| v.reveal().to_string()).filter(|e| !e.is_empty()) {
-            Some(shell) => format!("{shell} -c {}", shell_quote(&line)),
+            Some(shell) => format!("{shell} -c {}", single_quoted(&line)),
             None => line,
         };
     let line = match folder(ctx, &target) {
         Some(folder) => {
-            format!("cd {} 2>/dev/null; {line}", shell_quote(&folder.display().to_string()))
+            format!("cd {} 2>/dev/null; {line}", single_quoted(&folder.display().to_string()))
         }
         None => line,
     };
@@ -89,11 +90,6 @@ pub(crate) async fn raw(
             }
         }
     })
-}
-
-/// Quotes a string as a single POSIX shell word.
-fn shell_quote(text: &str) -> String {
-    format!("'{}'", text.replace('\'', r"'\''"))
 }
 
 /// `wait_for_connection`: waits until the host is reachable.
