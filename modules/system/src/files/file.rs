@@ -4,6 +4,7 @@ use host::Host;
 use host::files::edit::whole_file::normal;
 use host::files::encoding;
 use host::files::{Desired, Entry, FileKind, Mode, Stat, shown_path};
+use host::formats::calendar::days_from_civil;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::{Map, Value};
 use std::collections::BTreeSet;
@@ -275,14 +276,7 @@ fn parse_time(text: &str, format: &str) -> Option<f64> {
         && hours < 24
         && minutes < 60
         && seconds < 62;
-    // Days since 1970 by Howard Hinnant's `days_from_civil`.
-    let (y, m) = if m <= 2 { (y - 1, m + 9) } else { (y, m - 3) };
-    let (era, year_of_era) = (y.div_euclid(400), y.rem_euclid(400));
-    let days = era * 146_097 + year_of_era * 365 + year_of_era / 4 - year_of_era / 100
-        + (153 * m + 2) / 5
-        + d
-        - 1
-        - 719_468;
+    let days = days_from_civil(y, m, d);
     valid.then_some((((days * 24 + hours) * 60 + minutes) * 60 + seconds) as f64)
 }
 
