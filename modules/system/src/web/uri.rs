@@ -318,14 +318,7 @@ fn form(body: &Value) -> Result<String, ModuleError> {
 /// Percent-encodes text for a form: a space becomes `+`, and all but letters, digits and `_.-~`
 /// becomes `%XX`.
 fn form_encode(text: &str) -> String {
-    let quote = |byte: u8| match byte {
-        b' ' => "+".to_string(),
-        b'a'..=b'z' | b'A'..=b'Z' | b'0'..=b'9' | b'_' | b'.' | b'-' | b'~' => {
-            char::from(byte).to_string()
-        }
-        byte => format!("%{byte:02X}"),
-    };
-    text.bytes().map(quote).collect()
+    host::formats::percent::encode_form(text.as_bytes())
 }
 
 fn multipart(body: &Value, host: &mut Host) -> Result<Body, ModuleError> {
