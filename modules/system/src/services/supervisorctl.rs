@@ -1,6 +1,7 @@
 //! The `supervisorctl` module: manages programs that supervisord runs.
 
 use contract::{arguments, module};
+use host::formats::ini;
 use host::overlay::makers::HostObject;
 use host::system::settings::Setting;
 use host::{Command, Host};
@@ -160,13 +161,11 @@ fn server(args: &Args, host: &mut Host) -> Result<Option<String>, ModuleError> {
 /// Returns `serverurl` from the section `[supervisorctl]` of a configuration's text.
 fn parse_server_url(text: &str) -> Option<String> {
     let mut inside = false;
-    for line in text.lines().map(str::trim) {
-        if line.starts_with('[') {
-            inside = line == "[supervisorctl]";
-        } else if let Some((_, value)) =
-            line.split_once(['=', ':']).filter(|(key, _)| inside && key.trim() == "serverurl")
-        {
-            return Some(value.split(" ;").next().unwrap_or_default().trim().to_string());
+    for line in ini::lines(text) {
+        if line.text.starts_with('[') {
+            inside = line.text == "[supervisorctl]";
+        } else if inside && let Some(("serverurl", value)) = line.entry(&['=', ':'], &[" ;"]) {
+            return Some(value.to_string());
         }
     }
     None
