@@ -1,5 +1,6 @@
 //! The `foreign` module: runs an Ansible module, in any language, sent by the controller.
 
+use host::formats::shell::single_quoted;
 use host::processes::external_program::Program;
 use host::{Host, Output};
 use protocol::change::{Action, Change};
@@ -111,7 +112,7 @@ fn inserted(source: &[u8], json: &str) -> Vec<u8> {
 /// Formats arguments as shell-quoted `name='value'` words, secrets revealed.
 fn pairs(arguments: &Map) -> String {
     let word = |(name, value): (&Value, &Value)| {
-        format!("{name}='{}'", value.reveal().to_string().replace('\'', r"'\''"))
+        format!("{name}={}", single_quoted(&value.reveal().to_string()))
     };
     arguments.iter().map(word).collect::<Vec<_>>().join(" ")
 }
