@@ -5,7 +5,7 @@
 
 use super::Client;
 use host::clients::http::Request;
-use host::processes::environment::Moment;
+use jiff::Timestamp;
 use ring::{digest, hmac};
 use std::fmt::Write;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
@@ -40,9 +40,9 @@ pub(super) fn signed(mut request: Request, client: &Client<'_>, since: Duration)
     if client.credentials.access_key.is_empty() {
         return request;
     }
-    let Moment { year, month, day, hour, minute, second, .. } = Moment::at(since, 0);
-    let date = format!("{year:04}{month:02}{day:02}");
-    let time = format!("{date}T{hour:02}{minute:02}{second:02}Z");
+    let instant = Timestamp::from_second(since.as_secs().cast_signed()).unwrap_or(Timestamp::MAX);
+    let date = instant.strftime("%Y%m%d").to_string();
+    let time = instant.strftime("%Y%m%dT%H%M%SZ").to_string();
     let rest = request.url.split_once("://").map_or(request.url.as_str(), |(_, rest)| rest);
     let (authority, target) = rest.split_at(rest.find(['/', '?']).unwrap_or(rest.len()));
     let usual = if request.url.starts_with("https:") { ":443" } else { ":80" };

@@ -6,7 +6,7 @@ use super::{Credentials, Profiles, credentials::of_json, endpoint, signature};
 use crate::{Environment, Failure, Result, patience};
 use host::clients::http::Request;
 use host::formats::digest;
-use host::processes::environment::Moment;
+use jiff::Timestamp;
 
 /// Exchanges the cached login token for the credentials of a profile's role.
 pub(super) fn credentials(
@@ -46,7 +46,7 @@ pub(super) fn credentials(
     let field =
         |name: &str| known.get(name).and_then(serde_json::Value::as_str).unwrap_or_default();
     // Timestamps such as `2026-11-21T04:54:01Z` can be compared as strings.
-    let now = Moment::at(signature::now(), 0).stamp().replace(' ', "T");
+    let now = format!("{:.6}", Timestamp::now());
     if field("accessToken").is_empty() || field("expiresAt") < now.as_str() {
         return Err(again("the login has expired"));
     }
