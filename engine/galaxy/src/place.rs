@@ -287,10 +287,7 @@ pub fn put(package: &Package, target: &Path, force: bool) -> Result<Outcome> {
 
 /// Returns the current UTC time as readable text, to the second.
 fn now() -> String {
-    let since =
-        std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).unwrap_or_default();
-    let stamp = host::Moment::at(since, 0).stamp();
-    format!("{} UTC", stamp.split('.').next().unwrap_or_default())
+    jiff::Timestamp::now().strftime("%Y-%m-%d %H:%M:%S UTC").to_string()
 }
 
 /// Moves the directory `fresh` to `folder`. An existing directory is replaced atomically if the

@@ -209,9 +209,9 @@ pub fn now() -> String {
 
 /// Formats a time since the Unix epoch in RFC 3339, UTC, to the second.
 pub(super) fn at(since: std::time::Duration) -> String {
-    let stamp = host::Moment::at(since, 0).stamp();
-    let seconds = stamp.split('.').next().unwrap_or_default();
-    format!("{}Z", seconds.replace(' ', "T"))
+    let seconds = i64::try_from(since.as_secs()).unwrap_or(i64::MAX);
+    let time = jiff::Timestamp::from_second(seconds).unwrap_or(jiff::Timestamp::MAX);
+    time.strftime("%Y-%m-%dT%H:%M:%SZ").to_string()
 }
 
 /// Returns true if a file is a saved plan rather than a playbook, which is a list.
