@@ -5,6 +5,7 @@ use super::{JobEvent, Listener, regret, task, text};
 use crate::ansible::four_spaces;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use jiff::Timestamp;
 use serde_json::Value as Json;
 use std::io::Write;
 use std::process::{Command, Stdio};
@@ -21,10 +22,15 @@ pub enum Way {
 /// An email's sender, recipients and delivery method.
 #[derive(Debug, Clone)]
 pub struct Letter {
+    /// The delivery method.
     pub way: Way,
+    /// The sender, as `address` or `Name <address>`.
     pub from: String,
+    /// The recipients in the `To` header.
     pub to: Vec<String>,
+    /// The recipients in the `Cc` header.
     pub cc: Vec<String>,
+    /// The recipients that no header lists.
     pub bcc: Vec<String>,
 }
 
@@ -69,17 +75,9 @@ fn header(text: &str) -> String {
         .join("\r\n ")
 }
 
-/// Converts a UTC timestamp (`2026-12-22T13:41:57Z`) to the format of an email's `Date` header.
-fn date(time: &str) -> String {
-    let months =
-        ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];
-    let part = |from: usize, to: usize| time.get(from..to).unwrap_or_default();
-    let month = part(5, 7)
-        .parse::<usize>()
-        .ok()
-        .and_then(|number| months.get(number.checked_sub(1)?))
-        .unwrap_or(&"Jan");
-    format!("{} {month} {} {} +0000", part(8, 10), part(0, 4), part(11, 19))
+/// Formats a time for an email's `Date` header.
+fn date(time: Timestamp) -> String {
+    time.strftime("%d %b %Y %H:%M:%S +0000").to_string()
 }
 
 /// Formats addresses for a `From`, `To` or `Cc` header, encoding display names (RFC 2047) apart
@@ -104,7 +102,7 @@ impl Letter {
         if !self.cc.is_empty() {
             head.push_str(&format!("Cc: {}\r\n", addresses(&self.cc)));
         }
-        let date = date(&plan::saved::now());
+        let date = date(Timestamp::now());
         let coded = STANDARD.encode(body);
         let lines: Vec<&str> = coded
             .as_bytes()
@@ -228,7 +226,7 @@ mod tests {
         assert!(text.ends_with("\r\n\r\nLg0KUVVJVA0K\r\n"), "{text}");
         let wrong = Letter { to: vec!["b@example.org\r\nRCPT TO: c".into()], ..letter };
         assert!(wrong.send("s", "b").is_err_and(|why| why.contains("no address")));
-        assert_eq!(date("2026-12-22T13:41:57Z"), "22 Dec 2026 13:41:57 +0000");
+        assert_eq!(date("2026-12-22T13:41:57Z".parse().unwrap()), "22 Dec 2026 13:41:57 +0000");
         assert!(header(&"ä".repeat(40)).lines().all(|line| line.trim().len() <= 75));
     }
 }

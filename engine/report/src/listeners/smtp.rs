@@ -1,11 +1,13 @@
 //! Sends email by SMTP (RFC 5321), over TLS if the server supports it (RFC 3207).
 
 use super::PATIENCE;
-use base64::Engine;
-use base64::engine::general_purpose::STANDARD;
-use host::clients::http::{Request, secured};
-use std::io::{BufRead, BufReader, Read, Write};
-use std::net::{TcpStream, ToSocketAddrs};
+use host::clients::http::{Request, verify_certificate_chain};
+use lettre::transport::smtp::authentication::{Credentials, Mechanism};
+use lettre::transport::smtp::client::{CertificateStore, SmtpConnection, TlsParameters};
+use lettre::transport::smtp::commands::{Auth, Data};
+use lettre::transport::smtp::extension::ClientId;
+use lettre::transport::smtp::response::{Response, Severity};
+use std::error::Error;
 
 /// The port for implicit TLS (RFC 8314).
 const IMPLICIT_TLS_PORT: u16 = 465;
@@ -13,7 +15,9 @@ const IMPLICIT_TLS_PORT: u16 = 465;
 /// Credentials for a mail server.
 #[derive(Clone)]
 pub struct Login {
+    /// The user name.
     pub user: String,
+    /// The password, which is sent only over TLS.
     pub password: String,
 }
 
@@ -35,115 +39,181 @@ pub(super) fn send(
     to: &[&str],
     text: &str,
 ) -> Result<(), String> {
-    let failed = |error: std::io::Error| format!("{server}:{port}: {error}");
-    let mut addresses = (server, port).to_socket_addrs().map_err(failed)?;
-    let stream = addresses.find_map(|address| TcpStream::connect_timeout(&address, PATIENCE).ok());
-    let stream = stream.ok_or_else(|| format!("{server}:{port} does not answer"))?;
-    stream
-        .set_read_timeout(Some(PATIENCE))
-        .and_then(|()| stream.set_write_timeout(Some(PATIENCE)))
-        .map_err(failed)?;
-    let request = Request::get(&format!("https://{server}/"));
-    if port == IMPLICIT_TLS_PORT {
-        let mut mail = SmtpSession(BufReader::new(secured(&request, server, stream)?));
-        mail.expect('2')?;
-        mail.greet()?;
-        return mail.deliver(login, from, to, text);
-    }
-    let mut mail = SmtpSession(BufReader::new(stream));
-    mail.expect('2')?;
-    if !mail.greet()?.contains("STARTTLS") {
-        if login.is_some() {
-            return Err(format!("{server}:{port} offers no TLS: the password is not sent"));
-        }
-        return mail.deliver(None, from, to, text);
-    }
-    mail.ask("STARTTLS", '2')?;
-    let mut mail = SmtpSession(BufReader::new(secured(&request, server, mail.0.into_inner())?));
-    mail.greet()?;
-    mail.deliver(login, from, to, text)
+    let tls_options = Request::get(&format!("https://{server}/"));
+    connect(server, port, &tls_options)
+        .and_then(|connection| deliver(connection, login, from, to, text))
+        .map_err(|error| format!("{server}:{port}: {error}"))
 }
 
-struct SmtpSession<S>(BufReader<S>);
+/// Connects to a server. If it supports TLS, the connection is encrypted and the server's
+/// certificate is verified with `tls_options`.
+fn connect(
+    server: &str,
+    port: u16,
+    tls_options: &Request,
+) -> Result<SmtpConnection, Box<dyn Error>> {
+    // lettre accepts no custom verifier, and its own rejects a trusted certificate made with
+    // `openssl req -x509`. So it only checks the handshake's signature, and the certificate is
+    // verified below, when nothing but `EHLO` has been sent.
+    let tls = TlsParameters::builder(server.to_owned())
+        .certificate_store(CertificateStore::None)
+        .dangerous_accept_invalid_certs(true)
+        .dangerous_accept_invalid_hostnames(true)
+        .build()?;
+    let client = client_id();
+    let implicit_tls = (port == IMPLICIT_TLS_PORT).then_some(&tls);
+    let mut connection =
+        SmtpConnection::connect((server, port), Some(PATIENCE), &client, implicit_tls, None)?;
+    if connection.can_starttls() {
+        connection.starttls(&tls, &client)?;
+    }
+    if connection.is_encrypted() {
+        verify_certificate_chain(tls_options, server, &connection.certificate_chain()?)?;
+    }
+    Ok(connection)
+}
 
-impl<S: Read + Write> SmtpSession<S> {
-    /// Reads one SMTP reply, possibly of several lines. Returns it as `Ok` if its code begins with
-    /// the digit `kind`, else as `Err`.
-    fn expect(&mut self, kind: char) -> Result<String, String> {
-        let mut answer = String::new();
-        loop {
-            let mut line = String::new();
-            // Limit the line length, in case the peer never sends a line ending.
-            let read =
-                (&mut self.0).take(4096).read_line(&mut line).map_err(|error| error.to_string())?;
-            if read == 0 {
-                return Err("the mail server ended the conversation".into());
-            }
-            let is_last = line.as_bytes().get(3) != Some(&b'-') || answer.len() > 1 << 16;
-            answer.push_str(&line);
-            if is_last {
-                return if line.starts_with(kind) {
-                    Ok(answer)
-                } else {
-                    Err(answer.trim().to_owned())
-                };
-            }
+/// Returns the name for `EHLO`: this machine's host name if it is valid, or else `localhost`.
+fn client_id() -> ClientId {
+    let name = rustix::system::uname().nodename().to_string_lossy().into_owned();
+    let is_valid = !name.is_empty()
+        && name.chars().all(|c| c.is_ascii_alphanumeric() || matches!(c, '.' | '-'));
+    ClientId::Domain(if is_valid { name } else { "localhost".into() })
+}
+
+/// Authenticates if a login is given, sends the envelope and the message, and quits.
+fn deliver(
+    mut connection: SmtpConnection,
+    login: Option<&Login>,
+    from: &str,
+    to: &[&str],
+    text: &str,
+) -> Result<(), Box<dyn Error>> {
+    let completed = |reply: Response| require(&reply, Severity::PositiveCompletion);
+    if let Some(Login { user, password }) = login {
+        if !connection.is_encrypted() {
+            return Err("the server offers no TLS: the password is not sent".into());
         }
+        let credentials = Credentials::new(user.clone(), password.clone());
+        completed(connection.command(Auth::new(Mechanism::Plain, credentials, None)?)?)?;
     }
+    // lettre's `Envelope` rejects addresses without a domain, such as the default recipient `root`.
+    completed(connection.command(format!("MAIL FROM:<{from}>\r\n"))?)?;
+    for recipient in to {
+        completed(connection.command(format!("RCPT TO:<{recipient}>\r\n"))?)?;
+    }
+    require(&connection.command(Data)?, Severity::PositiveIntermediate)?;
+    completed(connection.message(text.as_bytes())?)?;
+    // The server has accepted the message, so the reply to `QUIT` does not matter.
+    let _ = connection.quit();
+    Ok(())
+}
 
-    /// Sends one SMTP command and returns the reply, whose code must begin with the digit `kind`.
-    fn ask(&mut self, line: &str, kind: char) -> Result<String, String> {
-        let sent = write!(self.0.get_mut(), "{line}\r\n").and_then(|()| self.0.get_mut().flush());
-        sent.map_err(|error| error.to_string())?;
-        self.expect(kind)
+/// Fails with the reply's code and text unless it has the `expected` severity.
+fn require(reply: &Response, expected: Severity) -> Result<(), String> {
+    if reply.code().severity == expected {
+        return Ok(());
     }
-
-    /// Sends `EHLO` and returns the reply, which lists the server's extensions, in upper case.
-    fn greet(&mut self) -> Result<String, String> {
-        let name = rustix::system::uname().nodename().to_string_lossy().into_owned();
-        let is_name = !name.is_empty()
-            && name
-                .chars()
-                .all(|letter| letter.is_ascii_alphanumeric() || matches!(letter, '.' | '-'));
-        let name = if is_name { name } else { "localhost".into() };
-        self.ask(&format!("EHLO {name}"), '2').map(|answer| answer.to_uppercase())
-    }
-
-    /// Authenticates if a login is given, sends the envelope and the message, and quits.
-    fn deliver(
-        &mut self,
-        login: Option<&Login>,
-        from: &str,
-        to: &[&str],
-        text: &str,
-    ) -> Result<(), String> {
-        if let Some(Login { user, password }) = login {
-            self.ask(
-                &format!("AUTH PLAIN {}", STANDARD.encode(format!("\0{user}\0{password}"))),
-                '2',
-            )?;
-        }
-        self.ask(&format!("MAIL FROM:<{from}>"), '2')?;
-        for one in to {
-            self.ask(&format!("RCPT TO:<{one}>"), '2')?;
-        }
-        self.ask("DATA", '3')?;
-        // Dot-stuffing: a line with a single dot would end the message.
-        let body: String = text
-            .split_inclusive("\r\n")
-            .map(|line| if line.starts_with('.') { format!(".{line}") } else { line.to_owned() })
-            .collect();
-        self.ask(&format!("{body}."), '2')?;
-        // The server has accepted the message, so the reply to `QUIT` does not matter.
-        let _ = self.ask("QUIT", '2');
-        Ok(())
-    }
+    Err(format!("{} {}", reply.code(), reply.message().collect::<Vec<_>>().join(" ")))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use rcgen::{BasicConstraints, Certificate, CertificateParams, IsCa, KeyPair};
+    use rustls::pki_types::PrivateKeyDer;
+    use rustls::{ServerConfig, ServerConnection, StreamOwned};
+    use std::io::{BufRead, BufReader, Read, Write};
     use std::net::TcpListener;
+    use std::sync::Arc;
+
+    /// Creates a self-signed CA certificate, as `openssl req -x509` does.
+    fn self_signed(name: &str) -> (Certificate, KeyPair) {
+        let mut params = CertificateParams::new([name.to_owned()]).unwrap();
+        params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
+        let key = KeyPair::generate().unwrap();
+        (params.self_signed(&key).unwrap(), key)
+    }
+
+    /// Answers commands until `STARTTLS` or the end of the stream, and returns the lines received.
+    fn serve(stream: impl Read + Write, offers_tls: bool) -> Vec<String> {
+        let mut stream = BufReader::new(stream);
+        let (mut received, mut in_message) = (Vec::new(), false);
+        loop {
+            let mut line = String::new();
+            if !matches!(stream.read_line(&mut line), Ok(1..)) {
+                return received;
+            }
+            let line = line.trim_end();
+            let reply = match line {
+                "DATA" => "354 continue\r\n",
+                "STARTTLS" => "220 ready\r\n",
+                _ if in_message && line != "." => "",
+                _ if offers_tls && line.starts_with("EHLO") => "250-mail\r\n250 STARTTLS\r\n",
+                _ => "250 ok\r\n",
+            };
+            in_message = line == "DATA" || (in_message && line != ".");
+            stream.get_mut().write_all(reply.as_bytes()).unwrap();
+            stream.get_mut().flush().unwrap();
+            if line == "STARTTLS" {
+                return received;
+            }
+            received.push(line.to_owned());
+        }
+    }
+
+    /// Sends a message with a login to a server that offers STARTTLS if it has a certificate.
+    /// Returns whether that succeeded, and the lines after the last `EHLO` that the server received.
+    fn send_with_login(
+        own: Option<&(Certificate, KeyPair)>,
+        trusted: &Certificate,
+    ) -> (bool, Vec<String>) {
+        let config = own.map(|(certificate, key)| {
+            ServerConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()))
+                .with_safe_default_protocol_versions()
+                .unwrap()
+                .with_no_client_auth()
+                .with_single_cert(
+                    vec![certificate.der().clone()],
+                    PrivateKeyDer::Pkcs8(key.serialize_der().into()),
+                )
+                .unwrap()
+        });
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        let port = listener.local_addr().unwrap().port();
+        let server = std::thread::spawn(move || {
+            let (mut stream, _) = listener.accept().unwrap();
+            stream.write_all(b"220 ready\r\n").unwrap();
+            let received = serve(&mut stream, config.is_some());
+            let Some(config) = config else { return received };
+            let session = ServerConnection::new(Arc::new(config)).unwrap();
+            serve(StreamOwned::new(session, stream), false)
+        });
+        let ca_file = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(ca_file.path(), trusted.pem()).unwrap();
+        let mut tls_options = Request::get("https://127.0.0.1/");
+        tls_options.ca_path = Some(ca_file.path().to_owned());
+        let login = Login { user: "u".into(), password: "p".into() };
+        let result = connect("127.0.0.1", port, &tls_options).and_then(|connection| {
+            deliver(connection, Some(&login), "a@example.org", &["root"], "x\r\n")
+        });
+        (result.is_ok(), server.join().unwrap().split_off(1))
+    }
+
+    #[test]
+    fn credentials_are_sent_only_to_a_trusted_server() {
+        let (own, other) = (self_signed("127.0.0.1"), self_signed("mail.example.org"));
+        let (is_sent, received) = send_with_login(Some(&own), &own.0);
+        assert!(is_sent, "{received:?}");
+        assert_eq!(
+            received[..3],
+            ["AUTH PLAIN AHUAcA==", "MAIL FROM:<a@example.org>", "RCPT TO:<root>"]
+        );
+        let refused = (false, Vec::<String>::new());
+        assert_eq!(send_with_login(Some(&own), &other.0), refused, "an untrusted certificate");
+        assert_eq!(send_with_login(Some(&other), &other.0), refused, "a wrong name");
+        assert_eq!(send_with_login(None, &own.0), refused, "no TLS");
+    }
 
     #[test]
     fn letters_are_handed_over() {

@@ -13,7 +13,7 @@ pub use connections::Connections;
 pub use environment::spares;
 pub use redirects::{joined, same_place};
 pub use retry::pause as pause_before_retry;
-pub use tls::secured;
+pub use tls::{secured, verify_certificate_chain};
 
 use crate::Host;
 use crate::large_content::LargeContent;

@@ -138,6 +138,32 @@ pub fn secured<S: Read + Write>(
     Secure::of(request).handshake(server, sock).map_err(super::words)
 }
 
+/// Verifies that `chain`, a list of DER certificates that starts with the server's own, is trusted
+/// under the request's TLS options and is valid for the name `server`. For connections whose
+/// handshake another library performs.
+///
+/// # Errors
+/// Fails if the CA file cannot be read, the name is invalid, or the server is not trusted.
+pub fn verify_certificate_chain(
+    request: &Request,
+    server: &str,
+    chain: &[Vec<u8>],
+) -> Result<(), String> {
+    let name =
+        ServerName::try_from(server).map_err(|_| Trouble::Name(server.to_owned()).to_string())?;
+    let chain: Vec<CertificateDer<'_>> =
+        chain.iter().map(|der| CertificateDer::from(der.as_slice())).collect();
+    let (own, intermediates) = chain.split_first().ok_or("the server sent no certificate")?;
+    let Secure { validate, ca_path, pem, .. } = Secure::of(request);
+    let provider = Arc::new(ring::default_provider());
+    let trust = Trust::new(validate, ca_path.as_deref(), pem.authorities, &provider)
+        .map_err(super::words)?;
+    trust
+        .verify_server_cert(own, intermediates, &name, &[], UnixTime::now())
+        .map(drop)
+        .map_err(|error| error.to_string())
+}
+
 /// Wraps a rustls error as an error of the HTTP client.
 fn unsecured(why: rustls::Error) -> Error {
     Error::Other(Trouble::Tls(why).into())
