@@ -13,15 +13,21 @@ use terminal::legible::xml;
 /// The callback's options, under their Ansible names.
 #[derive(Debug, Default)]
 pub struct JunitOptions {
+    /// The directory for the report file.
     pub output_dir: PathBuf,
     /// If true, the class name is the task file rather than the file and line.
     pub task_class: bool,
+    /// The directory that task file paths are reported relative to.
     pub task_relative_path: Option<PathBuf>,
     /// Replaces the directory of files outside `task_relative_path`.
     pub replace_out_of_tree_path: Option<String>,
+    /// If true, a changed task is reported as a failure.
     pub fail_on_change: bool,
+    /// If true, a failed task is reported as a failure even with `ignore_errors`.
     pub fail_on_ignore: bool,
+    /// If true, setup tasks such as fact gathering become test cases.
     pub include_setup_tasks_in_report: bool,
+    /// If true, task arguments are omitted from test case names.
     pub hide_task_arguments: bool,
     /// Only failed tasks and tasks whose names have this prefix become test cases.
     pub test_case_prefix: String,
@@ -54,6 +60,7 @@ struct Case {
 }
 
 impl Junit {
+    /// Creates a listener with no recorded test cases.
     pub fn new(options: JunitOptions) -> Junit {
         Junit { options, cases: Mutex::default() }
     }

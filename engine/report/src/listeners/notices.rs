@@ -15,19 +15,27 @@ const MAX_LISTED_FAILURES: usize = 20;
 /// Which runs trigger a notification.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum When {
+    /// Every run.
     Always,
     /// Something changed or failed.
     Change,
+    /// Something failed.
     Failure,
 }
 
 /// Sends notifications when a run ends.
 pub struct Notices {
+    /// Which runs trigger a notification.
     pub when: When,
+    /// The URL that receives a JSON summary of the run.
     pub webhook: Option<String>,
+    /// The URL of a Slack webhook.
     pub slack: Option<String>,
+    /// The sender, recipients and delivery method for email.
     pub mail: Option<Letter>,
+    /// The run's start time, in RFC 3339.
     pub started: String,
+    /// The failures recorded during the run.
     pub failures: Mutex<Vec<Json>>,
 }
 

@@ -13,6 +13,7 @@ use terminal::output::{print_painted, tell_painted};
 pub struct Callback {
     /// The plugin's name in the configuration.
     pub name: String,
+    /// The plugin's Python file.
     pub path: PathBuf,
     /// Each option's value and documented type, by name.
     pub options: Json,

@@ -6,10 +6,15 @@ use std::fmt::Write;
 
 /// Posts messages to a Slack or Slack-compatible webhook.
 pub struct Slack {
+    /// The webhook's URL.
     pub url: String,
+    /// The channel to post in.
     pub channel: String,
+    /// The name to post under.
     pub username: String,
+    /// The `User-Agent` header.
     pub agent: String,
+    /// If true, the server's TLS certificate is verified.
     pub validate_certs: bool,
 }
 
