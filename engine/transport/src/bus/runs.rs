@@ -87,6 +87,7 @@ struct Entry {
 
 /// An abandoned run, whose controller has stopped sending heartbeats.
 pub struct LeftRun {
+    /// The record that its controller last wrote.
     pub record: RunRecord,
     bucket: kv::Store,
     value: Bytes,
