@@ -10,6 +10,7 @@ pub enum StartError {
     NoChannel(Box<Diagnostic>),
     /// The user has no directory from which the agent can run. A copy that root shares may work.
     NoDirectory(Box<Diagnostic>),
+    /// Any other failure, for which the caller has no alternative to try.
     Other(Box<Diagnostic>),
 }
 
