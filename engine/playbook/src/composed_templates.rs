@@ -2,14 +2,20 @@
 //! an empty string if they printed nothing, and a list or dictionary if it looked like one. Since
 //! 2.19, it is null in the first case and a string in the second.
 
+/// Explains why a template that prints nothing gives null.
 pub const EMPTY_IS_NULL: &str =
     "since ansible-core 2.19, a template that prints nothing gives null instead of an empty string";
+/// The hint for [`EMPTY_IS_NULL`].
 pub const EMPTY_IS_NULL_HINT: &str = "to get an empty string, add `{{ '' }}` to the template";
+/// Explains why a rendered string is not converted to a list or dictionary.
 pub const STRING_STAYS: &str = "since ansible-core 2.19, a string that looks like a list or dictionary is not converted to one";
+/// The hint for [`STRING_STAYS`].
 pub const STRING_STAYS_HINT: &str =
     "build the value in one expression, or convert the string with `| from_yaml`";
+/// Explains why a registered result has no `diff`.
 pub const DIFF_ON_REQUEST: &str =
     "since ansible-core 2.19, results do not have `diff` in every run";
+/// The hint for [`DIFF_ON_REQUEST`].
 pub const DIFF_ON_REQUEST_HINT: &str =
     "set `diff: true` on the task that registers it, and read `diff` only if that task changed";
 
