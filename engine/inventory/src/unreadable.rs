@@ -19,6 +19,7 @@ pub struct UnreadableVars {
 }
 
 impl UnreadableVars {
+    /// Returns true if all variable files could be read.
     pub fn is_empty(&self) -> bool {
         self.groups.is_empty() && self.hosts.is_empty()
     }
@@ -71,6 +72,7 @@ impl Inventory {
         Ok(self.beside(vars))
     }
 
+    /// Returns the deferred errors in variable files.
     pub fn unreadable(&self) -> &UnreadableVars {
         &self.unreadable
     }
