@@ -61,6 +61,7 @@ impl Fingerprinter {
         Fingerprinter { is_stored: false, ..Fingerprinter::new(key) }
     }
 
+    /// Returns the key with which values are fingerprinted.
     pub fn key(&self) -> &str {
         &self.key
     }
