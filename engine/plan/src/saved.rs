@@ -73,6 +73,7 @@ pub struct Extras {
     /// True if the plan was applied in full on all its hosts.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub whole: bool,
+    /// The git commits that the plan compares.
     #[serde(flatten)]
     pub commits: Commits,
 }
