@@ -28,8 +28,10 @@ pub struct UnreportedAction {
 /// An action and the hosts that perform it.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Unreported {
+    /// The action, and the task that performs it.
     #[serde(flatten)]
     pub action: UnreportedAction,
+    /// The names of the hosts, sorted.
     pub hosts: Vec<String>,
 }
 
