@@ -41,16 +41,20 @@ pub enum UnknownDriftReason {
 /// Something on a host that `drift` could not compare.
 #[derive(Debug, Clone, Serialize)]
 pub struct Unchecked {
+    /// The host's name.
     pub host: String,
     /// The name of a task, or a description of several.
     pub task: String,
+    /// Why it could not be compared.
     pub reason: String,
 }
 
 /// The tasks and hosts that a drift check could not cover.
 #[derive(Default)]
 pub struct DriftGaps {
+    /// The tasks that could not be compared.
     pub unchecked: Vec<Unchecked>,
+    /// The hosts whose drift status is unknown.
     pub unknown_hosts: Vec<UnknownDrift>,
 }
 
