@@ -11,13 +11,16 @@ use std::collections::BTreeSet;
 
 /// The ledger of one user.
 pub struct UserLedger {
+    /// The user, and the resources managed as that user.
     pub content: HostLedger,
+    /// Additional data from the ledger, such as the commits of runs.
     pub summary: Summary,
     pub(super) login: Login,
 }
 
 /// The ledgers of one host.
 pub struct HostLedgers {
+    /// One ledger for each user whose ledger could be read.
     pub users: Vec<UserLedger>,
     /// The host's name in the ledgers. The host may have been renamed in the inventory since.
     pub(super) recorded_name: String,
