@@ -111,7 +111,9 @@ pub struct Options {
 /// `ansible_user`.
 #[derive(Debug, Clone, Default)]
 pub struct Login {
+    /// The remote user (`-u`).
     pub user: Option<String>,
+    /// The private key file (`--private-key`).
     pub key_file: Option<String>,
 }
 
