@@ -109,10 +109,12 @@ pub fn check(
             .at(&place),
         );
     }
-    // The collection may be installed on the machine that runs the playbook.
-    for problem in survey.names.not_there() {
-        let elsewhere = problem.summary.split('`').nth(1).is_some_and(|name| name.contains('.'));
-        if elsewhere { survey.warning(problem) } else { survey.error(problem) }
+    for plugin in survey.names.missing_plugins() {
+        if plugin.may_work_elsewhere {
+            survey.warning(plugin.problem)
+        } else {
+            survey.error(plugin.problem)
+        }
     }
     // Hosts and groups added by tasks are only known at run time.
     if let Some(inventory) =

@@ -10,6 +10,14 @@ use playbook::{Role, Vars};
 use run::vars::MAGIC;
 use std::collections::{BTreeMap, BTreeSet};
 
+/// A filter or test that a template calls, but that is not available.
+pub(super) struct MissingPlugin {
+    pub(super) problem: Diagnostic,
+    /// True if it belongs to a collection, or if a Python plugin file failed to load. The machine
+    /// that runs the playbook may have the collection, or the libraries that the file needs.
+    pub(super) may_work_elsewhere: bool,
+}
+
 /// Names that are defined in every template.
 const BUILTIN_NAMES: &[&str] = &[
     "caller",
@@ -170,12 +178,16 @@ impl VariableNames {
         self.called.entry((kind, name)).or_insert(place);
     }
 
-    /// Returns a diagnostic for each filter or test that does not exist, at its first use.
-    pub(super) fn not_there(&self) -> Vec<Diagnostic> {
+    /// Returns each filter or test that does not exist or cannot be loaded, at its first use.
+    pub(super) fn missing_plugins(&self) -> Vec<MissingPlugin> {
         self.called
             .iter()
             .filter_map(|((kind, name), place)| {
-                missing(*kind, name).map(|problem| problem.at(place))
+                let problem = missing(*kind, name)?.at(place);
+                let is_of_collection = name.contains('.');
+                let may_work_elsewhere =
+                    is_of_collection || language::plugins::find(*kind, name, false).is_err();
+                Some(MissingPlugin { problem, may_work_elsewhere })
             })
             .collect()
     }

@@ -51,12 +51,16 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             "Unable to slurp file: {shown}: a part of the path is a file, not a directory"
         )));
     }
+    // The first chunk of a transfer also returns the cause, on which `fetch` decides.
+    let not_a_file = |message: String, cause: &str| {
+        let error = ModuleError::failed(message);
+        if args.most.is_some() && args.from == 0 { error.telling(cause, true) } else { error }
+    };
     match host.files().stat_followed(&args.src)? {
-        None => return Err(Failure::new(format!("File not found: {shown}")).into()),
+        None => return Err(not_a_file(format!("File not found: {shown}"), "missing")),
         Some(stat) if stat.kind == FileKind::Directory => {
-            return Err(ModuleError::failed(format!(
-                "Source is a directory and must be a file: {shown}"
-            )));
+            let message = format!("Source is a directory and must be a file: {shown}");
+            return Err(not_a_file(message, "is_directory"));
         }
         Some(_) => {}
     }

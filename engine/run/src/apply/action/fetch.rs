@@ -243,10 +243,11 @@ fn stays(folder: &Path, path: &Path) -> bool {
 /// Adjusts the failed result of reading `source`. A missing file or a directory becomes a success
 /// unless `fails` (`fail_on_missing`) is set; other failures stay.
 fn not_fetched(mut done: ActionResult, source: &str, fails: bool) -> ActionResult {
-    let said = done.message.clone().unwrap_or_default();
-    let plain = if said.starts_with("File not found") {
+    // `slurp` returns the cause for this function only, so playbooks must not see it.
+    let mut has_cause = |cause: &str| done.returns.shift_remove(cause).is_some();
+    let plain = if has_cause("missing") {
         "the remote file does not exist"
-    } else if said.starts_with("Source is a directory") {
+    } else if has_cause("is_directory") {
         "remote file is a directory, fetch cannot work on directories"
     } else {
         return done;
@@ -264,6 +265,21 @@ fn not_fetched(mut done: ActionResult, source: &str, fails: bool) -> ActionResul
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_the_cause_decides_whether_a_failure_is_ignored() {
+        let failure = |cause: Option<&str>| {
+            let mut failure = ActionResult::failed("File not found: /a");
+            failure.returns.extend(cause.map(|cause| (Value::str(cause), Value::Bool(true))));
+            failure
+        };
+        assert!(not_fetched(failure(None), "/a", false).status == Status::Failed);
+        for cause in ["missing", "is_directory"] {
+            assert!(not_fetched(failure(Some(cause)), "/a", false).status == Status::Ok);
+            let failed = not_fetched(failure(Some(cause)), "/a", true);
+            assert!(failed.status == Status::Failed && !failed.returns.contains_key(cause));
+        }
+    }
 
     #[test]
     fn a_host_does_not_choose_where_files_go() {
