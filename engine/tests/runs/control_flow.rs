@@ -241,3 +241,128 @@ fn failed_when_overrides_a_missing_template_but_not_an_invalid_one() {
     project.run(3, APPLY);
     assert_eq!(marks(&project), ["after", "", "after"]);
 }
+
+const ROLE_WITH_HANDLER: [(&str, &str); 2] = [
+    ("roles/web/tasks/main.yaml", "[{command: 'true', notify: own}]"),
+    ("roles/web/handlers/main.yaml", "[{name: own, MARK(own)}]"),
+];
+
+#[test]
+fn role_handlers_inherit_the_notify_around_their_include() {
+    let (include, import) = ("{include_role: {name: web}}", "{import_role: {name: web}}");
+    let in_block = |task: &str| format!("{{block: [{task}], notify: second}}");
+    for (tasks, expected) in [
+        (in_block(include), "own second"),
+        (in_block(import), "own second"),
+        ("{import_role: {name: web}, notify: second}".into(), "own second"),
+        (
+            "{include_role: {name: web, apply: {notify: [first, second]}}}".into(),
+            "own first second",
+        ),
+        // The handler of the role's last use is the one that runs.
+        (format!("{}, {include}", in_block(include)), "own"),
+        (format!("{include}, {}", in_block(include)), "own second"),
+    ] {
+        let handlers = "[{name: first, MARK(first)}, {name: second, MARK(second)}]";
+        let site = play(&format!(" [{tasks}]\n  handlers: {handlers}"));
+        let project = project(&site, &ROLE_WITH_HANDLER);
+        project.run(0, APPLY);
+        assert_eq!(marks(&project), [expected; 3], "{tasks}");
+    }
+}
+
+#[test]
+fn a_handler_that_a_later_one_notifies_runs_at_the_end_of_the_next_section() {
+    let handlers = "[{name: earlier, MARK(earlier)}, {name: own, MARK(own), notify: earlier}]";
+    let files = [ROLE_WITH_HANDLER[0], ("roles/web/handlers/main.yaml", handlers)];
+    let include = "[{include_role: {name: web}}]";
+    for (sections, expected) in [
+        (format!("tasks: {include}"), "own earlier"),
+        (
+            format!("pre_tasks: {include}, tasks: [{{MARK(task)}}], post_tasks: [{{MARK(post)}}]"),
+            "own task earlier post",
+        ),
+    ] {
+        let project =
+            project(&format!("- {{hosts: all, gather_facts: false, {sections}}}\n"), &files);
+        project.run(0, APPLY);
+        assert_eq!(marks(&project), [expected; 3], "{sections}");
+    }
+}
+
+#[test]
+fn ignore_errors_does_not_apply_to_a_missing_include() {
+    let files = [ROLE_WITH_HANDLER[0], ROLE_WITH_HANDLER[1], ("there.yaml", "[{MARK(there)}]")];
+    for include in [
+        "include_tasks: gone.yaml",
+        "include_role: {name: gone}",
+        "include_role: {name: web, tasks_from: gone}",
+        "include_tasks: '{{ item }}.yaml', loop: [there, gone, there]",
+        "include_role: {name: '{{ item }}'}, loop: [web, gone]",
+    ] {
+        let tasks = format!(
+            " [{{{include}, ignore_errors: true, when: inventory_hostname == 'a'}}, {{MARK(after)}}]"
+        );
+        let project = project(&play(&tasks), &files);
+        project.run(3, APPLY);
+        assert_eq!(marks(&project), ["", "after", "after"], "{include}");
+    }
+}
+
+#[test]
+fn a_missing_include_is_rescued_despite_ignore_errors() {
+    for include in ["include_tasks: gone.yaml", "include_role: {name: gone}"] {
+        let tasks = format!(
+            "
+  - block: [{{{include}, ignore_errors: true}}, {{MARK(after)}}]
+    rescue: [{{MARK(rescue)}}]"
+        );
+        let project = project(&play(&tasks), &[]);
+        project.run(0, APPLY);
+        assert_eq!(marks(&project), ["rescue"; 3], "{include}");
+    }
+}
+
+#[test]
+fn ignore_errors_applies_to_an_include_that_cannot_be_evaluated() {
+    for (include, expected) in [
+        ("include_tasks: '{{ nothing }}'", "after"),
+        ("include_role: {name: '{{ nothing }}'}", "after"),
+        ("include_tasks: there.yaml, when: nothing", "after"),
+        ("include_tasks: there.yaml, loop: '{{ 7 }}'", "after"),
+        (
+            "include_tasks: '{{ item.name }}.yaml', loop: [{name: there}, {}, {name: there}]",
+            "there there after",
+        ),
+    ] {
+        let tasks = format!(" [{{{include}, ignore_errors: true}}, {{MARK(after)}}]");
+        let project = project(&play(&tasks), &[("there.yaml", "[{MARK(there)}]")]);
+        project.run(0, APPLY);
+        assert_eq!(marks(&project), [expected; 3], "{include}");
+    }
+}
+
+#[test]
+fn ignore_errors_keeps_a_failure_that_it_cannot_ignore_from_stopping_other_hosts() {
+    // `false` in place of `ssh` makes the delegate unreachable without a connection attempt.
+    let hosts =
+        format!("{HOSTS}[others]\ndown ansible_connection=ssh ansible_ssh_executable=/bin/false\n");
+    for (failure, exit_code) in
+        [("ping: {}, delegate_to: down", 4), ("include_tasks: gone.yaml", 3)]
+    {
+        for keyword in ["any_errors_fatal", "run_once"] {
+            let site = format!(
+                "
+- hosts: a,b,c
+  gather_facts: false
+  tasks:
+  - {{{failure}, {keyword}: true, ignore_errors: true, when: inventory_hostname == 'a'}}
+  - MARK(after)
+"
+            );
+            let project = project(&site, &[("hosts", hosts.as_str())]);
+            project.run(exit_code, APPLY);
+            assert_eq!(marks(&project), ["", "after", "after"], "{failure}, {keyword}");
+        }
+    }
+}

@@ -33,12 +33,7 @@ const ROLE: &[Described] = &[
         "Validate the role's variables against its argument spec.",
     ),
     ("apply", "dictionary", "", "Keywords to apply to each of the role's tasks."),
-    (
-        "rescuable",
-        "boolean",
-        "true",
-        "Let `rescue` and `ignore_errors` handle a missing or unreadable role.",
-    ),
+    ("rescuable", "boolean", "true", "Let `rescue` handle a missing or unreadable role."),
 ];
 
 /// The arguments of each action, by action name.

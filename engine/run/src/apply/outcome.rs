@@ -29,6 +29,8 @@ pub(crate) struct TaskOutcome {
     pub(crate) status: Status,
     pub(crate) changed: Changed,
     pub(crate) ignored: bool,
+    /// True for a failure that `ignore_errors` does not apply to.
+    pub(crate) cannot_be_ignored: bool,
     /// True if this combines the results of all items of a loop.
     pub(crate) looped: bool,
     /// True if the task itself has an error, such as a bad template or argument. `failed_when`
@@ -81,6 +83,7 @@ impl TaskOutcome {
             status,
             changed: Changed::No,
             ignored: false,
+            cannot_be_ignored: false,
             looped: false,
             broken: false,
             value,
@@ -134,7 +137,7 @@ impl TaskOutcome {
         TaskOutcome::of(ActionResult::broken(error), "")
     }
 
-    /// Returns the outcome of an include whose file or role is missing or invalid. The error is
+    /// Returns the outcome of an include that cannot be evaluated or loaded. The error is
     /// registered as `reason`.
     pub(crate) fn include_failed(error: &Diagnostic) -> TaskOutcome {
         let mut outcome = TaskOutcome::broken(error);
@@ -318,6 +321,7 @@ impl TaskOutcome {
             hidden,
             earlier: earlier.is_some_and(|earlier| earlier.finished) && changes_nothing,
             ignored: false,
+            cannot_be_ignored: false,
             looped: false,
         }
     }

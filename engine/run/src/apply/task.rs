@@ -141,7 +141,7 @@ async fn perform_tracked(
     let unchanged = run.live
         && outcome.changed == Changed::No
         && task.changed_when.is_some()
-        && task.notify.is_some();
+        && ctx.may_notify();
     let goes_on = apply_outcome(&ctx, step, outcome, run.progress.kept(host, started));
     run.end_task(host, goes_on, status == Status::Failed).await;
     run.progress.end(host);
@@ -183,7 +183,8 @@ fn apply_outcome(
 ) -> bool {
     let run = ctx.run;
     let registered = ctx.registers(&mut outcome);
-    if matches!(outcome.status, Status::Failed | Status::Unreachable) {
+    if matches!(outcome.status, Status::Failed | Status::Unreachable) && !outcome.cannot_be_ignored
+    {
         let keyword =
             if outcome.status == Status::Failed { "ignore_errors" } else { "ignore_unreachable" };
         // A loop has already evaluated this for each item.

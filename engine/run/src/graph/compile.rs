@@ -207,14 +207,9 @@ impl Compiler {
             let mut unfold = Unfold::new(self, fleet, play, 0);
             // The handler has the same identity in the play, regardless of which include added it.
             let trail = context.trail.split('/').next().unwrap_or_default().into();
-            // It also does not belong to the blocks around that include.
-            let context = &Context {
-                handler: true,
-                trail,
-                sections: Vec::new(),
-                notify: Vec::new(),
-                ..context.clone()
-            };
+            // It inherits the keywords of the blocks around that include, but not their `rescue`.
+            let context =
+                &Context { handler: true, trail, sections: Vec::new(), ..context.clone() };
             // A handler runs regardless of its tags, because a selected task notified it.
             unfold.each_item(std::slice::from_ref(item), context, false)?;
             for step in unfold.out.steps {
@@ -347,21 +342,16 @@ impl<'a> Unfold<'a> {
         }));
     }
 
-    /// Adds a handler flush, unless nothing since the last flush could have notified a handler.
+    /// Adds a handler flush, unless no earlier step could have notified a handler.
     fn flush(&mut self, context: &Context) {
         let notifies = |step: &Step| {
             step.is_include()
                 || !step.context.notify.is_empty()
                 || step.task().is_some_and(|t| t.notify.is_some())
         };
-        // An explicit flush does not count, because a host may skip it or never reach it.
-        let mut since = self
-            .out
-            .steps
-            .iter()
-            .rev()
-            .take_while(|step| !matches!(step.kind, StepKind::Flush(None)));
-        if since.any(|step| notifies(step)) {
+        // An earlier flush may have left handlers pending: a handler can notify one that is defined
+        // before it.
+        if self.out.steps.iter().any(|step| notifies(step)) {
             self.push(StepKind::Flush(None), context.clone(), context);
         }
     }

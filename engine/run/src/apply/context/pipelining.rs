@@ -88,11 +88,11 @@ fn allows_pipelining(run: &Run, step: &Step) -> bool {
     let tells_details = run.fleet.options.verbosity > 2 || run.more.steps.is_some();
     let waits = || BLOCKING_KEYWORDS.iter().any(|keyword| step.context.nearest(keyword).is_some());
     let is_allowed = !run.more.lockstep && !may_repeat_role && !selects_tasks && !tells_details;
-    is_allowed && *step.plain.of(|| !waits() && is_repeatable(task, run.live))
+    is_allowed && *step.plain.of(|| !waits() && is_repeatable(step, task, run.live))
 }
 
 /// Returns true if it is safe to prepare the task twice.
-fn is_repeatable(task: &Task, live: bool) -> bool {
+fn is_repeatable(step: &Step, task: &Task, live: bool) -> bool {
     let name = short_name(&task.action.module);
     let is_module = || {
         modules::registry::find(name)
@@ -111,7 +111,8 @@ fn is_repeatable(task: &Task, live: bool) -> bool {
         || is_module();
     // `changed_when` may cancel handlers that the host has recorded as pending. That must be
     // resolved before the host records anything else.
-    let may_take_back_handlers = task.changed_when.is_some() && task.notify.is_some();
+    let may_notify = task.notify.is_some() || !step.context.notify.is_empty();
+    let may_take_back_handlers = task.changed_when.is_some() && may_notify;
     // The next item would run before this one is retried. That is only safe in a plan, which
     // changes nothing.
     let is_tried_again =

@@ -22,7 +22,12 @@ pub(crate) fn fail(ctx: &TaskContext<'_>, step: &Step, outcome: &TaskOutcome, al
         .collect();
     let (run, sections) = (ctx.run, &step.context.sections);
     let has_deviated = run.has_deviated(ctx.host);
-    if all && !has_deviated {
+    // `ignore_errors` cannot save a host that is unreachable or whose include is missing. As in
+    // Ansible, it still keeps that failure from stopping the other hosts.
+    let spares_others = (outcome.status == Status::Unreachable || outcome.cannot_be_ignored)
+        && ctx.flag("ignore_errors").unwrap_or(false);
+    let fails_others = all && !has_deviated && !spares_others;
+    if fails_others {
         let others = ctx
             .batch
             .instance
@@ -45,11 +50,12 @@ pub(crate) fn fail(ctx: &TaskContext<'_>, step: &Step, outcome: &TaskOutcome, al
         }
         _ => ctx.batch.fail_host(run, ctx.host, sections, step.context.handler, failure),
     };
-    let is_fatal = ctx.flag_or("any_errors_fatal", run.settings.any_errors_fatal).unwrap_or(false);
+    let is_fatal = !spares_others
+        && ctx.flag_or("any_errors_fatal", run.settings.any_errors_fatal).unwrap_or(false);
     if is_fatal {
         ctx.batch.fail_all(ctx.run, step);
     }
-    if (is_fatal || all && !has_deviated) && !rescued {
+    if (is_fatal || fails_others) && !rescued {
         ctx.batch.has_fatal_failure.store(true, Ordering::Relaxed);
     }
     rescued

@@ -27,17 +27,25 @@ pub(crate) use unknown::imagine;
 pub(crate) async fn request(ctx: &TaskContext<'_>, step: &Step, host: &Arc<str>) -> TaskOutcome {
     match requests(ctx, step) {
         // The include was evaluated too early and will be evaluated again.
-        Ok(IncludeDecision::Wanted(_)) if !ctx.may_send(&ctx.scope) => TaskOutcome::skipped(None),
+        Ok(IncludeDecision::Wanted(_) | IncludeDecision::PartlyWanted(..))
+            if !ctx.may_send(&ctx.scope) =>
+        {
+            TaskOutcome::skipped(None)
+        }
         Ok(IncludeDecision::Wanted(wanted)) => {
-            lock(&ctx.batch.requests)
-                .entry(step.id)
-                .or_default()
-                .insert(host.clone(), wanted.clone());
+            store_requests(ctx, step, host, wanted.clone());
             let mut included = Map::default();
             included
                 .insert("include".into(), Value::list(wanted.iter().map(IncludeRequest::shown)));
             let performed = ActionResult::ok(included);
             TaskOutcome::of(performed, &ctx.name.name)
+        }
+        Ok(IncludeDecision::PartlyWanted(wanted, error)) => {
+            store_requests(ctx, step, host, wanted);
+            TaskOutcome { ignored: true, ..failed_outcome(ctx, &error) }
+        }
+        Ok(IncludeDecision::Unloadable(error)) => {
+            TaskOutcome { cannot_be_ignored: true, ..failed_outcome(ctx, &error) }
         }
         Ok(IncludeDecision::Skipped(condition)) => ctx.skipped_by_condition(condition),
         Ok(IncludeDecision::Unknown(why)) => {
@@ -48,13 +56,25 @@ pub(crate) async fn request(ctx: &TaskContext<'_>, step: &Step, host: &Arc<str>)
             };
             TaskOutcome { may_set, ..TaskOutcome::unknown(&ctx.name.name, why) }
         }
-        Err(error) => {
-            if !is_rescuable(ctx) {
-                ctx.run.reject((*error).clone());
-            }
-            TaskOutcome { hidden: ctx.no_log_of_loop(), ..TaskOutcome::include_failed(&error) }
-        }
+        Err(error) => failed_outcome(ctx, &error),
     }
+}
+
+fn store_requests(
+    ctx: &TaskContext<'_>,
+    step: &Step,
+    host: &Arc<str>,
+    wanted: Vec<IncludeRequest>,
+) {
+    lock(&ctx.batch.requests).entry(step.id).or_default().insert(host.clone(), wanted);
+}
+
+/// Returns the outcome of a failed include, and ends the run if the include is not rescuable.
+fn failed_outcome(ctx: &TaskContext<'_>, error: &Diagnostic) -> TaskOutcome {
+    if !is_rescuable(ctx) {
+        ctx.run.reject(error.clone());
+    }
+    TaskOutcome { hidden: ctx.no_log_of_loop(), ..TaskOutcome::include_failed(error) }
 }
 
 /// Returns true unless `include_role` sets `rescuable: false`, in which case a missing or invalid
@@ -68,6 +88,11 @@ fn is_rescuable(ctx: &TaskContext<'_>) -> bool {
 
 enum IncludeDecision {
     Wanted(Vec<IncludeRequest>),
+    /// Under `ignore_errors`, some loop items cannot be evaluated. Holds the requests of the other
+    /// items, and the first error.
+    PartlyWanted(Vec<IncludeRequest>, Box<Diagnostic>),
+    /// The file or role is missing or invalid. As in Ansible, `ignore_errors` does not apply.
+    Unloadable(Box<Diagnostic>),
     Skipped(Option<String>),
     Unknown(String),
 }
@@ -91,11 +116,21 @@ fn requests(ctx: &TaskContext<'_>, step: &Step) -> Result<IncludeDecision> {
         },
     };
     let control = ctx.control()?;
-    let (mut wanted, mut skipped) = (Vec::new(), None);
+    let (mut wanted, mut skipped, mut ignored_error) = (Vec::new(), None, None);
     for number in 0..items.len() {
         let locals = control.locals(&items, number);
         let scope = ctx.scope.with_locals(locals.clone());
-        match evaluate_item(ctx, step, &scope, locals)? {
+        let decision = match evaluate_item(ctx, step, &scope, locals) {
+            Err(error)
+                if error.kind != Kind::Unknown
+                    && ctx.flag_in(&scope, "ignore_errors").unwrap_or(false) =>
+            {
+                ignored_error.get_or_insert(error);
+                continue;
+            }
+            decision => decision?,
+        };
+        match decision {
             IncludeDecision::Wanted(more) => {
                 let label = if control.is_labelled() {
                     Some(ctx.label(&control, &items[number], &scope)?)
@@ -109,11 +144,14 @@ fn requests(ctx: &TaskContext<'_>, step: &Step) -> Result<IncludeDecision> {
                 }));
             }
             IncludeDecision::Skipped(condition) => skipped = Some(condition),
-            unknown => return Ok(unknown),
+            unknown_or_unloadable => return Ok(unknown_or_unloadable),
         }
     }
-    if skipped.is_some() {
+    if skipped.is_some() || ignored_error.is_some() {
         ctx.note_unevaluated();
+    }
+    if let Some(error) = ignored_error {
+        return Ok(IncludeDecision::PartlyWanted(wanted, error));
     }
     Ok(match (wanted.is_empty(), skipped) {
         (true, Some(condition)) => IncludeDecision::Skipped(condition),
@@ -147,7 +185,7 @@ fn evaluate_item(
         Err(error) if error.kind == Kind::Unknown => {
             Ok(IncludeDecision::Unknown(format!("includes {}", error.summary)))
         }
-        Err(error) => Err(error),
+        Err(error) => Ok(IncludeDecision::Unloadable(error)),
     }
 }
 
@@ -290,7 +328,7 @@ fn inherited_by_included(ctx: &TaskContext<'_>, step: &Step, locals: Map) -> Res
         let list = || value.as_list().map_or_else(|| vec![value.clone()], <[Node]>::to_vec);
         match key.as_str().unwrap_or_default() {
             "when" => context.when.extend(list()),
-            "notify" => context.notify.extend(list()),
+            "notify" => context.notify.push(value.clone()),
             "tags" => {
                 let texts = list();
                 let tags = texts

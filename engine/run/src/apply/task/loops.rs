@@ -536,6 +536,7 @@ fn combine_items(outcomes: Vec<TaskOutcome>, forgiven: bool) -> TaskOutcome {
         status,
         changed,
         ignored,
+        cannot_be_ignored: false,
         looped: true,
         notifies,
         quiet: false,
