@@ -49,7 +49,7 @@ def visit_task(task: Task, around: Surroundings) -> None:
     included = task.get("include_tasks") or task.get("import_tasks")
     role = task.get("include_role") or task.get("import_role")
     around = replace(around, is_included=around.is_included or bool(task.keys() & {"include_tasks", "include_role"}))
-    if task.get("meta") == "end_host" and around.depth_in_rescue:
+    if task.get("meta") in ["end_host", "end_batch", "end_play"] and around.depth_in_rescue:
         task["meta"] = "noop"
     if around.depth_in_rescue is not None:
         around = replace(around, depth_in_rescue=around.depth_in_rescue + 1)
@@ -67,6 +67,17 @@ def visit_task(task: Task, around: Surroundings) -> None:
         avoid_pending_failure(task, around)
     if (around.is_fatal or task.get("run_once")) and task.get("ignore_unreachable"):
         del task["ignore_unreachable"]
+    avoid_fatal_unreachable_host(task, around)
+
+
+def avoid_fatal_unreachable_host(task: Task, around: Surroundings) -> None:
+    """Keeps an unreachable host from stopping the other hosts if a batch or a play may follow."""
+    if task.get("delegate_to") != "down" or task.get("ignore_errors"):
+        return
+    if "serial" in around.play or around.play is not around.project["plays"][-1]:
+        task.pop("run_once", None)
+        if around.is_fatal:
+            task["any_errors_fatal"] = False
 
 
 def avoid_fatal_failure(task: Task, around: Surroundings) -> None:
@@ -94,7 +105,7 @@ def avoid_pending_failure(task: Task, around: Surroundings) -> None:
     if around.has_always:
         task.pop("run_once", None)
         around.play.pop("max_fail_percentage", None)
-    if forces_handlers or around.is_in_always:
+    if forces_handlers or around.is_in_always or around.is_included:
         around.unsafe_actions.update(["end_play", "end_batch"])
     if forces_handlers or around.has_always or around.is_included:
         around.unsafe_actions.add("clear_host_errors")
