@@ -123,7 +123,7 @@ pub(crate) async fn run(run: &Arc<Run>, used: &PlayUse, dir: &Path) -> Result<()
     hosts
         .iter()
         .filter(|_| run.settings.project.is_some())
-        .for_each(|host| run.ledger_use.note_play(host, &name));
+        .for_each(|host| run.records.ledger_use.note_play(host, &name));
     let is_active = |host: &String| run.progress.gone(host).is_none();
     hosts
         .iter()
@@ -312,7 +312,7 @@ fn compile(
             return Err(vec![error.nearest(other, ["linear", "free", "host_pinned"])]);
         }
     };
-    let mut outlook = Dependencies::over(run.dependencies(), &instance);
+    let mut outlook = Dependencies::over(run.inventory.dependencies(&run.fleet), &instance);
     outlook.take_in(&unfolded.steps);
     let flag = |value: Option<Value>| value.is_some_and(|v| bool::from_value(&v).unwrap_or(false));
     let forces_handlers = match keyword(run, play.force_handlers.as_ref(), scope)? {

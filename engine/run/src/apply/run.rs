@@ -6,7 +6,9 @@ pub(crate) mod confirmation;
 pub(crate) mod connection_options;
 pub(crate) mod grouped_warnings;
 pub(crate) mod host_queue;
+pub(crate) mod inventory_state;
 pub(crate) mod known_secrets;
+pub(crate) mod limits;
 pub(crate) mod package_tasks;
 pub(crate) mod progress;
 pub(crate) mod records;
@@ -18,38 +20,29 @@ pub(crate) mod turns;
 
 use crate::graph::Step;
 use crate::graph::compile::Compiler;
-use crate::graph::dependencies::Dependencies;
 use crate::vars::Fleet;
 use access::AccessChanges;
 use batch::Batch;
 use host_queue::HostQueues;
+use inventory_state::InventoryState;
 use known_secrets::HostSecrets;
-use language::diagnostic::{Diagnostic, Result};
+use language::diagnostic::Diagnostic;
 use language::template::{Scope, Templates};
 use language::yaml::Node;
+use limits::ConcurrencyLimits;
 use package_tasks::PackageTasks;
 use plan::compare::{Guard, GuardedRun};
 use plan::event::{Event, Observer};
 use playbook::{Keywords, Play, Vars};
 use progress::{HostExit, Progress};
 use protocol::arguments::FromValue;
+use records::RunRecords;
 use records::commit::CommitProbe;
-use records::former_names::FormerNames;
-use records::journal::Journal;
-use records::ledger::RunStart;
-use records::queries::LedgerUse;
-use redaction::Redactor;
 use remote::Remotes;
 use selection::MatchedTargets;
 use settings::{MoreSettings, Settings};
-use std::collections::HashMap;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, OnceLock, Weak};
-use tokio::sync::Semaphore;
-use transport::bus::KeptRun;
-
-/// The maximum number of concurrent Python action plugins. Each is a process on the controller.
-const MAX_PYTHON_ACTIONS: usize = 20;
 
 /// A run of one or more playbooks.
 pub struct Run {
@@ -76,16 +69,8 @@ pub struct Run {
     pub(crate) queues: HostQueues,
     /// In a plan, the tasks that install system packages.
     pub(crate) package_tasks: PackageTasks,
-    /// The run's ID and start time.
-    pub(crate) started: RunStart,
-    /// The steps that hosts record so that the run can be resumed.
-    pub(crate) journal: Journal,
-    /// Announces on the bus that the run is still active.
-    pub(crate) kept: tokio::sync::Mutex<Option<KeptRun>>,
-    /// Former host and project names found in the hosts' ledgers.
-    pub(crate) former_names: FormerNames,
-    /// Where tasks have declared resources.
-    pub(crate) ledger_use: LedgerUse,
+    /// The run's ID, and its records on hosts and on the bus.
+    pub(crate) records: RunRecords,
     /// The git commit of the playbooks.
     pub commit: CommitProbe,
     /// True once more hosts in a batch have failed than `max_fail_percentage` allows.
@@ -98,38 +83,17 @@ pub struct Run {
     pub(crate) access_changes: AccessChanges,
     /// The `--target` resources that matched a task.
     pub(crate) matched_targets: MatchedTargets,
-    /// The inventory sources, which `meta: refresh_inventory` reloads.
-    pub(crate) inventory_sources: Vec<String>,
-    /// The hosts and groups that tasks have added to the inventory, in order. They are added again
-    /// after a refresh.
-    pub(crate) added_to_inventory: Mutex<Vec<InventoryAddition>>,
-    pub(crate) forks: Arc<Semaphore>,
-    /// Limits the number of concurrent Python action plugins.
-    pub(crate) python_actions: Semaphore,
-    pub(crate) throttles: Mutex<HashMap<u32, Arc<Semaphore>>>,
+    pub(crate) inventory: InventoryState,
+    pub(crate) limits: ConcurrencyLimits,
     pub(crate) host_secrets: HostSecrets,
-    pub(crate) requests: AtomicU64,
-    /// The cached dependencies of inventory variables, with the inventory generation they are valid
-    /// for.
-    dependencies: Mutex<Option<(u64, Arc<Dependencies>)>>,
+    next_request_id: AtomicU64,
     /// The `set_stats` statistics, per host or for the whole run.
     pub stats: Mutex<indexmap::IndexMap<Option<String>, protocol::value::Map>>,
-    /// The secrets of background jobs, by job ID.
-    pub(crate) background_secrets: Mutex<HashMap<String, Arc<Redactor>>>,
     pub(crate) stopped: AtomicBool,
     pub(crate) became: AtomicBool,
     /// The task to start at. Cleared once it is found.
     pub(crate) start_at: Mutex<Option<String>>,
     pub(crate) errors: Mutex<Vec<Diagnostic>>,
-}
-
-/// An addition that a task has made to the inventory.
-#[derive(Debug, Clone)]
-pub(crate) enum InventoryAddition {
-    /// `add_host`: the host, its groups and variables.
-    Host(String, Vec<String>, inventory::Vars),
-    /// `group_by`: the host, the group and its parent groups.
-    Group(String, String, Vec<String>),
 }
 
 /// A play with the `import_playbook` entries that lead to it.
@@ -191,12 +155,10 @@ impl Run {
         Arc::new_cyclic(|this| Run {
             this: this.clone(),
             commit,
-            ledger_use: LedgerUse::default(),
             exceeded_max_failures: AtomicBool::new(false),
             finished_batches: Mutex::default(),
             templates: setup.compiler.templates.clone(),
-            forks: Arc::new(Semaphore::new(setup.settings.forks.max(1))),
-            python_actions: Semaphore::new(setup.settings.forks.clamp(1, MAX_PYTHON_ACTIONS)),
+            limits: ConcurrencyLimits::new(setup.settings.forks),
             fleet: setup.fleet,
             compiler: setup.compiler,
             remotes: setup.remotes,
@@ -208,20 +170,13 @@ impl Run {
             progress: Progress::default(),
             queues: HostQueues::default(),
             package_tasks: PackageTasks::default(),
-            started: RunStart::now(),
-            journal: Journal::default(),
-            kept: tokio::sync::Mutex::default(),
-            former_names: FormerNames::default(),
+            records: RunRecords::start(),
             held_to: OnceLock::new(),
             access_changes: AccessChanges::default(),
             matched_targets: MatchedTargets::default(),
-            inventory_sources: setup.inventory_sources,
-            added_to_inventory: Mutex::default(),
-            throttles: Mutex::default(),
+            inventory: InventoryState::new(setup.inventory_sources),
             host_secrets: HostSecrets::default(),
-            requests: AtomicU64::new(1),
-            dependencies: Mutex::default(),
-            background_secrets: Mutex::default(),
+            next_request_id: AtomicU64::new(1),
             stats: Mutex::default(),
             stopped: AtomicBool::new(false),
             became: AtomicBool::new(false),
@@ -268,45 +223,9 @@ impl Run {
         }
     }
 
-    /// Adds a host or group to the inventory. Returns true if it is new.
-    pub(crate) fn add_to_inventory(&self, grown: InventoryAddition) -> bool {
-        let new = self.fleet.change_inventory(|inventory| grown.put_into(inventory));
-        language::locks::lock(&self.added_to_inventory).push(grown);
-        new
-    }
-
-    /// Reloads the inventory and reapplies the additions made by tasks.
-    pub(crate) fn refresh_inventory(&self) -> Result<()> {
-        let reading = inventory::Reading {
-            fresh: true,
-            ..language::locks::read(&self.fleet.inventory).reading.clone()
-        };
-        let read = inventory::Inventory::read_deferring(&self.inventory_sources, &reading);
-        let mut inventory = read.map_err(|mut errors| Box::new(errors.swap_remove(0)))?;
-        let grown = language::locks::lock(&self.added_to_inventory);
-        for more in grown.iter() {
-            more.put_into(&mut inventory);
-        }
-        self.fleet.change_inventory(|old| *old = inventory);
-        Ok(())
-    }
-
     /// Returns a new request ID, unique within the run.
     pub(crate) fn request_id(&self) -> u64 {
-        self.requests.fetch_add(1, Ordering::Relaxed)
-    }
-
-    /// Returns which variables the inventory's variables refer to. It is cached until the inventory
-    /// changes.
-    pub(crate) fn dependencies(&self) -> Arc<Dependencies> {
-        let generation = self.fleet.generation();
-        let mut known = language::locks::lock(&self.dependencies);
-        if let Some((_, found)) = known.as_ref().filter(|(of, _)| *of == generation) {
-            return found.clone();
-        }
-        let found = Arc::new(Dependencies::of(&self.fleet));
-        *known = Some((generation, found.clone()));
-        found
+        self.next_request_id.fetch_add(1, Ordering::Relaxed)
     }
 
     /// Returns a unique ID for a background job, in Ansible's format.
@@ -316,6 +235,7 @@ impl Run {
         format!("j{}{:03}.{}", now.as_micros(), self.request_id() % 1000, std::process::id())
     }
 
+    /// Reports a warning to the observer.
     pub fn warn(&self, warning: Diagnostic) {
         tell(&*self.observer, warning);
     }
@@ -344,21 +264,6 @@ impl Run {
 pub(crate) fn tell(observer: &dyn Observer, warning: Diagnostic) {
     observer
         .observe(&Event::Warning { text: warning.to_string(), problem: Some(Arc::new(warning)) });
-}
-
-impl InventoryAddition {
-    /// Applies this `add_host` or `group_by` to an inventory. Returns true if it added something
-    /// new.
-    pub(crate) fn put_into(&self, inventory: &mut inventory::Inventory) -> bool {
-        match self {
-            InventoryAddition::Host(name, groups, vars) => {
-                inventory.add_host(name, groups, vars.clone())
-            }
-            InventoryAddition::Group(host, group, parents) => {
-                inventory.add_to_group(host, group, parents)
-            }
-        }
-    }
 }
 
 /// Returns the variables of the imports and the play, lowest precedence first.

@@ -22,7 +22,7 @@ pub(crate) async fn meta(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<Act
         // Handlers run in a separate step, so this only builds the message.
         "flush_handlers" => format!("triggered running handlers for {}", ctx.host),
         "refresh_inventory" => {
-            ctx.run.refresh_inventory()?;
+            ctx.run.inventory.refresh(&ctx.run.fleet)?;
             "inventory successfully refreshed".to_string()
         }
         "clear_facts" => {

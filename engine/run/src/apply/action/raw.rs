@@ -62,7 +62,7 @@ pub(crate) async fn raw(
         }
         None => line,
     };
-    let _slot = ctx.run.forks.acquire().await;
+    let _slot = ctx.run.limits.forks.acquire().await;
     let done = ctx.run.remotes.raw(&target.connection, target.user.as_ref(), &line).await;
     let output = done.inspect_err(|error| ctx.run.check_lost(&target.connection.host, error))?;
     if ctx.access(scope, &target.connection)?.is_some() {

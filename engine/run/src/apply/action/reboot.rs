@@ -132,7 +132,7 @@ pub(crate) async fn reboot(
         return Ok(refused);
     }
     let started = Instant::now();
-    let slot = ctx.run.forks.acquire().await;
+    let slot = ctx.run.limits.forks.acquire().await;
     let first =
         ctx.run.remotes.raw(&target.connection, target.user.as_ref(), &wanted.boot_id).await?;
     if !first.success() {

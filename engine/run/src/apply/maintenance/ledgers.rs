@@ -114,7 +114,7 @@ impl Run {
     }
 
     async fn add_ledger(&self, ledgers: &mut HostLedgers, login: Login) -> Result<()> {
-        let slot = self.forks.acquire().await;
+        let slot = self.limits.forks.acquire().await;
         let content = self.remotes.ledger(&login.0, login.1.as_ref()).await?;
         drop(slot);
         if ledgers.users.iter().all(|known| known.content.user != content.user) {

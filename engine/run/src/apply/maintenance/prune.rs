@@ -250,7 +250,7 @@ impl HostPrune<'_> {
                 .args
                 .extend([("name".into(), account.into()), ("state".into(), "absent".into())]);
         }
-        let _slot = run.forks.acquire().await;
+        let _slot = run.limits.forks.acquire().await;
         let Some(mut reviewer) = run.reviewer(name, self.host) else {
             return run.remotes.run(connection, user.as_ref(), request).await;
         };

@@ -68,7 +68,7 @@ pub(crate) async fn run(
     // A resumed run continues with the job that the interrupted run started.
     let id =
         started.returns.get("ansible_job_id").and_then(Value::as_str).map_or(id, str::to_owned);
-    language::locks::lock(&ctx.run.background_secrets).insert(id.clone(), covered);
+    ctx.run.host_secrets.keep_for_job(id.clone(), covered);
     if poll == 0.0 || started.status != Status::Ok {
         let change = Change::new(Action::Run, module, format!("in the background, as {id}"));
         let changes = if started.earlier.is_none() { vec![change] } else { Vec::new() };
@@ -158,7 +158,7 @@ async fn query_job(
         args.into_iter().map(|(name, value)| (Value::from(name), Value::from(value))).collect();
     let end = end.map(|step| Box::new(Step { resumes: false, ..*step }));
     let mut response = send_as(ctx, scope, target, "async_status", args, end).await?;
-    let covered = language::locks::lock(&ctx.run.background_secrets).get(id).cloned();
+    let covered = ctx.run.host_secrets.of_job(id);
     covered.iter().for_each(|covered| covered.cover(&mut response));
     Ok(response)
 }

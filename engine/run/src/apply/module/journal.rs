@@ -22,7 +22,7 @@ pub(crate) fn step(
     module: &str,
     args: &Map,
 ) -> Result<Option<Box<Step>>> {
-    let (steps, resumed) = (&ctx.run.journal, ctx.run.journal.resumed.get());
+    let (steps, resumed) = (&ctx.run.records.journal, ctx.run.records.journal.resumed.get());
     let Some(project) =
         ctx.run.settings.project.clone().filter(|_| ctx.run.live || resumed.is_some())
     else {
@@ -105,7 +105,7 @@ pub(crate) async fn write_down(ctx: &TaskContext<'_>, target: &Target, step: Opt
     if let Ok(response) =
         ctx.run.remotes.run(&target.connection, target.user.as_ref(), request).await
     {
-        ctx.run.journal.heed(step, target, "", &response);
+        ctx.run.records.journal.heed(step, target, "", &response);
     }
 }
 

@@ -77,7 +77,7 @@ pub(crate) async fn send_as(
     let gaps = args.shift_remove(GAPS);
     let has_secret_gaps = gaps.as_ref().is_some_and(Value::has_secret);
     let gaps = gaps.map(|what| what.reveal().to_string());
-    let mut step = ctx.run.journal.met(step);
+    let mut step = ctx.run.records.journal.met(step);
     report_escalation(ctx, target)?;
     let timeout = ctx.time_limit(scope)?.map_or(0, |limit| limit.as_secs());
     // An external module's arguments determine whether it may change anything.
@@ -120,7 +120,7 @@ pub(crate) async fn send_as(
         && !ledger::declares_nothing(module);
     let is_recorded = record.is_some() && module != STARTER;
     if may_declare && is_recorded {
-        ctx.run.ledger_use.note_task(ctx.host, &ctx.name.name, target);
+        ctx.run.records.ledger_use.note_task(ctx.host, &ctx.name.name, target);
     }
     let secret = scope.hidden || has_secret_gaps || args.values().any(Value::has_secret);
     let guard = revert_after::wanted(ctx, scope)?;
@@ -207,7 +207,7 @@ pub(crate) async fn send_as(
         Ok(response) if !matches!(response.status, Status::Refused) => {
             step.take()
                 .into_iter()
-                .for_each(|step| ctx.run.journal.heed(step, target, module, response));
+                .for_each(|step| ctx.run.records.journal.heed(step, target, module, response));
         }
         Err(error) if error.kind != Kind::Unknown => {
             drop(step.take());
@@ -312,7 +312,7 @@ async fn exchange(
         if !ctx.start().await {
             return Err(too_early());
         }
-        let _slot = ctx.slot.permit(&ctx.run.forks).await;
+        let _slot = ctx.slot.permit(&ctx.run.limits.forks).await;
         return Box::pin(revert_after::run(ctx, target, *request, &guard)).await;
     }
     let safe = ctx.may_release_next();
@@ -321,7 +321,7 @@ async fn exchange(
     }
     let asking = ctx.sending.lock().await;
     ctx.slot.wait_for_route(&target.connection, target.user.as_ref(), &request).await;
-    let permit = ctx.slot.permit(&ctx.run.forks).await;
+    let permit = ctx.slot.permit(&ctx.run.limits.forks).await;
     // Decide this before calling `may_send`, which accounts for every earlier change once the turn
     // is open.
     let is_probe = request.live && ctx.may_only_probe();
@@ -411,11 +411,5 @@ pub(crate) fn throttle(
     if most == 0 {
         return Ok(None);
     }
-    let mut throttles = language::locks::lock(&ctx.run.throttles);
-    Ok(Some(
-        throttles
-            .entry(ctx.name.id)
-            .or_insert_with(|| Arc::new(tokio::sync::Semaphore::new(most)))
-            .clone(),
-    ))
+    Ok(Some(ctx.run.limits.throttle(ctx.name.id, most)))
 }

@@ -44,7 +44,7 @@ pub(crate) fn wanted(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<Option<
     let place = node.place();
     let id = format!(
         "{} {}:{}:{}",
-        ctx.run.started.id(),
+        ctx.run.records.started.id(),
         place.source.path().display(),
         place.line,
         place.column

@@ -104,7 +104,7 @@ impl Run {
 
     /// Returns this run's ID for the rollback of changes that may lock out logins.
     fn access_name(&self) -> String {
-        format!("{} access", self.started.id())
+        format!("{} access", self.records.started.id())
     }
 
     /// For each host whose login access the run may have changed, checks that it still accepts a

@@ -16,6 +16,8 @@ pub(crate) struct HostSecrets {
     hosts: Mutex<HashMap<String, Known>>,
     /// The secrets of hosts from which files were fetched. A lookup may read them for any host.
     shared: Mutex<Arc<Redactor>>,
+    /// The secrets of background jobs, by job ID.
+    jobs: Mutex<HashMap<String, Arc<Redactor>>>,
 }
 
 #[derive(Debug, Default)]
@@ -62,6 +64,16 @@ impl HostSecrets {
                 *redactor = Arc::new(extended);
             }
         }
+    }
+
+    /// Remembers the secret arguments of a background job, whose result a later task may request.
+    pub(crate) fn keep_for_job(&self, job: String, arguments: Arc<Redactor>) {
+        lock(&self.jobs).insert(job, arguments);
+    }
+
+    /// Returns the secret arguments of a background job that this run has started.
+    pub(crate) fn of_job(&self, job: &str) -> Option<Arc<Redactor>> {
+        lock(&self.jobs).get(job).cloned()
     }
 
     /// Shares a host's secret values with all hosts.

@@ -7,3 +7,36 @@ pub(crate) mod ledger;
 pub(crate) mod queries;
 pub(crate) mod skipped;
 pub(crate) mod takeover;
+
+use former_names::FormerNames;
+use journal::Journal;
+use ledger::RunStart;
+use queries::LedgerUse;
+use transport::bus::KeptRun;
+
+/// The controller's side of the records that hosts and the bus keep about a run.
+pub(crate) struct RunRecords {
+    /// The run's ID and start time.
+    pub(crate) started: RunStart,
+    /// The steps that hosts record so that the run can be resumed.
+    pub(crate) journal: Journal,
+    /// Announces on the bus that the run is still active.
+    pub(crate) heartbeat: tokio::sync::Mutex<Option<KeptRun>>,
+    /// Former host and project names found in the hosts' ledgers.
+    pub(crate) former_names: FormerNames,
+    /// Where tasks have declared resources.
+    pub(crate) ledger_use: LedgerUse,
+}
+
+impl RunRecords {
+    /// Creates the records of a run that starts now.
+    pub(crate) fn start() -> RunRecords {
+        RunRecords {
+            started: RunStart::now(),
+            journal: Journal::default(),
+            heartbeat: tokio::sync::Mutex::default(),
+            former_names: FormerNames::default(),
+            ledger_use: LedgerUse::default(),
+        }
+    }
+}

@@ -231,7 +231,7 @@ impl TaskContext<'_> {
         // As in ansible-core 2.21 and later, if one item ignores failures, the failures of all
         // items are ignored.
         let mut forgiven = false;
-        let mut taken = self.run.journal.taken(self.host);
+        let mut taken = self.run.records.journal.taken(self.host);
         while let Some((mut scope, mut outcome, elapsed)) = running.next().await {
             let item = &items[outcomes.len()];
             if !self.start().await {
@@ -241,11 +241,11 @@ impl TaskContext<'_> {
             scope = scope.with_pending(None);
             if is_void {
                 // All earlier items have now finished, and no later one has started.
-                self.run.journal.void(self.host, taken);
+                self.run.records.journal.void(self.host, taken);
                 scope = self.with_previous_result(scope, &last);
                 outcome = self.once(&scope).await;
             }
-            taken = self.run.journal.taken(self.host);
+            taken = self.run.records.journal.taken(self.host);
             outcome.set_value("item", item.clone());
             outcome.set_value("ansible_loop_var", Value::str(&control.variable));
             if control.variable != "item" {

@@ -29,11 +29,12 @@ impl TaskContext<'_> {
             (_, retries) => retries.unwrap_or(3.0).max(0.0) as i64 + 1,
         };
         let delay = self.number(self.task.delay.as_ref(), "delay", scope)?.unwrap_or(5.0).max(0.0);
-        let (mut attempt, taken, began) = (1, self.run.journal.taken(self.host), Instant::now());
+        let (mut attempt, taken, began) =
+            (1, self.run.records.journal.taken(self.host), Instant::now());
         loop {
             // If loop items were pipelined, other items may have finished in the meantime.
             if attempt == 1 || scope.pending.is_none() {
-                self.run.journal.try_again(self.host, taken);
+                self.run.records.journal.try_again(self.host, taken);
             }
             let mut performed = self.attempt(scope).await;
             if self.is_void(scope) {

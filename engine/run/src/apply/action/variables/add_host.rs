@@ -2,7 +2,7 @@
 
 use crate::apply::context::TaskContext;
 use crate::apply::outcome::action_result::ActionResult;
-use crate::apply::run::InventoryAddition;
+use crate::apply::run::inventory_state::InventoryAddition;
 use inventory::Var;
 use language::diagnostic::{Diagnostic, Result};
 use plan::event::Changed;
@@ -36,7 +36,10 @@ pub(crate) fn add_host(ctx: &TaskContext<'_>, mut args: Map) -> Result<ActionRes
         args.entry("ansible_ssh_port".into()).or_insert(Value::Int(port.into()));
     }
     let vars = args.iter().map(|(k, v)| (k.to_string(), Var::Data(v.clone()))).collect();
-    let new = ctx.run.add_to_inventory(InventoryAddition::Host(name.clone(), groups.clone(), vars));
+    let new = ctx
+        .run
+        .inventory
+        .add(&ctx.run.fleet, InventoryAddition::Host(name.clone(), groups.clone(), vars));
     let mut added = Map::default();
     added.insert("host_name".into(), name.as_str().into());
     added.insert("groups".into(), groups.into());
@@ -81,11 +84,10 @@ pub(crate) fn group_by(ctx: &TaskContext<'_>, args: &Map) -> Result<ActionResult
         .map(|p| Vec::<String>::from_value(p).unwrap_or_default())
         .unwrap_or_else(|| vec!["all".into()]);
     let parents: Vec<String> = parents.into_iter().map(safe).collect();
-    let new = ctx.run.add_to_inventory(InventoryAddition::Group(
-        ctx.host.to_string(),
-        group.clone(),
-        parents.clone(),
-    ));
+    let new = ctx.run.inventory.add(
+        &ctx.run.fleet,
+        InventoryAddition::Group(ctx.host.to_string(), group.clone(), parents.clone()),
+    );
     let mut returns = Map::default();
     returns.insert("add_group".into(), group.into());
     returns.insert("parent_groups".into(), parents.into());

@@ -70,8 +70,12 @@ impl Run {
             read.contains(login)
                 || self.remotes.ways(host).iter().any(|(connection, _)| *connection == login.0)
         };
-        let logins: IndexSet<Login> =
-            read.iter().cloned().chain(self.ledger_use.logins(host)).filter(is_available).collect();
+        let logins: IndexSet<Login> = read
+            .iter()
+            .cloned()
+            .chain(self.records.ledger_use.logins(host))
+            .filter(is_available)
+            .collect();
         let mut all = Vec::new();
         for (login, Inspection { mut orphans, managed, secrets, .. }) in ledgers {
             for other in logins.iter().filter(|other| **other != login) {

@@ -82,7 +82,7 @@ impl Run {
                 let has_new_keys = words
                     .next()?
                     .parse::<u64>()
-                    .is_ok_and(|age| age <= self.started.elapsed().as_secs() + 1);
+                    .is_ok_and(|age| age <= self.records.started.elapsed().as_secs() + 1);
                 let name = words.next().filter(|name| {
                     Some(*name) != own
                         && !name.starts_with('-')

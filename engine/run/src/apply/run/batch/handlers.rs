@@ -24,7 +24,7 @@ impl Batch {
         // A resumed run replays the steps up to the first unfinished one, and those notify their
         // handlers again. Later steps run from scratch, so they may find nothing to change and
         // notify nothing.
-        let waiting = run.resumed_run().filter(|_| !run.journal.is_beyond(host));
+        let waiting = run.resumed_run().filter(|_| !run.records.journal.is_beyond(host));
         for PendingHandler { handler, run: by, .. } in
             run.remotes.take_owed(host, &self.instance.name, waiting)
         {
@@ -46,7 +46,7 @@ impl Batch {
     /// handler was found, and it may have been notified again since.
     pub(crate) async fn handled(&self, run: &Run, host: &str, number: usize) {
         let names = run.progress.settle(host, number);
-        if run.live && run.settings.remembers && run.journal.is_beyond(host) {
+        if run.live && run.settings.remembers && run.records.journal.is_beyond(host) {
             run.remotes.handled(host, &self.instance.name, &names).await;
         }
     }

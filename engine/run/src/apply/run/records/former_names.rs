@@ -111,17 +111,17 @@ impl Run {
             let found = inspections(&host, asked).await;
             self.note_inspections(&host, &found, self.live).await;
         }
-        self.former_names.likely.tell(self);
+        self.records.former_names.likely.tell(self);
     }
 
     /// Returns the resources that remain on hosts although they are no longer declared.
     pub fn left(&self) -> Vec<Left> {
-        lock(&self.former_names.left).clone()
+        lock(&self.records.former_names.left).clone()
     }
 
     /// Returns the distinct commits that the project was last applied from.
     pub fn last_commits(&self) -> Vec<Commit> {
-        let mut commits = lock(&self.former_names.last_commits).clone();
+        let mut commits = lock(&self.records.former_names.last_commits).clone();
         commits.sort_by_key(ToString::to_string);
         commits
     }
@@ -151,13 +151,13 @@ impl Run {
         if !is_complete(&report) || has_no_former_name().await {
             return Some(inspect(report).await);
         }
-        let slot = self.forks.acquire().await;
+        let slot = self.limits.forks.acquire().await;
         let mut found = inspections(host, inspect(report).await).await;
         let own =
             found.iter().flat_map(|found| &found.similar).filter(|known| self.is_own(host, known));
         let own: Vec<Name> = own.map(|known| known.name.clone()).collect();
         if !own.is_empty() {
-            lock(&self.former_names.formerly).insert(host.to_owned(), own);
+            lock(&self.records.former_names.formerly).insert(host.to_owned(), own);
             found = inspections(host, inspect(self.report_of(host)?).await).await;
         }
         drop(slot);
@@ -169,7 +169,7 @@ impl Run {
     /// written this run to them.
     async fn note_inspections(&self, host: &str, found: &[Inspection], is_recorded: bool) {
         let Some(mut report) = self.report_of(host) else { return };
-        let formerly = self.former_names.formerly(host);
+        let formerly = self.records.former_names.formerly(host);
         for inspection in found {
             let similar = inspection
                 .similar
@@ -177,11 +177,10 @@ impl Run {
                 .filter(|known| is_complete(&report) && !formerly.contains(&known.name));
             similar.for_each(|known| self.note_if_likely(host, known));
             let redactor = Redactor::of_names(&inspection.secrets);
-            inspection
-                .conflicts
-                .iter()
-                .for_each(|conflict| self.former_names.likely.add(host, redactor.text(conflict)));
-            let mut commits = lock(&self.former_names.last_commits);
+            inspection.conflicts.iter().for_each(|conflict| {
+                self.records.former_names.likely.add(host, redactor.text(conflict))
+            });
+            let mut commits = lock(&self.records.former_names.last_commits);
             let new = inspection.last_commit.clone().filter(|commit| !commits.contains(commit));
             commits.extend(new);
         }
@@ -208,7 +207,7 @@ impl Run {
         let left = orphans.into_iter().enumerate().filter(|(index, _)| !needed.contains(index));
         let resources: IndexSet<String> = left.map(|(_, orphan)| orphan.label).collect();
         if !resources.is_empty() {
-            lock(&self.former_names.left)
+            lock(&self.records.former_names.left)
                 .push(Left { host: host.to_owned(), resources: resources.into_iter().collect() });
         }
     }
@@ -271,7 +270,7 @@ impl Run {
                     name.project
                 ),
             ];
-            self.former_names.likely.add_with_hints(host, text, hints);
+            self.records.former_names.likely.add_with_hints(host, text, hints);
         }
     }
 }

@@ -131,12 +131,12 @@ impl Run {
     /// Returns the run ID under which hosts record steps: that of the resumed run if there is one,
     /// and otherwise this run's.
     pub(crate) fn written_run(&self) -> &str {
-        self.journal.resumed.get().map_or_else(|| self.started.id(), String::as_str)
+        self.records.journal.resumed.get().map_or_else(|| self.records.started.id(), String::as_str)
     }
 
     /// The ID of the run that this one resumes.
     pub(crate) fn resumed_run(&self) -> Option<&str> {
-        self.journal.resumed.get().map(String::as_str)
+        self.records.journal.resumed.get().map(String::as_str)
     }
 
     /// Resumes this project's last interrupted run.
@@ -176,20 +176,20 @@ impl Run {
         let hosts = found.filter(|(_, runs)| knows(runs)).map(|(host, _)| host.clone()).collect();
         self.remotes.resume(ResumedRun { project, run: run.clone(), hosts });
         // This is only called once, so it cannot fail.
-        let _ = self.journal.resumed.set(run);
+        let _ = self.records.journal.resumed.set(run);
     }
 
     /// Queries a host for the IDs of the project's interrupted runs.
     pub(crate) async fn broken(&self, host: &str, project: &str) -> Result<Vec<String>> {
         let (connection, _) = self.way(host)?;
-        let _slot = self.forks.acquire().await;
+        let _slot = self.limits.forks.acquire().await;
         self.remotes.broken(&connection, None, project).await
     }
 
     /// Ends a task's journal steps on a host. If something failed but the host continues
     /// (`goes_on`), marks them as final so that a resumed run does not repeat them.
     pub(crate) async fn end_task(&self, host: &str, goes_on: bool, failed: bool) {
-        let taken = self.journal.with(host, |trail| std::mem::take(&mut trail.taken));
+        let taken = self.records.journal.with(host, |trail| std::mem::take(&mut trail.taken));
         if self.live && goes_on && (failed || taken.iter().any(|taken| taken.failed)) {
             for FinishedStep { connection, user, step, .. } in taken {
                 self.remotes.stand(&connection, user.as_ref(), step).await;

@@ -90,10 +90,10 @@ impl Run {
     /// Returns the identity that other runs see when this run locks a host.
     fn claim(&self, project: String) -> RunIdentity {
         RunIdentity {
-            run: self.started.id.clone(),
+            run: self.records.started.id.clone(),
             project,
             by: remote::somebody(),
-            since: self.started.began.clone(),
+            since: self.records.started.began.clone(),
         }
     }
 
@@ -120,7 +120,7 @@ impl Run {
         let (name, claim) = (plan.name(), self.claim(String::new()));
         let use_up = async |host: &String| -> language::diagnostic::Result<Option<String>> {
             let (connection, _) = self.way(host)?;
-            let _slot = self.forks.acquire().await;
+            let _slot = self.limits.forks.acquire().await;
             self.remotes.use_plan(&connection, &name, &claim).await
         };
         let told = futures::future::join_all(hosts.iter().map(use_up)).await;
@@ -156,7 +156,7 @@ impl Run {
             // Skip hosts that were just found unreachable.
             let (connection, _) =
                 self.way(host).ok().filter(|_| !lost.iter().any(|lost| lost == host))?;
-            let _slot = self.forks.acquire().await;
+            let _slot = self.limits.forks.acquire().await;
             self.remotes.find_plan(&connection, &name).await.ok()
         };
         // Unreachable hosts are ignored. A host that was rebuilt since has no record of the plan.
@@ -206,7 +206,7 @@ impl Run {
     /// Returns the ledger entry of this run without its hosts, or `None` if the run has no project.
     fn ledger_run_without_hosts(&self) -> Option<ledger::Run> {
         let project = self.settings.project.clone()?;
-        let (RunStart { id, began, .. }, clone) = (&self.started, self.more.clone.clone());
+        let (RunStart { id, began, .. }, clone) = (&self.records.started, self.more.clone.clone());
         let (id, began, ended) = (id.clone(), began.clone(), plan::saved::now());
         Some(ledger::Run {
             id,
@@ -227,7 +227,7 @@ impl Run {
             && !self.stopped()
             && matches!(gone, None | Some(HostExit::Ended))
             && undone == 0;
-        let formerly = self.former_names.formerly(&host);
+        let formerly = self.records.former_names.formerly(&host);
         HostRun {
             host,
             ok: counts.ok,
@@ -259,7 +259,7 @@ impl Run {
         let one = async |host: &String| {
             let rename = async {
                 let (connection, user) = self.way(host)?;
-                let _slot = self.forks.acquire().await;
+                let _slot = self.limits.forks.acquire().await;
                 let count = self.remotes.rename_project(&connection, None, project, to).await?;
                 // Also rename what plays did as root, even if the command line does not enable
                 // `become`.
@@ -284,7 +284,7 @@ impl Run {
         let (query, running) = (Query::Finish(report), self.remotes.ways(host));
         // A reboot or `reset_connection` has ended these agents. Their declarations are in the
         // journal.
-        let mut ended = self.ledger_use.logins(host);
+        let mut ended = self.records.ledger_use.logins(host);
         ended.retain(|(_, user)| !running.iter().any(|(_, other)| other == user));
         for (connection, user) in ended
             .into_iter()

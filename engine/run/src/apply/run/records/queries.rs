@@ -81,7 +81,7 @@ impl Run {
         let mut skipped = self.progress.declared(host);
         lock(&self.compiler.left_out).iter().for_each(|task| skipped.pass_unrendered(task));
         (report.skipped, report.is_interrupted) = (skipped.0, self.stopped());
-        if let Some(own) = lock(&self.ledger_use.0).get(host) {
+        if let Some(own) = lock(&self.records.ledger_use.0).get(host) {
             report.users = own
                 .logins
                 .iter()
@@ -101,7 +101,7 @@ impl Run {
         (connection, user): &Login,
         query: &Query,
     ) -> Result<T> {
-        let _slot = self.forks.acquire().await;
+        let _slot = self.limits.forks.acquire().await;
         let response = self
             .remotes
             .run(connection, user.as_ref(), query.request(self.request_id(), self.live))

@@ -39,7 +39,7 @@ impl Run {
             arguments: command.arguments.clone(),
         };
         match bus.keep(record).await {
-            Ok(kept) => *self.kept.lock().await = kept,
+            Ok(kept) => *self.records.heartbeat.lock().await = kept,
             Err(error) => self.warn(error.note(alone)),
         }
     }
@@ -47,7 +47,7 @@ impl Run {
     /// Removes this run's record from the message bus so that no other controller takes it over.
     /// Used when the run has finished or the user has stopped it.
     pub async fn forget_on_bus(&self) {
-        if let Some(kept) = self.kept.lock().await.take() {
+        if let Some(kept) = self.records.heartbeat.lock().await.take() {
             kept.forget().await;
         }
     }

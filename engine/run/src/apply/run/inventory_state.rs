@@ -1,0 +1,81 @@
+//! How the inventory changes during a run, and what is derived from it.
+
+use crate::graph::dependencies::Dependencies;
+use crate::vars::Fleet;
+use language::diagnostic::Result;
+use language::locks::{lock, read};
+use std::sync::{Arc, Mutex};
+
+/// What a run needs to extend and reload the inventory, which itself is in the [`Fleet`].
+pub(crate) struct InventoryState {
+    /// The inventory sources, which `meta: refresh_inventory` reloads.
+    sources: Vec<String>,
+    /// The hosts and groups that tasks have added, in order. They are added again after a refresh.
+    additions: Mutex<Vec<InventoryAddition>>,
+    /// The cached dependencies of inventory variables, with the inventory generation they are valid
+    /// for.
+    dependencies: Mutex<Option<(u64, Arc<Dependencies>)>>,
+}
+
+/// An addition that a task has made to the inventory.
+#[derive(Debug, Clone)]
+pub(crate) enum InventoryAddition {
+    /// `add_host`: the host, its groups and variables.
+    Host(String, Vec<String>, inventory::Vars),
+    /// `group_by`: the host, the group and its parent groups.
+    Group(String, String, Vec<String>),
+}
+
+impl InventoryState {
+    pub(crate) fn new(sources: Vec<String>) -> InventoryState {
+        InventoryState { sources, additions: Mutex::default(), dependencies: Mutex::default() }
+    }
+
+    /// Adds a host or group to the inventory. Returns true if it is new.
+    pub(crate) fn add(&self, fleet: &Fleet, addition: InventoryAddition) -> bool {
+        let is_new = fleet.change_inventory(|inventory| addition.put_into(inventory));
+        lock(&self.additions).push(addition);
+        is_new
+    }
+
+    /// Reloads the inventory and reapplies the additions made by tasks.
+    pub(crate) fn refresh(&self, fleet: &Fleet) -> Result<()> {
+        let reading = inventory::Reading { fresh: true, ..read(&fleet.inventory).reading.clone() };
+        let reloaded = inventory::Inventory::read_deferring(&self.sources, &reading);
+        let mut inventory = reloaded.map_err(|mut errors| Box::new(errors.swap_remove(0)))?;
+        let additions = lock(&self.additions);
+        for addition in additions.iter() {
+            addition.put_into(&mut inventory);
+        }
+        fleet.change_inventory(|old| *old = inventory);
+        Ok(())
+    }
+
+    /// Returns which variables the inventory's variables refer to. It is cached until the inventory
+    /// changes.
+    pub(crate) fn dependencies(&self, fleet: &Fleet) -> Arc<Dependencies> {
+        let generation = fleet.generation();
+        let mut cached = lock(&self.dependencies);
+        if let Some((_, found)) = cached.as_ref().filter(|(of, _)| *of == generation) {
+            return found.clone();
+        }
+        let found = Arc::new(Dependencies::of(fleet));
+        *cached = Some((generation, found.clone()));
+        found
+    }
+}
+
+impl InventoryAddition {
+    /// Applies this `add_host` or `group_by` to an inventory. Returns true if it added something
+    /// new.
+    fn put_into(&self, inventory: &mut inventory::Inventory) -> bool {
+        match self {
+            InventoryAddition::Host(name, groups, vars) => {
+                inventory.add_host(name, groups, vars.clone())
+            }
+            InventoryAddition::Group(host, group, parents) => {
+                inventory.add_to_group(host, group, parents)
+            }
+        }
+    }
+}
