@@ -2,6 +2,7 @@
 
 pub(crate) mod constructed;
 pub(crate) mod ini;
+pub(crate) mod machines;
 pub mod python_literal;
 pub(crate) mod script;
 pub(crate) mod toml;

@@ -27,6 +27,7 @@ use language::source::Place;
 use language::template::Binding;
 use language::vault::Vault;
 use language::yaml::{Data, Node};
+use machines::Cluster;
 pub use pattern::is_like;
 use protocol::value::Value;
 pub use show::View;
@@ -100,6 +101,8 @@ pub struct Inventory {
     beside: Arc<PlaybookVars>,
     /// The variable files that could not be read.
     unreadable: UnreadableVars,
+    /// The virtual machines that the sources declare.
+    clusters: Vec<Arc<Cluster>>,
     /// Derived from `groups`, and cleared whenever they change.
     index: OnceLock<Index>,
 }
@@ -220,6 +223,7 @@ impl Default for Inventory {
             folders: Vec::new(),
             beside: Arc::default(),
             unreadable: UnreadableVars::default(),
+            clusters: Vec::new(),
             index: OnceLock::new(),
         }
     }
@@ -265,6 +269,12 @@ impl Index {
 }
 
 impl Inventory {
+    /// Returns the virtual machines that the sources declare, one cluster for each file.
+    #[doc(hidden)]
+    pub fn clusters(&self) -> &[Arc<Cluster>] {
+        &self.clusters
+    }
+
     /// Reads and merges inventory sources (`-i`) in order: YAML or INI files, directories,
     /// executable scripts, Vagrantfiles and comma-separated lists (`a,b,`). With no sources, only
     /// the implicit `localhost` is available.

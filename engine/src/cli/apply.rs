@@ -3,6 +3,7 @@
 
 use super::confirm::{self, agreed, confirmed};
 use super::exit::Done;
+use super::machines::{Pending, Scope};
 use super::plan::{code, commit_line, observed};
 use super::saved::{self, ReviewedPlan};
 use super::setup::options::{
@@ -49,6 +50,9 @@ Examples:
 ///
 /// After you confirm, a change that was not in the plan is shown and needs its own confirmation. If
 /// there is no terminal to prompt on, changes are applied without confirmation, as with `--yes`.
+///
+/// Virtual machines that the inventory declares are created and started first. Replacing or removing
+/// one always needs confirmation or `--yes`.
 ///
 /// To apply exactly what was reviewed, pass a saved plan (`engine plan --out FILE`) instead of
 /// playbooks. If an input file has changed since the plan was saved, nothing is applied. A host
@@ -147,6 +151,15 @@ impl Apply {
             session.take_over(run);
         } else if self.resume {
             session.resume();
+        }
+        if self.check {
+            if Scope::of(&session)?.show_plan(true)? == Pending::Boot {
+                return Ok(EXIT_DONE);
+            }
+        } else if !self.is_part
+            && let Some(code) = Scope::of(&session)?.bring_up(self.yes)?
+        {
+            return Ok(code);
         }
         let mut reviewed = None;
         if self.check || self.needs_confirmation() {

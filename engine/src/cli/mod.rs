@@ -8,6 +8,7 @@ mod exit;
 mod galaxy;
 mod inspection;
 mod logging;
+mod machines;
 mod modules;
 mod plan;
 mod records;
@@ -66,6 +67,7 @@ enum Command {
     Check(check::Check),
     Graph(graph::Graph),
     Inventory(inventory::Show),
+    Machines(machines::Machines),
     Facts(facts::Facts),
     Modules(modules::Modules),
     Install(galaxy::Install),
@@ -144,6 +146,7 @@ pub fn main() -> ExitCode {
         Command::Apply(command) => !command.changes(),
         Command::Enroll(_) => false,
         Command::Test(_) => false,
+        Command::Machines(command) => command.only_prints(),
         _ => true,
     };
     let done = match cli.command {
@@ -158,6 +161,7 @@ pub fn main() -> ExitCode {
         Command::Check(command) => command.run(),
         Command::Graph(command) => command.run(),
         Command::Inventory(command) => command.run(),
+        Command::Machines(command) => command.run(),
         Command::Facts(command) => command.run(),
         Command::Modules(command) => command.run(),
         Command::Install(command) => command.run(),

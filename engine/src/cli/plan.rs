@@ -1,6 +1,7 @@
 //! `engine plan`: shows what would change.
 
 use super::exit::Done;
+use super::machines::{Pending, Scope};
 use super::saved;
 use super::setup::options::{
     ConnectionOptions, InventoryOptions, PlaybookOptions, ProfileOptions, PruneOptions,
@@ -144,6 +145,10 @@ impl Plan {
         let mut session = Session::open(&self.hosts, &self.playbook, &self.connection, true)?;
         session.aim(&self.target.target)?;
         session.prune(self.prune.asked())?;
+        let pending = Scope::of(&session)?.show_plan(self.out.is_none() && self.show.is_text())?;
+        if pending == Pending::Boot {
+            return Ok(if self.detailed_exitcode { EXIT_PENDING } else { EXIT_DONE });
+        }
         let (key, sealer) = saved::sealer()?;
         // Fingerprints are expensive, so compute them only for plans that can be saved.
         let sealer = (self.out.is_some() || self.show.format == Format::Json).then_some(sealer);
@@ -171,8 +176,9 @@ impl Plan {
         if let Some(path) = &self.out {
             tell(&saved_message(path, &plan));
         }
+        let has_changes = plan.totals().any() || pending == Pending::Removal;
         Ok(match code(&run) {
-            EXIT_DONE if self.detailed_exitcode && plan.totals().any() => EXIT_PENDING,
+            EXIT_DONE if self.detailed_exitcode && has_changes => EXIT_PENDING,
             code => code,
         })
     }

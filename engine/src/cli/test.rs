@@ -2,6 +2,7 @@
 
 use super::apply;
 use super::exit::Done;
+use super::machines::Scope;
 use super::plan::{code, observed};
 use super::setup::options::{ConnectionOptions, InventoryOptions, PlaybookOptions, ProfileOptions};
 use super::setup::session::{Session, runtime};
@@ -24,13 +25,15 @@ use terminal::prompt::Terminal;
 /// them. Finally, removes the resources that the playbooks created. Exits with code 3 if any step
 /// fails.
 ///
+/// Declared virtual machines that do not exist are created for the test and removed afterwards.
+///
 /// This command deliberately breaks things. Never run it on hosts that are in use.
 #[derive(Debug, clap::Args)]
 pub(super) struct Test {
     /// Skip the confirmation prompt (required if there is no terminal)
     #[arg(short = 'y', long)]
     yes: bool,
-    /// Skip the final removal step and leave the applied resources on the hosts
+    /// Skip the final removal step and keep the applied resources and any new virtual machines
     #[arg(long)]
     keep: bool,
     #[command(flatten, next_help_heading = "Inventory and vault options")]
@@ -63,6 +66,10 @@ impl Test {
             tell("Nothing was changed.\n");
             return Ok(EXIT_INTERRUPTED);
         }
+        Scope::of(&session)?.with_test_machines(self.keep, || self.run_steps(session, hosts))
+    }
+
+    fn run_steps(&self, session: Session, hosts: Vec<String>) -> Done {
         let mut trial = Trial { test: self, connection: self.connection.clone(), session, hosts };
         let steps: [(&str, Step<'_>); 4] = [
             ("an apply ends well", Trial::applies),

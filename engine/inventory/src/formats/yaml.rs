@@ -23,6 +23,7 @@ pub(crate) fn read(root: &Node, draft: &mut InventoryBuilder) {
         }
         let done = match short {
             "constructed" => super::constructed::constructed(root, draft),
+            "machines" if named == short => super::machines::read(root, draft),
             "generator" => super::constructed::generator(root, draft),
             _ => crate::plugins::read(root, named, draft)
                 .or_else(|| super::script::of_plugin(root.place().source.path(), draft))

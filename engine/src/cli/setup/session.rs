@@ -241,6 +241,11 @@ impl Session {
         Err(vec![error])
     }
 
+    /// Returns the inventory, and the pattern to which `--limit` or `--target` restricts runs.
+    pub(crate) fn inventory_and_limit(&self) -> (&Inventory, Option<&str>) {
+        (&self.inventory, self.settings.limit.as_deref())
+    }
+
     /// Returns the inventory's group names.
     pub(crate) fn groups(&self) -> Vec<String> {
         self.inventory.groups.keys().cloned().collect()

@@ -1,0 +1,40 @@
+//! Local QEMU virtual machines that an inventory declares.
+//!
+//! A [`Cluster`] is the declaration, a [`Store`] holds the machines that exist, and a [`Plan`] lists
+//! the differences. Only [`Plan::apply`] and [`stop`] change anything. QEMU is controlled through
+//! its monitor socket; the only processes that receive signals are this process's own children.
+//!
+//! This is an internal crate with no stable interface. Other programs should use `engine`.
+
+// All output must go through `terminal::output`, which escapes control characters.
+#![warn(clippy::print_stdout, clippy::print_stderr)]
+
+mod addresses;
+mod boot;
+mod declaration;
+mod disks;
+mod download;
+mod error;
+mod images;
+mod interrupt;
+mod lifecycle;
+mod network;
+mod plan;
+mod presets;
+mod process;
+mod progress;
+mod qemu;
+mod resources;
+mod seed;
+mod spec;
+mod ssh;
+mod state;
+#[cfg(test)]
+mod tests;
+
+pub use declaration::{Cluster, Machine};
+pub use interrupt::Interrupts;
+pub use lifecycle::{Outcome, stop};
+pub use plan::{Plan, Selection};
+pub use ssh::USER;
+pub use state::{Instance, Store};

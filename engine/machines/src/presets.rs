@@ -1,0 +1,48 @@
+//! The official cloud images that an inventory can select by name.
+
+use crate::images::{Checksum, Image, Location};
+use crate::spec::Arch;
+
+pub(crate) const DEFAULT: &str = "debian-13";
+
+pub(crate) const NAMES: [&str; 5] =
+    ["debian-12", "debian-13", "ubuntu-22.04", "ubuntu-24.04", "almalinux-9"];
+
+/// Returns a preset's latest image. Publishers delete old builds, so a preset names their checksum
+/// file instead of a fixed digest.
+pub(crate) fn image(name: &str, arch: Arch) -> Option<Image> {
+    let uname = arch.name();
+    let dpkg = match arch {
+        Arch::Amd64 => "amd64",
+        Arch::Arm64 => "arm64",
+    };
+    let debian = |codename: &str| {
+        let directory = format!("https://cloud.debian.org/images/cloud/{codename}/latest");
+        published(&directory, &format!("{name}-genericcloud-{dpkg}.qcow2"), "SHA512SUMS", "sha512")
+    };
+    let ubuntu = |codename: &str| {
+        let directory = format!("https://cloud-images.ubuntu.com/releases/{codename}/release");
+        published(&directory, &format!("{name}-server-cloudimg-{dpkg}.img"), "SHA256SUMS", "sha256")
+    };
+    Some(match name {
+        "debian-12" => debian("bookworm"),
+        "debian-13" => debian("trixie"),
+        "ubuntu-22.04" => ubuntu("jammy"),
+        "ubuntu-24.04" => ubuntu("noble"),
+        "almalinux-9" => published(
+            &format!("https://repo.almalinux.org/almalinux/9/cloud/{uname}/images"),
+            &format!("AlmaLinux-9-GenericCloud-latest.{uname}.qcow2"),
+            "CHECKSUM",
+            "sha256",
+        ),
+        _ => return None,
+    })
+}
+
+fn published(directory: &str, file: &str, checksum_file: &str, algorithm: &'static str) -> Image {
+    Image {
+        location: Location::Url(format!("{directory}/{file}")),
+        algorithm,
+        checksum: Checksum::File(format!("{directory}/{checksum_file}")),
+    }
+}

@@ -1,0 +1,147 @@
+//! Starts QEMU processes and controls them through QMP, QEMU's monitor protocol.
+//!
+//! Each process has its own working directory. It inherits a lock on a file there, so the lock
+//! shows whether it is running, even after a reboot. No process ID is stored or signalled.
+
+use crate::error::{cannot, log_tail, system};
+use language::diagnostic::Result;
+use serde_json::{Value, json};
+use std::fs::{File, TryLockError};
+use std::io::{self, BufRead, BufReader, ErrorKind, Write};
+use std::os::unix::net::UnixStream;
+use std::os::unix::process::CommandExt;
+use std::path::Path;
+use std::process::{Child, Command};
+use std::time::{Duration, Instant};
+
+pub(crate) const LOG_FILE: &str = "qemu.log";
+pub(crate) const POLL_INTERVAL: Duration = Duration::from_millis(50);
+const LOCK_FILE: &str = "running.lock";
+const MONITOR_SOCKET: &str = "qmp.sock";
+/// macOS has the lowest limit: 104 bytes, including the terminator.
+const MAX_SOCKET_PATH_BYTES: usize = 103;
+const MONITOR_TIMEOUT: Duration = Duration::from_secs(30);
+const LAUNCH_TIMEOUT: Duration = Duration::from_secs(60);
+const QUIT_TIMEOUT: Duration = Duration::from_secs(60);
+
+pub(crate) fn is_running(directory: &Path) -> Result<bool> {
+    let path = directory.join(LOCK_FILE);
+    let file = match File::open(&path) {
+        Err(error) if error.kind() == ErrorKind::NotFound => return Ok(false),
+        file => file.map_err(cannot("open", &path))?,
+    };
+    match file.try_lock_shared() {
+        // Unlock explicitly, because a child that another thread is starting may share the file.
+        Ok(()) => file.unlock().map(|()| false).map_err(cannot("unlock", &path)),
+        Err(TryLockError::WouldBlock) => Ok(true),
+        Err(TryLockError::Error(error)) => Err(cannot("lock", &path)(error)),
+    }
+}
+
+/// Starts QEMU in `directory`, where none may be running, and returns when its monitor responds.
+/// The process outlives this one. Relative paths in `arguments` keep socket paths short.
+pub(crate) fn launch(program: &Path, arguments: &[String], directory: &Path) -> Result<Child> {
+    let (lock_path, log_path) = (directory.join(LOCK_FILE), directory.join(LOG_FILE));
+    let lock = File::options()
+        .read(true)
+        .append(true)
+        .create(true)
+        .open(&lock_path)
+        .map_err(cannot("create", &lock_path))?;
+    lock.lock().map_err(cannot("lock", &lock_path))?;
+    let log = File::create(&log_path).map_err(cannot("create", &log_path))?;
+    let mut command = Command::new(program);
+    command
+        .args(["-nodefaults", "-no-user-config", "-display", "none", "-qmp"])
+        .arg(format!("unix:{MONITOR_SOCKET},server=on,wait=off"))
+        .args(arguments)
+        .current_dir(directory);
+    tracing::debug!(?command, "starting QEMU");
+    command.stdin(lock).stdout(log.try_clone().map_err(cannot("open", &log_path))?).stderr(log);
+    // A new session detaches QEMU from the terminal. Its own `-daemonize` forks, which is not safe
+    // with macOS's frameworks.
+    // SAFETY: `setsid` is async-signal-safe, and the closure does not allocate.
+    unsafe {
+        command.pre_exec(|| rustix::process::setsid().map(drop).map_err(io::Error::from));
+    }
+    let mut child = command.spawn().map_err(cannot("run", program))?;
+    // From here on, only QEMU holds the lock.
+    drop(command);
+    let deadline = Instant::now() + LAUNCH_TIMEOUT;
+    while request(directory, "query-status", &json!({})).is_err() {
+        if Instant::now() > deadline {
+            child.kill().map_err(cannot("stop", program))?;
+        }
+        if let Some(status) = child.try_wait().map_err(cannot("wait for", program))? {
+            let error = system(format!("QEMU failed to start ({status})"));
+            return Err(Box::new(error.note(log_tail(&log_path, 10))));
+        }
+        std::thread::sleep(POLL_INTERVAL);
+    }
+    Ok(child)
+}
+
+/// Executes a QMP command in the process that runs in `directory`, and returns its result.
+pub(crate) fn execute(directory: &Path, command: &str, arguments: &Value) -> Result<Value> {
+    request(directory, command, arguments).map_err(|error| {
+        let summary = format!("QEMU in `{}` did not execute `{command}`", directory.display());
+        Box::new(system(summary).note(error.to_string()))
+    })
+}
+
+/// Ends the process in `directory` at once, if there is one. For a guest, this is a power cut.
+pub(crate) fn quit(directory: &Path) -> Result<()> {
+    if !is_running(directory)? {
+        return Ok(());
+    }
+    // QEMU may exit before it responds, so the lock decides whether this succeeded.
+    let response = request(directory, "quit", &json!({}));
+    let deadline = Instant::now() + QUIT_TIMEOUT;
+    while is_running(directory)? {
+        if Instant::now() > deadline {
+            let mut error = system(format!("QEMU in `{}` does not exit", directory.display()));
+            error.notes.extend(response.err().map(|why| why.to_string()));
+            let lock = directory.join(LOCK_FILE);
+            return Err(Box::new(
+                error.hint(format!("end the process that `lsof {}` lists", lock.display())),
+            ));
+        }
+        std::thread::sleep(POLL_INTERVAL);
+    }
+    Ok(())
+}
+
+fn request(directory: &Path, command: &str, arguments: &Value) -> io::Result<Value> {
+    let stream = connect(directory)?;
+    stream.set_read_timeout(Some(MONITOR_TIMEOUT))?;
+    let mut lines = BufReader::new(&stream).lines();
+    let mut call = |message: Value| -> io::Result<Value> {
+        (&stream).write_all(format!("{message}\n").as_bytes())?;
+        // The greeting and events are skipped.
+        for line in lines.by_ref() {
+            let response: Value = serde_json::from_str(&line?)?;
+            if let Some(error) = response.get("error") {
+                return Err(io::Error::other(error["desc"].to_string()));
+            }
+            if let Some(result) = response.get("return") {
+                return Ok(result.clone());
+            }
+        }
+        Err(ErrorKind::UnexpectedEof.into())
+    };
+    call(json!({"execute": "qmp_capabilities"}))?;
+    call(json!({"execute": command, "arguments": arguments}))
+}
+
+/// Connects to the monitor, through a temporary symlink if the socket's path is too long.
+fn connect(directory: &Path) -> io::Result<UnixStream> {
+    let socket = directory.join(MONITOR_SOCKET);
+    if socket.as_os_str().len() <= MAX_SOCKET_PATH_BYTES {
+        return UnixStream::connect(socket);
+    }
+    // `TMPDIR` can be too long as well.
+    let short = tempfile::tempdir_in("/tmp")?;
+    let link = short.path().join("machine");
+    std::os::unix::fs::symlink(directory, &link)?;
+    UnixStream::connect(link.join(MONITOR_SOCKET))
+}

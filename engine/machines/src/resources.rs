@@ -1,0 +1,75 @@
+//! Checks the controller's memory, disk space and ports before machines start.
+
+use crate::error::{cannot, output_of, system};
+use crate::spec::format_size;
+use language::diagnostic::Result;
+use std::net::{Ipv4Addr, TcpListener};
+use std::path::Path;
+use std::process::Command;
+
+pub(crate) fn check_memory(needed_bytes: u64) -> Result<()> {
+    let available = available_memory_bytes();
+    tracing::debug!(needed_bytes, ?available, "checking memory");
+    let Some(available) = available.filter(|available| *available < needed_bytes) else {
+        return Ok(());
+    };
+    let error = system("there is not enough memory for the machines").note(format!(
+        "they need {}, and {} is available",
+        format_size(needed_bytes),
+        format_size(available)
+    ));
+    Err(Box::new(error.hint("lower `memory` or `count`, or stop other machines")))
+}
+
+/// Returns `None` if the system does not report the amount.
+fn available_memory_bytes() -> Option<u64> {
+    if cfg!(target_os = "macos") {
+        // macOS compresses and swaps memory on demand, so its free memory is no useful limit.
+        let total = output_of(Command::new("/usr/sbin/sysctl").args(["-n", "hw.memsize"])).ok()?;
+        return total.trim().parse().ok();
+    }
+    let meminfo = std::fs::read_to_string("/proc/meminfo").ok()?;
+    let value = meminfo.lines().find_map(|line| line.strip_prefix("MemAvailable:"))?;
+    Some(value.split_whitespace().next()?.parse::<u64>().ok()? * 1024)
+}
+
+pub(crate) fn check_disk(directory: &Path, needed_bytes: u64) -> Result<()> {
+    let stats = rustix::fs::statvfs(directory)
+        .map_err(std::io::Error::from)
+        .map_err(cannot("inspect", directory))?;
+    let available = stats.f_bavail.saturating_mul(stats.f_frsize);
+    if available >= needed_bytes {
+        return Ok(());
+    }
+    let error = system(format!("there is not enough disk space in `{}`", directory.display()))
+        .note(format!(
+            "{} is needed, and {} is available",
+            format_size(needed_bytes),
+            format_size(available)
+        ));
+    Err(Box::new(
+        error
+            .hint("free some space, or set `XDG_STATE_HOME` and `XDG_CACHE_HOME` to a larger disk"),
+    ))
+}
+
+/// Returns a free loopback port for a machine's SSH: the `declared` one if there is one, and
+/// otherwise preferably the `previous` one.
+pub(crate) fn ssh_port(name: &str, declared: Option<u16>, previous: Option<u16>) -> Result<u16> {
+    let probe = |port: u16| -> std::io::Result<u16> {
+        Ok(TcpListener::bind((Ipv4Addr::LOCALHOST, port))?.local_addr()?.port())
+    };
+    match declared {
+        Some(port) => probe(port).map_err(|error| {
+            let error = system(format!("port {port} is not available for machine `{name}`"))
+                .note(error.to_string());
+            Box::new(error.hint("change `ssh_port`, or remove it to use any free port"))
+        }),
+        None => probe(previous.unwrap_or(0)).or_else(|_| probe(0)).map_err(|error| {
+            Box::new(
+                system(format!("there is no free port for machine `{name}`"))
+                    .note(error.to_string()),
+            )
+        }),
+    }
+}
