@@ -205,6 +205,12 @@ esac
         bench.apply(&MODULE, args);
         let line = "--quiet --non-interactive --gpg-auto-import-keys --asked install --auto-agree-with-licenses --no-recommends y\n";
         assert!(bench.read("said").unwrap().ends_with(line));
+        bench.apply(
+            &MODULE,
+            json!({"name": "z", "skip_post_errors": true, "disable_gpg_check": true}),
+        );
+        let line = "--quiet --non-interactive --no-gpg-checks install --auto-agree-with-licenses --no-recommends z\n";
+        assert!(bench.read("said").unwrap().ends_with(line));
         let (_, changes) = bench.law(
             &MODULE,
             json!({"name": "*", "state": "dist-upgrade", "allow_vendor_change": true}),
