@@ -434,7 +434,7 @@ mod tests {
         let cluster = given(&CONFIG.replace("user: u,", "user: k,"), None).ok().unwrap();
         assert_eq!(cluster.base.pem.client, Some((b"A".to_vec(), b"B".to_vec())));
         let refused = |context| given(CONFIG, Some(context)).err().unwrap();
-        assert!(refused("b").contains("logs in by a program (`exec`)"), "{}", refused("b"));
+        assert!(refused("b").contains("`exec`: `apiVersion` has to be"), "{}", refused("b"));
         assert!(refused("m").contains("no user named \"missing\""), "{}", refused("m"));
         assert!(refused("z").contains("no context named \"z\""), "{}", refused("z"));
         let broken = given("a: [", None).err().unwrap();
@@ -539,7 +539,7 @@ mod tests {
                     ("K8S_AUTH_KUBECONFIG", "/scratch/folder/two:/scratch/one"),
                     ("K8S_AUTH_CONTEXT", "b"),
                 ],
-                "user logs in by a program",
+                "user \"x\", `exec`: `apiVersion` has to be",
             ),
             (
                 &[("KUBECONFIG", "/scratch/none:/scratch/nothing")],

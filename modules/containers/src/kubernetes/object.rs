@@ -132,8 +132,8 @@ module! {
     traits: [reads_controller_files],
     doc: "Manages Kubernetes objects with server-side apply. A plan shows the result of a \
           server-side dry run. Fields that the task no longer declares are removed, and fields \
-          owned by others are kept. Kubeconfigs with tokens and client certificates are \
-          supported; `exec` credential plugins are not run.",
+          owned by others are kept. Kubeconfigs with tokens, client certificates and `exec` \
+          credential plugins are supported. A plugin runs without a terminal, in plans too.",
     examples: [
         r#"{"definition": {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "web", "namespace": "shop"}, "data": {"a": "1"}}}"#,
         r#"{"src": "/srv/shop.yaml", "namespace": "shop", "wait": true, "prune": true, "label_selectors": ["app=shop"]}"#,

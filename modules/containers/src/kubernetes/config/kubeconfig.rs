@@ -5,6 +5,8 @@
 //! <https://kubernetes.io/docs/concepts/configuration/organize-cluster-access-kubeconfig/#merging-kubeconfig-files>
 //! for how several files are merged.
 
+mod exec;
+
 use super::{Acting, Cluster, bearer, plain};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -211,15 +213,13 @@ impl Context {
         })
     }
 
-    /// Adds the credentials of the context's user to the base request. Fails for `exec` and
-    /// `auth-provider`, which are not run.
+    /// Adds the credentials of the context's user to the base request. Fails for `auth-provider`,
+    /// which is not supported.
     pub(crate) fn log_in(&self, base: &mut Request, host: &mut Host) -> Result<(), ModuleError> {
         let Some(user) = &self.user else { return Ok(()) };
-        if let Some(way) =
-            ["exec", "auth-provider"].iter().find(|way| !user.fields[**way].is_null())
-        {
-            return Err(Failure::new(format!("the kubeconfig's user logs in by a program (`{way}`), which engine does not run"))
-                .hint("give `api_key` with a token, e.g. of `kubectl create token`, or a user with a client certificate")
+        if !user.fields["auth-provider"].is_null() {
+            return Err(Failure::new("the kubeconfig's user has an `auth-provider`, which engine does not support")
+                .hint("use an `exec` credential plugin, or give `api_key` with a token, e.g. of `kubectl create token`")
                 .into());
         }
         let token = token(user, host)?;
@@ -233,10 +233,19 @@ impl Context {
             }
             base.login = Some((name.unwrap_or_default(), password.unwrap_or_default()));
         }
-        if let Some(token) = token {
-            bearer(base, &token);
+        if let Some(token) = &token {
+            bearer(base, token);
         }
-        certificate(user, base, host)
+        certificate(user, base, host)?;
+        // As in kubectl, static credentials take precedence over a plugin.
+        let has_credentials = token.is_some()
+            || base.login.is_some()
+            || base.client_certificate.is_some()
+            || base.pem.client.is_some();
+        if has_credentials || user.fields["exec"].is_null() {
+            return Ok(());
+        }
+        exec::log_in(user, &self.cluster, base, host)
     }
 
     /// Returns the impersonation settings (`as`, `as-groups` …) of the context's user.
