@@ -1,6 +1,6 @@
 # Proves that every node of the group `loom` listens and is connected to all others.
 - name: Check the Loom cluster
-  hosts: loom
+  hosts: "{{ 'all' if 'loom' not in groups and groups['all'] | map('extract', hostvars) | selectattr('loom_build', 'defined') | list else 'loom' }}"
   become: true
   gather_facts: false
   tasks:

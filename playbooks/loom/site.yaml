@@ -1,6 +1,7 @@
 # A Loom cluster out of the hosts of the group `loom`; see README.md beside this file.
+# The inventory of loomnetwork/loom-playbooks has no groups, and is recognised by `loom_build`.
 - name: Loom cluster
-  hosts: loom
+  hosts: "{{ 'all' if 'loom' not in groups and groups['all'] | map('extract', hostvars) | selectattr('loom_build', 'defined') | list else 'loom' }}"
   become: true
   gather_facts: false
   roles:
@@ -8,7 +9,7 @@
 
 # One after the other, each waiting for its peers: the cluster stays up when nodes get another build.
 - name: Run the nodes
-  hosts: loom
+  hosts: "{{ 'all' if 'loom' not in groups and groups['all'] | map('extract', hostvars) | selectattr('loom_build', 'defined') | list else 'loom' }}"
   become: true
   gather_facts: false
   serial: 1

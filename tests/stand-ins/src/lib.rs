@@ -6,3 +6,4 @@
 pub mod geth_key;
 pub mod http;
 pub mod links;
+pub mod release;

@@ -3,11 +3,13 @@
 #![expect(clippy::unwrap_used, reason = "a case may panic")]
 
 use serde_json::Value;
+use stand_ins::release::copy_as;
 use std::path::{Path, PathBuf};
 use tests::bus::Bus;
 use tests::checkout::Checkout;
 use tests::program::{built, repository};
 use tests::readme::{commands, engine_arguments};
+use tests::sandbox::Sandbox;
 use tests::tree::State;
 use tests::{Hosts, Program, Run, soon};
 
@@ -388,6 +390,63 @@ fn removing_one_local_node_keeps_the_keys_of_the_others() {
     assert!(root.join("loom-0/nodekey").exists(), "the key of a node outside --limit was removed");
     remove(&[]);
     assert!(!root.exists());
+}
+
+/// Runs `engine` as a user without root, in a network namespace, with the 2021 build of Loom.
+fn engine_with_recent_build(sandbox: &Sandbox, checkout: &Checkout, args: &[&str]) -> Run {
+    let build = checkout.path("loom-2021");
+    copy_as("2021", &built("loom"), &build).unwrap();
+    let binary = format!("loom_binary={}", build.display());
+    let args = [args, &["-e", binary.as_str()]].concat();
+    sandbox.unprivileged(Program::engine(args, &checkout.home(), &checkout.root())).run()
+}
+
+#[test]
+fn a_recent_build_forms_a_cluster_whose_chain_is_protected() {
+    let (sandbox, checkout) = (Sandbox::new(), Checkout::new());
+    let engine = |command: &[&str], more: &[&str]| {
+        let args = [command, &["-i", "inventory/local.yaml"], more].concat();
+        engine_with_recent_build(&sandbox, &checkout, &args)
+    };
+    engine(&["apply", "--yes"], &[]).expect(0);
+    let listening = sandbox.sh("ss -Hltn");
+    assert!(listening.contains(":46666 ") && !listening.contains(":9999 "), "{listening}");
+
+    // The stand-in makes no blocks, so the test creates the block store.
+    let root = checkout.home().join(".local/share/loom");
+    let blocks = root.join("loom-0/chaindata/data/blockstore.db");
+    std::fs::create_dir(&blocks).unwrap();
+    engine(&["plan", "--detailed-exitcode"], &[]).expect(0);
+    std::fs::write(checkout.path("more.yaml"), "loom: {hosts: {loom-4: {loom_number: 4}}}\n")
+        .unwrap();
+    let refused = engine(&["apply", "--yes"], &["-i", "more.yaml"]).expect(3);
+    assert!(refused.err.contains("split the cluster"), "{}", refused.err);
+    assert!(!root.join("loom-4").exists());
+
+    std::fs::remove_dir(blocks).unwrap();
+    let plan = engine(&["plan"], &["-i", "more.yaml"]).expect(0);
+    assert!(plan.out.contains("start a new chain"), "{}", plan.out);
+    engine(&["apply", "--yes"], &["-e", "loom_state=absent"]).expect(0);
+}
+
+#[test]
+fn an_inventory_for_loom_playbooks_keeps_its_working_directory() {
+    let (sandbox, checkout) = (Sandbox::new(), Checkout::new());
+    let home = checkout.home();
+    let variables = serde_json::json!({
+        "loom_build": "latest", "working_directory": home, "user": "nobody", "ansible_connection": "local",
+        "ansible_become": false, "loom_local": true, "loom_path": home.join("loom"),
+    });
+    let inventory = serde_json::json!({"all": {"vars": variables, "hosts": {"loom-0": {}}}});
+    std::fs::write(checkout.path("upstream.yaml"), inventory.to_string()).unwrap();
+    std::fs::write(home.join("notes"), "").unwrap();
+    for (state, has_keys) in [("loom_state=present", true), ("loom_state=absent", false)] {
+        let args =
+            ["apply", "--yes", "-i", "upstream.yaml", "playbooks/loom/site.yaml", "-e", state];
+        engine_with_recent_build(&sandbox, &checkout, &args).expect(0);
+        assert_eq!(home.join("chaindata").exists(), has_keys, "{state}");
+        assert!(home.join("notes").exists(), "{state}");
+    }
 }
 
 /// The hosts that run workers, with their bus names and sites. Each site is a network of four

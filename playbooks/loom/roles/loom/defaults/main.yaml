@@ -3,16 +3,18 @@ loom_state: present
 
 # The binary: a file of this machine, or a URL with its checksum (sha256:…). Another build is an upgrade.
 loom_binary: ""
-loom_url: ""
+loom_url: "{{ 'https://private.delegatecall.com/loom/linux/' ~ loom_build ~ '/loom' if loom_build is defined and not loom_binary else '' }}"
 loom_checksum: ""
 
-# Where it goes, whom it runs as, where a node lives.
+# Where it goes, whom it runs as, where a node lives. `user` and `working_directory` are common names, so they apply only in
+# an inventory for loomnetwork/loom-playbooks, which sets `loom_build`.
 loom_path: /usr/local/bin/loom
-loom_user: loom
-loom_home: /var/lib/loom
+loom_user: "{{ user if loom_shared_home and user is defined else 'loom' }}"
+loom_home: "{{ working_directory if loom_build is defined and working_directory is defined else '/var/lib/loom' }}"
 
 # Where other nodes reach this one.
 loom_address: "{{ private_ip | default(ansible_host) | default(inventory_hostname) }}"
+# Only builds from before February 2019 listen on the query port; 0 leaves it closed.
 loom_query_port: 9999
 loom_p2p_port: 46656
 loom_rpc_port: 46657
@@ -20,6 +22,9 @@ loom_proxy_port: 46658
 
 # What stands before the addresses of the peers in `loom run`; nothing for old builds (`loom run tcp://…`).
 loom_peers_option: --persistent-peers
+
+# LimitNOFILE of the service.
+loom_open_files: 500000
 
 # Open these ports in the host's firewall.
 loom_firewall: true

@@ -20,6 +20,14 @@
   file:
     path: "{{ loom_home }}"
     state: absent
+  when: not loom_shared_home
+
+- name: Remove the node's files from the working directory
+  file:
+    path: "{{ loom_home }}/{{ item }}"
+    state: absent
+  loop: "{{ loom_files }}"
+  when: loom_shared_home
 
 - name: Remove the binary
   file:
@@ -30,7 +38,7 @@
   user:
     name: "{{ loom_user }}"
     state: absent
-  when: not loom_local
+  when: not loom_local and not loom_shared_user
 
 - name: Record that the node is removed
   set_fact:
@@ -44,4 +52,4 @@
   run_once: true
   when:
     - loom_local and loom_root is defined
-    - groups['loom'] | map('extract', hostvars) | rejectattr('loom_removed', 'defined') | list | length == 0
+    - loom_nodes | map('extract', hostvars) | rejectattr('loom_removed', 'defined') | list | length == 0

@@ -2,7 +2,7 @@
   wait_for:
     port: "{{ item }}"
     timeout: "{{ loom_timeout }}"
-  loop: "{{ loom_ports }}"
+  loop: "{{ loom_common_ports }}"
 
 - name: Wait until all peers are connected
   uri:

@@ -12,11 +12,14 @@
 
 - name: List the nodes that are not in this run
   set_fact:
-    loom_missing: "{{ groups['loom'] | reject('in', ansible_play_hosts) | list }}"
+    loom_missing: "{{ loom_nodes | reject('in', ansible_play_hosts) | list }}"
 
 - name: Inspect the nodes that are not in this run
   include_tasks: missing.yaml
   when: loom_missing | length > 0
+
+- name: Protect an existing chain
+  import_tasks: existing.yaml
 
 - name: Create the node's user
   user:
@@ -25,7 +28,7 @@
     home: "{{ loom_home }}"
     create_home: false
     shell: /usr/sbin/nologin
-  when: not loom_local
+  when: not loom_local and not loom_shared_user
 
 - name: Create the node's folder
   file:
@@ -33,7 +36,7 @@
     state: directory
     owner: "{{ loom_owner }}"
     group: "{{ loom_owner }}"
-    mode: "0750"
+    mode: "{{ omit if loom_shared_home else '0750' }}"
 
 - name: Install the binary
   binary:
@@ -43,6 +46,16 @@
     url: "{{ loom_url | default(omit, true) }}"
     checksum: "{{ loom_checksum | default(omit, true) }}"
   register: loom_installed
+
+# `loom init` reads DPOSVersion to choose the contracts of the genesis.
+- name: Write loom.yml
+  template:
+    src: loom.yml.j2
+    dest: "{{ loom_home }}/loom.yml"
+    owner: "{{ loom_owner }}"
+    group: "{{ loom_owner }}"
+    mode: "0644"
+  register: loom_configuration
 
 - name: Make the node's keys and its own genesis
   command: "{{ loom_as_user }}{{ loom_path }} init"
@@ -87,10 +100,21 @@
     fail_msg: "{{ loom_failed | join(', ') }} failed, and the genesis needs the validator of every node. Fix the failure and apply again"
     quiet: true
 
-- name: Merge the chain's genesis of all nodes
+# This also catches a node whose keys were replaced by hand.
+- name: Check that the chain keeps its validators
+  assert:
+    that: >-
+      loom_validators | sort
+      == loom_nodes | map('extract', hostvars, ['loom_chain', 'own', 'validators']) | flatten | map(attribute='pub_key.value') | unique | sort
+    fail_msg: "the validators in the genesis of {{ inventory_hostname }} are not those of the hosts. {{ loom_genesis_advice }}"
+    quiet: true
+  any_errors_fatal: true
+  when: loom_validators is defined and loom_blocks.stat.exists
+
+- name: Merge the chain's genesis of all nodes (different validators start a new chain)
   genesis:
     path: "{{ loom_home }}/chaindata/config/genesis.json"
-    parts: "{{ groups['loom'] | map('extract', hostvars, ['loom_chain', 'own']) | list }}"
+    parts: "{{ loom_nodes | map('extract', hostvars, ['loom_chain', 'own']) | list }}"
     key: pub_key.value
     owner: "{{ loom_owner }}"
     group: "{{ loom_owner }}"
@@ -100,7 +124,7 @@
 - name: Merge the contracts' genesis of all nodes
   genesis:
     path: "{{ loom_home }}/genesis.json"
-    parts: "{{ groups['loom'] | map('extract', hostvars, ['loom_contracts', 'own']) | list }}"
+    parts: "{{ loom_nodes | map('extract', hostvars, ['loom_contracts', 'own']) | list }}"
     merge: [contracts.*.init.validators]
     key: pubKey
     owner: "{{ loom_owner }}"
@@ -108,14 +132,17 @@
     mode: "0644"
   register: loom_contracts_genesis
 
-- name: Write loom.yml
-  template:
-    src: loom.yml.j2
-    dest: "{{ loom_home }}/loom.yml"
+# Tendermint's default is 46656 or 26656, depending on the build.
+- name: Set the port for peers
+  ini_file:
+    path: "{{ loom_home }}/chaindata/config/config.toml"
+    section: p2p
+    option: laddr
+    value: '"tcp://0.0.0.0:{{ loom_p2p_port }}"'
     owner: "{{ loom_owner }}"
     group: "{{ loom_owner }}"
     mode: "0644"
-  register: loom_configuration
+  register: loom_peer_port
 
 - name: Open the node's ports
   firewall:

@@ -18,12 +18,14 @@
       ExecStart: "{{ loom_path }} {{ loom_run }}"
       Restart: always
       RestartSec: 2
+      LimitNOFILE: "{{ loom_open_files }}"
     install:
       WantedBy: multi-user.target
     watch:
       - "{{ loom_home }}/loom.yml"
       - "{{ loom_home }}/genesis.json"
       - "{{ loom_home }}/chaindata/config/genesis.json"
+      - "{{ loom_home }}/chaindata/config/config.toml"
   when: not loom_local
 
 - name: Run the node as a process
@@ -34,7 +36,7 @@
   wait_for:
     port: "{{ item }}"
     timeout: "{{ loom_timeout }}"
-  loop: "{{ loom_ports }}"
+  loop: "{{ loom_common_ports }}"
 
 # With another genesis it is alone until the others have it too.
 - name: Wait until it has its peers again

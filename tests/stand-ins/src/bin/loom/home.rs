@@ -1,6 +1,7 @@
 //! A node's data directory, which `init` writes and `run` reads.
 
 use crate::Error;
+use crate::config::{Build, TENDERMINT};
 use crate::key::Key;
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
@@ -58,6 +59,19 @@ pub(crate) fn init(home: &Path, force: bool) -> Result<(), Error> {
     write(home.join(NODE_KEY), 0o600, &json!({"priv_key": node.private_json()}))?;
     write(home.join(CHAIN), 0o644, &chain_genesis(&validator))?;
     write(home.join(CONTRACTS), 0o644, &contract_genesis(&validator))
+}
+
+/// Writes Tendermint's `config.toml` with the build's defaults, unless it exists.
+pub(crate) fn init_tendermint(home: &Path, build: Build) -> Result<(), Error> {
+    let path = home.join(TENDERMINT);
+    if path.exists() {
+        return Ok(());
+    }
+    let text = format!(
+        "[rpc]\nladdr = \"tcp://0.0.0.0:26657\"\n\n[p2p]\nladdr = \"{}\"\n",
+        build.default_peer_url()
+    );
+    std::fs::write(&path, text).map_err(|cause| Error::Io { path, cause })
 }
 
 fn validator_file(key: &Key) -> Value {

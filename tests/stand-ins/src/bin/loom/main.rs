@@ -1,7 +1,8 @@
-//! A stand-in for Loom's closed-source `loom` program. It has the same commands, files and ports,
-//! with real keys and connections but no chain.
+//! A stand-in for Loom's `loom` program. It has the same commands, files and ports, with real keys
+//! and connections but no chain. It imitates a build of 2018, or with [`stand_ins::release`] the
+//! release `2021`.
 //!
-//! In addition, `GET /status` on the query port reports what tests need: the peers that this node
+//! In addition, `GET /status` on any HTTP port reports what tests need: the peers that this node
 //! has reached, the number of validators in each genesis file, and the digest of both files.
 
 mod config;
@@ -11,7 +12,8 @@ mod key;
 mod peers;
 
 use clap::{Parser, Subcommand};
-use std::path::PathBuf;
+use config::Build;
+use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 /// A fatal error.
@@ -39,7 +41,6 @@ enum Error {
 #[derive(Parser)]
 #[command(
     name = "loom",
-    version,
     about = "A stand-in for Loom DAppChain's node",
     disable_help_subcommand = true
 )]
@@ -52,28 +53,18 @@ struct Cli {
 enum Command {
     /// Generate this node's keys and both genesis files
     Init {
-        /// Data directory of the node
-        #[arg(long, default_value = ".")]
-        home: PathBuf,
         /// Overwrite existing keys and genesis files
         #[arg(short, long)]
         force: bool,
     },
     /// Print this node's peer ID
-    Nodekey {
-        /// Data directory of the node
-        #[arg(long, default_value = ".")]
-        home: PathBuf,
-    },
+    Nodekey,
     /// Run the node
     Run {
-        /// Data directory of the node
-        #[arg(long, default_value = ".")]
-        home: PathBuf,
         /// Peers to stay connected to, as `tcp://ID@HOST:PORT` (comma-separated)
         #[arg(long, value_delimiter = ',')]
         persistent_peers: Vec<String>,
-        /// Same as `--persistent-peers`, in the positional form that old builds use
+        /// Same as `--persistent-peers`, in the positional form of the 2018 build; the 2021 build ignores it
         #[arg(value_delimiter = ',', conflicts_with = "persistent_peers")]
         peers: Vec<String>,
     },
@@ -82,14 +73,22 @@ enum Command {
 }
 
 fn run(command: Command) -> Result<(), Error> {
+    let home = Path::new(".");
+    let is_recent = stand_ins::release::imitates("2021")
+        .map_err(|cause| Error::Io { path: "/proc/self/exe".into(), cause })?;
+    let build = if is_recent { Build::Of2021 } else { Build::Of2018 };
     match command {
-        Command::Init { home, force } => home::init(&home, force),
-        Command::Nodekey { home } => {
-            println!("{}", home::node_key(&home)?.id());
+        Command::Init { force } => {
+            home::init(home, force)?;
+            home::init_tendermint(home, build)
+        }
+        Command::Nodekey => {
+            println!("{}", home::node_key(home)?.id());
             Ok(())
         }
-        Command::Run { home, persistent_peers, peers } => {
-            peers::run(&home, &[persistent_peers, peers].concat())
+        Command::Run { persistent_peers, peers } => {
+            let positional = if is_recent { Vec::new() } else { peers };
+            peers::run(home, build, &[persistent_peers, positional].concat())
         }
         Command::Version => {
             println!("{}", env!("CARGO_PKG_VERSION"));

@@ -1,7 +1,7 @@
 //! A running node: it listens, dials every peer, and stays connected to those with the right key
 //! and genesis.
 
-use crate::config::{self, address};
+use crate::config::{self, Build, address};
 use crate::home::{self, Genesis};
 use crate::key::{Key, signer};
 use crate::{Error, http};
@@ -43,7 +43,7 @@ fn listen(address: &str) -> Result<TcpListener, Error> {
 }
 
 /// Runs until killed.
-pub(crate) fn run(folder: &Path, peers: &[String]) -> Result<(), Error> {
+pub(crate) fn run(folder: &Path, build: Build, peers: &[String]) -> Result<(), Error> {
     let config = config::read(folder)?;
     let peers = peers
         .iter()
@@ -54,12 +54,16 @@ pub(crate) fn run(folder: &Path, peers: &[String]) -> Result<(), Error> {
         key: home::node_key(folder)?,
         genesis: home::genesis(folder)?,
     }));
-    let p2p = listen(&format!("0.0.0.0:{}", config.p2p_port))?;
-    let services = [
-        listen(address(&config.query_server_host)?)?,
-        listen(address(&config.rpc_listen_address)?)?,
-        listen(&format!("0.0.0.0:{}", config.rpc_proxy_port))?,
-    ];
+    let p2p = listen(address(&config::peer_url(folder, build)?)?)?;
+    let urls = match build {
+        Build::Of2018 => vec![
+            config.query_server_host,
+            config.rpc_listen_address,
+            format!("tcp://0.0.0.0:{}", config.rpc_proxy_port),
+        ],
+        Build::Of2021 => vec![config.rpc_listen_address, config.rpc_bind_address],
+    };
+    let services = urls.iter().map(|url| listen(address(url)?)).collect::<Result<Vec<_>, _>>()?;
     println!(
         "node {} with {} validators, {} peers",
         node.identity().key.id(),
