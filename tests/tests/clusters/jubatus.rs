@@ -11,7 +11,7 @@ use tests::checkout::Checkout;
 use tests::program::{built, repository};
 use tests::{Hosts, Program, Run, soon};
 
-const PROGRAMS: [&str; 3] = ["jubavisor", "jubaclassifier", "jubaclassifier_proxy"];
+const PROGRAMS: [&str; 4] = ["jubavisor", "jubactl", "jubaclassifier", "jubaclassifier_proxy"];
 
 struct Cluster {
     hosts: Hosts,
@@ -251,6 +251,31 @@ fn one_machine_runs_three_servers() {
         .map(|port| format!("{}_{port}", cluster.hosts.address(0)))
         .collect();
     cluster.expect_answering(0, &nodes);
+    cluster.settle(&["-e", "jubatus_state=absent", "-e", "zookeeper_state=absent"]);
+    cluster.expect_removed(1);
+}
+
+#[test]
+fn jubactl_starts_servers_on_a_host_with_two_addresses() {
+    let Some(cluster) = Cluster::new(1) else { return };
+    // The supervisor registers under the first address, whereas the inventory names the second.
+    cluster.hosts.sh(0, "ip address add 10.99.0.10/24 dev host0");
+    cluster.write_inventory(
+        1,
+        "    jubatus_launcher: jubactl\n    jubatus_ports: [1, 2]\n    jubatus_address: 10.99.0.10\n",
+    );
+    let servers = || {
+        cluster
+            .hosts
+            .sh(0, "pgrep -cx -P $(systemctl show -P MainPID jubavisor) jubaclassifier || true")
+    };
+    cluster.settle(&[]);
+    cluster.check();
+    assert_eq!(servers().trim(), "2");
+    cluster.settle(&["-e", "jubatus_state=stopped"]);
+    assert_eq!(servers().trim(), "0");
+    cluster.settle(&[]);
+    assert_eq!(servers().trim(), "2");
     cluster.settle(&["-e", "jubatus_state=absent", "-e", "zookeeper_state=absent"]);
     cluster.expect_removed(1);
 }

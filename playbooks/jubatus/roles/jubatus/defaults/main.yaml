@@ -17,6 +17,14 @@ jubatus_config:
 jubatus_programs: ""
 jubatus_path: /usr/local/bin
 
+# More environment variables for the programs, such as LD_LIBRARY_PATH.
+jubatus_environment: {}
+
+# What starts the cluster's servers: systemd, or jubactl through the supervisors.
+jubatus_launcher: systemd
+# The network interface of servers that jubactl starts; if empty, they register under the host's first address.
+jubatus_interface: ""
+
 jubatus_user: jubatus
 jubatus_home: /var/lib/jubatus
 

@@ -7,6 +7,15 @@
     quiet: true
   when: jubatus_state != 'absent'
 
+- name: Check that the launcher can be used
+  assert:
+    that: jubatus_launcher == 'systemd' or jubatus_uses_jubactl and not jubatus_is_partial_run
+    fail_msg: >-
+      {{ 'jubactl acts on every supervisor, so run the playbook on all hosts of the group `jubatus`' if jubatus_uses_jubactl
+         else 'set jubatus_launcher to systemd or jubactl' }}
+    quiet: true
+  when: jubatus_state != 'absent'
+
 - name: Make the node {{ jubatus_state }}
   include_tasks:
     file: "{{ 'absent' if jubatus_state == 'absent' else 'present' }}.yaml"

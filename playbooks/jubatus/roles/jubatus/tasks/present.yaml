@@ -47,14 +47,19 @@
 - name: Run the supervisor under systemd
   systemd_unit:
     name: jubavisor
-    unit: "{{ jubatus_unit }}"
+    # The description names the launcher, so that switching to systemd restarts the supervisor, which ends its servers.
+    unit: "{{ jubatus_unit | combine({'Description': 'Jubatus supervisor, servers started by ' ~ jubatus_launcher}) }}"
     service:
       User: "{{ jubatus_user }}"
-      ExecStart: "{{ jubatus_path }}/jubavisor {{ jubatus_common }} --rpc-port {{ jubatus_visor_port }}"
+      # The supervisor searches PATH for the servers.
+      Environment: "{{ ['PATH=' ~ jubatus_path ~ ':/usr/bin:/bin'] + jubatus_variables }}"
+      ExecStart: "{{ jubatus_path }}/jubavisor --zookeeper {{ jubatus_zookeeper }} --rpc-port {{ jubatus_visor_port }}"
       Restart: always
       RestartSec: 1
     install:
       WantedBy: multi-user.target
+    watch: "{{ [jubatus_home ~ '/' ~ jubatus_type ~ '-' ~ jubatus_name ~ '.json', jubatus_path ~ '/' ~ jubatus_server] if jubatus_uses_jubactl else [] }}"
+  register: jubatus_supervisor
 
 - name: Run the cluster's servers under systemd
   systemd_unit:
@@ -62,6 +67,7 @@
     unit: "{{ jubatus_unit }}"
     service:
       User: "{{ jubatus_user }}"
+      Environment: "{{ jubatus_variables }}"
       ExecStart: >-
         {{ jubatus_path }}/{{ jubatus_server }} {{ jubatus_common }} --name {{ jubatus_name }} --rpc-port {{ item }} --datadir {{ jubatus_home }}
       Restart: always
@@ -73,6 +79,11 @@
     watch:
       - "{{ jubatus_home }}/{{ jubatus_type }}-{{ jubatus_name }}.json"
   loop: "{{ jubatus_ports }}"
+  when: not jubatus_uses_jubactl
+
+- name: Run the cluster's servers with jubactl
+  include_tasks: jubactl.yaml
+  when: jubatus_uses_jubactl
 
 - name: Run the proxy under systemd
   systemd_unit:
@@ -80,6 +91,7 @@
     unit: "{{ jubatus_unit }}"
     service:
       User: "{{ jubatus_user }}"
+      Environment: "{{ jubatus_variables }}"
       ExecStart: "{{ jubatus_path }}/{{ jubatus_server }}_proxy {{ jubatus_common }} --rpc-port {{ jubatus_proxy_port }}"
       Restart: always
       RestartSec: 1

@@ -13,21 +13,34 @@
   failed_when: >-
     (jubatus_listed.children | default([]) | select('match', jubatus_checked_pattern) | sort)
     != (jubatus_members | map(attribute='jubatus_nodes') | flatten | sort)
+  when: not jubatus_uses_jubactl
 
-- name: Wait until just their supervisors and proxies are registered
+# The supervisors choose the addresses and ports of their servers.
+- name: Wait until the right number of servers is registered
   znode:
     hosts: "{{ jubatus_zookeeper }}"
-    name: "{{ item.folder }}"
+    name: "{{ jubatus_actors }}/nodes"
     op: list
-  register: jubatus_others
-  until: >-
-    (jubatus_others.children | default([]) | select('match', jubatus_checked_pattern) | sort)
-    == (jubatus_members | map(attribute='jubatus_seat') | map('regex_replace', '$', '_' ~ item.port) | sort)
+  register: jubatus_counted
+  until: jubatus_counted.children | default([]) | length == jubatus_server_count
   retries: "{{ jubatus_timeout }}"
   delay: 1
   changed_when: false
-  loop:
-    - {folder: /jubatus/supervisors, port: "{{ jubatus_visor_port }}"}
-    - {folder: "/jubatus/jubaproxies/{{ jubatus_type }}", port: "{{ jubatus_proxy_port }}"}
-  loop_control:
-    label: "{{ item.folder }}"
+  failed_when: jubatus_counted.children | default([]) | length != jubatus_server_count
+  when: jubatus_uses_jubactl and not jubatus_is_partial_run
+
+- name: Wait until their supervisors are registered
+  import_tasks: supervisors.yaml
+
+- name: Wait until just their proxies are registered
+  znode:
+    hosts: "{{ jubatus_zookeeper }}"
+    name: /jubatus/jubaproxies/{{ jubatus_type }}
+    op: list
+  register: jubatus_proxies
+  until: >-
+    (jubatus_proxies.children | default([]) | select('match', jubatus_checked_pattern) | sort)
+    == (jubatus_members | map(attribute='jubatus_seat') | map('regex_replace', '$', '_' ~ jubatus_proxy_port) | sort)
+  retries: "{{ jubatus_timeout }}"
+  delay: 1
+  changed_when: false

@@ -1,5 +1,5 @@
-//! Stand-ins for the Jubatus programs, selected by executable name: `jubavisor`, `jubaTYPE` and
-//! `jubaTYPE_proxy`.
+//! Stand-ins for the Jubatus programs, selected by executable name: `jubavisor`, `jubactl`,
+//! `jubaTYPE` and `jubaTYPE_proxy`. Each accepts only options that the real program has.
 //!
 //! They use ZooKeeper as Jubatus does: a server reads its configuration from
 //! `/jubatus/config/TYPE/NAME` and registers in `/jubatus/actors/TYPE/NAME/nodes`, and supervisors
@@ -7,37 +7,46 @@
 //! Jubatus's: a server returns its identity as JSON, and a proxy reads a cluster name and forwards
 //! the response of one of that cluster's servers. They do no machine learning.
 
+mod supervisor;
 mod zookeeper;
 
 use clap::Parser;
 use serde_json::{Value, json};
 use stand_ins::links::{dial, lock};
 use std::io::{BufRead, BufReader, Read, Write};
-use std::net::{IpAddr, TcpListener, TcpStream};
+use std::net::{IpAddr, Ipv4Addr, TcpListener, TcpStream};
 use std::path::{Path, PathBuf};
-use std::process::ExitCode;
+use std::process::{Command, ExitCode};
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 use std::thread;
 use std::time::Duration;
 use zookeeper::{Session, Trouble};
 
-/// The options of the Jubatus programs.
+/// The options of a proxy, which servers have too.
 #[derive(Parser)]
-#[command(about = "A stand-in for a program of Jubatus", version)]
-struct Options {
-    /// ZooKeeper ensemble, as HOST:PORT,HOST:PORT; without it the server runs standalone
+#[command(about = "A stand-in for a Jubatus proxy", version)]
+struct NetworkOptions {
+    /// ZooKeeper ensemble, as HOST:PORT,HOST:PORT; without it a server runs standalone
     #[arg(short, long, default_value = "")]
     zookeeper: String,
-    /// Cluster name
-    #[arg(short, long, default_value = "")]
-    name: String,
     /// Port to listen on
     #[arg(short = 'p', long = "rpc-port", default_value_t = 9199)]
     rpc_port: u16,
     /// Address to listen on and advertise
-    #[arg(short = 'b', long = "listen_addr", default_value = "127.0.0.1")]
-    listen_addr: IpAddr,
+    #[arg(short = 'b', long = "listen_addr")]
+    listen_addr: Option<IpAddr>,
+}
+
+/// The options of a server.
+#[derive(Parser)]
+#[command(about = "A stand-in for a Jubatus server", version)]
+struct Options {
+    #[command(flatten)]
+    network: NetworkOptions,
+    /// Cluster name
+    #[arg(short, long, default_value = "")]
+    name: String,
     /// Directory for saved models
     #[arg(short, long, default_value = "/tmp")]
     datadir: PathBuf,
@@ -58,7 +67,7 @@ impl Kind {
     fn of(program: &str) -> Option<Kind> {
         match program.strip_prefix("juba")? {
             "visor" => Some(Kind::Visor),
-            "" | "tus" => None,
+            "" | "tus" | "ctl" => None,
             rest => Some(
                 rest.strip_suffix("_proxy")
                     .map_or_else(|| Kind::Server(rest.into()), |kind| Kind::Proxy(kind.into())),
@@ -78,7 +87,7 @@ impl Kind {
 
 #[derive(Debug, thiserror::Error)]
 enum Error {
-    #[error("this program is called jubavisor, jubaTYPE or jubaTYPE_proxy")]
+    #[error("this program is called jubavisor, jubactl, jubaTYPE or jubaTYPE_proxy")]
     Name,
     #[error("{0}")]
     ZooKeeper(#[from] Trouble),
@@ -90,6 +99,8 @@ enum Error {
     Io(String, std::io::Error),
     #[error("a server of a cluster needs --name, one that stands alone --configpath")]
     Arguments,
+    #[error("no supervisor is registered")]
+    NoSupervisor,
 }
 
 fn configuration(
@@ -146,13 +157,34 @@ fn proxy_request(
     stream.write_all(said.as_bytes()).map_err(io)
 }
 
+/// Returns the host's first IPv4 address that is not loopback, which Jubatus registers by default.
+fn first_address() -> Result<IpAddr, Error> {
+    let output = Command::new("hostname").arg("-I").output();
+    let output = output.map_err(|e| Error::Io("hostname".into(), e))?;
+    let text = String::from_utf8_lossy(&output.stdout);
+    let first = text.split_whitespace().find_map(|word| word.parse().ok());
+    Ok(IpAddr::V4(first.unwrap_or(Ipv4Addr::LOCALHOST)))
+}
+
 fn run(program: &str) -> Result<(), Error> {
+    if program == "jubactl" {
+        return supervisor::control();
+    }
     let kind = Kind::of(program).ok_or(Error::Name)?;
-    let options = Options::parse();
-    let address = format!("{}:{}", options.listen_addr, options.rpc_port);
-    let node = format!("{}_{}", options.listen_addr, options.rpc_port);
-    let mut session =
-        if options.zookeeper.is_empty() { None } else { Some(Session::open(&options.zookeeper)?) };
+    let options = match kind {
+        Kind::Visor => return supervisor::run(),
+        Kind::Server(_) => Options::parse(),
+        Kind::Proxy(_) => Options {
+            network: NetworkOptions::parse(),
+            name: String::new(),
+            datadir: PathBuf::new(),
+            configpath: None,
+        },
+    };
+    let NetworkOptions { zookeeper, rpc_port, listen_addr } = &options.network;
+    let address = format!("{}:{rpc_port}", listen_addr.unwrap_or(Ipv4Addr::UNSPECIFIED.into()));
+    let node = format!("{}_{rpc_port}", listen_addr.map_or_else(first_address, Ok)?);
+    let mut session = if zookeeper.is_empty() { None } else { Some(Session::open(zookeeper)?) };
     let mut who = json!({"program": program, "name": options.name, "node": node});
     if let Kind::Server(of) = &kind {
         who["method"] = configuration(of, &options, session.as_mut())?["method"].clone();
@@ -201,6 +233,14 @@ fn main() -> ExitCode {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_proxy_rejects_the_options_of_a_server() {
+        for option in ["--name", "--datadir", "--configpath"] {
+            assert!(Options::try_parse_from(["server", option, "a"]).is_ok(), "{option}");
+            assert!(NetworkOptions::try_parse_from(["proxy", option, "a"]).is_err(), "{option}");
+        }
+    }
 
     #[test]
     fn programs_are_known_by_their_names() {
