@@ -5,6 +5,7 @@
 
 use super::cluster::{expect_refused, unreachable_inventory};
 use serde_json::{Value, json};
+use stand_ins::release::copy_as;
 use std::collections::BTreeMap;
 use std::net::TcpListener;
 use std::sync::{Arc, Mutex};
@@ -133,7 +134,7 @@ impl Cluster {
         serde_json::from_str(
             &self
                 .hosts
-                .sh(index, &format!("curl -sS --max-time 8 -d '{body}' http://127.0.0.1:22000")),
+                .sh(index, &format!("curl -sS --max-time 8 -H 'Content-Type: application/json' -d '{body}' http://127.0.0.1:22000")),
         )
         .unwrap()
     }
@@ -292,4 +293,23 @@ fn three_hosts_become_a_cluster_that_grows_and_shrinks() {
         );
         assert_eq!(cluster.hosts.sh(index, &left), "");
     }
+}
+
+#[test]
+fn version_2_2_5_forms_a_cluster_that_grows_and_shrinks() {
+    let Some(cluster) = Cluster::new(3) else { return };
+    let geth = cluster.checkout.path("geth-2.2.5");
+    copy_as("2.2.5", &built("geth"), &geth).unwrap();
+    let binary = format!("quorum_binary={}", geth.display());
+    let options = ["-e", binary.as_str(), "-e", r#"{"quorum_learner_first": false}"#];
+    let settle = |count: usize, absent: &[usize], members: &[u64]| {
+        cluster.write_inventory(count, absent);
+        cluster.engine(&["apply", "--yes"], "site.yaml", &options).expect(0);
+        cluster.plan_with(&options).expect(0);
+        assert_eq!(cluster.members(0), members);
+    };
+    settle(2, &[], &[1, 2]);
+    assert!(cluster.hosts.sh(0, "! geth --http 2>&1").contains("not defined: --http"));
+    settle(3, &[], &[1, 2, 3]);
+    settle(3, &[2], &[1, 2]);
 }

@@ -25,13 +25,16 @@ quorum_network_id: 10
 quorum_gas_limit: "0xE0000000"
 quorum_alloc: {}
 
+# PRIVATE_CONFIG: the socket or configuration file of a private transaction manager, or `ignore` to run without one.
+quorum_private_config: ignore
+
 # Milliseconds between blocks while there are transactions.
 quorum_block_time: 50
 
 # How many nodes must have registered before a new cluster starts.
 quorum_expected: "{{ quorum_nodes | length }}"
 
-# A node that joins learns first, and votes when it has the chain.
+# A node that joins learns first, and votes when it has the chain. Needs Quorum 2.4 or later.
 quorum_learner_first: true
 
 # Open the node's ports in the host's firewall.

@@ -5,8 +5,7 @@
     body_format: json
     body: {jsonrpc: "2.0", id: 1, method: raft_removePeer, params: ["{{ item.raftId }}"]}
   loop: >-
-    {{ quorum_cluster | selectattr('hostname', 'equalto', quorum_address) | selectattr('raftPort', 'equalto', quorum_raft_port) | list
-       if quorum_remaining and quorum_living | difference([inventory_hostname]) else [] }}
+    {{ quorum_at_own_address if quorum_remaining and quorum_living | difference([inventory_hostname]) else [] }}
   loop_control:
     label: "{{ item.raftId }}"
   delegate_to: "{{ quorum_gateway }}"

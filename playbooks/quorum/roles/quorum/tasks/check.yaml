@@ -8,8 +8,13 @@
   until: >-
     quorum_active | length == quorum_nodes | length if quorum_in_run == quorum_nodes else quorum_address in quorum_active
   vars:
+    # Before 2.5, members had no `nodeActive`; before 2.4, they had no `role` and `hostname` was called `ip`.
     quorum_active: >-
-      {{ quorum_seen.json.result | default([]) | selectattr('nodeActive') | rejectattr('role', 'equalto', '') | map(attribute='hostname') | list }}
+      {%- set active = [] -%}
+      {%- for member in quorum_seen.json.result | default([]) if member.nodeActive | default(true) and member.role | default('any') -%}
+      {%- set _ = active.append(member.hostname | default(member.ip)) -%}
+      {%- endfor -%}
+      {{ active }}
   retries: "{{ quorum_timeout }}"
   delay: 1
   changed_when: false

@@ -11,7 +11,7 @@
     method: POST
     body_format: json
     body: {jsonrpc: "2.0", id: 1, method: raft_removePeer, params: ["{{ item.raftId }}"]}
-  loop: "{{ quorum_cluster | selectattr('hostname', 'equalto', quorum_address) | selectattr('raftPort', 'equalto', quorum_raft_port) | list }}"
+  loop: "{{ quorum_at_own_address }}"
   loop_control:
     label: "{{ item.raftId }}"
   delegate_to: "{{ quorum_gateway }}"

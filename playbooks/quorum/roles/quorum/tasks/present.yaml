@@ -90,6 +90,7 @@
     ports: "{{ quorum_ports }}"
   when: quorum_firewall
 
+# Every supported version has the --rpc options, whereas --http appeared in 21.4.
 - name: Run the node under systemd
   systemd_unit:
     name: quorum
@@ -100,10 +101,11 @@
     service:
       User: "{{ quorum_user }}"
       WorkingDirectory: "{{ quorum_home }}"
+      Environment: PRIVATE_CONFIG={{ quorum_private_config }}
       ExecStart: >-
         {{ quorum_path }} --datadir {{ quorum_data }} --nodiscover --networkid {{ quorum_network_id }} --syncmode full
         --raft --raftport {{ quorum_raft_port }} --raftblocktime {{ quorum_block_time }} --port {{ quorum_p2p_port }}
-        --http --http.addr {{ quorum_rpc_address }} --http.port {{ quorum_rpc_port }} --http.api admin,eth,net,raft
+        --rpc --rpcaddr {{ quorum_rpc_address }} --rpcport {{ quorum_rpc_port }} --rpcapi admin,eth,net,raft
         {{- ' --raftjoinexisting ' ~ (quorum_raft_id.content | b64decode | trim) if quorum_joins or quorum_joined.stat.exists else '' }}
       Restart: always
       RestartSec: 2

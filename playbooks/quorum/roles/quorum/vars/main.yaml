@@ -41,12 +41,19 @@ quorum_living: >-
   {{ living }}
 quorum_gateway: "{{ (quorum_living | select('in', quorum_remaining) | list + quorum_living) | reject('equalto', inventory_hostname) | first }}"
 quorum_cluster: "{{ hostvars[quorum_gateway].quorum_members.json.result }}"
+# The members at this node's address. Before 2.4, `hostname` was called `ip`.
+quorum_at_own_address: >-
+  {%- set found = [] -%}
+  {%- for member in quorum_cluster if member.hostname | default(member.ip) == quorum_address and member.raftPort == quorum_raft_port -%}
+  {%- set _ = found.append(member) -%}
+  {%- endfor -%}
+  {{ found }}
 quorum_is_new: "{{ not quorum_started.stat.exists }}"
 quorum_joins: "{{ quorum_is_new and quorum_old | length > 0 }}"
 # Whether it has to learn before it votes; also one whose joining was cut short.
 quorum_learns: >-
   {{ quorum_learner_first if quorum_joins else
-     quorum_members.json.result | default([]) | selectattr('raftId', 'equalto', quorum_own_id) | map(attribute='role') | list == ['learner'] }}
+     quorum_members.json.result | default([]) | selectattr('raftId', 'equalto', quorum_own_id) | map(attribute='role', default='') | list == ['learner'] }}
 quorum_own_id: "{{ quorum_raft_id.content | default('') | b64decode | trim | int }}"
 # What a cluster began with is what most of its nodes have.
 quorum_kept_genesis: "{{ quorum_most.genesis }}"

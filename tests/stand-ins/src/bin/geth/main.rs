@@ -2,6 +2,8 @@
 //! options, files, ports and JSON-RPC, with real keys, real elections and a real log of members and
 //! blocks, replicated between real processes.
 //!
+//! It imitates 24.4.1, or with [`stand_ins::release`] the release `2.2.5`.
+//!
 //! Unlike the original, it has no virtual machine, accepts any string as a transaction, hashes
 //! JSON, and uses its own JSON-lines protocol between nodes. As with Quorum's Raft, a block is
 //! created only if there are transactions. Where Quorum would hang, on a wrong node list or a start
@@ -61,15 +63,20 @@ struct Options {
     #[arg(long, default_value_t = 30303)]
     port: u16,
     /// Serve JSON-RPC over HTTP
-    #[arg(long)]
+    #[arg(long, alias = "rpc")]
     http: bool,
-    #[arg(long = "http.addr", default_value = "127.0.0.1")]
+    #[arg(long = "http.addr", alias = "rpcaddr", default_value = "127.0.0.1")]
     http_addr: String,
-    #[arg(long = "http.port", default_value_t = 8545)]
+    #[arg(long = "http.port", alias = "rpcport", default_value_t = 8545)]
     http_port: u16,
-    /// Ignored; all APIs are enabled
-    #[arg(long = "http.api")]
-    _http_api: Option<String>,
+    /// The JSON-RPC namespaces to serve
+    #[arg(
+        long = "http.api",
+        alias = "rpcapi",
+        value_delimiter = ',',
+        default_value = "eth,net,web3"
+    )]
+    http_api: Vec<String>,
     /// Ignored; peer discovery is not implemented
     #[arg(long = "nodiscover")]
     _nodiscover: bool,
@@ -87,14 +94,25 @@ enum Command {
     Init { genesis: PathBuf },
 }
 
-fn main() -> ExitCode {
-    let cli = Cli::parse();
-    let result = match &cli.command {
+fn run(cli: &Cli) -> Result<(), Error> {
+    let is_old = stand_ins::release::imitates("2.2.5")
+        .map_err(|cause| Error::Io { path: "/proc/self/exe".into(), cause })?;
+    if let Some(flag) = std::env::args().find(|word| is_old && word.starts_with("--http")) {
+        return Err(Error::Words(format!("flag provided but not defined: {flag}")));
+    }
+    match &cli.command {
         Some(Command::Init { genesis }) => home::init(&cli.datadir, genesis)
             .map(|hash| println!("Successfully wrote genesis state, hash {hash}")),
-        None => node::run(&cli.datadir, &cli.options),
-    };
-    match result {
+        // 2.2.5 starts without a transaction manager and fails later; 2.4 to 21.1 refuse to start.
+        None if is_old && std::env::var_os("PRIVATE_CONFIG").is_none_or(|path| path.is_empty()) => {
+            Err(Error::Words("PRIVATE_CONFIG is not set".into()))
+        }
+        None => node::run(&cli.datadir, &cli.options, is_old),
+    }
+}
+
+fn main() -> ExitCode {
+    match run(&Cli::parse()) {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
             eprintln!("Fatal: {error}");

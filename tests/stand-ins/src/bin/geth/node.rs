@@ -23,6 +23,10 @@ pub(crate) struct Node {
     pub(crate) enode: Enode,
     pub(crate) raft: Arc<Raft>,
     pub(crate) links: Arc<Links<Own>>,
+    /// The JSON-RPC namespaces that are served.
+    pub(crate) apis: Vec<String>,
+    /// True if the node imitates 2.2.5.
+    pub(crate) is_old: bool,
 }
 
 impl Identity for Own {
@@ -47,7 +51,7 @@ fn listen(address: &str) -> Result<TcpListener, Error> {
 }
 
 /// Runs until the node is killed, removed or rejected.
-pub(crate) fn run(datadir: &Path, options: &Options) -> Result<(), Error> {
+pub(crate) fn run(datadir: &Path, options: &Options, is_old: bool) -> Result<(), Error> {
     if !options.raft {
         return Err(Error::Words("this stand-in knows no other consensus than --raft".into()));
     }
@@ -76,7 +80,13 @@ pub(crate) fn run(datadir: &Path, options: &Options) -> Result<(), Error> {
     };
     let raft = Arc::new(Raft::open(start, Ledger::new(datadir)).map_err(Error::Words)?);
     let links = Arc::new(Links::new(Own { key, genesis }));
-    let node = Arc::new(Node { enode, raft: Arc::clone(&raft), links: Arc::clone(&links) });
+    let node = Arc::new(Node {
+        enode,
+        raft: Arc::clone(&raft),
+        links: Arc::clone(&links),
+        apis: options.http_api.clone(),
+        is_old,
+    });
     let (p2p, wire) = (
         listen(&format!("0.0.0.0:{}", options.port))?,
         listen(&format!("0.0.0.0:{}", options.raftport))?,

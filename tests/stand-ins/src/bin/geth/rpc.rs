@@ -8,6 +8,13 @@ use stand_ins::http::Request;
 
 /// Handles one request.
 pub(crate) fn answer(node: &Node, request: &Request) -> (u16, Value) {
+    // geth accepts an empty GET as a health check, and otherwise only JSON.
+    if request.method == "GET" && request.body.is_empty() && request.query.is_empty() {
+        return (200, Value::Null);
+    }
+    if request.media.split(';').next() != Some("application/json") {
+        return (415, "invalid content type, only application/json is supported".into());
+    }
     let Ok(asked) = serde_json::from_slice::<Value>(&request.body) else {
         return (
             200,
@@ -31,6 +38,11 @@ fn call(node: &Node, method: &str, params: &Value) -> Result<Value, String> {
             .ok_or("the first parameter is a raft id")
     };
     let agreed = || node.raft.now().agreed.clone();
+    let missing = || format!("the method {method} does not exist/is not available");
+    let is_served = node.apis.iter().any(|api| method.split('_').next() == Some(api));
+    if !is_served || node.is_old && ["raft_addLearner", "raft_promoteToPeer"].contains(&method) {
+        return Err(missing());
+    }
     match method {
         "raft_cluster" => Ok(cluster(node)),
         "raft_role" => Ok(role(node, node.raft.id).into()),
@@ -81,7 +93,7 @@ fn call(node: &Node, method: &str, params: &Value) -> Result<Value, String> {
             now.pool.push(hash.clone());
             Ok(hash.into())
         }
-        _ => Err(format!("the method {method} does not exist/is not available")),
+        _ => Err(missing()),
     }
 }
 
@@ -110,6 +122,9 @@ fn cluster(node: &Node) -> Value {
     let connected = node.links.connected();
     let describe = |(id, member): (&u16, &crate::agreed::Member)| {
         let enode = &member.enode;
+        if node.is_old {
+            return json!({"raftId": id, "nodeId": enode.id, "ip": enode.host, "p2pPort": enode.port, "raftPort": enode.raft_port});
+        }
         json!({"raftId": id, "nodeId": enode.id, "hostname": enode.host, "p2pPort": enode.port, "raftPort": enode.raft_port,
             "role": role(node, *id), "nodeActive": *id == node.raft.id || connected.contains(&enode.id)})
     };
