@@ -250,6 +250,27 @@ fn five_environments_from_one_playbook() {
     }
 }
 
+#[test]
+fn a_consensus_client_and_a_snapshot_are_deployed_with_exec_credentials() {
+    let all = Environments::new();
+    let path = all.checkout.home().join(".kube/config");
+    let mut config: Value = serde_json::from_slice(&std::fs::read(&path).unwrap()).unwrap();
+    let version = "client.authentication.k8s.io/v1beta1";
+    let credential = json!({"apiVersion": version, "kind": "ExecCredential", "status": {"token": all.api.token}});
+    config["users"][0]["user"] = json!({"exec": {"apiVersion": version, "command": "echo", "args": [credential.to_string()]}});
+    std::fs::write(path, config.to_string()).unwrap();
+
+    let lighthouse = ["-e", "geth_consensus_image=sigp/lighthouse", "-e", "geth_snapshot=synced"];
+    assert!(all.plan("staging", &lighthouse, 3).out.contains("set geth_checkpoint_url"));
+    let checkpoint = ["-e", "geth_checkpoint_url=https://beacon.example.org"];
+    all.settle("staging", &[&lighthouse[..], &checkpoint[..]].concat());
+    let spec = &all.api.nodes("staging")["spec"];
+    let arguments = spec["template"]["spec"]["containers"][1]["args"].as_array().unwrap();
+    assert!(arguments.contains(&json!("--network=mainnet")), "{spec}");
+    assert_eq!(spec["volumeClaimTemplates"][0]["spec"]["dataSource"]["name"], "synced");
+    all.settle("staging", &["-e", "geth_state=absent"]);
+}
+
 const PLAYBOOK_WITH_SECRET: &str = "- hosts: here
   gather_facts: false
   tasks:

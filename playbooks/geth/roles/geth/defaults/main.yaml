@@ -21,6 +21,16 @@ geth_storage_class: ""
 geth_cpu: "2"
 geth_memory: 8Gi
 
+# A VolumeSnapshot in the namespace, from which new volumes are filled.
+geth_snapshot: ""
+
+# A public network syncs only with a consensus client. To run Lighthouse in each pod, set its image and a checkpoint sync URL that you trust.
+geth_consensus_image: ""
+geth_checkpoint_url: ""
+geth_consensus_options: []
+geth_consensus_cpu: "2"
+geth_consensus_memory: 8Gi
+
 # Who reaches JSON-RPC: ClusterIP, NodePort, LoadBalancer, or nobody if empty; and from where, for a LoadBalancer.
 geth_rpc_service: ClusterIP
 geth_rpc_sources: []

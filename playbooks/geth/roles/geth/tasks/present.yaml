@@ -4,6 +4,13 @@
     fail_msg: "set geth_jwt to 64 hexadecimal digits, e.g. those of `openssl rand -hex 32`, and give them to the consensus client too"
     quiet: true
 
+- name: Check that the consensus client has a checkpoint to start from
+  assert:
+    that: geth_checkpoint_url | length > 0
+    fail_msg: set geth_checkpoint_url to a beacon node of {{ geth_network }} that you trust
+    quiet: true
+  when: geth_runs_consensus
+
 # One that is still being removed is awaited first.
 - name: Make the namespace
   k8s:
