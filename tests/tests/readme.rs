@@ -21,7 +21,7 @@ fn statuses(sandbox: &Sandbox, ports: &[u16]) -> Vec<Value> {
 fn every_command_is_run_by_a_case() {
     for command in commands() {
         let elsewhere =
-            ["tests/run", "tests/bench", "cd vagrant && vagrant up", "vagrant/try loom"];
+            ["tests/run", "tests/bench", "(cd vagrant && vagrant up)", "vagrant/try loom"];
         let known = engine_arguments(&command).is_some_and(|args| {
             args.iter()
                 .any(|a| a.starts_with("inventory/") || ["plan.json", "vagrant/"].contains(a))

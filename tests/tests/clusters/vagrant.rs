@@ -206,7 +206,41 @@ fn virtual_machines_become_the_cluster() {
     else {
         return;
     };
-    println!("{}", desk.sh("NODES=2 vagrant/try loom"));
+    println!("{}", desk.sh("BOX=debian/bookworm64 NODES=2 vagrant/try loom"));
+}
+
+/// Creates `vagrant/`, the Loom playbook, and programs in `bin/` that succeed and record their use.
+const MOCK_PROJECT: &str = r#"set -e
+    mkdir -p vagrant playbooks/loom bin build
+    cp -r "$1/vagrant/try" "$1/vagrant/prerequisites" "$1/vagrant/group_vars" vagrant
+    touch playbooks/loom/site.yaml own.yaml values.yaml
+    printf '#!/bin/sh\necho "$1" >>"$CALLS"\n' >bin/vagrant
+    printf '#!/bin/sh\nfor word; do case $word in *own.yaml | @*) test -f "${word#@}" || exit 1 ;; esac; done\n' >bin/engine
+    chmod +x bin/*"#;
+
+#[test]
+fn try_checks_programs_before_booting_and_keeps_relative_paths() {
+    let folder = tempfile::tempdir().unwrap();
+    let sh = |script: &str| {
+        let mut command = Command::new("sh");
+        command.args(["-c", script, "sh"]).arg(repository()).current_dir(folder.path());
+        let output = command.env("CALLS", folder.path().join("calls")).output().unwrap();
+        (output.status.success(), String::from_utf8_lossy(&output.stderr).into_owned())
+    };
+    assert_eq!(sh(MOCK_PROJECT), (true, String::new()));
+    let run =
+        |arguments: &str| sh(&format!("PATH=$PWD/bin:$PATH BUILD=build vagrant/try {arguments}"));
+    for expected in ["build/loom is missing", "build/loom is not a program for"] {
+        let (succeeded, errors) = run("loom");
+        assert!(!succeeded && errors.contains(expected), "{errors}");
+        // The start of a macOS executable.
+        std::fs::write(folder.path().join("build/loom"), b"\xcf\xfa\xed\xfe").unwrap();
+    }
+    assert!(!folder.path().join("calls").exists(), "Vagrant was run");
+    std::fs::copy(built("loom"), folder.path().join("build/loom")).unwrap();
+    for arguments in ["loom", "own.yaml -e @values.yaml", "$PWD/own.yaml"] {
+        assert_eq!(run(arguments), (true, String::new()), "{arguments}");
+    }
 }
 
 #[test]
