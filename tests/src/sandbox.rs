@@ -47,6 +47,11 @@ impl Sandbox {
         self.root
     }
 
+    /// The file through which a thread can enter this network.
+    pub fn network_namespace(&self) -> PathBuf {
+        PathBuf::from(format!("/proc/{}/ns/net", self.holder.id()))
+    }
+
     /// Wraps a program to run in this network, and as `nobody` if the tests run as root.
     #[must_use]
     pub fn unprivileged(&self, program: Program) -> Program {

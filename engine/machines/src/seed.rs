@@ -37,7 +37,7 @@ pub(crate) fn write(machine: &Path, name: &str, address: Ipv4Addr, keys: &Keys) 
         // These steps run after SSH is up, where they would race with the playbook. `ssh_pwauth` is
         // left out for the same reason: it restarts the SSH server.
         "apt": {"preserve_sources_list": true},
-        "locale": false,
+        "locale": "false",
     });
     let network_config = json!({
         "version": 2,

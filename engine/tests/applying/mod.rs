@@ -14,3 +14,4 @@ mod run_task;
 mod ssh;
 mod tags;
 mod trial;
+mod vms;

@@ -6,6 +6,7 @@ mod ethereum;
 mod geth;
 mod jubatus;
 mod kubernetes;
+mod machines;
 mod public_playbooks;
 mod quorum;
 mod redhat;
