@@ -210,8 +210,7 @@ impl Dependencies {
         Needs {
             files: needs.files
                 || looks
-                || (modules::registry::traits(step.module()).reads_controller_files
-                    && step.module() != "kubernetes")
+                || modules::registry::traits(step.module()).reads_controller_files
                 || controller_actions::has(step.module(), Trait::ReadsControllerFiles),
             ..needs
         }
