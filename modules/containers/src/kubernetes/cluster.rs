@@ -111,4 +111,14 @@ mod tests {
         assert_eq!(returned["apis"]["apps/v1"]["Deployment"]["name"], "deployments");
         assert_eq!(returned["apis"]["v1"].as_object().unwrap().len(), 3);
     }
+
+    #[test]
+    fn the_client_certificate_is_part_of_the_connection() {
+        let server = Server::start();
+        let args = json!({"host": server.url, "client_cert": "/scratch/admin.crt"});
+        let (outcome, _) = Bench::new().apply(&MODULE, args);
+        let returned = Value::from(outcome.returns).to_json();
+        let file = returned["connection"]["cert_file"].as_str().unwrap();
+        assert!(file.ends_with("/admin.crt"), "{file}");
+    }
 }

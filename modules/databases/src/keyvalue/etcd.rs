@@ -218,4 +218,19 @@ mod tests {
         half["user"] = json!("root");
         assert!(bench.failure(&MODULE, half).contains("required together"));
     }
+
+    #[test]
+    fn the_password_is_exchanged_for_a_token() {
+        let server = Server::start(&[
+            ("/v3/auth/authenticate", "200 OK", r#"{"token":"t0k"}"#),
+            ("/v3/kv/range", "200 OK", "{}"),
+        ]);
+        let mut login = args(&server, "", "absent");
+        login["user"] = json!("root");
+        login["password"] = json!("s3cret");
+        Bench::new().apply(&MODULE, login);
+        let seen = server.seen();
+        assert!(seen[0].ends_with(r#"{"name":"root","password":"s3cret"}"#), "{seen:?}");
+        assert!(seen[1].to_lowercase().contains("authorization: t0k"), "{seen:?}");
+    }
 }

@@ -59,3 +59,29 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     };
     keep(&wanted, &engine, host)
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use contract::test_support::{Bench, Server};
+    use protocol::change::Action;
+    use serde_json::json;
+
+    #[test]
+    fn force_replaces_a_secret_that_would_be_kept() {
+        let server = Server::start(&[(
+            "/secrets?filters=%7B%22name%22%3A%5B%22app%22%5D%7D",
+            "200 OK",
+            r#"[{"ID": "s1", "Spec": {"Name": "app"}}]"#,
+        )]);
+        let plan = |force: bool| {
+            let args =
+                json!({"name": "app", "data": "x", "force": force, "docker_host": server.url});
+            let ran = Bench::new().run(false, &MODULE, args);
+            ran.result.unwrap();
+            ran.changes.iter().map(|change| change.action).collect::<Vec<_>>()
+        };
+        assert!(plan(false).is_empty());
+        assert_eq!(plan(true), [Action::Update]);
+    }
+}

@@ -484,4 +484,17 @@ mod tests {
         }
         assert!(bench.failure(&MODULE, args("to-come")).contains("manifest unknown"));
     }
+
+    #[test]
+    fn sysctls_are_planned_as_strings() {
+        let server = Server::start(&[(
+            "/services?filters=%7B%22name%22%3A%5B%22web%22%5D%7D",
+            "200 OK",
+            "[]",
+        )]);
+        let args = json!({"name": "web", "image": "nginx:1", "sysctls": {"net.core.somaxconn": 1024}, "docker_host": server.url});
+        let plan = Bench::new().run(false, &MODULE, args);
+        let field = plan.changes[0].fields.iter().find(|field| field.name == "sysctls").unwrap();
+        assert_eq!(field.after.to_json(), json!({"net.core.somaxconn": "1024"}));
+    }
 }
