@@ -322,13 +322,15 @@ fn differences(
     for change in planned {
         match matching(change, &left).and_then(|at| left.remove(at)) {
             Some(other) if other.action != change.action && !is_open(change) => {
-                all.push((resource(change), told(change), told(other)))
+                all.push((resource(change), describe_change(change), describe_change(other)))
             }
             Some(other) => all.extend(fields(change, other, rules)),
             // Something earlier may already have made this change.
-            None if rules.all_needed && !is_open(change) && !is_expected(change) => {
-                all.push((resource(change), told(change), "no such change is needed".into()))
-            }
+            None if rules.all_needed && !is_open(change) && !is_expected(change) => all.push((
+                resource(change),
+                describe_change(change),
+                "no such change is needed".into(),
+            )),
             None => {}
         }
     }
@@ -347,7 +349,8 @@ fn differences(
     });
     if !rules.is_part {
         all.extend(
-            left.into_iter().map(|change| (resource(change), "no change".into(), told(change))),
+            left.into_iter()
+                .map(|change| (resource(change), "no change".into(), describe_change(change))),
         );
     }
     all
@@ -409,7 +412,7 @@ fn resource(change: &PlannedChange) -> String {
 }
 
 /// Describes a change in a few words, such as `to create` or `to change (mode, owner)`.
-fn told(change: &PlannedChange) -> String {
+fn describe_change(change: &PlannedChange) -> String {
     let verb = match change.action {
         Action::Create => "to create",
         Action::Update => "to change",

@@ -37,14 +37,14 @@ impl FileEdits {
     /// Returns a warning for each file whose edits by different tasks cancel out, so that it
     /// changes on every apply.
     pub(super) fn warnings(&self) -> Vec<Diagnostic> {
-        let mut told = IndexSet::new();
+        let mut conflicts = IndexSet::new();
         for ((_, path), turns) in &self.0 {
             if let [first, .., last] = turns.as_slice()
                 && first.before == last.after
                 && first.task.id != last.task.id
             {
                 let named = |task: &TaskName| format!("`{}` ({})", task.name, task.place);
-                told.insert((path, named(&first.task), named(&last.task)));
+                conflicts.insert((path, named(&first.task), named(&last.task)));
             }
         }
         let warning = |(path, first, last)| {
@@ -52,10 +52,10 @@ impl FileEdits {
                 "{first} and {last} undo each other: {path} changes at every apply"
             ));
             error.hint(
-                "let one task write the whole file: put into its text what the other one adds",
+                "write the whole file in one task, including the content that the other task adds",
             )
         };
-        told.into_iter().map(warning).collect()
+        conflicts.into_iter().map(warning).collect()
     }
 }
 

@@ -278,7 +278,7 @@ impl Saved {
                 true => Diagnostic::new(Kind::Stale, format!("the plan `{shown}` is damaged"))
                     .note(e.to_string())
                     .hint(hint),
-                false => Diagnostic::input(format!("`{shown}` is no saved plan"))
+                false => Diagnostic::input(format!("`{shown}` is not a saved plan"))
                     .note(e.to_string())
                     .hint(hint),
             })
@@ -297,7 +297,7 @@ impl Saved {
                 Kind::Stale,
                 format!("the plan `{shown}` was made by another version"),
             );
-            let error = error.note(format!("it is of engine {program}, format {version}; this is engine {own}, format {VERSION}"));
+            let error = error.note(format!("it was saved by engine {program}, format {version}; this is engine {own}, format {VERSION}"));
             return Err(Box::new(error.hint("plan again, and have it reviewed")));
         }
         serde_json::from_slice(&bytes).map_err(wrong)

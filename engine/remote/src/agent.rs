@@ -135,17 +135,14 @@ impl Agent {
             Ok(Ok(Some(FromAgent::Hello { version, .. }))) => {
                 let error = Diagnostic::new(
                     Kind::Unreachable,
-                    format!(
-                        "the agent on {host} is of version {version}, not {}",
-                        messages::VERSION
-                    ),
+                    format!("the agent on {host} has version {version}, not {}", messages::VERSION),
                 );
-                return Err(Box::new(error.hint("remove ~/.cache/engine there: the right one is sent anew. Agents that lie beside this program have to be of its version")));
+                return Err(Box::new(error.hint("remove ~/.cache/engine on the host to upload the agent again. Agents in this program's directory must match its version")));
             }
             Ok(Ok(Some(_))) => {
                 return Err(Box::new(Diagnostic::new(
                     Kind::Unreachable,
-                    format!("the agent on {host} does not greet first"),
+                    format!("the agent on {host} did not start with a handshake"),
                 )));
             }
             Ok(Ok(None)) => return Err(Box::new(ended(host, &said, ending, None).await)),
@@ -154,7 +151,7 @@ impl Agent {
                 let error = Diagnostic::new(
                     Kind::Unreachable,
                     format!(
-                        "the agent on {host} says nothing for {} seconds",
+                        "the agent on {host} did not respond for {} seconds",
                         START_TIMEOUT.as_secs()
                     ),
                 );
@@ -486,13 +483,13 @@ impl Agent {
     }
 
     /// Sends `Stop`, or closes the agent's stdin if requests are still running, and waits up to
-    /// `patience` for its exit.
-    async fn end(&self, patience: Duration) {
+    /// `timeout` for its exit.
+    async fn end(&self, timeout: Duration) {
         let idle = lock(&self.waiting).runs.is_empty();
         let last = if idle { messages::encode(&ToAgent::Stop).unwrap_or_default() } else { CLOSE };
         let _ = self.frames.send(last).await;
         let mut ended = self.ended.clone();
-        let _ = tokio::time::timeout(patience, ended.wait_for(|ended| *ended)).await;
+        let _ = tokio::time::timeout(timeout, ended.wait_for(|ended| *ended)).await;
     }
 }
 

@@ -147,7 +147,7 @@ impl Host {
     }
 
     /// Returns true if every agent that was started is still running.
-    pub(crate) fn is_whole(&self) -> bool {
+    pub(crate) fn all_agents_alive(&self) -> bool {
         self.agents().values().filter_map(|slot| slot.present()).all(|agent| agent.alive())
     }
 
@@ -387,16 +387,16 @@ impl Host {
 
     /// Sends a message about the plan, such as that a path is unknown, to the agent of `user` after
     /// moving the plan's overlay to it.
-    pub(crate) async fn tell_planner(
+    pub(crate) async fn send_to_planner(
         self: &Arc<Self>,
         shared: &Arc<Shared>,
         user: Option<&Become>,
         message: ToAgent,
     ) -> Result<()> {
-        if let Some(standing) =
-            self.standing(shared).filter(|_| self.awaits_login.load(Ordering::Relaxed))
+        if let Some(live_alternative) =
+            self.live_alternative(shared).filter(|_| self.awaits_login.load(Ordering::Relaxed))
         {
-            return Box::pin(standing.tell_planner(shared, user, message)).await;
+            return Box::pin(live_alternative.send_to_planner(shared, user, message)).await;
         }
         let agent = self.agent(shared, self.other(user)).await?;
         let _turn = self.planners.hand_over(&agent).await?;
@@ -511,12 +511,12 @@ impl Host {
             None => agent.owed.clone(),
         };
         if let Some((resumed, login)) = shared.resumed().zip(self.login_agent()) {
-            resumed.look_again(&self.connection.host, &login).await?;
+            resumed.recheck_interrupted(&self.connection.host, &login).await?;
         }
         agent
             .notices
             .iter()
-            .for_each(|notice| shared.tell(format!("{}: {notice}", self.connection.host)));
+            .for_each(|notice| shared.emit_warning(format!("{}: {notice}", self.connection.host)));
         shared.owed.note(&agent, &owed, true);
         Ok(agent)
     }

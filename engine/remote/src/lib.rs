@@ -94,7 +94,7 @@ type Listener = Arc<dyn Fn(Diagnostic) + Send + Sync>;
 
 impl Shared {
     /// Passes a warning to the listener, if one is set.
-    fn tell(&self, text: String) {
+    fn emit_warning(&self, text: String) {
         let listener = self.listener.lock().unwrap_or_else(PoisonError::into_inner).clone();
         listener.iter().for_each(|listener| listener(Diagnostic::input(text.clone())));
     }
@@ -283,7 +283,7 @@ impl Remotes {
         };
         let closed = futures::future::join_all(hosts.iter().map(close)).await;
         let troubles: Vec<String> = closed.into_iter().flatten().collect();
-        if well && troubles.is_empty() && hosts.iter().all(|host| host.is_whole()) {
+        if well && troubles.is_empty() && hosts.iter().all(|host| host.all_agents_alive()) {
             futures::future::join_all(hosts.iter().map(|host| host.forget())).await;
         }
         troubles
@@ -345,7 +345,7 @@ impl Remotes {
         why: String,
     ) -> Result<()> {
         self.host(connection)
-            .tell_planner(&self.shared, user, ToAgent::LeaveOpen { path, why })
+            .send_to_planner(&self.shared, user, ToAgent::LeaveOpen { path, why })
             .await
     }
     /// Records in a host's plan that a task may or may not run, so anything it would create may
@@ -361,7 +361,7 @@ impl Remotes {
         what: String,
     ) -> Result<()> {
         self.host(connection)
-            .tell_planner(&self.shared, user, ToAgent::MayRun { request, what })
+            .send_to_planner(&self.shared, user, ToAgent::MayRun { request, what })
             .await
     }
     /// Returns the state of the timed rollback `id` on a host. `disarm` cancels it, so that the

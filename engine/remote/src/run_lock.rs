@@ -40,18 +40,18 @@ impl ResumedRun {
     ///
     /// # Errors
     /// The run has finished in the meantime, so there is nothing to resume.
-    pub(super) async fn look_again(&self, host: &str, login: &Agent) -> Result<()> {
+    pub(super) async fn recheck_interrupted(&self, host: &str, login: &Agent) -> Result<()> {
         if !self.hosts.contains(host) || login.broken(&self.project).await?.contains(&self.run) {
             return Ok(());
         }
         let error = Diagnostic::new(
             Kind::Unreachable,
-            format!("the apply that was to be resumed on {host} has come to its end by itself"),
+            format!("the apply that was to be resumed on {host} has finished in the meantime"),
         );
         Err(Box::new(
             error
                 .note("nothing was changed for this one")
-                .hint("without `--resume`, all of it is done once more"),
+                .hint("omit `--resume` to run all tasks again"),
         ))
     }
 }
@@ -73,7 +73,7 @@ impl LockingRun {
     /// starts the heartbeat. Returns the handlers that earlier runs left pending.
     pub(super) async fn take(&self, host: &str, agent: &Agent) -> Result<Vec<PendingHandler>> {
         let began = Instant::now();
-        let (mut told, mut claimed) = (None, agent.claimed.clone());
+        let (mut last_reported, mut claimed) = (None, agent.claimed.clone());
         loop {
             let LockAnswer { holder, trouble, doing, owed, notices } = match claimed.take() {
                 Some(claimed) => claimed,
@@ -101,7 +101,9 @@ impl LockingRun {
             );
             let left = patience.saturating_sub(began.elapsed());
             let what = doing
-                .map(|program| format!(": `{program}` comes to its end, though that run is gone"))
+                .map(|program| {
+                    format!(": `{program}` is still running, although that run has ended")
+                })
                 .unwrap_or_default();
             if left.is_zero() {
                 let waited = if patience.is_zero() {
@@ -117,15 +119,15 @@ impl LockingRun {
                     "by a run of the project {project}; nothing was changed for this one"
                 ));
                 return Err(Box::new(error.hint(
-                    "`--lock-timeout SECONDS` waits longer; a run that was killed holds nothing",
+                    "`--lock-timeout SECONDS` waits longer; a killed run does not keep the lock",
                 )));
             }
             let now = Some((holder.clone(), what.clone()));
-            if told != now {
+            if last_reported != now {
                 (self.tell)(Diagnostic::input(format!(
                     "waiting for {host}: {by} changes it since {since} (project {project}){what}"
                 )));
-                told = now;
+                last_reported = now;
             }
             tokio::time::sleep(left.min(LOCK_POLL_INTERVAL)).await;
         }

@@ -88,7 +88,7 @@ impl Run {
     pub fn unmatched_start(&self) -> Option<Diagnostic> {
         let name = language::locks::lock(&self.start_at).clone().filter(|_| !self.stopped())?;
         let error = Diagnostic::input(format!("no task is called `{name}`, so nothing was run"));
-        let error = error.hint("`--start-at-task` finds tasks by their `name`, also with `*`, but none of those that `include_…` brings");
+        let error = error.hint("`--start-at-task` finds tasks by their `name`, also with `*`, but not tasks loaded by `include_…`");
         let said = format!(
             "No matching task \"{name}\" found. Note: --start-at-task can only follow static includes."
         );
@@ -144,7 +144,7 @@ impl Run {
         if depth > 20 {
             let summary = format!("`{}` imports itself: more than 20 levels deep", path.display());
             return Err(vec![
-                Diagnostic::input(summary).hint("break the circle of `import_playbook`"),
+                Diagnostic::input(summary).hint("break the cycle of `import_playbook`"),
             ]);
         }
         let playbook = self.compiler.loader.playbook(path)?;

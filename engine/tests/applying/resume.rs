@@ -143,7 +143,7 @@ fn after_a_failure_the_rest_is_done_and_nothing_twice() {
     assert!(!site.path("out/a.scratch").exists());
     assert_eq!(site.kept(), Vec::<PathBuf>::new(), "nothing is left to resume");
     let said = site.engine(1, &["apply", "--yes", "--resume"]);
-    assert!(said.contains("broke off on these hosts"), "{said}");
+    assert!(said.contains("was interrupted on these hosts"), "{said}");
 }
 
 #[test]
@@ -343,7 +343,7 @@ fn a_saved_plan_is_resumed() {
     let site = Site::new(SITE);
     site.engine(0, &["plan", "--out", "plan.json"]);
     site.engine(3, &["apply", "plan.json"]);
-    assert!(site.engine(5, &["apply", "plan.json"]).contains("`--resume` goes on"));
+    assert!(site.engine(5, &["apply", "plan.json"]).contains("`--resume` continues"));
     site.write("open", "");
     site.engine(0, &["apply", "--resume", "plan.json"]);
     assert_eq!(

@@ -165,7 +165,7 @@ fn a_plan_that_broke_off_is_not_done() {
     assert!(site.engine(&["apply", "plan.json"]).starts_with("exit 3"));
     for plan in ["plan.json", "second.json"] {
         let said = site.engine(&["apply", plan]);
-        let expected = "note: on T by me@here; a plan is applied once\nhint: plan again; `--resume` goes on where it broke off";
+        let expected = "note: on T by me@here; a plan is applied once\nhint: plan again; `--resume` continues an interrupted apply";
         assert_eq!(said, format!("exit 5\nerror: the plan `{plan}` has been applied\n{expected}"));
     }
     site.write("out/ready", "");
@@ -258,7 +258,7 @@ fn changed_inputs_are_refused_before_anything() {
     assert_snapshot!(site.engine(&["apply", "plan.json"]), @r"
     exit 5
     error: the plan `plan.json` was made by another version
-    note: it is of engine 0.1.0, format 9; this is engine 0.1.0, format 1
+    note: it was saved by engine 0.1.0, format 9; this is engine 0.1.0, format 1
     hint: plan again, and have it reviewed
     ");
 }

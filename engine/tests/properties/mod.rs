@@ -221,8 +221,8 @@ fn check_seed(seed: u64) {
         match resumed.status.code() {
             Some(0) => {}
             // The run was killed before it started or after it finished.
-            _ if said.contains("broke off on these hosts") && killed.out(false) == end => {}
-            _ if said.contains("broke off on these hosts") => {
+            _ if said.contains("was interrupted on these hosts") && killed.out(false) == end => {}
+            _ if said.contains("was interrupted on these hosts") => {
                 drop(killed.engine(0, &["apply", "--yes"]))
             }
             _ => panic!("not resumed: {said}"),

@@ -57,7 +57,7 @@ fn a_package_manager_comes_to_its_end_whatever_ends_the_run() {
         let said = folder.engine(0, &["apply", "--yes", "--resume"]);
         assert!(
             said.contains("waiting for web")
-                && said.contains("comes to its end, though that run is gone"),
+                && said.contains("is still running, although that run has ended"),
             "{signal}: {said}"
         );
         // The task is not repeated if the agent was able to record its result.
@@ -152,7 +152,13 @@ fn a_host_that_is_down_is_not_one_where_nothing_broke_off() {
     let down = "down ansible_connection=ssh ansible_host=127.0.0.1 ansible_port=9\n";
     folder.write("hosts", down);
     let said = folder.engine(4, &["apply", "--yes", "--resume"]);
-    assert!(said.contains("refused the connection") && !said.contains("broke off"), "{said}");
+    assert!(
+        said.contains("refused the connection")
+            && ["broke off", "exited unexpectedly", "attempt was interrupted"]
+                .iter()
+                .all(|text| !said.contains(text)),
+        "{said}"
+    );
     folder.write("open", "");
     folder.write("hosts", &hosts.replace("web\n", &format!("web\n{down}")));
     folder.engine(4, &["apply", "--yes", "--resume"]);

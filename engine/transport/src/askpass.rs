@@ -15,15 +15,15 @@ const SOCKET_VARIABLE: &str = "ENGINE_ASKPASS";
 
 /// Serves the password to the askpass helpers of one ssh process until dropped.
 #[derive(Debug)]
-pub(crate) struct Desk {
+pub(crate) struct AskpassServer {
     socket: PathBuf,
     serving: tokio::task::JoinHandle<()>,
 }
 
-impl Desk {
+impl AskpassServer {
     /// Listens on `socket`, in a private directory, and sends the password to each process of the
     /// same user that connects.
-    pub(crate) fn open(socket: PathBuf, password: String) -> io::Result<Desk> {
+    pub(crate) fn open(socket: PathBuf, password: String) -> io::Result<AskpassServer> {
         let _ = std::fs::remove_file(&socket);
         let listener = UnixListener::bind(&socket)?;
         let own = rustix::process::getuid().as_raw();
@@ -34,7 +34,7 @@ impl Desk {
                 }
             }
         });
-        Ok(Desk { socket, serving })
+        Ok(AskpassServer { socket, serving })
     }
 
     /// Returns the environment variables that make ssh run `program` as its askpass helper with
@@ -50,7 +50,7 @@ impl Desk {
     }
 }
 
-impl Drop for Desk {
+impl Drop for AskpassServer {
     fn drop(&mut self) {
         self.serving.abort();
         let _ = std::fs::remove_file(&self.socket);

@@ -113,8 +113,8 @@ impl ContainerConnection {
     /// # Errors
     /// A name looks like an option, `kubectl` credentials would appear on the command line, a
     /// chroot's path is relative, or an option cannot be read.
-    pub fn new(kind: &str, told: ContainerVariables<'_>) -> Result<ContainerConnection> {
-        let ContainerVariables { name, user, option } = told;
+    pub fn new(kind: &str, variables: ContainerVariables<'_>) -> Result<ContainerConnection> {
+        let ContainerVariables { name, user, option } = variables;
         refuse_option_like(name)?;
         user.as_deref().map_or(Ok(()), refuse_option_like)?;
         let mut words = vec![
@@ -227,10 +227,10 @@ mod tests {
             ("kubectl", "web", None),
             ("chroot", "/srv/root", Some("root")),
         ] {
-            let told =
+            let variables =
                 ContainerVariables { name, user: Some("joe".into()), option: &mut |_| Ok(None) };
             assert_eq!(
-                ContainerConnection::new(kind, told).unwrap().user.as_deref(),
+                ContainerConnection::new(kind, variables).unwrap().user.as_deref(),
                 user,
                 "{kind}"
             );

@@ -157,15 +157,15 @@ async fn configured_proxy(ssh: &Ssh, client: &str) -> Option<String> {
         .arg("-G")
         .args(ssh.user.iter().flat_map(|user| ["-l", user]))
         .args(ssh.port.iter().flat_map(|port| ["-p".to_owned(), port.to_string()]));
-    let told = command
+    let output = command
         .args(&ssh.args)
         .args(["--", &ssh.address])
         .stdin(Stdio::null())
         .output()
         .await
         .ok()?;
-    let told = String::from_utf8(told.stdout).ok()?;
-    let line = told
+    let output = String::from_utf8(output.stdout).ok()?;
+    let line = output
         .lines()
         .find(|line| line.starts_with("proxyjump ") || line.starts_with("proxycommand "))?;
     Some(line.to_owned())
@@ -177,7 +177,7 @@ pub(super) async fn share(
     ssh: &Ssh,
     client: &str,
     folder: &Path,
-    patience: Duration,
+    timeout: Duration,
 ) -> Option<Vec<String>> {
     let mut args = Cow::Borrowed(&ssh.args);
     if !options(&args).any(|(option, value, _)| {
@@ -205,7 +205,7 @@ pub(super) async fn share(
             .stdout(Stdio::null())
             .stderr(Stdio::null())
             .kill_on_drop(true);
-        let opened = tokio::time::timeout(patience, command.status()).await;
+        let opened = tokio::time::timeout(timeout, command.status()).await;
         if !matches!(opened, Ok(Ok(status)) if status.success()) || !is_master_alive(&socket).await
         {
             alone().insert(socket);

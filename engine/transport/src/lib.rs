@@ -271,10 +271,8 @@ impl Transport {
                     .map_err(|e| cannot_start(program, &e))?)
             }
             Transport::Socket(path) => {
-                let error = Diagnostic::new(
-                    Kind::Failed,
-                    format!("no command line can be started on {host} by itself"),
-                );
+                let error =
+                    Diagnostic::new(Kind::Failed, format!("cannot run a raw command on {host}"));
                 let error = error.note(format!("an agent answers at {}, no shell", path.display()));
                 Err(Box::new(error.hint(
                     "use modules such as `command` and `shell`, as the user whom the agent runs as",

@@ -1,7 +1,7 @@
 //! SSH control masters: one per host, started with the system's `ssh` and kept for a minute for the
 //! next run.
 
-use super::askpass::Desk;
+use super::askpass::AskpassServer;
 use super::channel::{Channel, Ending};
 use super::{
     Ssh, StartError, cannot_start, ciphers, jump, refuse_option_like, refuse_user, ssh_errors,
@@ -73,7 +73,7 @@ impl Master {
         };
         if !master.alive().await {
             let _ = std::fs::remove_file(&master.socket);
-            master.dial_patiently(host, program).await?;
+            master.dial_with_retries(host, program).await?;
             master.reused = false;
         }
         tracing::debug!(host, reused = master.reused, "SSH connection is open");
@@ -92,7 +92,7 @@ impl Master {
 
     /// Connects, retrying while the host or its jump host drops connections before authentication.
     /// sshd does this if many arrive at once (`MaxStartups`).
-    async fn dial_patiently(&self, host: &str, program: &Path) -> Result<()> {
+    async fn dial_with_retries(&self, host: &str, program: &Path) -> Result<()> {
         let mut turn = None;
         for pause in RETRY_DELAYS_MS {
             match self.dial(host, program).await {
@@ -140,7 +140,8 @@ impl Master {
         command.stderr(Stdio::from(said.try_clone().map_err(system)?));
         let desk = match &self.ssh.password {
             Some(password) => Some(
-                Desk::open(self.socket.with_extension("ask"), password.clone()).map_err(system)?,
+                AskpassServer::open(self.socket.with_extension("ask"), password.clone())
+                    .map_err(system)?,
             ),
             None => None,
         };
@@ -219,22 +220,23 @@ impl Master {
         // The host behind a reused master may have gone down, so time out sooner and let a new
         // connection find out.
         let doubtful = self.reused && !self.proven.load(Ordering::Relaxed);
-        let patience =
+        let timeout =
             if doubtful { self.ssh.timeout } else { self.ssh.timeout + AUTHENTICATION_TIMEOUT };
-        let mut child = match tokio::time::timeout(patience, command.spawn()).await {
-            Ok(Ok(child)) => child,
-            Ok(Err(e)) => return Err(self.no_channel(host, &e).await),
-            Err(_) => {
-                if doubtful {
-                    self.retire().await;
+        let mut child =
+            match tokio::time::timeout(timeout, command.spawn()).await {
+                Ok(Ok(child)) => child,
+                Ok(Err(e)) => return Err(self.no_channel(host, &e).await),
+                Err(_) => {
+                    if doubtful {
+                        self.retire().await;
+                    }
+                    return Err(Box::new(lost(host).note(format!(
+                        "no channel was opened within {} seconds",
+                        timeout.as_secs()
+                    )))
+                    .into());
                 }
-                return Err(Box::new(lost(host).note(format!(
-                    "no channel was opened within {} seconds",
-                    patience.as_secs()
-                )))
-                .into());
-            }
-        };
+            };
         self.proven.store(true, Ordering::Relaxed);
         let missing = || Box::new(lost(host));
         Ok(Channel {
@@ -464,7 +466,7 @@ fn folder() -> Result<PathBuf> {
             Err(why) => error = error.note(format!("{}: {why}", candidate.display())),
         }
     }
-    Err(Box::new(error.hint("make one of them a folder of yours with mode 0700")))
+    Err(Box::new(error.hint("make one of them a directory that you own, with mode 0700")))
 }
 
 /// Creates a directory that only its owner can access, or verifies and restricts an existing one.
@@ -476,7 +478,7 @@ fn ensure_private_dir(folder: &Path, own: u32) -> Result<(), String> {
         .map_err(|e| e.to_string())?;
     let found = std::fs::symlink_metadata(folder).map_err(|e| e.to_string())?;
     if !found.is_dir() || found.uid() != own {
-        return Err("not a folder of yours".to_owned());
+        return Err("not a directory that you own".to_owned());
     }
     if found.mode() & 0o077 != 0 {
         std::fs::set_permissions(folder, std::fs::Permissions::from_mode(0o700))

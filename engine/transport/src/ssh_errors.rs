@@ -23,7 +23,7 @@ const CAUSES: &[(&str, &str, &[&str])] = &[
         "Host key verification failed",
         "the host key of HOST is not known",
         &[
-            "log in once by `ssh`, which shows the fingerprint of the key, or take it as it is: `ssh-keyscan ADDRESS >> KNOWN`",
+            "log in once by `ssh`, which shows the fingerprint of the key, or accept the key unverified (insecure): `ssh-keyscan ADDRESS >> KNOWN`",
             "or set `ansible_host_key_checking: false` for hosts that come and go",
         ],
     ),
@@ -87,7 +87,7 @@ const CAUSES: &[(&str, &str, &[&str])] = &[
     (
         // sshd's message to penalised addresses (sshd_config(5), `PerSourcePenalties`).
         "Not allowed at this time",
-        "HOST turns this machine away for a while, as logins from here have failed",
+        "HOST temporarily refuses this machine after failed logins",
         &[
             "wait a minute before the next try",
             "PerSourcePenaltyExemptList in its sshd_config can name this machine's address",
@@ -97,7 +97,7 @@ const CAUSES: &[(&str, &str, &[&str])] = &[
         "_exchange_identification",
         "HOST closed the connection before a login",
         &[
-            "too many connections at once, or failed logins before (PerSourcePenalties)? Its sshd's log tells; wait a minute and try again",
+            "too many connections at once, or failed logins before (PerSourcePenalties)? Check its sshd log; wait a minute and try again",
         ],
     ),
     ("Connection closed by", "HOST closed the connection", &["look at the log of its sshd"]),
@@ -142,7 +142,7 @@ pub(crate) fn unreachable(host: &str, ssh: &Ssh, said: &str) -> Diagnostic {
         let (scans, removes) = (format!("keyscan {keyscan}"), format!("-R {bracketed}"));
         let known = known_hosts(ssh);
         let hint = match hint.contains("KNOWN") && known == "/dev/null" {
-            true => "ssh is told to know no keys: take `UserKnownHostsFile=/dev/null` out of `ansible_ssh_common_args`".to_owned(),
+            true => "ssh is configured with no known hosts: remove `UserKnownHostsFile=/dev/null` from `ansible_ssh_common_args`".to_owned(),
             false => fill(hint, &[("keyscan ADDRESS", &scans), ("-R ADDRESS", &removes), ("KNOWN", &known), ("HOST", host)]),
         };
         error = error.hint(hint);
@@ -235,13 +235,13 @@ fn reported_key_problem(said: &str) -> Option<(String, String)> {
     Some(match why {
         why if why.contains("ermission denied") => (
             format!("the private key {file} cannot be read"),
-            format!("see `ls -l {shown}`: it has to belong to who runs this program"),
+            format!("see `ls -l {shown}`: it must be owned by the user who runs this program"),
         ),
         why if why.contains("passphrase") => (
             format!(
                 "the private key {file} is protected by a passphrase, which nobody can type here"
             ),
-            format!("`ssh-add {shown}` hands it to an agent"),
+            format!("`ssh-add {shown}` adds it to the SSH agent"),
         ),
         why if why.contains("No such file") => (
             format!("the private key {file} does not exist"),
@@ -250,7 +250,7 @@ fn reported_key_problem(said: &str) -> Option<(String, String)> {
         why => (
             format!("ssh cannot use the private key {file}: {why}"),
             format!(
-                "is it a private key, whole and in a format of OpenSSH? `ssh-keygen -y -f {shown}` tells"
+                "check that it is a complete private key in an OpenSSH format: `ssh-keygen -y -f {shown}`"
             ),
         ),
     })
@@ -279,7 +279,7 @@ fn unreported_key_problem(ssh: &Ssh) -> Option<(String, String)> {
         let why = format!(
             "the private key {file} is protected by a passphrase, which nobody can type here"
         );
-        (why, format!("`ssh-add {}` hands it to an agent", quote(file)))
+        (why, format!("`ssh-add {}` adds it to the SSH agent", quote(file)))
     })
 }
 
@@ -390,7 +390,7 @@ mod tests {
             ("me@10.0.0.1: Permission denied (publickey).", "web refused the login of `me`"),
             (
                 "kex_exchange_identification: banner line 0: Not allowed at this time\r\nkex_exchange_identification: Connection closed by remote host\r\n",
-                "web turns this machine away for a while, as logins from here have failed",
+                "web temporarily refuses this machine after failed logins",
             ),
             (
                 "@ WARNING: UNPROTECTED PRIVATE KEY FILE! @\nPermissions 0644 for '/k/id' are too open.\nThis private key will be ignored.\n\

@@ -74,7 +74,7 @@ fn nobody_is_shut_out() {
     assert!(said.contains("no changes") || !said.contains("left open"), "{said}");
     let said = apply(3, "rule");
     assert!(
-        said.contains("what was there was put back") && said.contains("as before: firewall rule"),
+        said.contains("and they were rolled back") && said.contains("as before: firewall rule"),
         "{said}"
     );
     sh("ufw disable");
@@ -91,7 +91,7 @@ fn nobody_is_shut_out() {
     ] {
         let said = apply(3, change);
         assert!(
-            said.contains("what was there was put back")
+            said.contains("and they were rolled back")
                 && said.contains(&format!("as before: {kept}")),
             "{change}: {said}"
         );
@@ -99,7 +99,7 @@ fn nobody_is_shut_out() {
 
     // The host keeps no rollback data for `raw` tasks.
     let said = apply(0, "raw");
-    assert!(said.contains("whether this run has shut it is not known"), "{said}");
+    assert!(said.contains("it is unknown whether this run caused a lockout"), "{said}");
     sh(
         "echo 'ubuntu ALL=(ALL) NOPASSWD:ALL' >/etc/sudoers.d/ubuntu; chmod 440 /etc/sudoers.d/ubuntu",
     );

@@ -155,7 +155,7 @@ fn a_run_whose_controller_dies_goes_on_elsewhere() {
     );
     assert_eq!(ended.wait(), Some(0));
     assert!(
-        bus.said("spare").contains("no host knows of the run 20260101T000000Z-0001"),
+        bus.said("spare").contains("no host has a record of the run 20260101T000000Z-0001"),
         "{}",
         bus.said("spare")
     );

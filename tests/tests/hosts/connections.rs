@@ -371,7 +371,8 @@ fn a_plan_goes_on_where_it_opens_the_way_itself() {
     let plan = engine(&["plan", "--detailed-exitcode"]).expect(2);
     let told = ["+ file /home/ops/note", "owner ops", "line 2 \"two\""];
     assert!(told.iter().all(|part| plan.out.contains(part)), "{}", plan.out);
-    let warned = ["refused the login of `ops`: its plan goes on", "port 2222: its plan goes on"];
+    let warned =
+        ["refused the login of `ops`: planning continues", "port 2222: planning continues"];
     assert!(warned.iter().all(|part| plan.err.contains(part)), "{}", plan.err);
     engine(&["apply", "--yes"]).expect(0);
     assert_eq!(

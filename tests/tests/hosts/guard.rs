@@ -48,7 +48,7 @@ fn what_shuts_ssh_out_is_put_back() {
     assert!(rules().contains("--dport 23"), "{}", rules());
     let shut = apply("port=22").expect(3);
     assert!(
-        shut.err.contains("could not be reached anew within 8 s")
+        shut.err.contains("accepted no new connection within 8 s")
             && shut.err.contains("as before: rule"),
         "{}",
         shut.err
@@ -139,7 +139,7 @@ fn every_firewall_lets_in_again_whom_it_shut_out() {
         let firewall = format!("firewall='{firewall}' {with}");
         let args = ["apply", "--yes", "-i", "hosts.yaml", "-T", "3", "-e", &firewall];
         let run = Program::engine(args, folder.path(), folder.path()).run().expect(code);
-        assert_eq!(code == 3, run.err.contains("and put back what was there"), "{}", run.err);
+        assert_eq!(code == 3, run.err.contains("and rolled it back"), "{}", run.err);
         // Open a new connection, because an established one proves nothing about the firewall.
         let new = ["-F", &hosts.ssh_config().display().to_string(), "-S", "none", "node-0", "true"]
             .map(String::from);

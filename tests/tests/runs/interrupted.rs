@@ -236,7 +236,7 @@ impl Disturbed<'_> {
         self.disturb(moment);
         let way = if moment.is_multiple_of(2) { &[][..] } else { &["--resume"] };
         let mut again = self.apply(way);
-        if again.code == 1 && again.err.contains("broke off on these hosts") {
+        if again.code == 1 && again.err.contains("was interrupted on these hosts") {
             // The run had already finished or not yet started.
             again = self.apply(&[]);
         }

@@ -148,7 +148,7 @@ fn a_run_that_goes_on_is_not_resumed() {
         let said = apply(&["--resume"]).expect(4);
         assert!(
             said.err.contains(
-                "the apply that was to be resumed on node-0 has come to its end by itself"
+                "the apply that was to be resumed on node-0 has finished in the meantime"
             ),
             "{}",
             said.err

@@ -1,8 +1,8 @@
 //! What a reviewed plan permits one task to do on one host.
 
 use super::{
-    Rules, covers_action, fields, is_open, is_open_package, is_package_to_come, is_path, reaches,
-    resource, stands_in, told,
+    Rules, covers_action, describe_change, fields, is_open, is_open_package, is_package_to_come,
+    is_path, reaches, resource, stands_in,
 };
 use crate::event::Status;
 use crate::unreported::UnreportedAction;
@@ -153,7 +153,7 @@ impl TaskReview {
             let differences = if covers_action(planned, found) {
                 fields(planned, found, rules)
             } else {
-                vec![(resource(planned), told(planned), told(found))]
+                vec![(resource(planned), describe_change(planned), describe_change(found))]
             };
             if differences.is_empty() {
                 return differences;
@@ -161,7 +161,8 @@ impl TaskReview {
             closest =
                 closest.filter(|closest| closest.len() <= differences.len()).or(Some(differences));
         }
-        closest.unwrap_or_else(|| vec![(resource(found), "no change".into(), told(found))])
+        closest
+            .unwrap_or_else(|| vec![(resource(found), "no change".into(), describe_change(found))])
     }
 
     /// Returns true if a change is not listed itself but is implied by a listed one.

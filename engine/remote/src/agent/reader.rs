@@ -217,18 +217,18 @@ pub(super) async fn ended(
     said.end().await;
     let code = tokio::time::timeout(Duration::from_secs(2), ending).await.unwrap_or(255);
     tracing::debug!(host, code, "the agent exited");
-    let told = match code {
+    let diagnostic = match code {
         255 | 0 => lost(host),
         137 => Diagnostic::new(Kind::Unreachable, format!("the agent on {host} was killed"))
-            .hint("did the host run out of memory? `dmesg` there tells"),
+            .hint("did the host run out of memory? check `dmesg` on the host"),
         126 | 127 => {
             Diagnostic::new(Kind::Unreachable, format!("the agent does not start on {host}"))
         }
         code => Diagnostic::new(
             Kind::Unreachable,
-            format!("the agent on {host} broke off with exit code {code}"),
+            format!("the agent on {host} exited unexpectedly with exit code {code}"),
         ),
     };
-    let told = said.last_lines().into_iter().fold(told, Diagnostic::note);
-    error.map_or(told.clone(), |error| told.note(error.to_string()))
+    let diagnostic = said.last_lines().into_iter().fold(diagnostic, Diagnostic::note);
+    error.map_or(diagnostic.clone(), |error| diagnostic.note(error.to_string()))
 }

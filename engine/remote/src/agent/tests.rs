@@ -72,7 +72,7 @@ async fn an_agent_of_another_version_is_refused() {
     let error = connect_with_version("9.9.9", Contents::default(), 0).await.0.err().unwrap();
     assert_eq!(
         error.summary,
-        format!("the agent on web is of version 9.9.9, not {}", messages::VERSION)
+        format!("the agent on web has version 9.9.9, not {}", messages::VERSION)
     );
 }
 
@@ -164,7 +164,7 @@ async fn a_lost_connection_is_told_to_all_who_wait() {
     for (code, summary) in [
         (255, "connection to web lost"),
         (137, "the agent on web was killed"),
-        (101, "the agent on web broke off with exit code 101"),
+        (101, "the agent on web exited unexpectedly with exit code 101"),
     ] {
         let (agent, mut far) = pair(Contents::default(), code).await;
         let (one, two) =

@@ -57,7 +57,7 @@ impl Host {
         error: &Diagnostic,
     ) -> Option<Result<PendingResponse>> {
         let login = self.connection.kind.ssh()?.user.clone();
-        let standing = self.standing(shared)?;
+        let live_alternative = self.live_alternative(shared)?;
         let planner = self.planners.beside(&[]).await?;
         if !self.awaits_login.load(Ordering::Relaxed) {
             let overlay =
@@ -71,7 +71,7 @@ impl Host {
                 overlay.states_of("user").any(|(name, _)| login.as_deref() == Some(name));
             if !self.awaits_login.swap(true, Ordering::Relaxed) && !is_planned {
                 shared
-                    .tell(format!("{}: its plan goes on over a connection that stands, as apply may open this one before", error.summary));
+                    .emit_warning(format!("{}: planning continues over another open connection, because earlier tasks of the apply may enable this one", error.summary));
             }
         }
         let own = login.map(|user| {
@@ -79,11 +79,11 @@ impl Host {
             let method = if planner.user == "root" { "su" } else { "sudo" };
             Become { method: method.into(), user, exe: None, flags: None, password: None }
         });
-        Some(standing.ask(shared, user.or(own.as_ref()), request).await)
+        Some(live_alternative.ask(shared, user.or(own.as_ref()), request).await)
     }
 
     /// Returns the same host over another SSH connection that has a live agent.
-    pub(super) fn standing(&self, shared: &Shared) -> Option<Arc<Host>> {
+    pub(super) fn live_alternative(&self, shared: &Shared) -> Option<Arc<Host>> {
         let stands = |host: &&Arc<Host>| {
             host.connection.kind.ssh().is_some()
                 && !std::ptr::eq(&raw const ***host, self)

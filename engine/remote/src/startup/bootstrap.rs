@@ -30,7 +30,7 @@ const LOGIN_SHELL_TIMEOUT: Duration = Duration::from_secs(20);
 /// The script's first message.
 const BEGUN: &str = "begun";
 /// The agent is uploaded in chunks of this size.
-const PIECE: usize = 1 << 20;
+const UPLOAD_CHUNK_BYTES: usize = 1 << 20;
 
 /// The streams of a running agent.
 pub(crate) struct Started {
@@ -140,7 +140,7 @@ async fn start_from(
                 foreign = true;
             }
             Ok(Received::NoDirectory(error)) => return Err(StartError::NoDirectory(error)),
-            received => match received?.or_without(&mut forms) {
+            received => match received?.started_or_drop_form(&mut forms) {
                 Ok(Some(started)) => return Ok(started),
                 Ok(None) => {}
                 // The user may have no room in the home directory, even if the disk has free space.
@@ -165,7 +165,7 @@ enum Received {
 impl Received {
     /// Returns the running agent, or `None` to retry after removing the failed compression format
     /// from `forms`: the host's decompressor may be an unrelated program with the same name.
-    fn or_without(self, forms: &mut Vec<Form>) -> Result<Option<Started>> {
+    fn started_or_drop_form(self, forms: &mut Vec<Form>) -> Result<Option<Started>> {
         match self {
             Received::Started(started) => Ok(Some(started)),
             Received::Broken(form, _) if forms.contains(&form) => {
@@ -246,7 +246,7 @@ async fn receive(
     if let Some(uname) = answer.strip_prefix("machine ") {
         return Ok(Received::Foreign(uname.to_owned()));
     }
-    if answer == escalation::NOBODY
+    if answer == escalation::NO_SUCH_USER
         && let Some(escalation) = &start.escalation
     {
         return Err(Box::new(escalation.no_user()));
@@ -292,7 +292,7 @@ impl Start<'_> {
         stdin: &mut (impl AsyncWrite + Unpin),
         bytes: &[u8],
     ) -> Result<String> {
-        for piece in bytes.chunks(PIECE).chain([&[][..]]) {
+        for piece in bytes.chunks(UPLOAD_CHUNK_BYTES).chain([&[][..]]) {
             write_chunk(stdin, piece).await;
             let answer = self.answer(stdin).await?;
             if answer != "more" {
@@ -306,7 +306,7 @@ impl Start<'_> {
     fn not_begun(&mut self) -> Diagnostic {
         let error = Diagnostic::new(
             Kind::Unreachable,
-            format!("the login shell on {} does not get to run commands", self.host),
+            format!("the login shell on {} never starts running commands", self.host),
         );
         let error = self
             .said
@@ -315,8 +315,8 @@ impl Start<'_> {
             .chain(self.noise.drain(..))
             .fold(error, Diagnostic::note);
         error.note(format!("waited for {} seconds", LOGIN_SHELL_TIMEOUT.as_secs())).hint(
-            "something in ~/.bashrc, ~/.profile, ~/.ssh/rc or another startup file of the user waits for an answer or does not end: \
-             let it do so only at a terminal",
+            "something in ~/.bashrc, ~/.profile, ~/.ssh/rc or another startup file of the user waits for input or never finishes: \
+             run it only in interactive shells",
         )
     }
 
@@ -335,10 +335,10 @@ impl Start<'_> {
     /// output. Fails on a timeout.
     async fn next(&mut self, stdin: &mut (impl AsyncWrite + Unpin)) -> Result<Option<String>> {
         let said = self.said.clone();
-        let patience = if self.begun { START_TIMEOUT } else { LOGIN_SHELL_TIMEOUT };
+        let timeout = if self.begun { START_TIMEOUT } else { LOGIN_SHELL_TIMEOUT };
         {
             let mut marked = pin!(marked(&mut self.stdout, &mut self.noise));
-            let mut deadline = pin!(tokio::time::sleep(patience));
+            let mut deadline = pin!(tokio::time::sleep(timeout));
             loop {
                 tokio::select! {
                     heard = &mut marked => return Ok(heard),
@@ -378,7 +378,7 @@ impl Start<'_> {
         let mut error = if code == 255 {
             lost(self.host)
         } else {
-            Diagnostic::new(Kind::Unreachable, format!("{} does not run commands of a shell", self.host))
+            Diagnostic::new(Kind::Unreachable, format!("{} does not run shell commands", self.host))
                 .note(format!("`sh` ended with exit code {code}"))
                 .hint("is the user's login shell a real one, and does its startup file leave `ssh host sh` alone?")
         };
@@ -428,10 +428,10 @@ async fn marked(
 fn script_error(host: &str, answer: &str, said: &Tail) -> Diagnostic {
     let error = match answer {
         "nowhere" => Diagnostic::new(Kind::Unreachable, format!("{host} has no folder for the agent"))
-            .note("tried the user's cache folder, `ansible_remote_tmp`, /var/tmp, /tmp and /dev/shm: each is missing, full, mounted `noexec` or another's")
-            .hint("make ~/.cache/engine a folder of the user, on a file system that runs programs"),
-        _ => Diagnostic::new(Kind::Unreachable, format!("the agent did not arrive whole on {host}"))
-            .hint("is the disk full? `df -h ~/.cache /var/tmp` there tells"),
+            .note("tried the user's cache folder, `ansible_remote_tmp`, /var/tmp, /tmp and /dev/shm: each is missing, full, mounted `noexec` or owned by another user")
+            .hint("make ~/.cache/engine a directory owned by the user, on a file system without `noexec`"),
+        _ => Diagnostic::new(Kind::Unreachable, format!("the agent upload was incomplete on {host}"))
+            .hint("is the disk full? check `df -h ~/.cache /var/tmp` on the host"),
     };
     said.last_lines().into_iter().fold(error, Diagnostic::note)
 }

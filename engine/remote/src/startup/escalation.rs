@@ -10,7 +10,7 @@ const PROMPT: &str = "[engine asks for the sudo password]";
 
 /// The script's message if the user does not exist. The tools' own messages vary by implementation
 /// and locale.
-pub(crate) const NOBODY: &str = "nobody";
+pub(crate) const NO_SUCH_USER: &str = "nobody";
 
 /// How to become a user.
 #[derive(Debug, Clone)]
@@ -106,7 +106,7 @@ impl Escalation {
     }
 
     /// Returns the shell line of `wrap`, after a check that the user exists; if not, it prints
-    /// `mark` followed by `NOBODY` and exits.
+    /// `mark` followed by `NO_SUCH_USER` and exits.
     pub(crate) fn wrap_known(&self, script: &str, mark: &str) -> String {
         // sudo accepts `#UID`, which is not a user name.
         if self.user.starts_with('#') {
@@ -116,7 +116,7 @@ impl Escalation {
         let known = format!("id -u {user} >/dev/null 2>&1 || id -u -- {user} >/dev/null 2>&1");
         format!(
             "if {known}; then :; else echo; echo {}; exit 0; fi; {}",
-            quote(&format!("{mark}{NOBODY}")),
+            quote(&format!("{mark}{NO_SUCH_USER}")),
             self.wrap(script)
         )
     }
@@ -175,19 +175,19 @@ impl Escalation {
     pub(crate) fn refused(&self, said: &str, noise: Vec<String>, code: i32) -> Diagnostic {
         let (name, user, host) = (self.method.name(), &self.user, &self.host);
         let any = |words: &[&str]| words.iter().any(|word| said.contains(word));
-        let told = |summary: String| Diagnostic::new(Kind::Failed, summary);
+        let failure = |summary: String| Diagnostic::new(Kind::Failed, summary);
         let closed = noise.iter().any(|line| line.contains("account is currently not available"));
         let error = if closed {
-            told(format!(
+            failure(format!(
                 "{name} to `{user}` failed on {host}: an account there has no login shell"
             ))
         } else if any(&["not in the sudoers", "not allowed to", "Operation not permitted"]) {
-            told(format!("the login user may not become `{user}` on {host}"))
+            failure(format!("the login user may not become `{user}` on {host}"))
                 .hint(format!("the host's {name} configuration has to allow it"))
         } else if any(&["unknown user", "does not exist", "no passwd entry", "unknown user:"]) {
             self.no_user()
         } else if code == 127 || any(&["command not found", ": not found"]) {
-            told(format!("{name} is not installed on {host}"))
+            failure(format!("{name} is not installed on {host}"))
                 .hint("set `become_method`, or log in as the user with `ansible_user`")
         } else if self.given > 0 {
             self.wrong_password()
@@ -201,7 +201,7 @@ impl Escalation {
         {
             self.needs_password()
         } else {
-            told(format!("{name} to `{user}` failed on {host}"))
+            failure(format!("{name} to `{user}` failed on {host}"))
         };
         let error = transport::last_lines(&said.replace(PROMPT, ""))
             .into_iter()
@@ -216,7 +216,7 @@ impl Escalation {
             Kind::NoUser,
             format!("user `{}` does not exist on {}", self.user, self.host),
         )
-        .hint("if a task makes it, that task has to come first")
+        .hint("if a task creates the user, that task must run first")
     }
 
     fn wrong_password(&self) -> Diagnostic {
@@ -225,7 +225,7 @@ impl Escalation {
             format!("wrong {} password for `{}` on {}", self.method.name(), self.user, self.host),
         )
         .said(format!("Incorrect {} password", self.method.name()))
-        .hint("`-K` asks for it, `ansible_become_password` holds it")
+        .hint("enter it with `-K`, or set `ansible_become_password`")
     }
 
     fn needs_password(&self) -> Diagnostic {

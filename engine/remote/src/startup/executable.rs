@@ -168,7 +168,7 @@ impl Executable {
 
     /// Returns true if the agent is quickly available in this format. xz compression is slow, so
     /// only embedded agents offer it.
-    pub(crate) fn comes_as(&self, form: Form) -> bool {
+    pub(crate) fn is_available_as(&self, form: Form) -> bool {
         form != Form::Xz || matches!(self.source, Source::Embedded(_))
     }
 
@@ -263,7 +263,7 @@ mod tests {
                 (identity.size, &identity.hash),
                 (bytes.len() as u64, &hex(&Sha256::digest(bytes)))
             );
-            for form in Form::ALL.into_iter().filter(|form| agent.comes_as(*form)) {
+            for form in Form::ALL.into_iter().filter(|form| agent.is_available_as(*form)) {
                 let (packed, mut unpacked) = (agent.packed(form).await.unwrap(), Vec::new());
                 let read = match form {
                     Form::Zstd => {

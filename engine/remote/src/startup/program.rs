@@ -50,7 +50,7 @@ impl Program {
     fn loaded(&self) -> MutexGuard<'_, Vec<Arc<Executable>>> {
         let mut agents = self.agents.lock().unwrap_or_else(PoisonError::into_inner);
         if !agents.iter().any(|agent| agent.machine == Machine::own()) {
-            let agent = Program::uncarried(&self.path, &self.file, &self.folders);
+            let agent = Program::choose_external_agent(&self.path, &self.file, &self.folders);
             tracing::debug!(
                 "hosts with this machine's architecture receive {}",
                 agent.path().display()
@@ -66,7 +66,7 @@ impl Program {
     /// 1. `engine-agent-ARCH` in one of `folders`, unless it is older than the program;
     /// 2. `engine-agent` beside the program, if it was built from the same sources;
     /// 3. the program itself, which is several times larger.
-    fn uncarried(path: &Path, file: &Path, folders: &[PathBuf]) -> Executable {
+    fn choose_external_agent(path: &Path, file: &Path, folders: &[PathBuf]) -> Executable {
         let own = Machine::own();
         let changed = |path: &Path| path.metadata().and_then(|data| data.modified()).ok();
         let name = format!("engine-agent-{}", own.name);
@@ -234,8 +234,11 @@ mod tests {
             dir.path().join("engine"),
             dir.path().join(format!("engine-agent-{}", Machine::own().name)),
         );
-        let sent =
-            || Program::uncarried(&program, &program, &[dir.path().to_owned()]).path().to_owned();
+        let sent = || {
+            Program::choose_external_agent(&program, &program, &[dir.path().to_owned()])
+                .path()
+                .to_owned()
+        };
         std::fs::write(&program, "own").unwrap();
         assert_eq!(sent(), program);
         std::fs::write(&agent, "agent").unwrap();
@@ -265,7 +268,7 @@ mod tests {
             );
         };
         let sent = || {
-            let chosen = Program::uncarried(&program, &program, &[]);
+            let chosen = Program::choose_external_agent(&program, &program, &[]);
             (chosen.path().to_owned(), chosen.core.map(|core| core.path().to_owned()))
         };
         install(&agent, "0.1.0-older");

@@ -47,8 +47,11 @@ impl<T: Clone + Send + Sync + 'static> SharedOnce<T> {
                     let made = task.map(|ended| {
                         ended.unwrap_or_else(|e| {
                             Err(Box::new(
-                                Diagnostic::new(Kind::System, "connecting broke off")
-                                    .note(e.to_string()),
+                                Diagnostic::new(
+                                    Kind::System,
+                                    "the connection attempt was interrupted",
+                                )
+                                .note(e.to_string()),
                             ))
                         })
                     });

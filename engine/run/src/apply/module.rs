@@ -35,9 +35,9 @@ use target::{here, target};
 
 /// The internal argument that marks content as having placeholders for values unknown at plan time.
 /// Its value names what they depend on.
-pub(crate) const GAPS: &str = "_gaps";
+pub(crate) const PLACEHOLDERS_ARGUMENT: &str = "_gaps";
 /// The internal argument that holds the redacted form of content with secrets.
-pub(crate) const COVERED: &str = "_covered";
+pub(crate) const REDACTED_CONTENT_ARGUMENT: &str = "_covered";
 
 /// Arguments whose value is written to a file unchanged.
 const CONTENT_ARGUMENTS: [&str; 4] = ["content", "line", "block", "value"];
@@ -120,8 +120,8 @@ pub(crate) async fn on_host(
             &ctx.task.action.place,
         )));
     };
-    let mut gaps = args.shift_remove(GAPS);
-    let covered = args.shift_remove(COVERED);
+    let mut gaps = args.shift_remove(PLACEHOLDERS_ARGUMENT);
+    let covered = args.shift_remove(REDACTED_CONTENT_ARGUMENT);
     let given = ACCOUNT_ARGUMENTS
         .iter()
         .any(|name| args.get(*name).is_some_and(|value| value.first_unknown().is_some()))
@@ -159,8 +159,8 @@ pub(crate) async fn on_host(
     // External modules report their own secret arguments.
     let invocation = (includes_invocation(ctx, scope) && known.name != "foreign")
         .then(|| invocation::invocation(known, &args));
-    args.extend(gaps.map(|what| (GAPS.into(), what)));
-    args.extend(covered.map(|text| (COVERED.into(), text)));
+    args.extend(gaps.map(|what| (PLACEHOLDERS_ARGUMENT.into(), what)));
+    args.extend(covered.map(|text| (REDACTED_CONTENT_ARGUMENT.into(), text)));
     let asked = packages::names(&args);
     let mut response = send(ctx, scope, &target, known.name, args)
         .await
@@ -182,7 +182,7 @@ pub(crate) async fn on_host(
     }
     let left_out = traits.reports_skipped && matches!(response.status, WireStatus::Skipped);
     let mut done = performed(response, target.delegate);
-    done.returns.extend(invocation.map(|told| ("invocation".into(), told)));
+    done.returns.extend(invocation.map(|value| ("invocation".into(), value)));
     if done.returns.contains_key("invocation") && !includes_invocation(ctx, scope) {
         // Ansible's module library adds it.
         done.returns.shift_remove("invocation");

@@ -327,7 +327,7 @@ impl TaskOutcome {
     }
 
     /// Returns true if the result has no messages that could contain secrets.
-    pub(crate) fn says_nothing(&self) -> bool {
+    pub(crate) fn has_no_messages(&self) -> bool {
         self.message.is_none()
             && self.hint.is_none()
             && self.problem.is_none()

@@ -131,7 +131,7 @@ pub(crate) async fn run(run: &Arc<Run>, used: &PlayUse, dir: &Path) -> Result<()
         .try_for_each(|host| run.fleet.require_variables(host))?;
     // As in Ansible, hosts that failed in an earlier play keep their places in the batches.
     let batches = batches(run, used.play.serial.as_ref(), &hosts, &scope)?;
-    let (of, most_failed) = (batches.len(), most_failed(run, used, &scope)?);
+    let (of, most_failed) = (batches.len(), max_fail_percentage(run, used, &scope)?);
     let mut batches = batches.into_iter().enumerate();
     while let Some((number, hosts_of_batch)) = batches.next() {
         let size = hosts_of_batch.len();
@@ -181,7 +181,7 @@ pub(crate) fn keyword(
 }
 
 /// Returns the play's `max_fail_percentage`, or `None` if it is unset or not a number.
-fn most_failed(run: &Run, used: &PlayUse, scope: &Arc<dyn Scope>) -> Result<Option<f64>> {
+fn max_fail_percentage(run: &Run, used: &PlayUse, scope: &Arc<dyn Scope>) -> Result<Option<f64>> {
     let value = keyword(run, used.play.max_fail_percentage.as_ref(), scope)?;
     Ok(value.and_then(|value| f64::from_value(&value).ok()))
 }
@@ -333,7 +333,7 @@ fn compile(
         forced_handlers: forces_handlers.then(ForcedHandlers::default),
         outlook: Mutex::new(outlook),
         fatal: Mutex::default(),
-        max_fail_percentage: most_failed(run, used, scope)?,
+        max_fail_percentage: max_fail_percentage(run, used, scope)?,
         instance,
         has_fatal_failure: AtomicBool::new(false),
         play_ended: AtomicBool::new(false),

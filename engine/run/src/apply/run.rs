@@ -149,7 +149,7 @@ impl Run {
         language::files::planned::forget();
         transport::make_room(language::locks::read(&setup.fleet.inventory).hosts.len());
         let observer = setup.observer.clone();
-        setup.remotes.hear(move |warning| tell(&*observer, warning));
+        setup.remotes.hear(move |warning| emit_warning(&*observer, warning));
         let playbook = more.playbook.as_deref().filter(|_| setup.settings.project.is_some());
         let commit = playbook.map(CommitProbe::start).unwrap_or_default();
         Arc::new_cyclic(|this| Run {
@@ -237,7 +237,7 @@ impl Run {
 
     /// Reports a warning to the observer.
     pub fn warn(&self, warning: Diagnostic) {
-        tell(&*self.observer, warning);
+        emit_warning(&*self.observer, warning);
     }
 
     /// Returns true if a boolean keyword is known to be true.
@@ -261,7 +261,7 @@ impl Run {
 }
 
 /// Sends a diagnostic to the observer as a warning event.
-pub(crate) fn tell(observer: &dyn Observer, warning: Diagnostic) {
+pub(crate) fn emit_warning(observer: &dyn Observer, warning: Diagnostic) {
     observer
         .observe(&Event::Warning { text: warning.to_string(), problem: Some(Arc::new(warning)) });
 }

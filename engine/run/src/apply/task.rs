@@ -142,8 +142,8 @@ async fn perform_tracked(
         && outcome.changed == Changed::No
         && task.changed_when.is_some()
         && ctx.may_notify();
-    let goes_on = apply_outcome(&ctx, step, outcome, run.progress.kept(host, started));
-    run.end_task(host, goes_on, status == Status::Failed).await;
+    let continues = apply_outcome(&ctx, step, outcome, run.progress.kept(host, started));
+    run.end_task(host, continues, status == Status::Failed).await;
     run.progress.end(host);
     if unchanged {
         // The host recorded handlers as pending that turned out not to be notified.
@@ -274,13 +274,13 @@ fn apply_outcome(
     if step.module() != "meta" || result.is_failure() {
         statistics::count(run, ctx.host, short_name(&ctx.task.action.module), &result);
     }
-    let goes_on = !result.is_failure();
+    let continues = !result.is_failure();
     run.observer.observe(&Event::TaskDone {
         task: ctx.name.clone(),
         host: ctx.host.to_string(),
         result: Arc::new(result),
     });
-    goes_on
+    continues
 }
 
 /// Stores the facts in a result for the host that they belong to.
@@ -355,7 +355,7 @@ impl TaskContext<'_> {
     /// Redacts the secrets that were used to render a result's messages.
     fn covered(&self, outcome: TaskOutcome) -> TaskOutcome {
         let secrets = language::locks::lock(&self.scope.secrets);
-        if secrets.is_empty() || outcome.says_nothing() {
+        if secrets.is_empty() || outcome.has_no_messages() {
             return outcome;
         }
         outcome.covered(&Redaction::of(secrets.iter(), self.run.templates.vault()))
@@ -381,7 +381,7 @@ impl TaskContext<'_> {
     /// unknown at plan time, so is the outcome.
     async fn run_if_condition_holds(&self, scope: &HostScope) -> TaskOutcome {
         let is_meta = short_name(&self.task.action.module) == "meta";
-        match self.holds(&self.inherited.when, &self.seeing_earlier_items(scope)) {
+        match self.holds(&self.inherited.when, &self.scope_with_earlier_items(scope)) {
             Ok((Condition::True, _)) if self.may_not_be_notified => {
                 return self
                     .may_run(scope, "runs only if a task that notifies it changes something".into())
@@ -396,7 +396,7 @@ impl TaskContext<'_> {
                     );
                 }
                 let warning = Diagnostic::input(
-                    "this kind of `meta` knows no condition: it runs whatever `when` says",
+                    "this `meta` action does not support conditions: it runs regardless of `when`",
                 );
                 self.run.warn(warning.at(&self.task.place));
             }

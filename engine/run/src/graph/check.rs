@@ -184,7 +184,7 @@ fn action_argument_error(task: &Task, action: &Action, defaults: bool) -> Option
             protocol::arguments::nearest(wrong, META).map(|near| format!("did you mean `{near}`?"));
         return Some(ArgumentError {
             argument: None,
-            message: format!("`meta` knows no `{wrong}`"),
+            message: format!("unknown `meta` action `{wrong}`"),
             hint: near.or_else(|| Some(format!("it takes: {}", META.join(", ")))),
             familiar: Some(format!("invalid meta action requested: {wrong}")),
         });

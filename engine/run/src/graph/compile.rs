@@ -453,7 +453,8 @@ impl<'a> Unfold<'a> {
             }
             _ if meta("end_role") && (outer.handler || context.role.is_none()) => {
                 let whence = if outer.handler { "a handler" } else { "outside of a role" };
-                let error = Diagnostic::input("`meta: end_role` stands in no role").at(&task.place);
+                let error =
+                    Diagnostic::input("`meta: end_role` is used outside a role").at(&task.place);
                 let error = error.hint("use `end_play` or `end_host` outside of roles");
                 return Err(Box::new(
                     error.said(format!("Cannot execute 'end_role' from {whence}")),
@@ -644,7 +645,6 @@ pub(crate) fn named_at(task: &Task) -> Place {
 fn recursive(what: &str) -> Box<Diagnostic> {
     let summary = format!("`{what}` includes itself: more than {DEPTH} levels deep");
     Box::new(
-        Diagnostic::input(summary)
-            .hint("break the circle, or put a condition on a dynamic include"),
+        Diagnostic::input(summary).hint("break the cycle, or put a condition on a dynamic include"),
     )
 }

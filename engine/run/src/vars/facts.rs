@@ -119,9 +119,9 @@ pub(super) fn counts(name: &str) -> bool {
 /// Returns the warning that a host's fact has a restricted name and does not become a variable.
 pub(super) fn left_out(name: &str, host: &str) -> Diagnostic {
     let why = if reaches(name) {
-        "only you say how hosts are reached"
+        "facts may not change connection settings"
     } else {
-        "the name is the program's own"
+        "the name is reserved for internal use"
     };
     let warning = Diagnostic::input(format!(
         "the fact `{name}` of host `{host}` does not count as a variable: {why}"

@@ -32,7 +32,7 @@ impl BusAddress {
             let read = options.credentials_file(&credentials).await;
             options = read.map_err(|e| {
                 refuse(
-                    format!("{} holds no credentials of NATS", credentials.display()),
+                    format!("{} contains no NATS credentials", credentials.display()),
                     e.to_string(),
                 )
             })?;

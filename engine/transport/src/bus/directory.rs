@@ -95,21 +95,21 @@ impl Directory {
         enough: impl Fn(&[Announcement]) -> bool,
     ) -> Result<Vec<Announcement>> {
         let mut present = self.present.lock().await;
-        for patience in DISCOVERY_TIMEOUTS {
+        for timeout in DISCOVERY_TIMEOUTS {
             if enough(&present) {
                 break;
             }
-            *present = self.discover(client, patience, &enough).await?;
+            *present = self.discover(client, timeout, &enough).await?;
         }
         Ok(present.clone())
     }
 
     /// Broadcasts a query for workers and collects the announcements of trusted ones for at most
-    /// `patience`, or until shortly after `enough` holds.
+    /// `timeout`, or until shortly after `enough` holds.
     async fn discover(
         &self,
         client: &Client,
-        patience: Duration,
+        timeout: Duration,
         enough: impl Fn(&[Announcement]) -> bool,
     ) -> Result<Vec<Announcement>> {
         let system = |why: String| {
@@ -123,7 +123,7 @@ impl Directory {
             .await
             .map_err(|e| system(e.to_string()))?;
         let mut present: Vec<Announcement> = Vec::new();
-        let mut until = tokio::time::Instant::now() + patience;
+        let mut until = tokio::time::Instant::now() + timeout;
         // Stop early once all trusted workers have replied.
         while present.len() < self.trusted.len()
             && let Ok(Some(answer)) = tokio::time::timeout_at(until, answers.next()).await
@@ -153,13 +153,13 @@ impl Directory {
             })
             .collect();
         let found = if others.is_empty() {
-            "nobody who is trusted answers".to_owned()
+            "no trusted worker responds".to_owned()
         } else {
             format!("there are {}", others.join(", "))
         };
         let file = self.folder.file("workers");
         Box::new(error.note(found).hint(format!(
-            "`engine worker` starts one; its key has to stand in {}",
+            "`engine worker` starts one; its key must be listed in {}",
             file.display()
         )))
     }

@@ -114,7 +114,7 @@ impl BusFolder {
                 path.display()
             ));
             return Err(Box::new(
-                error.hint("`engine bus key` makes one, and says who has to know it"),
+                error.hint("`engine bus key` creates one and prints where to add it"),
             ));
         }
         let others = std::fs::metadata(&path)
@@ -126,7 +126,7 @@ impl BusFolder {
                 path.display()
             ));
             return Err(Box::new(error.hint(format!(
-                "`chmod 600 {}`; if somebody did, make a new one",
+                "`chmod 600 {}`; if someone has read the key, create a new one",
                 path.display()
             ))));
         }
@@ -181,7 +181,7 @@ impl BusFolder {
 
 /// Returns the error for an invalid key file.
 fn invalid_key_error(path: &Path, why: String) -> Box<Diagnostic> {
-    Box::new(Diagnostic::input(format!("{} is no key for the bus", path.display())).note(why))
+    Box::new(Diagnostic::input(format!("{} is not a valid bus key", path.display())).note(why))
 }
 
 /// Parses a file's `NAME KEY` lines, ignoring blank lines and comments.
@@ -205,7 +205,7 @@ fn lines(source: &Source, form: &str) -> Result<Vec<KeyLine>> {
                     key.ok_or_else(|| wrong("a key is 44 characters long and ends with `=`"))?;
                 all.push(KeyLine { name: checked_name(name)?.to_owned(), key });
             }
-            _ => return Err(wrong("there are not two words in it")),
+            _ => return Err(wrong("the line must have exactly two words")),
         }
     }
     Ok(all)

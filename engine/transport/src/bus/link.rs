@@ -2,10 +2,10 @@
 
 use super::keys::{KeyLine, KeyPair, NOISE, subject_part};
 use super::messages::{
-    FromWorker, Hello, PROTOCOL, Stream, ToWorker, Trouble, Welcome, decode, encode,
+    FromWorker, Hello, PROTOCOL, Stream, ToWorker, Welcome, WorkerError, decode, encode,
 };
 use super::pieces::Sent;
-use super::streams::{Input, ROOM};
+use super::streams::{Input, STREAM_WINDOW_BYTES};
 use super::tunnel::Tunnel;
 use crate::ssh::NO_CHANNEL;
 use crate::{Channel, Connection, StartError, lost};
@@ -26,7 +26,7 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(180);
 /// The timeout for a worker's handshake reply.
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
 /// Flow-control credit is returned after this many bytes have been consumed.
-const CREDIT_BATCH_BYTES: usize = ROOM / 8;
+const CREDIT_BATCH_BYTES: usize = STREAM_WINDOW_BYTES / 8;
 
 /// A tunnel to a worker.
 pub(super) struct Link {
@@ -34,7 +34,7 @@ pub(super) struct Link {
     tunnel: Arc<Tunnel>,
     numbers: AtomicU32,
     /// The callers waiting for the result of a `Connect` or `Start` request.
-    answers: Mutex<HashMap<u32, oneshot::Sender<Option<Trouble>>>>,
+    answers: Mutex<HashMap<u32, oneshot::Sender<Option<WorkerError>>>>,
     channels: Mutex<HashMap<u32, Running>>,
     sent: tokio::sync::Mutex<Sent>,
 }
@@ -106,9 +106,7 @@ impl Link {
                 let mut nothing = vec![0; noise.len()];
                 let proven = handshake.read_message(&noise, &mut nothing);
                 proven.map_err(|_| {
-                    unreachable(
-                        "who answers in its name does not have the key that is trusted".into(),
-                    )
+                    unreachable("the responder with that name does not have the trusted key".into())
                 })?;
             }
             Some(Welcome::Refused(why)) => return Err(unreachable(why)),
@@ -159,7 +157,7 @@ impl Link {
     }
 
     /// Sends a message to the worker. Returns false if the tunnel is closed.
-    async fn tell(&self, message: &ToWorker) -> bool {
+    async fn send_to_worker(&self, message: &ToWorker) -> bool {
         self.tunnel.send(&encode(message)).await
     }
 
@@ -169,12 +167,12 @@ impl Link {
         let gone = || Box::new(lost(host).note(format!("worker `{}` is gone", self.worker)));
         let (reply, answer) = oneshot::channel();
         lock(&self.answers).insert(number, reply);
-        if !self.tell(&message).await {
+        if !self.send_to_worker(&message).await {
             return Err(gone());
         }
         match tokio::time::timeout(REQUEST_TIMEOUT, answer).await {
             Ok(Ok(None)) => Ok(()),
-            Ok(Ok(Some(trouble))) => Err(Box::new(trouble.told_by(&self.worker))),
+            Ok(Ok(Some(trouble))) => Err(Box::new(trouble.into_diagnostic(&self.worker))),
             Ok(Err(_)) => Err(gone()),
             Err(_) => Err(Box::new(lost(host).note(format!(
                 "worker `{}` has not connected to it in {} s",
@@ -189,7 +187,7 @@ impl Link {
         while let Some(message) = messages.recv().await {
             let Some(link) = link.upgrade() else { return };
             if let Some(message) = decode(&message) {
-                link.hear(message);
+                link.dispatch(message);
             }
         }
         if let Some(link) = link.upgrade() {
@@ -200,7 +198,7 @@ impl Link {
     }
 
     /// Routes a worker's message to the waiting request or the running program that it is for.
-    fn hear(&self, message: FromWorker) {
+    fn dispatch(&self, message: FromWorker) {
         let mut channels = lock(&self.channels);
         match message {
             FromWorker::Answer { number, trouble } => {
@@ -258,16 +256,16 @@ impl Link {
             // Hold the lock while sending, because the worker numbers chunks in order of arrival.
             let mut sent = self.sent.lock().await;
             let piece = sent.piece(data);
-            if !self.tell(&ToWorker::Input { channel, piece }).await {
+            if !self.send_to_worker(&ToWorker::Input { channel, piece }).await {
                 return;
             }
         }
-        self.tell(&ToWorker::InputEnd { channel }).await;
+        self.send_to_worker(&ToWorker::InputEnd { channel }).await;
     }
 
     /// Copies a program's stdout or stderr from the worker into `to`, and grants the worker
     /// flow-control credit for what was consumed.
-    async fn hand_on(
+    async fn forward_output(
         self: Arc<Self>,
         channel: u32,
         stream: Stream,
@@ -280,7 +278,7 @@ impl Link {
             let _ = to.write_all(&piece).await;
             taken += piece.len();
             if taken >= CREDIT_BATCH_BYTES {
-                self.tell(&ToWorker::Room { channel, stream, bytes: taken as u32 }).await;
+                self.send_to_worker(&ToWorker::Room { channel, stream, bytes: taken as u32 }).await;
                 taken = 0;
             }
         }
@@ -306,7 +304,7 @@ impl Route {
         let (output, output_pieces) = mpsc::unbounded_channel();
         let (errors, errors_pieces) = mpsc::unbounded_channel();
         let (ending, ended) = oneshot::channel();
-        let room = Arc::new(Semaphore::new(ROOM));
+        let room = Arc::new(Semaphore::new(STREAM_WINDOW_BYTES));
         lock(&link.channels)
             .insert(channel, Running { output, errors, room: room.clone(), ending: Some(ending) });
         let started = link
@@ -328,9 +326,18 @@ impl Route {
         let [(stdout, to_output), (stderr, to_errors)] =
             [(); 2].map(|()| tokio::io::duplex(64 << 10));
         tokio::spawn(link.clone().feed(channel, input, room));
-        let reading =
-            tokio::spawn(link.clone().hand_on(channel, Stream::Output, output_pieces, to_output));
-        tokio::spawn(link.clone().hand_on(channel, Stream::Errors, errors_pieces, to_errors));
+        let reading = tokio::spawn(link.clone().forward_output(
+            channel,
+            Stream::Output,
+            output_pieces,
+            to_output,
+        ));
+        tokio::spawn(link.clone().forward_output(
+            channel,
+            Stream::Errors,
+            errors_pieces,
+            to_errors,
+        ));
         let link = link.clone();
         let ending = Box::pin(async move {
             let code = ended.await.unwrap_or(255);
@@ -362,6 +369,6 @@ impl Route {
 
     /// Closes the connection to the host.
     pub(crate) async fn shut(&self) {
-        self.link.tell(&ToWorker::Shut { route: self.number }).await;
+        self.link.send_to_worker(&ToWorker::Shut { route: self.number }).await;
     }
 }

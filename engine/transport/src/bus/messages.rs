@@ -94,7 +94,7 @@ pub(super) enum FromWorker {
     /// The result of `Connect` or `Start`, identified by the route or channel number.
     Answer {
         number: u32,
-        trouble: Option<Trouble>,
+        trouble: Option<WorkerError>,
     },
     Output {
         channel: u32,
@@ -127,7 +127,7 @@ pub(super) enum Stream {
 
 /// A user-facing error from a worker.
 #[derive(Debug, Serialize, Deserialize)]
-pub(super) struct Trouble {
+pub(super) struct WorkerError {
     kind: u8,
     summary: String,
     notes: Vec<String>,
@@ -136,10 +136,10 @@ pub(super) struct Trouble {
 
 const KINDS: [Kind; 4] = [Kind::Unreachable, Kind::Failed, Kind::System, Kind::Input];
 
-impl Trouble {
-    pub(super) fn of(error: &Diagnostic) -> Trouble {
+impl WorkerError {
+    pub(super) fn of(error: &Diagnostic) -> WorkerError {
         let kind = KINDS.iter().position(|kind| *kind == error.kind).unwrap_or_default() as u8;
-        Trouble {
+        WorkerError {
             kind,
             summary: error.summary.clone(),
             notes: error.notes.clone(),
@@ -149,7 +149,7 @@ impl Trouble {
 
     /// Converts the error back into a diagnostic, with a note that names the worker that reported
     /// it.
-    pub(super) fn told_by(self, worker: &str) -> Diagnostic {
+    pub(super) fn into_diagnostic(self, worker: &str) -> Diagnostic {
         let kind = KINDS.get(usize::from(self.kind)).copied().unwrap_or(Kind::Unreachable);
         let error =
             self.notes.into_iter().fold(Diagnostic::new(kind, self.summary), Diagnostic::note);

@@ -57,7 +57,7 @@ pub struct RunRecord {
 
 /// The plaintext that is encrypted for a peer.
 #[derive(Debug, Serialize, Deserialize)]
-struct Letter {
+struct RecordPlaintext {
     protocol: u32,
     /// The Unix time of writing, in seconds.
     written: u64,
@@ -66,7 +66,7 @@ struct Letter {
 
 /// The value of an entry: one encrypted copy per peer.
 #[derive(Debug, Default, Serialize, Deserialize)]
-struct Letters(Vec<Sealed>);
+struct EncryptedCopies(Vec<Sealed>);
 
 #[derive(Debug, Serialize, Deserialize)]
 struct Sealed(#[serde(with = "protocol::messages::bytes")] Vec<u8>);
@@ -98,7 +98,7 @@ pub struct LeftRun {
 fn jetstream_error(why: &dyn std::fmt::Display) -> Box<Diagnostic> {
     let error = Diagnostic::new(
         Kind::System,
-        "the bus does not keep what other controllers need to take up runs",
+        "the bus does not keep the records that other controllers need to resume runs",
     )
     .note(why.to_string());
     Box::new(error.hint("JetStream has to be on: `nats-server --jetstream`; `engine bus permissions` prints what it has to allow"))
@@ -280,10 +280,11 @@ fn builder<'a>(
 
 /// Encrypts a run record once for each peer, and returns the encoded value of its bucket entry.
 fn encrypt_record(record: &RunRecord, own: &KeyPair, peers: &[KeyLine]) -> Result<Vec<u8>> {
-    let letter = encode(&Letter { protocol: PROTOCOL, written: now(), record: record.clone() });
+    let letter =
+        encode(&RecordPlaintext { protocol: PROTOCOL, written: now(), record: record.clone() });
     if letter.len() > MAX_RECORD_BYTES {
         return Err(jetstream_error(&format!(
-            "the command has {} bytes, and {MAX_RECORD_BYTES} are the most",
+            "the command has {} bytes, but the limit is {MAX_RECORD_BYTES}",
             letter.len()
         )));
     }
@@ -300,19 +301,22 @@ fn encrypt_record(record: &RunRecord, own: &KeyPair, peers: &[KeyLine]) -> Resul
         .map(one)
         .collect::<std::result::Result<Vec<Sealed>, snow::Error>>()
         .map_err(|e| jetstream_error(&e))?;
-    Ok(encode(&Letters(letters)))
+    Ok(encode(&EncryptedCopies(letters)))
 }
 
 /// Decrypts this machine's copy of a run record from a bucket entry. Returns `None` unless a peer
 /// wrote it, for this run and protocol version, within `MAX_RECORD_AGE`.
 fn decrypt_record(value: &[u8], run: &str, own: &KeyPair, peers: &[KeyLine]) -> Option<RunRecord> {
-    let Letters(letters) = decode(value)?;
+    let EncryptedCopies(letters) = decode(value)?;
     let letter = letters.iter().find_map(|Sealed(sealed)| {
         let mut noise = builder(run, own).ok()?.build_responder().ok()?;
         let mut letter = vec![0; sealed.len()];
         let length = noise.read_message(sealed, &mut letter).ok()?;
         let writer = noise.get_remote_static()?;
-        peers.iter().any(|peer| peer.key == writer).then(|| decode::<Letter>(&letter[..length]))?
+        peers
+            .iter()
+            .any(|peer| peer.key == writer)
+            .then(|| decode::<RecordPlaintext>(&letter[..length]))?
     })?;
     let is_fresh = now().abs_diff(letter.written) <= MAX_RECORD_AGE.as_secs();
     (letter.protocol == PROTOCOL && is_fresh && letter.record.run == run).then_some(letter.record)
@@ -357,7 +361,7 @@ mod tests {
         let long = RunRecord { arguments: vec!["x".repeat(MAX_RECORD_BYTES)], ..record };
         assert!(
             encrypt_record(&long, &desk, &[line(&spare)]).unwrap_err().notes[0]
-                .contains("the most")
+                .contains("the limit is")
         );
     }
 }

@@ -1,6 +1,6 @@
 //! The streams of a command that runs at the other end of a tunnel.
 
-use super::tunnel::PIECE;
+use super::tunnel::MAX_CHUNK_BYTES;
 use futures::channel::mpsc;
 use std::io;
 use std::pin::Pin;
@@ -8,7 +8,7 @@ use std::task::{Context, Poll, ready};
 use tokio::io::AsyncWrite;
 
 /// The flow-control window: how many unconsumed bytes of a stream may be in flight.
-pub(super) const ROOM: usize = 2 << 20;
+pub(super) const STREAM_WINDOW_BYTES: usize = 2 << 20;
 
 /// A command's stdin. Writes arrive at the receiver as chunks, and identical writes produce
 /// identical chunks.
@@ -29,7 +29,7 @@ impl AsyncWrite for Input {
     ) -> Poll<io::Result<usize>> {
         let gone = |_| io::Error::from(io::ErrorKind::BrokenPipe);
         ready!(self.0.poll_ready(cx)).map_err(gone)?;
-        let length = data.len().min(PIECE);
+        let length = data.len().min(MAX_CHUNK_BYTES);
         self.0.start_send(data[..length].to_vec()).map_err(gone)?;
         Poll::Ready(Ok(length))
     }

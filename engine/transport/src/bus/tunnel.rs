@@ -16,7 +16,7 @@ use tokio::sync::{Semaphore, mpsc, watch};
 
 /// The maximum stream data per message. Noise messages are limited to 65,535 bytes, including
 /// overhead.
-pub(super) const PIECE: usize = 60_000;
+pub(super) const MAX_CHUNK_BYTES: usize = 60_000;
 /// The maximum number of unacknowledged bytes in flight.
 const WINDOW_BYTES: usize = 8 << 20;
 /// Each message uses this much of the window on top of its payload, so that many small messages
@@ -103,7 +103,7 @@ impl Tunnel {
         Ok((tunnel, messages))
     }
 
-    /// Sends a message of at most [`PIECE`] bytes plus a small header, waiting for space in the
+    /// Sends a message of at most [`MAX_CHUNK_BYTES`] bytes plus a small header, waiting for space in the
     /// window. Returns false if the tunnel is closed.
     pub(super) async fn send(&self, message: &[u8]) -> bool {
         let takes = message.len() + MESSAGE_OVERHEAD_BYTES;

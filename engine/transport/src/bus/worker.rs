@@ -4,12 +4,12 @@
 use super::client::BusAddress;
 use super::keys::{BusFolder, KeyLine, KeyPair, NOISE, checked_name, subject_part};
 use super::messages::{
-    Announcement, FromWorker, Hello, PROTOCOL, Stream, ToWorker, Trouble, WORKERS, Welcome, decode,
-    encode,
+    Announcement, FromWorker, Hello, PROTOCOL, Stream, ToWorker, WORKERS, Welcome, WorkerError,
+    decode, encode,
 };
 use super::pieces::Received;
-use super::streams::ROOM;
-use super::tunnel::{PIECE, Tunnel};
+use super::streams::STREAM_WINDOW_BYTES;
+use super::tunnel::{MAX_CHUNK_BYTES, Tunnel};
 use crate::{Channel, Connection, ConnectionKind, Transport, make_room};
 use async_nats::{Client, Message};
 use data_encoding::BASE64;
@@ -99,7 +99,7 @@ pub async fn serve(options: WorkerOptions, ready: impl FnOnce()) -> Result<()> {
             Some(greeting) = greeted.next() => {
                 tokio::spawn(worker.clone().greet(greeting));
             }
-            else => return Err(Box::new(Diagnostic::new(Kind::System, "the connection to the bus is over"))),
+            else => return Err(Box::new(Diagnostic::new(Kind::System, "the connection to the bus was closed"))),
         }
     }
 }
@@ -164,7 +164,9 @@ impl Worker {
             return Err("it does not understand this controller".into());
         }
         let refuse = |e: snow::Error| {
-            format!("it cannot open the greeting ({e}): has this controller its present key?")
+            format!(
+                "it cannot decrypt the handshake ({e}): does this controller have its current key?"
+            )
         };
         let builder = snow::Builder::new(NOISE.parse().map_err(refuse)?);
         let keyed = builder
@@ -242,7 +244,7 @@ impl Service {
                 Some(ToWorker::Start { route, channel, script }) => {
                     // Input may arrive before the command has started.
                     let (input, pieces) = mpsc::unbounded_channel();
-                    let rooms = [(); 2].map(|()| Arc::new(Semaphore::new(ROOM)));
+                    let rooms = [(); 2].map(|()| Arc::new(Semaphore::new(STREAM_WINDOW_BYTES)));
                     lock(&self.channels)
                         .insert(channel, Program { input: Some(input), rooms: rooms.clone() });
                     tokio::spawn(self.clone().start(route, channel, script, pieces, rooms));
@@ -289,7 +291,7 @@ impl Service {
 
     /// Sends the controller the outcome of the `Connect` or `Start` request with this number.
     async fn answer(&self, number: u32, result: Result<()>) {
-        let trouble = result.err().map(|error| Trouble::of(&error));
+        let trouble = result.err().map(|error| WorkerError::of(&error));
         self.send_to_controller(&FromWorker::Answer { number, trouble }).await;
     }
 
@@ -414,7 +416,7 @@ impl Service {
         room: Arc<Semaphore>,
         heard: Arc<Notify>,
     ) {
-        let mut buffer = vec![0; PIECE];
+        let mut buffer = vec![0; MAX_CHUNK_BYTES];
         while let Ok(length @ 1..) = from.read(&mut buffer).await {
             heard.notify_one();
             let room = tokio::select! {

@@ -35,7 +35,7 @@ pub(super) fn script(
 ) -> String {
     let choices = agents.iter().map(|(agent, Identity { hash, size, core })| {
         let names: Vec<String> = agent.machine.names().map(|name| format!("\"{name}\"")).collect();
-        let xz = if agent.comes_as(Form::Xz) { "1" } else { "" };
+        let xz = if agent.is_available_as(Form::Xz) { "1" } else { "" };
         // Only root could install the full agent next to a shared core agent.
         let core = core.as_ref().filter(|_| !forms.is_empty() && place != Place::Shared);
         let core = core.map_or_else(

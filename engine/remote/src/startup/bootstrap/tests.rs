@@ -50,7 +50,7 @@ async fn boot(
         match receive("web", channel, program, None, std::future::pending()).await? {
             Received::Foreign(uname) => program.find("web", &uname)?,
             received => {
-                if let Some(started) = received.or_without(&mut forms)? {
+                if let Some(started) = received.started_or_drop_form(&mut forms)? {
                     break started;
                 }
             }
@@ -155,14 +155,15 @@ async fn large_agents_go_in_pieces() {
     let path = dir.path().join("program");
     let mut bytes = b"#!/bin/sh\nwc -c < $0\nexit\n".to_vec();
     let mut state = 1_u64;
-    bytes.extend((0..3 * PIECE).map(|_| {
+    bytes.extend((0..3 * UPLOAD_CHUNK_BYTES).map(|_| {
         state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
         (state >> 56) as u8
     }));
     std::fs::write(&path, &bytes).unwrap();
     let program = Program::at(&path);
     assert!(
-        program.agents().await.unwrap()[0].0.packed(Form::Gzip).await.unwrap().len() > 2 * PIECE
+        program.agents().await.unwrap()[0].0.packed(Form::Gzip).await.unwrap().len()
+            > 2 * UPLOAD_CHUNK_BYTES
     );
     for forms in (0..=Form::ALL.len()).map(|from| &Form::ALL[from..]) {
         let home = dir.path().join(forms.len().to_string());
@@ -264,7 +265,7 @@ async fn hosts_that_cannot_are_told() {
     let error = boot(&["sh"], dir.path(), &program, &[Form::Gzip], full).await.err().unwrap();
     assert_eq!(
         (error.summary.as_str(), &error.notes[0][..]),
-        ("the agent did not arrive whole on web", "no space")
+        ("the agent upload was incomplete on web", "no space")
     );
     let error = boot(
         &["sh"],
@@ -276,6 +277,6 @@ async fn hosts_that_cannot_are_told() {
     .await
     .err()
     .unwrap();
-    assert_eq!(error.summary, "web does not run commands of a shell");
+    assert_eq!(error.summary, "web does not run shell commands");
     assert!(error.notes.iter().any(|note| note == "This account is closed"), "{:?}", error.notes);
 }

@@ -159,11 +159,9 @@ fn condition(scope: &HostScope, value: &Value, place: &Place) -> Result<Node> {
             Ok(Node::new(place.clone(), Data::List(items)))
         }
         Value::Str(text) if !text.trim().is_empty() && !scope.is_written(text) => {
-            let error = Diagnostic::new(
-                Kind::Template,
-                "a text that was computed is not taken as a condition",
-            )
-            .at(place);
+            let error =
+                Diagnostic::new(Kind::Template, "a computed string cannot be used as a condition")
+                    .at(place);
             Err(Box::new(error.said("Encountered untrusted template or expression.")))
         }
         _ => Ok(data(value, place)),

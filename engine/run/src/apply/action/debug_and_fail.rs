@@ -56,7 +56,7 @@ pub(crate) fn debug(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) -> Res
                 let error = error
                     .said("Encountered untrusted template or expression.")
                     .said_while("Error while resolving `var` expression");
-                return Err(Box::new(error.hint("show a computed value by `msg`")));
+                return Err(Box::new(error.hint("use `msg` to show a computed value")));
             }
             let mut troubles = Vec::new();
             let shown = variable(ctx, scope, &name, &mut troubles)?;
@@ -91,12 +91,12 @@ pub(crate) fn debug(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) -> Res
 /// The string may come from a host, and data must never be evaluated as code. `written` is `None`
 /// if the string comes from `module_defaults` or from a dictionary.
 fn untrusted_reason(scope: &HostScope, written: Option<&Node>, text: &str) -> Option<&'static str> {
-    const COMPUTED: &str = "a text that was computed is not taken as an expression";
+    const COMPUTED: &str = "a computed string cannot be used as an expression";
     let Some(written) = written else {
         return (!scope.is_written(text) && text != OMIT).then_some(COMPUTED);
     };
     match written.data() {
-        Data::Unsafe(_) => Some("what is marked `!unsafe` is not taken as an expression"),
+        Data::Unsafe(_) => Some("a value marked `!unsafe` cannot be used as an expression"),
         Data::Str(template) if template.contains("{{") || template.contains("{%") => {
             let is_named = reads_variables(template, written.place()) && scope.is_written(text);
             (!is_named && text != OMIT).then_some(COMPUTED)

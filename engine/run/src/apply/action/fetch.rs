@@ -204,7 +204,9 @@ fn destination(
             )
         };
         let own = join_within(&base, ctx.host).filter(|own| *own != base).ok_or_else(led_out)?;
-        return join_within(&own, source).filter(|path| stays(&own, path)).ok_or_else(led_out);
+        return join_within(&own, source)
+            .filter(|path| stays_within(&own, path))
+            .ok_or_else(led_out);
     }
     if !dest.ends_with('/') {
         let why = "dest is an existing directory, use a trailing slash if you want to fetch src into that directory";
@@ -233,7 +235,7 @@ fn join_within(folder: &Path, path: &str) -> Option<PathBuf> {
 }
 
 /// Returns true if no symlink in `path` leads outside `folder`.
-fn stays(folder: &Path, path: &Path) -> bool {
+fn stays_within(folder: &Path, path: &Path) -> bool {
     let Ok(real) = folder.canonicalize() else { return true };
     path.ancestors()
         .find_map(|part| part.canonicalize().ok())
@@ -297,13 +299,13 @@ mod tests {
         std::fs::create_dir_all(own.join("etc")).expect("made");
         std::os::unix::fs::symlink("/etc", own.join("out")).expect("made");
         std::os::unix::fs::symlink("etc", own.join("in")).expect("made");
-        let stays = |path: &str| stays(&own, &own.join(path));
+        let stays_within = |path: &str| stays_within(&own, &own.join(path));
         assert!(
-            stays("etc/a")
-                && stays("in/a/b")
-                && stays("new")
-                && !stays("out/passwd")
-                && !stays("out/none")
+            stays_within("etc/a")
+                && stays_within("in/a/b")
+                && stays_within("new")
+                && !stays_within("out/passwd")
+                && !stays_within("out/none")
         );
     }
 }

@@ -40,8 +40,8 @@ pub(crate) async fn meta(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<Act
                 format!("ending role {} for {}", role.name, ctx.host)
             }
             None => {
-                let error =
-                    Diagnostic::input("`meta: end_role` stands in no role").at(&ctx.task.place);
+                let error = Diagnostic::input("`meta: end_role` is used outside a role")
+                    .at(&ctx.task.place);
                 return Err(Box::new(error.hint("use `end_play` or `end_host` outside of roles")));
             }
         },
@@ -70,7 +70,7 @@ pub(crate) async fn meta(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<Act
         }
         other => {
             let place = node.map_or(&ctx.task.place, |n| n.place());
-            let error = Diagnostic::input(format!("`meta` knows no `{other}`"))
+            let error = Diagnostic::input(format!("unknown `meta` action `{other}`"))
                 .at(place)
                 .nearest(other, META);
             return Err(Box::new(error.hint(format!("it takes: {}", META.join(", ")))));

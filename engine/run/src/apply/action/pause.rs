@@ -20,7 +20,7 @@ pub(crate) async fn pause(ctx: &TaskContext<'_>, args: &Map) -> Result<ActionRes
         .into_iter()
         .find(|name| given(name).is_some() && number(name).is_none())
     {
-        return Ok(ActionResult::failed(format!("`{name}` of `pause` is no number")));
+        return Ok(ActionResult::failed(format!("`{name}` of `pause` is not a number")));
     }
     let seconds = number("minutes").map(|m| m * 60.0).or_else(|| number("seconds"));
     let prompt = args.get("prompt").map(|p| p.redacted().to_string());
@@ -52,8 +52,8 @@ pub(crate) async fn pause(ctx: &TaskContext<'_>, args: &Map) -> Result<ActionRes
             .unwrap_or_default();
         }
         None => {
-            let text = "`pause` waits for nobody: standard input is no terminal, so it goes on"
-                .to_string();
+            let text =
+                "`pause` does not wait, because standard input is not a terminal".to_string();
             ctx.run.observer.observe(&Event::Warning { text, problem: None });
         }
     }

@@ -68,10 +68,10 @@ async fn run_plugin(
     if must_not_execute() {
         return Ok(ActionResult::unknown(NOT_IN_CHECK_MODE));
     }
-    let told = told(ctx, scope, &name, args)?;
+    let plugin_context = plugin_context(ctx, scope, &name, args)?;
     let (ask, mut asked) = unbounded_channel();
     let talk = tokio::task::spawn_blocking(move || {
-        plugin.call(&[], &told, &mut |question| {
+        plugin.call(&[], &plugin_context, &mut |question| {
             let (answer, answered) = mpsc::channel();
             let over = || "the run is over".to_string();
             ask.send((question, answer)).map_err(|_| over())?;
@@ -95,7 +95,7 @@ async fn run_plugin(
 
 /// Builds the `task` and `play` dictionaries that give a Python action plugin its arguments,
 /// connection and `become` settings.
-fn told(
+fn plugin_context(
     ctx: &TaskContext<'_>,
     scope: &HostScope,
     name: &str,

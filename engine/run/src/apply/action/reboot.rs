@@ -169,8 +169,8 @@ pub(crate) async fn reboot(
     ctx.run.remotes.reset(&target.connection).await;
     let way = wanted.way(&target.connection);
     let before = first.text().trim().to_string();
-    let anew = |said: &str| said.trim() != before;
-    if !poll_until_success(ctx, &target, &way, &wanted, &wanted.boot_id, anew).await {
+    let has_rebooted = |said: &str| said.trim() != before;
+    if !poll_until_success(ctx, &target, &way, &wanted, &wanted.boot_id, has_rebooted).await {
         let message = format!(
             "Timed out waiting for last boot time check (timeout={})",
             wanted.limit.as_secs()
@@ -188,7 +188,7 @@ pub(crate) async fn reboot(
         ctx.run.remotes.reset(&way).await;
     }
     drop(slot);
-    journal::write_down(ctx, &target, step).await;
+    journal::record_controller_step(ctx, &target, step).await;
     let mut returns = Map::default();
     returns.insert("rebooted".into(), true.into());
     returns.insert("elapsed".into(), Value::Int(started.elapsed().as_secs() as i64));

@@ -57,7 +57,7 @@ impl TaskContext<'_> {
                 if let Some(node) = self.inherited.nearest("no_log").filter(|_| is_wrong) {
                     // Omit the error, because it may quote the data that should be hidden.
                     let warning = Diagnostic::input(
-                        "`no_log` cannot be evaluated here, so all that comes of the task is hidden",
+                        "`no_log` cannot be evaluated here, so all output of the task is hidden",
                     );
                     self.run.compiler.loader.warn(warning.at(node.place()));
                 }

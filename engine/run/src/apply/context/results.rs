@@ -29,7 +29,7 @@ impl TaskContext<'_> {
 
     /// Returns the scope for `until`, `changed_when` and `failed_when`, in which the result is
     /// available as `_task.result` and under its registered name.
-    pub(crate) fn seeing(&self, scope: &HostScope, outcome: &TaskOutcome) -> HostScope {
+    pub(crate) fn scope_with_result(&self, scope: &HostScope, outcome: &TaskOutcome) -> HostScope {
         let mut locals = Map::default();
         if let Some(register) = &self.task.register {
             locals.insert(Value::str(register), outcome.value.clone());
@@ -38,7 +38,7 @@ impl TaskContext<'_> {
     }
 
     /// Returns the scope for a loop item's condition, which includes the results of earlier items.
-    pub(crate) fn seeing_earlier_items(&self, scope: &HostScope) -> HostScope {
+    pub(crate) fn scope_with_earlier_items(&self, scope: &HostScope) -> HostScope {
         if self.task.looped.is_some() {
             scope.with_results(self.own_results(None, None))
         } else {

@@ -123,7 +123,7 @@ impl Run {
                 Err(error) => self.report_unread_ledger(&host, &error),
             }
         }
-        warnings.tell(self);
+        warnings.emit(self);
         gaps
     }
 

@@ -88,7 +88,7 @@ impl Run {
             prune.warn_of_kept();
         };
         futures::future::join_all(found.iter().map(prune)).await;
-        warnings.tell(self);
+        warnings.emit(self);
         notifications.run_handlers(self).await;
     }
 }

@@ -54,7 +54,7 @@ impl CommandWords {
 
 /// Records in the plan's overlay which files a task would change on the controller, so that later
 /// lookups and templates see them. Does nothing for other targets.
-pub(crate) async fn heed(
+pub(crate) async fn record_planned_changes(
     ctx: &TaskContext<'_>,
     target: &Target,
     words: Option<CommandWords>,

@@ -136,7 +136,7 @@ pub(crate) async fn run(
         && done.message.as_ref().is_some_and(|text| text.contains("'ansible"))
     {
         done.hint =
-            Some("install ansible-core on this machine: its whole library then goes along".into());
+            Some("install ansible-core on this machine: its whole module library is then sent to the host".into());
     }
     Ok(done)
 }

@@ -91,7 +91,11 @@ pub(crate) async fn resumed_result(
 }
 
 /// Records a step that ran on the controller in the host's journal. Errors are ignored.
-pub(crate) async fn write_down(ctx: &TaskContext<'_>, target: &Target, step: Option<Box<Step>>) {
+pub(crate) async fn record_controller_step(
+    ctx: &TaskContext<'_>,
+    target: &Target,
+    step: Option<Box<Step>>,
+) {
     let Some(step) = step else { return };
     let step = Box::new(Step { resumes: false, ..*step });
     let request = Request {
@@ -105,7 +109,7 @@ pub(crate) async fn write_down(ctx: &TaskContext<'_>, target: &Target, step: Opt
     if let Ok(response) =
         ctx.run.remotes.run(&target.connection, target.user.as_ref(), request).await
     {
-        ctx.run.records.journal.heed(step, target, "", &response);
+        ctx.run.records.journal.record_response(step, target, "", &response);
     }
 }
 

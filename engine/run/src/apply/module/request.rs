@@ -2,7 +2,10 @@
 
 use super::check_mode::may_change;
 use super::environment::environment;
-use super::{COVERED, GAPS, controller_files, external, journal, revert_after};
+use super::{
+    PLACEHOLDERS_ARGUMENT, REDACTED_CONTENT_ARGUMENT, controller_files, external, journal,
+    revert_after,
+};
 use crate::apply::context::TaskContext;
 use crate::apply::context::probes::Probe;
 use crate::apply::context::review::Attempt;
@@ -46,9 +49,9 @@ pub(crate) async fn send(
     module: &str,
     mut args: Map,
 ) -> Result<Response> {
-    let covered = args.shift_remove(COVERED);
+    let covered = args.shift_remove(REDACTED_CONTENT_ARGUMENT);
     let step = journal::step(ctx, scope, module, &args)?;
-    args.extend(covered.map(|text| (COVERED.into(), text)));
+    args.extend(covered.map(|text| (REDACTED_CONTENT_ARGUMENT.into(), text)));
     let executes_in_plan =
         ctx.run.fleet.prediction.is_some() && target.user.is_some() && may_change(ctx, scope)?;
     let args_to_simulate = executes_in_plan.then(|| args.clone());
@@ -73,8 +76,8 @@ pub(crate) async fn send_as(
     mut args: Map,
     step: Option<Box<Step>>,
 ) -> Result<Response> {
-    let covered_text = args.shift_remove(COVERED).map(|text| text.to_string());
-    let gaps = args.shift_remove(GAPS);
+    let covered_text = args.shift_remove(REDACTED_CONTENT_ARGUMENT).map(|text| text.to_string());
+    let gaps = args.shift_remove(PLACEHOLDERS_ARGUMENT);
     let has_secret_gaps = gaps.as_ref().is_some_and(Value::has_secret);
     let gaps = gaps.map(|what| what.reveal().to_string());
     let mut step = ctx.run.records.journal.met(step);
@@ -205,9 +208,9 @@ pub(crate) async fn send_as(
     };
     match &sent {
         Ok(response) if !matches!(response.status, Status::Refused) => {
-            step.take()
-                .into_iter()
-                .for_each(|step| ctx.run.records.journal.heed(step, target, module, response));
+            step.take().into_iter().for_each(|step| {
+                ctx.run.records.journal.record_response(step, target, module, response)
+            });
         }
         Err(error) if error.kind != Kind::Unknown => {
             drop(step.take());
@@ -229,7 +232,7 @@ pub(crate) async fn send_as(
     }
     let mut response = sent?;
     if !ctx.run.live && !live {
-        controller_files::heed(ctx, target, words, secret, &response).await;
+        controller_files::record_planned_changes(ctx, target, words, secret, &response).await;
     }
     if live && ctx.run.fleet.prediction.is_some() {
         response

@@ -74,24 +74,24 @@ pub(crate) async fn run(
     guard: &RollbackTimer,
 ) -> Result<Response> {
     let (remotes, user) = (&ctx.run.remotes, target.user.as_ref());
-    let patience = Duration::from_secs(guard.seconds);
-    let anew = target.connection.anew();
+    let revert_delay = Duration::from_secs(guard.seconds);
+    let new_connection = target.connection.anew();
     let look = async |disarm: bool| {
         let found = tokio::time::timeout(
             ATTEMPT_TIMEOUT,
-            remotes.look_at_guard(&anew, user, &guard.id, disarm),
+            remotes.look_at_guard(&new_connection, user, &guard.id, disarm),
         )
         .await;
         // Each check needs a new connection, unless the host is the controller.
-        if anew != target.connection {
-            remotes.reset(&anew).await;
+        if new_connection != target.connection {
+            remotes.reset(&new_connection).await;
         }
         found.ok().and_then(Result::ok)
     };
     let mut running = Box::pin(remotes.run(&target.connection, user, request));
     let answer = loop {
         // If the change has cut the connection, neither a response nor an error may ever arrive.
-        match tokio::time::timeout(patience, &mut running).await {
+        match tokio::time::timeout(revert_delay, &mut running).await {
             Ok(Ok(response)) if !response.guarded => return Ok(response),
             Ok(Ok(response)) => break Some(response),
             Ok(Err(error)) if error.kind != Kind::Unreachable => return Err(error),
@@ -109,7 +109,7 @@ pub(crate) async fn run(
     drop(running);
     let began = Instant::now();
     if let Some(response) = answer {
-        while began.elapsed() < patience {
+        while began.elapsed() < revert_delay {
             match look(true).await {
                 Some(RollbackState::PutBack(what)) => {
                     return Err(rolled_back_error(ctx, guard, &what));
@@ -120,13 +120,13 @@ pub(crate) async fn run(
         }
     }
     let text = format!(
-        "does not answer since the change; it puts back what was there after {} s",
+        "has not responded since the change; it rolls the change back after {} s",
         guard.seconds
     );
     ctx.run.observer.observe(&Event::Message { host: ctx.host.to_string(), text });
     // The old connection may hang.
     let _ = tokio::time::timeout(ATTEMPT_TIMEOUT, remotes.reset(&target.connection)).await;
-    while began.elapsed() < patience + ROLLBACK_TIMEOUT {
+    while began.elapsed() < revert_delay + ROLLBACK_TIMEOUT {
         match look(false).await {
             Some(RollbackState::PutBack(what)) => return Err(rolled_back_error(ctx, guard, &what)),
             _ => tokio::time::sleep(RETRY_INTERVAL).await,
@@ -136,9 +136,9 @@ pub(crate) async fn run(
         Kind::Unreachable,
         format!("{} cannot be reached since the change", ctx.host),
     );
-    let error = error.note(format!("it was to put back what was there after {} s", guard.seconds));
+    let error = error.note(format!("it was due to roll the change back after {} s", guard.seconds));
     Err(Box::new(error.hint(
-        "`guards` in /var/lib/engine on the host has what was kept, and the script `put-back`",
+        "`guards` in /var/lib/engine on the host holds the backup and the script `put-back`",
     )))
 }
 
@@ -149,7 +149,7 @@ fn rolled_back_error(
     what: &[String],
 ) -> Box<Diagnostic> {
     let summary = format!(
-        "{} could not be reached anew within {} s of the change, and put back what was there",
+        "{} accepted no new connection within {} s of the change, and rolled it back",
         ctx.host, guard.seconds
     );
     let error = what
@@ -157,7 +157,7 @@ fn rolled_back_error(
         .fold(Diagnostic::new(Kind::Failed, summary).at(&ctx.task.place), |error, what| {
             error.note(format!("as before: {what}"))
         });
-    Box::new(error.hint("does the change let ssh in, from here?"))
+    Box::new(error.hint("check that the change allows SSH connections from the controller"))
 }
 
 #[cfg(test)]

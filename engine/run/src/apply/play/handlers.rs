@@ -1,7 +1,7 @@
 //! Flushes handlers by adding the notified ones to the graph.
 
 use super::order::grow;
-use super::steps::takes_part;
+use super::steps::should_run_step;
 use crate::apply::run::Run;
 use crate::apply::run::batch::Batch;
 use crate::apply::run::progress::HostExit;
@@ -32,7 +32,7 @@ impl Batch {
             });
         }
         let mut here = Vec::new();
-        for host in all.iter().filter(|h| self.is_forced(run, h) || takes_part(run, step, h)) {
+        for host in all.iter().filter(|h| self.is_forced(run, h) || should_run_step(run, step, h)) {
             if !matches!(step.kind, StepKind::Flush(Some(_)))
                 || task::flushes(run, self, step, host).await
             {

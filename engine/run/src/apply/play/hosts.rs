@@ -102,7 +102,8 @@ pub(crate) fn order(
         }
         other => {
             let known = ["inventory", "sorted", "reverse_sorted", "reverse_inventory", "shuffle"];
-            let error = Diagnostic::input(format!("`order` knows no `{other}`")).at(node.place());
+            let error =
+                Diagnostic::input(format!("unknown `order` value `{other}`")).at(node.place());
             return Err(Box::new(
                 error.nearest(other, known).hint(format!("it takes: {}", known.join(", "))),
             ));

@@ -91,7 +91,7 @@ pub(crate) fn waiting_rules<'a>(run: &'a Arc<Run>, batch: &'a Arc<Batch>) -> Ord
         if says_yes && batch.strategy == Strategy::Free {
             run.warn(
                 Diagnostic::input(
-                    "`run_once` has no effect where hosts go on their own: each runs this task",
+                    "`run_once` has no effect if hosts run independently: each host runs this task",
                 )
                 .at(node.place()),
             );

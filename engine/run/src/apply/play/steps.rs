@@ -95,7 +95,8 @@ impl Batch {
             true
         };
         is_notified
-            && (takes_part(run, step, host) || step.context.handler && self.is_forced(run, host))
+            && (should_run_step(run, step, host)
+                || step.context.handler && self.is_forced(run, host))
     }
 
     /// Runs a step on a host. A handler with `run_once` runs for all of `for_hosts`.
@@ -115,7 +116,7 @@ impl Batch {
                 // since that failure or never saw it (`assert`, `failed_when`).
                 slot.wait_for_earlier().await;
                 run.progress.end_block(host, block, &step.context.sections);
-                self.note_gone(run, host);
+                self.record_if_departed(run, host);
             }
             StepKind::Handler(_, number) => {
                 slot.wait_for_earlier().await;
@@ -144,7 +145,7 @@ impl Batch {
                 let mut may_begin = pipelining::may_speculate(run, step);
                 loop {
                     let snapshot = slot.snapshot(may_begin, step.is_include()).await;
-                    let runs = takes_part(run, step, host)
+                    let runs = should_run_step(run, step, host)
                         || step.context.handler && self.is_forced(run, host);
                     let runs = runs && self.is_wanted(run, step).await;
                     if runs && !knows_facts(run, task, host) {
@@ -218,7 +219,7 @@ pub(crate) fn knows_facts(run: &Run, task: &playbook::Task, host: &str) -> bool 
 
 /// Returns true if a host should run a step now: it is still in the play, no enclosing block has
 /// failed, and the role has not ended.
-pub(crate) fn takes_part(run: &Run, step: &Step, host: &str) -> bool {
+pub(crate) fn should_run_step(run: &Run, step: &Step, host: &str) -> bool {
     let role = step.context.role.as_ref();
     let done = matches!(step.kind, StepKind::Task(_) | StepKind::Flush(Some(_)))
         && (run.progress.has_ended(host, role) || run.progress.has_run(host, role));

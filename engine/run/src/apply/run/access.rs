@@ -20,7 +20,7 @@ use transport::{Become, Connection};
 /// restarting.
 const LOGIN_RETRY_TIMEOUT: Duration = Duration::from_secs(10);
 /// The timeout for each login attempt, and for each request over the existing connection.
-const TRY: Duration = Duration::from_secs(40);
+const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(40);
 /// The delay between attempts.
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 /// Prints the ports that sshd listens on.
@@ -175,18 +175,22 @@ impl Run {
         let ask = async |ways: &[Login]| {
             // The agent that planned last has seen all planned changes.
             let (connection, user) = ways.last()?;
-            tokio::time::timeout(TRY, self.remotes.would_shut(connection, user.as_ref()))
-                .await
-                .ok()?
-                .ok()?
+            tokio::time::timeout(
+                ATTEMPT_TIMEOUT,
+                self.remotes.would_shut(connection, user.as_ref()),
+            )
+            .await
+            .ok()?
+            .ok()?
         };
-        let told = futures::future::join_all(hosts.iter().map(|(_, ways)| ask(ways))).await;
-        for ((host, _), what) in hosts.iter().zip(told) {
+        let lockout_reasons =
+            futures::future::join_all(hosts.iter().map(|(_, ways)| ask(ways))).await;
+        for ((host, _), what) in hosts.iter().zip(lockout_reasons) {
             if let Some(what) = what {
                 let warning = Diagnostic::input(format!(
                     "nobody could log in to {host} any more: {what}, as no rule lets it in"
                 ));
-                self.warn(warning.hint("add a task that opens the port of ssh; else an apply leaves it open, or puts back what was there"));
+                self.warn(warning.hint("add a task that opens the port of ssh; otherwise an apply leaves it open or rolls the change back"));
             }
         }
     }
@@ -220,7 +224,7 @@ impl Run {
             .collect();
         if ways.is_empty() {
             let warning = Diagnostic::input(format!(
-                "{host} does not answer any more: whether this run has shut it is not known"
+                "{host} no longer responds: it is unknown whether this run caused a lockout"
             ));
             self.warn(warning.note(why.summary.clone()));
             return None;
@@ -231,7 +235,7 @@ impl Run {
             && self.enter(ways, None).await.is_ok()
         {
             let warning = Diagnostic::input(format!(
-                "the firewall of {host} would have shut everybody out: {open} was left open for ssh"
+                "the firewall of {host} would have blocked all logins: {open} was left open for ssh"
             ));
             self.warn(warning.hint("add a task that opens it before the firewall is turned on"));
             return None;
@@ -244,7 +248,7 @@ impl Run {
                 Ok(kept) if !kept.is_empty() => return Some(self.shut(host, &kept, None)),
                 Ok(_) => {
                     let warning = Diagnostic::input(format!(
-                        "{host} lets nobody in where this run came in, but does at port {port}"
+                        "{host} refuses logins on the port that this run used, but accepts them on port {port}"
                     ));
                     self.warn(warning.hint(format!("set `ansible_port: {port}` for it")));
                     return None;
@@ -267,9 +271,11 @@ impl Run {
         let name = self.access_name();
         let mut kept = Vec::new();
         for (connection, user) in ways {
-            if let Ok(Ok(RollbackState::PutBack(what))) =
-                tokio::time::timeout(TRY, self.remotes.put_back(connection, user.as_ref(), &name))
-                    .await
+            if let Ok(Ok(RollbackState::PutBack(what))) = tokio::time::timeout(
+                ATTEMPT_TIMEOUT,
+                self.remotes.put_back(connection, user.as_ref(), &name),
+            )
+            .await
             {
                 kept.extend(what);
             }
@@ -344,7 +350,7 @@ impl Run {
                 ))
             };
             if let RollbackState::PutBack(what) =
-                tokio::time::timeout(TRY, look).await.map_err(silent)??
+                tokio::time::timeout(ATTEMPT_TIMEOUT, look).await.map_err(silent)??
             {
                 kept.extend(what);
             }
@@ -376,7 +382,7 @@ impl Run {
         let name = self.access_name();
         for (connection, user) in ways {
             let asked = self.remotes.let_in(connection, user.as_ref(), &name);
-            if let Ok(Ok(Some(open))) = tokio::time::timeout(TRY, asked).await {
+            if let Ok(Ok(Some(open))) = tokio::time::timeout(ATTEMPT_TIMEOUT, asked).await {
                 return Some(open);
             }
         }
@@ -389,7 +395,7 @@ impl Run {
         for (connection, user) in ways {
             let Some(ssh) = connection.kind.ssh() else { continue };
             let Ok(Ok(output)) = tokio::time::timeout(
-                TRY,
+                ATTEMPT_TIMEOUT,
                 self.remotes.raw(connection, user.as_ref(), LIST_SSH_PORTS),
             )
             .await
@@ -414,18 +420,18 @@ impl Run {
         self.progress.count(host, |counts| counts.failed += 1);
         self.progress.leave(host, HostExit::Failed);
         let did = match (kept, still) {
-            ([], _) => "and what was there could not be put back",
-            (_, Some(_)) => "and does so though what was there was put back",
-            (_, None) => "and what was there was put back",
+            ([], _) => "and they could not be rolled back",
+            (_, Some(_)) => "and still does although they were rolled back",
+            (_, None) => "and they were rolled back",
         };
         let error = Diagnostic::new(
             Kind::Failed,
-            format!("{host} let nobody in any more after this run's changes, {did}"),
+            format!("{host} refused all logins after this run's changes, {did}"),
         );
         let error = kept.iter().fold(error, |error, what| error.note(format!("as before: {what}")));
         let error =
             still.iter().fold(error, |error, why| error.note(format!("a new connection: {why}")));
-        error.hint("do the changes let ssh in, from here, as the user who logs in?").hint(format!(
+        error.hint("check that the changes allow the login user to connect over SSH from the controller").hint(format!(
             "if the lockout is intended, set `{ALLOW_LOCKOUT}: true` for the host or the play, or pass `-e {ALLOW_LOCKOUT}=true`"
         ))
     }

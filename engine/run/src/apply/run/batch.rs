@@ -154,7 +154,7 @@ impl Batch {
 
     /// Adds the host to the play's set of departed hosts if it has failed, become unreachable or
     /// otherwise left the run.
-    pub(crate) fn note_gone(&self, run: &Run, host: &str) {
+    pub(crate) fn record_if_departed(&self, run: &Run, host: &str) {
         if run.progress.gone(host).is_some() {
             write(&self.instance.gone).insert(host.to_string());
         }

@@ -17,7 +17,7 @@ pub struct Confirmation {
     turn: tokio::sync::Mutex<()>,
     answers: Mutex<Vec<Answer>>,
     /// True once the user has chosen to continue without further prompts.
-    goes_on: Mutex<bool>,
+    continues: Mutex<bool>,
 }
 
 impl std::fmt::Debug for Confirmation {
@@ -31,7 +31,7 @@ impl Confirmation {
     pub(crate) async fn allows(&self, batch: &Arc<Batch>, step: &Arc<Step>) -> bool {
         let Some(task) = step.task().filter(|_| step.module() != "meta") else { return true };
         let _turn = self.turn.lock().await;
-        if *lock(&self.goes_on) {
+        if *lock(&self.continues) {
             return true;
         }
         let same = |answer: &&Answer| Arc::ptr_eq(&answer.0, batch) && Arc::ptr_eq(&answer.1, step);
@@ -51,7 +51,7 @@ impl Confirmation {
         );
         let answer = tokio::task::spawn_blocking(move || ask(&question)).await.unwrap_or_default();
         let (runs, ends) = verdict(&answer);
-        *lock(&self.goes_on) = ends;
+        *lock(&self.continues) = ends;
         lock(&self.answers).push((batch.clone(), step.clone(), runs));
         runs
     }

@@ -29,7 +29,7 @@ impl GroupedWarnings {
     }
 
     /// Emits each collected warning once, prefixed with its hosts, and clears the collection.
-    pub(crate) fn tell(&self, run: &Run) {
+    pub(crate) fn emit(&self, run: &Run) {
         let warnings = std::mem::take(&mut *lock(&self.0));
         for ((text, hints), hosts) in warnings {
             let hosts: Vec<String> = hosts.into_iter().collect();

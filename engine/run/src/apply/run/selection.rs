@@ -85,9 +85,9 @@ impl Run {
                     aim.text,
                     aim.hosts.join(", ")
                 ));
-                self.warn(warning.hint(
-                    "a plan names resources as they are to be written here: `+ file /etc/motd`",
-                ));
+                self.warn(
+                    warning.hint("write the resource as a plan shows it: `+ file /etc/motd`"),
+                );
             }
         }
     }

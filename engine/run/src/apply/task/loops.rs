@@ -117,7 +117,7 @@ impl TaskContext<'_> {
                 return Ok(name);
             }
             let error = Diagnostic::input(format!(
-                "`{key}` cannot be `{name}`: that is no name of a variable"
+                "`{key}` cannot be `{name}`: that is not a valid variable name"
             ))
             .at(node.place());
             Err(Box::new(error.said(format!("Invalid '{key}': Invalid variable name '{name}'."))))
@@ -265,12 +265,13 @@ impl TaskContext<'_> {
                 _ => forgiven |= self.flag_in(&scope, "ignore_errors").unwrap_or(false),
             }
             if self.may_notify() && matches!(outcome.status, Status::Ok | Status::Unknown) {
-                match self.notified(&self.seeing(&scope, &outcome)) {
+                match self.notified(&self.scope_with_result(&scope, &outcome)) {
                     Ok(names) => outcome.notifies = Some(names),
                     Err(error) => outcome.fail_evaluation("notify", &error),
                 }
             }
-            let label = match self.label(&control, item, &self.seeing(&scope, &outcome)) {
+            let label = match self.label(&control, item, &self.scope_with_result(&scope, &outcome))
+            {
                 Ok(label) => Some(label),
                 // The label may refer to results that a skipped item does not have.
                 Err(error) if outcome.status == Status::Skipped => {
@@ -330,7 +331,7 @@ impl TaskContext<'_> {
         if control.break_when.is_empty() {
             return false;
         }
-        match self.holds(&control.break_when, &self.seeing(scope, outcome)) {
+        match self.holds(&control.break_when, &self.scope_with_result(scope, outcome)) {
             Ok((verdict, _)) => {
                 outcome.set_value("break_when_result", Value::Bool(verdict == Condition::True));
                 verdict == Condition::True

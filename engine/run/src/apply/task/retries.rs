@@ -52,7 +52,7 @@ impl TaskContext<'_> {
             let mut outcome = self.verdict(scope, performed)?;
             let good = match &self.task.until {
                 Some(node) if tries > 1 => {
-                    let seen = self.seeing(scope, &outcome);
+                    let seen = self.scope_with_result(scope, &outcome);
                     match self
                         .holds(&conditions_of(node), &seen)
                         .map_err(|error| error.said_while("An 'until' expression failed"))?
@@ -179,7 +179,7 @@ impl TaskContext<'_> {
             return Ok(outcome);
         }
         if let Some(node) = &self.task.changed_when {
-            match self.holds(&conditions_of(node), &self.seeing(scope, &outcome)) {
+            match self.holds(&conditions_of(node), &self.scope_with_result(scope, &outcome)) {
                 Ok((verdict, _)) => outcome.judge_changed(match verdict {
                     Condition::True => Changed::Yes,
                     Condition::False => Changed::No,
@@ -189,7 +189,7 @@ impl TaskContext<'_> {
             }
         }
         if let Some(node) = &self.task.failed_when {
-            match self.holds(&conditions_of(node), &self.seeing(scope, &outcome)) {
+            match self.holds(&conditions_of(node), &self.scope_with_result(scope, &outcome)) {
                 Ok((verdict, _)) => outcome.set_failed(verdict == Condition::True, &written(node)),
                 Err(error) => outcome.fail_condition("failed_when", &error),
             }

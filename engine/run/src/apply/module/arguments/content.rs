@@ -3,7 +3,7 @@
 
 use super::{at_argument, folder};
 use crate::apply::context::TaskContext;
-use crate::apply::module::{COVERED, GAPS};
+use crate::apply::module::{PLACEHOLDERS_ARGUMENT, REDACTED_CONTENT_ARGUMENT};
 use crate::apply::run::redaction::{Redactor, with_content_marked};
 use crate::vars::HostScope;
 use language::diagnostic::{Diagnostic, Kind, Result};
@@ -44,7 +44,7 @@ pub(crate) fn prepare(
     for (key, _) in &args {
         let key = key.to_string();
         if key.starts_with('_') && key != "_raw_params" {
-            let hint = Some("names that start with `_` are the program's own".to_string());
+            let hint = Some("names that start with `_` are reserved for internal use".to_string());
             let message = format!("`{name}` has no argument `{key}`");
             return Err(at_argument(
                 ctx,
@@ -144,7 +144,7 @@ fn check_src_and_dest(name: &str, args: &Map) -> Option<(String, &'static str)> 
 /// it is redacted.
 fn add_redacted_content(args: &mut Map, sketch: Option<String>) {
     let covered = sketch.filter(|text| text.contains(REDACTED));
-    args.extend(covered.map(|text| (COVERED.into(), text.into())));
+    args.extend(covered.map(|text| (REDACTED_CONTENT_ARGUMENT.into(), text.into())));
 }
 
 /// Sets `_secret` in the arguments if the module is `copy`, so that its content is not shown.
@@ -336,7 +336,7 @@ fn template(ctx: &TaskContext<'_>, scope: &HostScope, mut args: Map) -> Result<M
         if text.contains(REDACTED) {
             secret("copy", &mut args);
         }
-        args.insert(GAPS.into(), what.into());
+        args.insert(PLACEHOLDERS_ARGUMENT.into(), what.into());
         rendered = text.into();
     } else if rendered.has_secret() {
         add_redacted_content(&mut args, sketch);

@@ -11,7 +11,7 @@ const NO_LOG_PLACEHOLDER: &str = "VALUE_SPECIFIED_IN_NO_LOG_PARAMETER";
 /// passwords and file content redacted.
 pub(crate) fn invocation(module: &Module, args: &Map) -> Value {
     // The command line is an unnamed argument.
-    let mut told: Map = args
+    let mut reported: Map = args
         .get_key_value("_raw_params")
         .map(|(name, line)| (name.clone(), line.clone()))
         .into_iter()
@@ -34,9 +34,9 @@ pub(crate) fn invocation(module: &Module, args: &Map) -> Value {
             Some(value) => value.clone(),
             None => argument.default.map_or(Value::Null, written),
         };
-        told.insert(argument.name.into(), value);
+        reported.insert(argument.name.into(), value);
     }
-    Value::map([("module_args", Value::from(told))])
+    Value::map([("module_args", Value::from(reported))])
 }
 
 /// Parses the Rust source of a default in a module's declaration. Returns null unless it is a
@@ -59,19 +59,19 @@ mod tests {
 
     #[test]
     fn tells_what_was_given_and_what_was_not() {
-        let told = |module: &str, args: &[(&str, &str)]| {
+        let reported = |module: &str, args: &[(&str, &str)]| {
             let args: Map = args.iter().map(|(k, v)| (Value::str(k), Value::str(v))).collect();
             invocation(modules::registry::find(module).unwrap(), &args)
                 .get("module_args")
                 .cloned()
                 .unwrap()
         };
-        assert_eq!(told("ping", &[]).to_string(), "{'data': 'pong'}");
-        assert_eq!(told("ping", &[("data", "reachable")]).to_string(), "{'data': 'reachable'}");
-        let user = told("user", &[("user", "joe"), ("password", "$6$x")]);
+        assert_eq!(reported("ping", &[]).to_string(), "{'data': 'pong'}");
+        assert_eq!(reported("ping", &[("data", "reachable")]).to_string(), "{'data': 'reachable'}");
+        let user = reported("user", &[("user", "joe"), ("password", "$6$x")]);
         assert_eq!(user.get("name").unwrap().to_string(), "joe");
         assert_eq!(user.get("password").unwrap().to_string(), NO_LOG_PLACEHOLDER);
-        let copy = told("copy", &[("dest", "/x"), ("_blob", "abc"), ("content", "x")]);
+        let copy = reported("copy", &[("dest", "/x"), ("_blob", "abc"), ("content", "x")]);
         assert!(copy.get("_blob").is_none());
         assert_eq!(copy.get("content").unwrap().to_string(), NO_LOG_PLACEHOLDER);
     }

@@ -5,7 +5,7 @@
 //! been set up by a task: an account that came with the image, such as `ubuntu`, is no evidence
 //! that the lockout was intended.
 
-use super::TRY;
+use super::ATTEMPT_TIMEOUT;
 use crate::apply::run::Run;
 use crate::apply::run::records::queries::Login;
 use host::ledger::{DeclaredAccounts, Query};
@@ -68,8 +68,11 @@ impl Run {
     async fn accounts(&self, ways: &[Login]) -> Vec<Account> {
         for (connection, user) in ways {
             let own = connection.kind.ssh().and_then(|ssh| ssh.user.as_deref());
-            let Ok(Ok(output)) =
-                tokio::time::timeout(TRY, self.list_accounts(connection, user.as_ref())).await
+            let Ok(Ok(output)) = tokio::time::timeout(
+                ATTEMPT_TIMEOUT,
+                self.list_accounts(connection, user.as_ref()),
+            )
+            .await
             else {
                 continue;
             };
@@ -125,7 +128,9 @@ impl Run {
         ways: &[Login],
     ) -> bool {
         let prints = async |user: Option<&Become>, line: &str, expected: &str| {
-            let output = tokio::time::timeout(TRY, self.remotes.raw(connection, user, line)).await;
+            let output =
+                tokio::time::timeout(ATTEMPT_TIMEOUT, self.remotes.raw(connection, user, line))
+                    .await;
             matches!(output, Ok(Ok(output)) if output.text().lines().any(|line| line.trim() == expected))
         };
         if !prints(None, "id -un", &account.name).await {

@@ -34,7 +34,7 @@ impl Batch {
             }
             if run.resumed_run() != Some(by.as_str()) {
                 run.warn(Diagnostic::input(format!(
-                    "{host}: the handler `{handler}` was notified by an earlier run that did not come to it"
+                    "{host}: the handler `{handler}` was notified by an earlier run that ended before running it"
                 )));
             }
             run.progress.notify(host, &handler, &found, true);

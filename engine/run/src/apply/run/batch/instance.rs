@@ -108,7 +108,9 @@ pub(crate) fn vars_files(run: &Run, play: &Arc<PlayInstance>, host: Option<&str>
                     names.join("`, `")
                 ));
                 run.warn(
-                    warning.at(node.place()).note("the play goes on without it, as under Ansible"),
+                    warning
+                        .at(node.place())
+                        .note("the play continues without it, as under Ansible"),
                 );
             }
             continue;

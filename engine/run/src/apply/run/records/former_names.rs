@@ -111,7 +111,7 @@ impl Run {
             let found = inspections(&host, asked).await;
             self.note_inspections(&host, &found, self.live).await;
         }
-        self.records.former_names.likely.tell(self);
+        self.records.former_names.likely.emit(self);
     }
 
     /// Returns the resources that remain on hosts although they are no longer declared.
@@ -266,7 +266,7 @@ impl Run {
                     name.project
                 ),
                 format!(
-                    "if it is another one that is gone: `engine project forget '{}'`, with your `-i`",
+                    "if it is a different project that no longer exists: `engine project forget '{}'`, with your `-i`",
                     name.project
                 ),
             ];

@@ -112,7 +112,13 @@ impl Journal {
 
     /// Records a step as finished in the current task. A step that is not read-only and that the
     /// resumed run had not finished ends the replay on its host.
-    pub(crate) fn heed(&self, step: Box<Step>, target: &Target, module: &str, response: &Response) {
+    pub(crate) fn record_response(
+        &self,
+        step: Box<Step>,
+        target: &Target,
+        module: &str,
+        response: &Response,
+    ) {
         let reads = modules::registry::only_reads(module);
         let failed = matches!(response.status, Status::Failed(_));
         self.with(&step.host.clone(), |trail| {
@@ -155,9 +161,9 @@ impl Run {
             }
             let error = Diagnostic::new(
                 Kind::Input,
-                format!("no run of the project {project} broke off on these hosts"),
+                format!("no run of the project {project} was interrupted on these hosts"),
             );
-            return Err(vec![error.hint("without `--resume`, all of it is done")]);
+            return Err(vec![error.hint("omit `--resume` to run all tasks")]);
         };
         self.go_on_with(last, project, hosts.iter().zip(&found));
         Ok(())
@@ -187,10 +193,10 @@ impl Run {
     }
 
     /// Ends a task's journal steps on a host. If something failed but the host continues
-    /// (`goes_on`), marks them as final so that a resumed run does not repeat them.
-    pub(crate) async fn end_task(&self, host: &str, goes_on: bool, failed: bool) {
+    /// (`continues`), marks them as final so that a resumed run does not repeat them.
+    pub(crate) async fn end_task(&self, host: &str, continues: bool, failed: bool) {
         let taken = self.records.journal.with(host, |trail| std::mem::take(&mut trail.taken));
-        if self.live && goes_on && (failed || taken.iter().any(|taken| taken.failed)) {
+        if self.live && continues && (failed || taken.iter().any(|taken| taken.failed)) {
             for FinishedStep { connection, user, step, .. } in taken {
                 self.remotes.stand(&connection, user.as_ref(), step).await;
             }

@@ -2,7 +2,7 @@
 
 use crate::apply::run::progress::HostExit;
 use crate::apply::run::settings::ReviewedPlan;
-use crate::apply::run::{Run, tell};
+use crate::apply::run::{Run, emit_warning};
 use host::ledger::Query;
 use indexmap::IndexSet;
 use language::diagnostic::{Diagnostic, Kind};
@@ -82,7 +82,7 @@ impl ReviewedPlan {
         let error = Diagnostic::new(Kind::Stale, format!("the plan `{plan}` has been applied"));
         error
             .note(format!("on {when}{by}; a plan is applied once"))
-            .hint("plan again; `--resume` goes on where it broke off")
+            .hint("plan again; `--resume` continues an interrupted apply")
     }
 }
 
@@ -105,7 +105,7 @@ impl Run {
             self.settings.project.clone().filter(|_| self.live).map(|project| LockingRun {
                 claim: self.claim(project),
                 patience: self.settings.lock_timeout,
-                tell: Arc::new(move |warning| tell(&*observer, warning)),
+                tell: Arc::new(move |warning| emit_warning(&*observer, warning)),
             });
         self.remotes.claim(claimant);
     }
@@ -123,12 +123,13 @@ impl Run {
             let _slot = self.limits.forks.acquire().await;
             self.remotes.use_plan(&connection, &name, &claim).await
         };
-        let told = futures::future::join_all(hosts.iter().map(use_up)).await;
-        if told.iter().any(|told| matches!(told, Ok(Some(_)))) {
+        let earlier_uses = futures::future::join_all(hosts.iter().map(use_up)).await;
+        if earlier_uses.iter().any(|earlier_uses| matches!(earlier_uses, Ok(Some(_)))) {
             return self.refuse_again(plan, hosts.iter().map(String::as_str)).await;
         }
         // An unreachable host is reported when the run reaches it.
-        told.into_iter()
+        earlier_uses
+            .into_iter()
             .filter_map(Result::err)
             .find(|error| error.kind == Kind::Failed)
             .map_or(Ok(()), |error| Err(vec![*error]))

@@ -20,12 +20,12 @@ impl Run {
         else {
             return;
         };
-        let alone = "if this machine fails, nobody takes up this run by itself";
+        let alone = "if this machine fails, no standby controller will resume this run";
         let Some(command) = &self.more.command else { return };
         if !command.is_whole || self.settings.prompts.were_answered() {
             return self.warn(
                 Diagnostic::input(alone)
-                    .note("it works with answers that somebody typed, and these stay here"),
+                    .note("the run uses answers to prompts, which never leave this machine"),
             );
         }
         let root = repository(&command.folder).unwrap_or(&command.folder);
@@ -72,7 +72,7 @@ impl Run {
             let nothing = || {
                 Diagnostic::new(
                     Kind::Applied,
-                    format!("no host knows of the run {run}, or all of it is done"),
+                    format!("no host has a record of the run {run}, or the run is complete"),
                 )
             };
             return Err(if unasked.is_empty() { vec![nothing()] } else { unasked });
