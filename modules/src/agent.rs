@@ -22,7 +22,7 @@ pub mod undo;
 pub(crate) mod work;
 
 use crate::registry;
-use contents::{Brought, Contents, Data, PIECES, Piece};
+use contents::{BundledContents, Contents, Data, PIECES, Piece};
 use contract::module::Module;
 use handover::{Download, Handover, Successor};
 use host::files::sync_directories;
@@ -67,7 +67,11 @@ pub fn main_of_core(claim: Option<&str>) -> ExitCode {
     let start = Start::Core(claim.and_then(RunIdentity::of_word));
     // Read without a buffer, because buffered input would be lost at the handover.
     let input = io::stdin().as_fd().try_clone_to_owned().map(File::from);
-    ended(input.and_then(|input| serve_modules(CORE, start, input, Unbuffered, panics::END_ALL)))
+    ended(
+        input.and_then(|input| {
+            serve_modules(CORE, start, input, Unbuffered, panics::ABORTS_PROCESS)
+        }),
+    )
 }
 
 /// Runs the full agent in a process that was the core agent, resuming from the state that it left
@@ -82,7 +86,7 @@ pub fn take_over(descriptor: &str) -> ExitCode {
             Start::After(Box::new(handover)),
             io::stdin(),
             Unbuffered,
-            panics::END_ALL,
+            panics::ABORTS_PROCESS,
         )
     };
     ended(handover.and_then(serve))
@@ -115,20 +119,20 @@ pub fn serve(
     input: impl Read + Send + 'static,
     output: impl Write,
 ) -> io::Result<()> {
-    serve_modules(FULL, Start::Full(claim), input, output, panics::END_ALL)
+    serve_modules(FULL, Start::Full(claim), input, output, panics::ABORTS_PROCESS)
 }
 
 /// Looks up a module by name.
 type Find = fn(&str) -> Option<&'static Module>;
 
 /// The capabilities of an agent. An executable links only the code for the set that it references.
-struct Abilities {
+struct Capabilities {
     find: Find,
     new_host: fn(Box<dyn Blobs>) -> Host,
 }
 
-const FULL: Abilities = Abilities { find: registry::find, new_host: Host::new };
-const CORE: Abilities = Abilities { find: core_modules::find, new_host: Host::without_http };
+const FULL: Capabilities = Capabilities { find: registry::find, new_host: Host::new };
+const CORE: Capabilities = Capabilities { find: core_modules::find, new_host: Host::without_http };
 
 /// How an agent starts.
 enum Start {
@@ -144,7 +148,7 @@ enum Start {
 /// responses, and releases the run lock at the end. `panics_end` is true if panics cannot be
 /// caught.
 fn serve_modules(
-    Abilities { find, new_host }: Abilities,
+    Capabilities { find, new_host }: Capabilities,
     start: Start,
     input: impl Read + Send + 'static,
     mut output: impl Write,
@@ -153,7 +157,7 @@ fn serve_modules(
     let (to_main, events) = channel();
     if panics_end {
         let to_main = to_main.clone();
-        panics::hear(move |said| drop(to_main.send(Event::Panicked(said))));
+        panics::install_hook(move |said| drop(to_main.send(Event::Panicked(said))));
     }
     let (to_runner, jobs) = channel();
     let (to_blobs, pieces) = sync_channel(PIECES);
@@ -242,7 +246,7 @@ fn claimed(claim: &RunIdentity) -> LockAnswer {
 /// An event for the main thread.
 enum Event {
     /// A module has started.
-    Began(AtWork),
+    Began(RunningStep),
     /// A panic with this message has ended the running module, and therefore the agent.
     Panicked(String),
     /// A message to send to the controller.
@@ -261,7 +265,7 @@ enum Event {
 }
 
 /// The running module.
-struct AtWork {
+struct RunningStep {
     /// The request ID.
     id: u64,
     module: String,
@@ -278,13 +282,13 @@ impl Event {
 
 /// The destinations of incoming messages: the runner thread, the module that is waiting for
 /// content, and the main thread for responses that need no module.
-type Outlets<'a> = (&'a Sender<ToAgent>, &'a SyncSender<Piece>, &'a Sender<Event>);
+type Senders<'a> = (&'a Sender<ToAgent>, &'a SyncSender<Piece>, &'a Sender<Event>);
 
 /// Reads messages from the controller and routes them to the runner or to the module that waits for
 /// content, until `Stop`. Fails when the connection ends.
 fn receive(
     mut input: impl Read,
-    (jobs, blobs, answers): Outlets<'_>,
+    (jobs, blobs, answers): Senders<'_>,
     download: &mut Download,
     held: &AtomicBool,
 ) -> io::Result<()> {
@@ -351,7 +355,7 @@ fn receive(
 /// The job cannot be read, or its result cannot be written.
 pub fn work_off(input: impl Read) -> io::Result<()> {
     let mut job = Job::receive(input)?;
-    let mut host = Host::new(Box::new(Brought(std::mem::take(&mut job.contents))));
+    let mut host = Host::new(Box::new(BundledContents(std::mem::take(&mut job.contents))));
     let (children, watched, limit) =
         (host.children(), job.clone(), Duration::from_secs(job.seconds));
     let (over, ended) = (Arc::new(AtomicBool::new(false)), Arc::new(AtomicBool::new(false)));
@@ -368,9 +372,9 @@ pub fn work_off(input: impl Read) -> io::Result<()> {
         std::process::exit(1);
     });
     let _held = job.hold()?;
-    if panics::END_ALL {
+    if panics::ABORTS_PROCESS {
         let (job, module) = (job.clone(), job.request.module.clone());
-        panics::hear_all(move |said| {
+        panics::install_hook_for_all_threads(move |said| {
             // There is nobody to report a write error to.
             let _ = job.finish(failed(0, panics::failure(&module, &said), Vec::new()));
             std::process::exit(1);
@@ -393,7 +397,7 @@ fn answer_all(
     events: &Receiver<Event>,
     children: &Children,
 ) -> io::Result<()> {
-    let mut running: Option<AtWork> = None;
+    let mut running: Option<RunningStep> = None;
     loop {
         let due = output.due().map(|due| due.saturating_duration_since(Instant::now()));
         let overrun = || {
@@ -429,7 +433,7 @@ fn answer_all(
             }
             Ok(Event::Stopped) => return output.flush(),
             Ok(Event::Lost(error)) => {
-                if !ending::is_told() {
+                if !ending::was_signalled() {
                     rollback::access::left();
                 }
                 return if error.kind() == io::ErrorKind::UnexpectedEof {
@@ -439,8 +443,8 @@ fn answer_all(
                 };
             }
             Ok(Event::Panicked(said)) => {
-                ending::is_at_work(false);
-                if let Some(AtWork { id, module, .. }) = running {
+                ending::set_step_in_progress(false);
+                if let Some(RunningStep { id, module, .. }) = running {
                     give_up(output, id, panics::failure(&module, &said))?;
                 }
                 return Err(io::Error::other(said));
@@ -450,7 +454,7 @@ fn answer_all(
             }
             Err(RecvTimeoutError::Timeout) => {
                 children.end();
-                if let Some(AtWork { id, limit: Some(limit), .. }) = running {
+                if let Some(RunningStep { id, limit: Some(limit), .. }) = running {
                     let why = format!(
                         "gave up: the module did not end within its time limit of {} s",
                         limit.as_secs()

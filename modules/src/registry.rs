@@ -225,13 +225,13 @@ const ANSIBLE_NAMESPACES: &[&str] = &["ansible", "community"];
 pub fn find(name: &str) -> Option<&'static Module> {
     let short = name.rsplit('.').next().unwrap_or(name);
     let space = name.split_once('.').map(|(space, _)| space);
-    let kin = |m: &&Module| {
+    let is_in_namespace = |m: &&Module| {
         space.is_none_or(|space| {
             ANSIBLE_NAMESPACES.contains(&space) || m.collection.split('.').next() == Some(space)
         })
     };
     let mut named = by_name().get(short)?.iter().copied();
-    named.find(kin)
+    named.find(is_in_namespace)
 }
 
 /// Returns the traits of the module with this short name or alias. Any other name has no traits,

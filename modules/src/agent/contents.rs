@@ -206,7 +206,7 @@ impl Contents {
                 Data::Small(_) | Data::Packages(_) => {}
                 Data::None(why) => {
                     return Err(ModuleError::failed(format!(
-                        "the content of the file cannot be had: {why}"
+                        "cannot fetch the file's content: {why}"
                     )));
                 }
             }
@@ -335,13 +335,13 @@ impl Blobs for Contents {
 }
 
 /// The content bundled with an async job, which cannot request more.
-pub(super) struct Brought(pub(super) Vec<background::Content>);
+pub(super) struct BundledContents(pub(super) Vec<background::Content>);
 
-impl Blobs for Brought {
+impl Blobs for BundledContents {
     fn fetch(&mut self, hash: &str) -> Result<LargeContent, ModuleError> {
         let found = self.0.iter().find(|content| content.hash == hash);
         found.map(|content| content.data.clone().into()).ok_or_else(|| {
-            ModuleError::failed("a task in the background has no more file content with it")
+            ModuleError::failed("a background task cannot fetch further file content")
         })
     }
 }

@@ -38,7 +38,7 @@ pub(super) fn find(name: &str) -> Option<&'static Module> {
 
 /// Returns true if the core agent can handle a request. It cannot download anything, so an argument
 /// with a URL needs the full agent.
-pub(super) fn suffice(request: &Request) -> bool {
+pub(super) fn can_handle(request: &Request) -> bool {
     let has_address = request
         .args
         .values()
@@ -66,7 +66,7 @@ mod tests {
         ] {
             let args = [("deb".into(), argument.into())].into_iter().collect();
             assert_eq!(
-                suffice(&Request { module: module.into(), args, ..Request::default() }),
+                can_handle(&Request { module: module.into(), args, ..Request::default() }),
                 expected,
                 "{module} {argument}"
             );

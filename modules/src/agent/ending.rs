@@ -26,23 +26,24 @@ pub(super) fn listen() {
     let writer = Arc::new(writer);
     for signal in SIGNALS {
         let writer = Arc::clone(&writer);
-        let tell = move || _ = (&*writer).write(&[0]);
+        let notify = move || _ = (&*writer).write(&[0]);
         // SAFETY: a signal handler may only make async-signal-safe calls, and this one makes a
         // single plain system call. If it cannot be installed, the signal terminates the process,
         // as it does by default.
-        let _ = unsafe { signal_hook_registry::register(signal, tell) };
+        let _ = unsafe { signal_hook_registry::register(signal, notify) };
     }
 }
 
 /// Starts a thread that, on SIGHUP or SIGTERM, kills the running program and exits. If that program
 /// must not be interrupted, it reports a lost connection instead, so that it can finish.
 pub(super) fn watch(children: &Arc<Children>, events: &Sender<Event>) {
-    let Some(mut asked) = SIGNAL_PIPE.lock().unwrap_or_else(PoisonError::into_inner).take() else {
+    let Some(mut signal_pipe) = SIGNAL_PIPE.lock().unwrap_or_else(PoisonError::into_inner).take()
+    else {
         return;
     };
     let (children, events) = (Arc::clone(children), events.clone());
     std::thread::spawn(move || {
-        if asked.read_exact(&mut [0]).is_err() {
+        if signal_pipe.read_exact(&mut [0]).is_err() {
             return;
         }
         WAS_SIGNALLED.store(true, Ordering::SeqCst);
@@ -57,12 +58,12 @@ pub(super) fn watch(children: &Arc<Children>, events: &Sender<Event>) {
 
 /// Returns true if SIGHUP or SIGTERM was received. The session was then ended deliberately, so the
 /// lost connection is not a lockout.
-pub(super) fn is_told() -> bool {
+pub(super) fn was_signalled() -> bool {
     WAS_SIGNALLED.load(Ordering::SeqCst)
 }
 
 /// Sets whether a step is running or being journalled, which `wait_for_step` waits on.
-pub(super) fn is_at_work(works: bool) {
+pub(super) fn set_step_in_progress(works: bool) {
     STEP_IN_PROGRESS.store(works, Ordering::SeqCst);
 }
 

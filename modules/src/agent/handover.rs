@@ -111,7 +111,7 @@ impl FullAgent {
     pub(super) fn fetch(&self, events: &Sender<Event>) -> Result<Successor, Failure> {
         let failure = |why: &str| {
             Failure::new(format!(
-                "the part of the agent that this task needs did not get onto the host: {why}"
+                "the part of the agent that this task needs could not be transferred to the host: {why}"
             ))
         };
         // If the receiver is gone, the download below fails too.

@@ -7,35 +7,35 @@ use std::panic::set_hook;
 use std::thread;
 
 /// True if a panic terminates this process.
-pub(super) const END_ALL: bool = cfg!(panic = "abort");
+pub(super) const ABORTS_PROCESS: bool = cfg!(panic = "abort");
 
-/// Installs a panic hook that passes the message of each panic in another thread to `tell`. If
+/// Installs a panic hook that passes the message of each panic in another thread to `on_panic`. If
 /// panics abort, that thread is then parked for ever, so that the process lives on to report it.
-pub(super) fn hear(tell: impl Fn(String) + Send + Sync + 'static) {
+pub(super) fn install_hook(on_panic: impl Fn(String) + Send + Sync + 'static) {
     let own = thread::current().id();
-    hear_all(move |said| {
+    install_hook_for_all_threads(move |message| {
         if thread::current().id() == own {
             return;
         }
-        tell(said);
+        on_panic(message);
         // If the hook returned, the process would abort immediately.
-        while END_ALL {
+        while ABORTS_PROCESS {
             thread::park();
         }
     });
 }
 
-/// Installs a panic hook that prints each panic and passes its message to `tell`, in the panicking
+/// Installs a panic hook that prints each panic and passes its message to `on_panic`, in the panicking
 /// thread.
-pub(super) fn hear_all(tell: impl Fn(String) + Send + Sync + 'static) {
+pub(super) fn install_hook_for_all_threads(on_panic: impl Fn(String) + Send + Sync + 'static) {
     set_hook(Box::new(move |panic| {
         eprintln!("engine agent: {panic}");
-        tell(panic.payload_as_str().unwrap_or("no reason given").to_owned());
+        on_panic(panic.payload_as_str().unwrap_or("no reason given").to_owned());
     }));
 }
 
 /// Builds the failure for a module that panicked.
-pub(super) fn failure(module: &str, said: &str) -> Failure {
-    Failure::new(format!("the module `{module}` broke off: {said}"))
+pub(super) fn failure(module: &str, message: &str) -> Failure {
+    Failure::new(format!("the module `{module}` crashed: {message}"))
         .hint("this is an error in engine: please report it")
 }

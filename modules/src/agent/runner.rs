@@ -2,7 +2,7 @@
 
 use super::handover::{FullAgent, Handover};
 use super::work::{self, Log, answer, may_run};
-use super::{AtWork, Event, Find, claimed, core_modules, ending};
+use super::{Event, Find, RunningStep, claimed, core_modules, ending};
 use host::Host;
 use host::files::sync_directories;
 use host::rollback;
@@ -81,9 +81,9 @@ pub(super) fn run_all(
         }
         let needs_full = match &job {
             ToAgent::Run(request) => {
-                !is_refused(request, failed, held) && !core_modules::suffice(request)
+                !is_refused(request, failed, held) && !core_modules::can_handle(request)
             }
-            ToAgent::MayRun { request, .. } => !core_modules::suffice(request),
+            ToAgent::MayRun { request, .. } => !core_modules::can_handle(request),
             _ => false,
         };
         let mut lacking = None;
@@ -122,7 +122,7 @@ pub(super) fn run_all(
             }
             ToAgent::Run(request) => {
                 let limit = (request.timeout > 0).then(|| Duration::from_secs(request.timeout));
-                let _ = events.send(Event::Began(AtWork {
+                let _ = events.send(Event::Began(RunningStep {
                     id: request.id,
                     module: request.module.clone(),
                     limit,
@@ -142,7 +142,7 @@ pub(super) fn run_all(
                     awaited = waiting.len();
                 }
                 host.packages_later = wanted_later(&request, &waiting);
-                ending::is_at_work(true);
+                ending::set_step_in_progress(true);
                 tracing::debug!(
                     request = request.id,
                     module = request.module,
@@ -155,7 +155,7 @@ pub(super) fn run_all(
                 let response = answer(find, &mut host, *request, limit, &mut log);
                 super::log::set_muted(false);
                 tracing::debug!(request = response.id, elapsed = ?started.elapsed(), "the module returned");
-                ending::is_at_work(false);
+                ending::set_step_in_progress(false);
                 if matches!(response.status, Status::Failed(_) | Status::Refused) {
                     // The task failed because the agent is exiting. The controller must see a lost
                     // connection, not a task failure.
@@ -244,7 +244,7 @@ pub(super) fn run_all(
                 Ok(()) => continue,
                 Err(_) => Event::Lost(io::Error::new(
                     io::ErrorKind::InvalidData,
-                    "the plan's memory of this host cannot be read",
+                    "cannot read the planned state of this host",
                 )),
             },
             ToAgent::LeaveOpen { path, why } => {

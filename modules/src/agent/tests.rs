@@ -104,7 +104,13 @@ impl Engine {
         let (input, to) = io::pipe().expect("a pipe");
         let (mut from, output) = io::pipe().expect("a pipe");
         let agent = thread::spawn(move || {
-            serve_modules(Abilities { find, ..FULL }, Start::Full(None), input, output, panics_end)
+            serve_modules(
+                Capabilities { find, ..FULL },
+                Start::Full(None),
+                input,
+                output,
+                panics_end,
+            )
         });
         let hello = protocol::messages::read_frame(&mut from).expect("a message");
         assert!(matches!(hello, Some(FromAgent::Hello { user, .. }) if !user.is_empty()));
@@ -304,7 +310,7 @@ fn failures_of_every_kind_are_answers() {
     let mut engine = Engine::start();
     for (module, live, expected) in [
         ("no-such", true, "the agent has no module `no-such`"),
-        ("break", true, "the module `break` broke off: at the seams"),
+        ("break", true, "the module `break` crashed: at the seams"),
         ("shrug", true, "`shrug` cannot go on: who knows"),
         ("much", true, "the module's answer is too large to send"),
     ] {
@@ -330,7 +336,7 @@ fn a_panic_that_ends_the_agent_fails_the_task_at_work() {
     else {
         panic!("{said:?}");
     };
-    assert_eq!(failure.message, "the module `break` broke off: at the seams");
+    assert_eq!(failure.message, "the module `break` crashed: at the seams");
     assert!(engine.agent.join().unwrap().is_err());
 }
 
@@ -338,7 +344,7 @@ fn a_panic_that_ends_the_agent_fails_the_task_at_work() {
 fn what_fails_aside_may_succeed_after_what_is_planned() {
     let mut engine = Engine::start();
     engine.ask_aside("break", &[]);
-    assert!(engine.failure().contains("broke off"), "nothing is planned yet");
+    assert!(engine.failure().contains("crashed"), "nothing is planned yet");
     engine.ask("sh", &[("line", "install")], false, 0);
     engine.done();
     engine.ask_aside("break", &[]);
@@ -363,7 +369,7 @@ fn content_is_asked_for_once_checked_and_kept() {
     engine.ask("put", &[("path", &at("a")), ("hash", HELLO)], true, 0);
     assert!(matches!(engine.hear(), FromAgent::NeedBlob { .. }));
     engine.tell(&ToAgent::NoBlob { hash: HELLO.into(), why: "it is gone".into() });
-    assert!(engine.failure().ends_with("cannot be had: it is gone"));
+    assert!(engine.failure().ends_with("cannot fetch the file's content: it is gone"));
     engine.ask("put", &[("path", &at("a")), ("hash", HELLO)], true, 0);
     assert!(matches!(engine.hear(), FromAgent::NeedBlob { .. }));
     engine.tell(&piece(b"hel", false));

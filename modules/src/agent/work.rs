@@ -124,7 +124,7 @@ fn run_or_resume(
         && let Some(why) = log.steps.damage(&step)
     {
         let failure =
-            Failure::new(format!("how far the run came that is to go on is not known: {why}"));
+            Failure::new(format!("cannot determine the progress of the run to resume: {why}"));
         return failed(
             id,
             failure.hint("without `--resume` all is done, also what was done before"),
@@ -167,7 +167,7 @@ fn run_or_resume(
         Ok(())
     };
     if let Err(why) = written {
-        response.warnings.push(format!("should this run break off, it cannot be resumed: {why}"));
+        response.warnings.push(format!("if this run is interrupted, it cannot be resumed: {why}"));
     }
     Response { earlier, ..response }
 }
@@ -208,7 +208,7 @@ fn perform(
         ModuleError::Unknown(why) => (
             failed(
                 id,
-                Failure::new(format!("`revert_after` cannot tell what there is: {why}")),
+                Failure::new(format!("`revert_after` cannot determine the current state: {why}")),
                 changes,
             ),
             StepTraces::default(),
@@ -491,7 +491,7 @@ pub(crate) fn run(
     let done = run_by_name(find, host, name, args);
     match sync_new_files() {
         Err(why) if done.is_ok() => {
-            Err(ModuleError::failed(format!("not all that was written is on the disk: {why}")))
+            Err(ModuleError::failed(format!("some written data was not flushed to disk: {why}")))
         }
         _ => done,
     }

@@ -164,7 +164,7 @@ fn tasks_may_spoil_the_folder_of_the_agent_but_a_damaged_one_is_not_started() {
     }
     desk.begin("\n    - ping:\n    - {shell: 'echo more | tee -a engine-agent-*', delegate_to: localhost}\n    - find: {paths: /srv}");
     let said = desk.engine(&["apply", "--yes"]).expect(3).err;
-    assert!(said.contains("did not get onto the host: it arrived damaged"), "{said}");
+    assert!(said.contains("could not be transferred to the host: it arrived damaged"), "{said}");
     assert_eq!(desk.agents(), ["engine-core-agent"]);
 }
 

@@ -98,9 +98,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return Err(Failure::new(format!(
             "{from} no key, though `state: present` says that there is one"
         ))
-        .hint(
-            "is the list that it is made of empty? To remove keys, name them with `state: absent`",
-        )
+        .hint("is the list of keys empty? To remove keys, name them with `state: absent`")
         .into());
     }
     let text = there.whole();
@@ -188,7 +186,7 @@ fn key(line: &str, args: &Args) -> Result<Key, ModuleError> {
         true => Ok(key),
         false => Err(lines::refused(
             &key.options,
-            "may hold no blank outside of quotes: what follows would count as the key",
+            "must not contain unquoted whitespace: the text after it would be read as the key",
         )),
     }
 }

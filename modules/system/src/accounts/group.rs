@@ -62,7 +62,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         value
             .map(u32::try_from)
             .transpose()
-            .map_err(|_| ModuleError::failed("a group's number must be below 4294967296"))
+            .map_err(|_| ModuleError::failed("a group ID must be below 4294967296"))
     };
     let desired = DesiredGroup {
         gid: number(args.gid)?,

@@ -111,8 +111,10 @@ impl Rule {
         match Rule::parse(&line).as_ref() == Some(self) {
             true => Ok(line + end),
             false => {
-                let failure = Failure::new("PAM would read another rule than the task declares");
-                Err(failure.hint("only a control in brackets, and arguments in brackets, may hold blanks, and nothing a `#`").into())
+                let failure = Failure::new(
+                    "PAM would parse a different rule from the one that the task declares",
+                );
+                Err(failure.hint("only a bracketed control or argument may contain whitespace, and no value may contain `#`").into())
             }
         }
     }

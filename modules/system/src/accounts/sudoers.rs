@@ -87,7 +87,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 /// Returns the warning that sudo skips this file because of its name.
 fn ignored_file_warning(file: &Path) -> String {
     format!(
-        "sudo does not read {}: it leaves out files with a dot in their name, or `~` at its end",
+        "sudo does not read {}: it ignores files whose names contain a dot or end with `~`",
         file.display()
     )
 }
@@ -105,7 +105,7 @@ fn rule(args: &Args) -> Result<String, ModuleError> {
         {
             true => Err(refused(
                 &text,
-                "has to be names alone: blanks and signs of sudoers(5) in them want a backslash",
+                "must contain only names: escape whitespace and sudoers(5) special characters with a backslash",
             )),
             false => Ok(()),
         }
@@ -121,8 +121,8 @@ fn rule(args: &Args) -> Result<String, ModuleError> {
         (Some(user), None) => user.clone(),
         (None, Some(group)) => format!("%{group}"),
         (None, None) => {
-            return Err(Failure::new("the rule is for nobody")
-                .hint("say for whom: `user` or `group`")
+            return Err(Failure::new("the rule has no user or group")
+                .hint("set `user` or `group`")
                 .into());
         }
     };
@@ -209,7 +209,7 @@ mod tests {
                 .contains("commands")
         );
         let nobody = json!({"name": "rule", "commands": "ALL", "sudoers_path": "/scratch"});
-        assert_eq!(bench.failure(&MODULE, nobody), "the rule is for nobody");
+        assert_eq!(bench.failure(&MODULE, nobody), "the rule has no user or group");
     }
 
     #[test]

@@ -90,7 +90,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             alone(&mut failure.returns);
             if late {
                 failure.message = "command exceeded timeout".into();
-                failure.hint = Some("it asked something that `responses` does not have, or takes longer than `timeout`".into());
+                failure.hint = Some("the command showed a prompt that is not in `responses`, or takes longer than `timeout`".into());
                 failure.returns.insert(Value::str("rc"), Value::Null);
             }
             Err(ModuleError::Failed(failure))

@@ -58,7 +58,7 @@ const STATUS_KEYS: [&str; 6] = ["changed", "failed", "skipped", "warnings", "dif
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let Some(blob) = &args._blob else {
-        return Err(Failure::new(format!("the module `{}` did not come along", args.module))
+        return Err(Failure::new(format!("the module `{}` was not sent to the host", args.module))
             .hint("call it by its own name")
             .into());
     };
@@ -73,7 +73,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let (source, arguments) = match args._kind {
         Kind::Packed => (source, serde_json::json!({ "ANSIBLE_MODULE_ARGS": json }).to_string()),
         Kind::Json => (source, json.to_string()),
-        Kind::Inserted => (inserted(&source, &json.to_string()), json.to_string()),
+        Kind::Inserted => (insert_json_args(&source, &json.to_string()), json.to_string()),
         Kind::Pairs => (source, pairs(&args.arguments)),
     };
     let program = Program {
@@ -103,7 +103,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 
 /// Returns the module's source with `<<INCLUDE_ANSIBLE_MODULE_JSON_ARGS>>` replaced by the JSON of
 /// its arguments.
-fn inserted(source: &[u8], json: &str) -> Vec<u8> {
+fn insert_json_args(source: &[u8], json: &str) -> Vec<u8> {
     String::from_utf8_lossy(source)
         .replace("<<INCLUDE_ANSIBLE_MODULE_JSON_ARGS>>", json)
         .into_bytes()

@@ -77,10 +77,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         let said = why.of_script.clone();
         return Ok(skipped(Value::str(line), why).with("msg", said));
     }
-    let blob = args
-        ._blob
-        .as_deref()
-        .ok_or_else(|| ModuleError::failed(format!("the script {name} did not come along")))?;
+    let blob = args._blob.as_deref().ok_or_else(|| {
+        ModuleError::failed(format!("the script {name} was not sent to the host"))
+    })?;
     let interpreter =
         shell_words::split(args.executable.as_deref().unwrap_or_default()).unwrap_or_default();
     run(host, Value::str(line), false, |host| {

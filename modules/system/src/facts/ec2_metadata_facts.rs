@@ -63,32 +63,33 @@ fn gather(root: &str, ttl: u64, host: &mut Host) -> Result<Map, ModuleError> {
             answer.reason
         ));
         return Err(failure
-            .hint("is the host an instance of EC2, and is its metadata service on?")
+            .hint("is the host an EC2 instance, and is its metadata service enabled?")
             .into());
     }
-    let mut told = Collector {
+    let mut collector = Collector {
         root,
         token: String::from_utf8_lossy(&answer.body).into_owned(),
         facts: Map::default(),
     };
-    told.folder("meta-data/", "", MAX_DEPTH, host)?;
-    told.folder("dynamic/", "", MAX_DEPTH, host)?;
-    told.keep("user_data", told.read("user-data", host)?.unwrap_or_default());
-    if let Some(key) = told.read("meta-data/public-keys/0/openssh-key", host)? {
-        told.keep("public_key", key);
+    collector.folder("meta-data/", "", MAX_DEPTH, host)?;
+    collector.folder("dynamic/", "", MAX_DEPTH, host)?;
+    collector.keep("user_data", collector.read("user-data", host)?.unwrap_or_default());
+    if let Some(key) = collector.read("meta-data/public-keys/0/openssh-key", host)? {
+        collector.keep("public_key", key);
     }
     let mut tags = Map::default();
-    for name in told.read("meta-data/tags/instance", host)?.unwrap_or_default().lines() {
-        let value = told.read(&format!("meta-data/tags/instance/{}", escaped(name)), host)?;
+    for name in collector.read("meta-data/tags/instance", host)?.unwrap_or_default().lines() {
+        let value = collector.read(&format!("meta-data/tags/instance/{}", escaped(name)), host)?;
         tags.insert(Value::str(name), value.into());
     }
     let names = Value::list(tags.keys().cloned());
-    told.facts.insert(Value::str("ansible_ec2_instance_tags_keys"), names);
-    told.facts.insert(Value::str("ansible_ec2_instance_tags"), tags.into());
-    if let Some(role) = told.read("meta-data/iam/security-credentials/", host)? {
-        told.keep("iam_instance_profile_role", role.lines().next().unwrap_or_default().to_string());
+    collector.facts.insert(Value::str("ansible_ec2_instance_tags_keys"), names);
+    collector.facts.insert(Value::str("ansible_ec2_instance_tags"), tags.into());
+    if let Some(role) = collector.read("meta-data/iam/security-credentials/", host)? {
+        collector
+            .keep("iam_instance_profile_role", role.lines().next().unwrap_or_default().to_string());
     }
-    Ok(told.facts)
+    Ok(collector.facts)
 }
 
 /// Builds a GET request with a timeout of 5 seconds that bypasses proxies.

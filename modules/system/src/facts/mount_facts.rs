@@ -106,7 +106,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     repeated.dedup();
     Ok(outcome.warn(format!(
-        "several mounts at the same place: only the first is told of {}; `include_aggregate_mounts` lists all, or ends this warning",
+        "several mounts share a mount point: only the first is reported for {}; set `include_aggregate_mounts` to list all of them or to silence this warning",
         repeated.join(", ")
     )))
 }

@@ -68,7 +68,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             "Could not detect a supported package manager from the following list: [{}]",
             names.join(", ")
         );
-        return Err(Failure::new(message).hint("known are apt, rpm, apk and pacman").into());
+        return Err(Failure::new(message)
+            .hint("the supported package managers are apt, rpm, apk and pacman")
+            .into());
     }
     host.foreseen("package")
         .into_iter()

@@ -55,7 +55,7 @@ contract::module! {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if args.use_nfsv4_acls {
-        let failure = Failure::new("access control lists of NFSv4 are not supported");
+        let failure = Failure::new("NFSv4 access control lists are not supported");
         return Err(failure.hint("call `nfs4_setfacl` by `command`").into());
     }
     if host.files().stat_followed(&args.path)?.is_none() {

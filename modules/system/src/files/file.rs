@@ -342,7 +342,7 @@ fn set_attributes_recursively(
             // Following another user's symlink would let that user gain access to its target.
             if let Some(lure) = host.files().lure(&path, true)? {
                 let (link, target) = (lure.link.display(), lure.target.display());
-                host.warn(format!("{link} is not followed: the link is another user's, and {target}, to which it leads, is not"));
+                host.warn(format!("{link} is not followed: the link belongs to another user, who does not own its target {target}"));
                 continue;
             }
             let target = host.resolve(&path)?;

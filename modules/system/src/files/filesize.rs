@@ -137,7 +137,8 @@ const FRACTION: &str = "byte is the smallest unit and requires an integer value"
 /// Returns the error for the argument `name`, whose value is not a valid size.
 fn invalid_size(name: &str, given: Option<&Value>, why: &str) -> ModuleError {
     let given = given.map(Value::to_string).unwrap_or_default();
-    let failure = Failure::new(format!("{name}: `{given}` is no size: {why}")).with("msg", why);
+    let failure =
+        Failure::new(format!("{name}: `{given}` is not a valid size: {why}")).with("msg", why);
     failure.hint("write a number with a unit: 512, 10M, 1.5GiB, 8GB").into()
 }
 

@@ -41,7 +41,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let shown = args.src.display().to_string();
     if !host.may_read(&args.src) {
         return Err(Failure::new(format!("File is not readable: {shown}"))
-            .hint("this user may not: does it need `become: true`?")
+            .hint("permission denied: does it need `become: true`?")
             .into());
     }
     let through_file =

@@ -92,7 +92,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         found.insert(Value::str("checksum"), digest);
     }
     if args.get_md5 && stat.kind == FileKind::File {
-        host.warn("`get_md5` is gone from Ansible: `checksum_algorithm: md5` returns the digest as `checksum`".to_string());
+        host.warn("`get_md5` was removed from Ansible: `checksum_algorithm: md5` returns the digest as `checksum`".to_string());
         let digest = digest_or_unknown(host.files().digest(&args.path, "md5"))?;
         found.insert(Value::str("md5"), digest);
     }

@@ -142,7 +142,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let lines: Vec<&str> = said
         .lines()
         .filter_map(|line| line.strip_prefix(CHANGE_PREFIX))
-        .filter(|line| tells(line))
+        .filter(|line| reports_change(line))
         .collect();
     if args.delete && args.remote.is_none() {
         require_no_mounts(args, &lines, host)?;
@@ -270,7 +270,7 @@ fn argv(args: &Args) -> Vec<String> {
 }
 
 /// Returns true if the line reports a change. With `-ii`, rsync also lists unchanged files.
-fn tells(line: &str) -> bool {
+fn reports_change(line: &str) -> bool {
     let flags = line.split(' ').next().unwrap_or_default();
     !(flags.starts_with('.') && flags.chars().skip(2).all(|c| c == '.'))
 }
@@ -375,7 +375,7 @@ mod tests {
         assert_eq!(of("*deleting   old/"), "Delete directory /srv/www/old state");
         assert_eq!(of("hf          x"), "Create file /srv/www/x state");
         assert_eq!(
-            [".f          x", ".d..t...... ./", "hf          x"].map(tells),
+            [".f          x", ".d..t...... ./", "hf          x"].map(reports_change),
             [false, true, true]
         );
         assert_eq!(of(">f..t...... www"), "Update file /srv/www time");

@@ -68,7 +68,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let outcome = match host.published(&openings)? {
         Some(port) if args.state == State::Absent && !host.refuses_for_containers()? => {
             let failure = Failure::new(format!(
-                "{port} cannot be closed in {}: a container publishes it, which goes past that",
+                "{port} cannot be closed in {}: a container publishes it, which bypasses the firewall",
                 backend.name()
             ));
             return Err(failure.hint(WHO_DECIDES).into());

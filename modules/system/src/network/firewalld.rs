@@ -289,7 +289,7 @@ fn items(args: &Args) -> Result<Vec<Item>, ModuleError> {
             .into());
     }
     if items.is_empty() && args.zone.is_none() {
-        return Err(ModuleError::failed("nothing is named that a zone could have"));
+        return Err(ModuleError::failed("no zone setting is given"));
     }
     if matches!(args.state, State::Present | State::Absent) && !items.is_empty() {
         return Err(ModuleError::failed(
@@ -297,9 +297,11 @@ fn items(args: &Args) -> Result<Vec<Item>, ModuleError> {
         ));
     }
     if matches!(args.state, State::Present | State::Absent) && !args.permanent && !args.offline {
-        return Err(Failure::new("zones are made and removed in firewalld's files only")
-            .hint("set `permanent: true`")
-            .into());
+        return Err(Failure::new(
+            "zones can only be created and removed in firewalld's permanent configuration",
+        )
+        .hint("set `permanent: true`")
+        .into());
     }
     if matches!(args.state, State::Enabled | State::Disabled)
         && items.is_empty()

@@ -190,7 +190,7 @@ fn validate_args(args: &Args) -> Result<(), ModuleError> {
         // Without both, the rule would match every TCP packet.
         if listed(flags, "flags").is_empty() || !flags.contains_key("flags_set") {
             let failure = Failure::new(
-                "`tcp_flags` needs `flags`, which are looked at, and `flags_set`, which of them are set",
+                "`tcp_flags` needs `flags` (the flags to examine) and `flags_set` (those that must be set)",
             );
             return Err(failure.hint("write `NONE` where none is to be set").into());
         }

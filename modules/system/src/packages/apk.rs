@@ -1,6 +1,6 @@
 //! The `apk` module: manages Alpine packages.
 
-use crate::packages::apt::said;
+use crate::packages::apt::with_output;
 use crate::packages::package::State;
 use contract::{arguments, module};
 use host::Host;
@@ -48,7 +48,10 @@ pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleEr
         return Err(ModuleError::failed("parameters are mutually exclusive: name|upgrade"));
     }
     if !host.has_program("apk") {
-        return Err(host.missing_program("apk", "the module `package` takes what the host has"));
+        return Err(host.missing_program(
+            "apk",
+            "use the module `package`, which detects the host's package manager",
+        ));
     }
     let mut options: Vec<String> = args
         .repository
@@ -86,7 +89,7 @@ pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleEr
         }
         None => None,
     };
-    Ok(said(host, Outcome::new(), output))
+    Ok(with_output(host, Outcome::new(), output))
 }
 
 /// Returns the explicitly installed packages: those in `/etc/apk/world` and in the world file

@@ -152,7 +152,7 @@ pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleEr
     if let Some(prepared) = output.as_ref().and_then(|output| prepared(&output.text())) {
         outcome = outcome.with("_diff", Value::map([("prepared", Value::from(prepared))]));
     }
-    Ok(said(host, outcome, output))
+    Ok(with_output(host, outcome, output))
 }
 
 /// Extracts apt's summary for the diff from its stdout: from the first "The following …" line to
@@ -215,7 +215,7 @@ fn options(args: &Args) -> AptOptions {
 
 /// Adds the package manager's stdout and stderr to the result if it ran. In a plan with package
 /// changes, marks them as unknown.
-pub(crate) fn said(host: &Host, outcome: Outcome, output: Option<Output>) -> Outcome {
+pub(crate) fn with_output(host: &Host, outcome: Outcome, output: Option<Output>) -> Outcome {
     let Some(output) = output else {
         // A plan does not run the package manager, so its output is unknown.
         let is_planned =

@@ -94,7 +94,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if let (Some(version), false, false) = (&args.version, before, host.changed()) {
         let said = previous.as_deref().unwrap_or("no version");
         outcome = outcome.warn(format!(
-            "{} says {said}, not {version}, though it is what the task names: `version`, `version_command` or `version_regex` do not fit it",
+            "{} says {said}, not {version}, although it is identical to the task's source: check `version`, `version_command` and `version_regex`",
             path.display()
         ));
     }

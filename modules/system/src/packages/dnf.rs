@@ -152,7 +152,7 @@ fn manager(host: &Host) -> Result<Manager, ModuleError> {
         [Manager::Dnf, Manager::Yum].into_iter().find(|manager| host.has_program(manager.name()));
     found.ok_or_else(|| {
         let failure = Failure::new("this host has neither dnf nor yum");
-        failure.hint("use the module `package`, which takes what the host has").into()
+        failure.hint("use the module `package`, which detects the host's package manager").into()
     })
 }
 

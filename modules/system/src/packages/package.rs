@@ -58,13 +58,13 @@ pub const MODULE_TRAITS: ModuleTraits = contract::module_traits![resolves_packag
 
 /// Returns the union of all package manager modules' arguments.
 fn declared() -> &'static [Argument] {
-    static ALL: LazyLock<Vec<Argument>> = LazyLock::new(together);
+    static ALL: LazyLock<Vec<Argument>> = LazyLock::new(merge_declarations);
     &ALL
 }
 
 /// Merges the declared arguments of all package managers' modules into one list, with `use` added
 /// and none required.
-fn together() -> Vec<Argument> {
+fn merge_declarations() -> Vec<Argument> {
     let mut all = vec![Argument {
         name: "use",
         aliases: &[],
@@ -119,7 +119,7 @@ fn converge(given: &Map, host: &mut Host) -> Result<Outcome, ModuleError> {
     let manager = match wanted.rsplit('.').next().unwrap_or_default() {
         "auto" => Manager::detect().ok_or_else(|| {
             Failure::new("Could not detect which package manager to use. Try gathering facts or setting the \"use\" option.")
-                .hint("known are apt, dnf, yum, zypper, apk and pacman")
+                .hint("the supported package managers are apt, dnf, yum, zypper, apk and pacman")
         })?,
         "apt" => Manager::Apt,
         "dnf" | "dnf5" | "dnf4" => Manager::Dnf,
@@ -129,7 +129,7 @@ fn converge(given: &Map, host: &mut Host) -> Result<Outcome, ModuleError> {
         "pacman" => Manager::Pacman,
         _ => {
             let message = format!("Could not find a matching action for the \"{wanted}\" package manager.");
-            return Err(Failure::new(message).hint("known are apt, dnf, yum, zypper, apk and pacman").into());
+            return Err(Failure::new(message).hint("the supported package managers are apt, dnf, yum, zypper, apk and pacman").into());
         }
     };
     match manager {

@@ -1,6 +1,6 @@
 //! The `pacman` module: manages Arch Linux packages.
 
-use crate::packages::apt::said;
+use crate::packages::apt::with_output;
 use crate::packages::package::State;
 use contract::{arguments, module};
 use host::packages::{Manager, Program};
@@ -57,9 +57,10 @@ pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleEr
     }
     let executable = args.executable.display().to_string();
     if !args.executable.is_absolute() && !host.has_program(&executable) {
-        return Err(
-            host.missing_program(&executable, "the module `package` takes what the host has")
-        );
+        return Err(host.missing_program(
+            &executable,
+            "use the module `package`, which detects the host's package manager",
+        ));
     }
     let words = |text: &str| text.split_whitespace().map(str::to_string).collect::<Vec<_>>();
     let program =
@@ -111,7 +112,7 @@ pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleEr
             .upgrade_with(&Program { of_command: words(&args.upgrade_extra_args), ..program })?,
         None => None,
     };
-    Ok(said(host, Outcome::new(), output))
+    Ok(with_output(host, Outcome::new(), output))
 }
 
 /// Returns the explicitly installed packages (`pacman -Qqe`).

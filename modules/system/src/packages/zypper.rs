@@ -1,6 +1,6 @@
 //! The `zypper` module: manages SUSE packages.
 
-use crate::packages::apt::said;
+use crate::packages::apt::with_output;
 use contract::{arguments, module};
 use host::Host;
 use host::packages::{Manager, Program, Wanted};
@@ -81,10 +81,13 @@ pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleEr
             "`type: {}` is not supported: only packages are",
             args.kind.word()
         ));
-        return Err(failure.hint("call `zypper` by `command`").into());
+        return Err(failure.hint("run `zypper` with the module `command`").into());
     }
     if !host.has_program("zypper") {
-        return Err(host.missing_program("zypper", "the module `package` takes what the host has"));
+        return Err(host.missing_program(
+            "zypper",
+            "use the module `package`, which detects the host's package manager",
+        ));
     }
     let mut options: Vec<String> = Vec::new();
     options.extend(args.disable_gpg_check.then(|| "--no-gpg-checks".to_string()));
@@ -108,7 +111,7 @@ pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleEr
         State::Present => packages.converge_with(&program, &args.name, Wanted::Present)?,
         State::Absent => packages.converge_with(&program, &args.name, Wanted::Absent)?,
     };
-    Ok(said(host, Outcome::new(), output))
+    Ok(with_output(host, Outcome::new(), output))
 }
 
 impl Args {

@@ -46,7 +46,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if !first.success() && !later {
         let failure = match disabled {
             true => Failure::new("SELinux is disabled on this host.")
-                .hint("with `persistent`, `ignore_selinux_state: true` sets it all the same"),
+                .hint("with `persistent`, `ignore_selinux_state: true` sets it anyway"),
             false => Failure::new(format!("SELinux boolean {} does not exist.", args.name)),
         };
         return Err(failure.with("stderr", said).into());

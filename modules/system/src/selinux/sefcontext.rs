@@ -65,7 +65,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     if !args.ignore_selinux_state && !host.query(&Command::new(["selinuxenabled"]))?.success() {
         return Err(Failure::new("SELinux is disabled on this host.")
-            .hint("`ignore_selinux_state: true` sets it all the same")
+            .hint("`ignore_selinux_state: true` sets it anyway")
             .into());
     }
     if args.substitute.is_some() || args.state == State::Absent && args.setype.is_none() {

@@ -44,7 +44,7 @@ module! {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if let Some(wrong) = args.ports.iter().find(|port| parse_range(port).is_none()) {
-        return Err(Failure::new(format!("{wrong:?} is no port"))
+        return Err(Failure::new(format!("{wrong:?} is not a valid port"))
             .hint("a port is a number from 1 to 65535, a range is `10000-10100`")
             .into());
     }
@@ -53,7 +53,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     if !args.ignore_selinux_state && !host.query(&Command::new(["selinuxenabled"]))?.success() {
         return Err(Failure::new("SELinux is disabled on this host.")
-            .hint("`ignore_selinux_state: true` sets it all the same")
+            .hint("`ignore_selinux_state: true` sets it anyway")
             .into());
     }
     for port in &args.ports {
@@ -149,7 +149,7 @@ mod tests {
                 &MODULE,
                 json!({"ports": [wrong], "proto": "tcp", "setype": "http_port_t"}),
             );
-            assert_eq!(said, format!("{wrong:?} is no port"));
+            assert_eq!(said, format!("{wrong:?} is not a valid port"));
         }
     }
 

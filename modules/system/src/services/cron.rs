@@ -92,7 +92,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 "Will not manage /etc/crontab via cron_file, see documentation.",
             ));
         }
-        warnings.extend(entry::passes_over(path, host).filter(|_| args.state == State::Present));
+        warnings.extend(
+            entry::ignored_file_warning(path, host).filter(|_| args.state == State::Present),
+        );
     }
     if let Some(job) =
         args.job.as_deref().filter(|_| args.state == State::Present && !args.env && !args.disabled)
@@ -112,7 +114,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let before = host.crontab(&of)?;
     let after = edited(&before, args)?;
     if let Some(file) = args.cron_file.as_ref().filter(|_| args.state == State::Present) {
-        entry::tell_unreadable(file, &after, host);
+        entry::warn_if_unreadable(file, &after, host);
     }
     if args.state == State::Present {
         let part = if args.env {

@@ -78,7 +78,7 @@ pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleEr
     let wants_unit = args.state.is_some() || args.enabled.is_some() || args.masked.is_some();
     if args.name.is_none() && (wants_unit || !(args.daemon_reload || args.daemon_reexec)) {
         return Err(Failure::new("`systemd` needs the argument `name`")
-            .hint("only daemon_reload and daemon_reexec go without")
+            .hint("only daemon_reload and daemon_reexec work without it")
             .into());
     }
     let scope = args.scope.scope();

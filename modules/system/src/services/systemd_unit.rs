@@ -187,11 +187,12 @@ fn text(args: &Args) -> Result<String, ModuleError> {
         }
         Some(content) if content.ends_with('\n') => Ok(content.clone()),
         Some(content) => Ok(format!("{content}\n")),
-        None if !given => {
-            Err(Failure::new(format!("`systemd_unit` needs what the unit {} is", args.name))
-                .hint("give `content`, or sections such as `service: {ExecStart: …}`")
-                .into())
-        }
+        None if !given => Err(Failure::new(format!(
+            "`systemd_unit` needs a definition of the unit {}",
+            args.name
+        ))
+        .hint("give `content`, or sections such as `service: {ExecStart: …}`")
+        .into()),
         None => {
             let given =
                 sections.iter().filter_map(|(name, s)| s.as_ref().map(|s| section(name, s)));

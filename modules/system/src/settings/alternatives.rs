@@ -60,7 +60,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             return Ok(Outcome::new().with("msg", automatic));
         }
         return Err(ModuleError::failed(
-            "the argument `path` is missing; only `state: auto` goes without",
+            "the argument `path` is missing; only `state: auto` works without it",
         ));
     };
     let known =

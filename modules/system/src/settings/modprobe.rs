@@ -43,7 +43,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         || args.name.contains(|c: char| c == '/' || c.is_whitespace())
     {
         return Err(ModuleError::failed(format!(
-            "`{}` cannot be the name of a module of the kernel",
+            "`{}` cannot be the name of a kernel module",
             args.name
         )));
     }

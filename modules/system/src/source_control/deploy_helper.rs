@@ -103,7 +103,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                         ModuleError::Unknown(format!("the release {} ({why})", release.display()))
                     }
                     None => Failure::new(message)
-                        .hint("the current one stays; `state: present` tells where a new one goes")
+                        .hint("the current release is kept; `state: present` returns the path for a new release")
                         .into(),
                 });
             }

@@ -166,12 +166,12 @@ impl Git<'_> {
     /// Runs a read-only git command in the checkout and returns its output, whatever the exit code.
     /// Fails on "dubious ownership".
     fn ask(&self, host: &mut Host, words: &[&str]) -> Result<Output, ModuleError> {
-        self.answered(host.query(&self.words(true, words.iter().copied()))?)
+        self.require_trusted_owner(host.query(&self.words(true, words.iter().copied()))?)
     }
 
     /// Fails with a hint if git reported "dubious ownership", because all other output would be
     /// wrong too. Otherwise returns the output unchanged.
-    fn answered(&self, output: Output) -> Result<Output, ModuleError> {
+    fn require_trusted_owner(&self, output: Output) -> Result<Output, ModuleError> {
         let said = output.errors();
         let Some((_, after)) = said.split_once("detected dubious ownership in repository at '")
         else {
@@ -204,7 +204,7 @@ impl Git<'_> {
         let (after, is_branch) = self.wanted(&names)?;
         if args.clone && args.dest.is_some() && self.dest_is_occupied(host) {
             let failure = Failure::new(format!(
-                "cannot clone to {}: it holds files already, and is no checkout",
+                "cannot clone to {}: it already contains files and is not a checkout",
                 self.shown()
             ));
             return Err(failure.hint("is `dest` right? Move away what is there").into());
@@ -314,7 +314,7 @@ impl Git<'_> {
                 "Local modifications exist in the destination: {} (force=no).",
                 self.shown()
             ))
-            .hint("`force: true` gives them up")
+            .hint("`force: true` discards them")
             .with("before", before)
             .into());
         }
@@ -340,7 +340,7 @@ impl Git<'_> {
         {
             change = change.field(what, lost.join("\n"), Value::Null);
         }
-        change = self.tell_move(change, moved, url.as_deref());
+        change = self.add_url_change(change, moved, url.as_deref());
         let mut steps = Vec::new();
         if moved {
             let how = if url.is_some() { "set-url" } else { "add" };
@@ -365,7 +365,7 @@ impl Git<'_> {
     }
 
     /// Adds the change of the remote URL to `change` if `moved` is true, with credentials redacted.
-    fn tell_move(&self, change: Change, moved: bool, url: Option<&str>) -> Change {
+    fn add_url_change(&self, change: Change, moved: bool, url: Option<&str>) -> Change {
         if !moved {
             return change;
         }
@@ -404,7 +404,7 @@ impl Git<'_> {
                 files.join(", ")
             );
             return Err(Failure::new(message)
-                .hint("move them away; `force: true` gives them up")
+                .hint("move them away; `force: true` discards them")
                 .with("before", before)
                 .into());
         }
@@ -415,7 +415,7 @@ impl Git<'_> {
                 commits.join(", ")
             );
             return Err(Failure::new(message)
-                .hint("push them; `force: true` gives them up")
+                .hint("push them; `force: true` discards them")
                 .with("before", before)
                 .into());
         }

@@ -169,7 +169,7 @@ fn update(args: &Args, host: &mut Host, dest: &str, before: &Info) -> Result<Out
     let modified = !status.text().trim().is_empty();
     if modified && !args.force {
         return Err(Failure::new("ERROR: modified files exist in the repository.")
-            .hint("`force: true` gives them up")
+            .hint("`force: true` discards them")
             .into());
     }
     let url = if args.switch { args.repo.trim_end_matches('/') } else { before.url.as_str() };
@@ -214,8 +214,9 @@ fn target(folder: &str) -> String {
 fn remote(args: &Args, host: &mut Host, url: &str) -> Result<Info, ModuleError> {
     let output = host.query(&svn(args, ["info", "-r", &args.revision, url]))?;
     let text = output.require(&format!("cannot ask the repository {url}"))?.text();
-    Info::parse(&text)
-        .ok_or_else(|| ModuleError::failed(format!("`svn info` says nothing of {url}: {text}")))
+    Info::parse(&text).ok_or_else(|| {
+        ModuleError::failed(format!("`svn info` returned no information about {url}: {text}"))
+    })
 }
 
 /// Runs the given `svn info` command and parses its output; `None` if it fails, as it does outside

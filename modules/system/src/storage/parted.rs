@@ -153,7 +153,7 @@ fn present(
     // Validate before a new table destroys the existing partitions.
     for (name, place) in [("part_start", &args.part_start), ("part_end", &args.part_end)] {
         if !place.trim_start_matches('-').starts_with(|first: char| first.is_ascii_digit()) {
-            return Err(Failure::new(format!("{name}: {place:?} is no place on a disk"))
+            return Err(Failure::new(format!("{name}: {place:?} is not a valid disk position"))
                 .hint("write it as `10%`, `10GiB` or `-1GiB`")
                 .into());
         }
@@ -206,8 +206,9 @@ fn present(
     let fresh = Cell::new(made);
     if args.resize && !made {
         let whole = Disk::read(&args.device, "B", host)?.size as u64;
-        let wanted = bytes(&args.part_end, args.unit, whole)
-            .ok_or_else(|| Failure::new(format!("{:?} is no size to resize to", args.part_end)))?;
+        let wanted = bytes(&args.part_end, args.unit, whole).ok_or_else(|| {
+            Failure::new(format!("{:?} is not a valid size to resize to", args.part_end))
+        })?;
         let observe = |host: &mut Host| {
             let end = of(host)?.map_or(0, |part| part.end as u64 + 1);
             Ok(Value::from(
@@ -275,7 +276,7 @@ fn check_table_replacement(args: &Args, host: &mut Host) -> Result<(), ModuleErr
             args.label.word()
         );
         let failure = Failure::new(message).hint(
-            "is it the right disk, and the right `label`? `force: true` gives up what is on it",
+            "is it the right disk, and the right `label`? `force: true` discards its contents",
         );
         return Err(host.unless_prevented(failure));
     }
@@ -442,11 +443,12 @@ impl Disk {
         // For a disk without a table, parted prints the disk but also exits with an error.
         match Disk::parse(&output.text()) {
             Some(disk) => Ok(disk),
-            None => {
-                Err(output.require(&format!("parted cannot read {device}")).err().unwrap_or_else(
-                    || ModuleError::failed(format!("parted says nothing of {device}")),
-                ))
-            }
+            None => Err(output
+                .require(&format!("parted cannot read {device}"))
+                .err()
+                .unwrap_or_else(|| {
+                    ModuleError::failed(format!("parted returned no information about {device}"))
+                })),
         }
     }
 

@@ -47,7 +47,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let name = args.name.as_str();
     if name.starts_with('-') {
-        return Err(ModuleError::failed(format!("`{name}` is no name of ZFS")));
+        return Err(ModuleError::failed(format!("`{name}` is not a valid ZFS name")));
     }
     let there = match host.remembered(KIND, name) {
         Some(planned) => planned.as_map().map(|map| {

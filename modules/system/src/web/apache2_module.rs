@@ -53,7 +53,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         let failure = Failure::new(format!(
             "Failed to set module {name} to enabled: there is no module {name}"
         ));
-        return Err(failure.hint("is the package that brings it installed?").into());
+        return Err(failure.hint("is the package that provides it installed?").into());
     }
     check_config(args, host)?;
     let observe = |host: &mut Host| {
@@ -107,7 +107,7 @@ fn check_config(args: &Args, host: &mut Host) -> Result<(), ModuleError> {
         true => host.warn(format!("Apache refuses its configuration: {said}")),
         false => {
             let failure =
-                Failure::new(format!("Error executing {program}: {said}")).hint("`ignore_configcheck: true` goes on all the same");
+                Failure::new(format!("Error executing {program}: {said}")).hint("to continue anyway, set `ignore_configcheck: true`");
             return Err(host.premature(failure));
         }
     }

@@ -211,7 +211,7 @@ fn is_dest_directory(args: &Args, host: &mut Host) -> Result<bool, ModuleError> 
         && host.files().stat_followed(parent)?.is_none()
     {
         return Err(Failure::new(format!("Destination {} does not exist", parent.display()))
-            .hint("make the directory with `file: state=directory` before")
+            .hint("create the directory first with `file: state=directory`")
             .into());
     }
     Ok(false)
@@ -329,7 +329,9 @@ impl Checksum {
     /// list and looks up the file's digest in it.
     fn wanted(args: &Args, host: &mut Host) -> Result<Option<Checksum>, ModuleError> {
         if !args.sha256sum.is_empty() {
-            host.warn("`sha256sum` is gone from Ansible: write `checksum: sha256:…`".to_string());
+            host.warn(
+                "`sha256sum` was removed from Ansible: write `checksum: sha256:…`".to_string(),
+            );
             if args.checksum.is_empty() {
                 return Checksum::parse(&format!("sha256:{}", args.sha256sum));
             }
@@ -439,7 +441,9 @@ mod tests {
         let of = |sum: &str| json!({"url": "file:///scratch/src", "dest": "/scratch/f", "sha256sum": sum});
         bench.law(&MODULE, of("2d711642b726b04401627ca9fbac32f5c8530fb1903cc4db02258717921a4881"));
         assert_eq!(bench.read("f").as_deref(), Some("x"));
-        assert!(bench.host.take_warnings().iter().any(|text| text.contains("`sha256sum` is gone")));
+        assert!(
+            bench.host.take_warnings().iter().any(|text| text.contains("`sha256sum` was removed"))
+        );
         assert!(bench.failure(&MODULE, of(&"0".repeat(64))).contains("checksum"));
     }
 

@@ -323,10 +323,12 @@ fn absolute_weight(given: &str, known: &str) -> Result<String, ModuleError> {
     match (share.trim().parse::<u64>(), initial) {
         (Ok(share), Some(initial)) if share <= 100 => Ok((initial * share / 100).to_string()),
         (Ok(_), None) => Err(ModuleError::failed(format!(
-            "HAProxy does not tell the weight of the server: {}",
+            "HAProxy did not report the server's weight: {}",
             known.trim()
         ))),
-        _ => Err(ModuleError::failed(format!("weight: `{given}` is no share from 0% to 100%"))),
+        _ => Err(ModuleError::failed(format!(
+            "weight: `{given}` is not a percentage from 0% to 100%"
+        ))),
     }
 }
 

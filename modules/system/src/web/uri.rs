@@ -471,7 +471,7 @@ fn save_to_dest(
     {
         let failure =
             Failure::new(format!("Could not replace file: {} does not exist", folder.display()));
-        return Err(failure.hint("make the directory with `file: state=directory` before").into());
+        return Err(failure.hint("create the directory first with `file: state=directory`").into());
     }
     // As with `get_url`, a symlink is replaced unless its target has the same content.
     let follow = host.files().stat_followed(&path)?.is_some()

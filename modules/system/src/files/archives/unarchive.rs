@@ -94,7 +94,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             "dest '{}' must be an existing dir",
             args.dest.display()
         ))
-        .hint("make it with `file: state=directory` before")
+        .hint("create it first with `file: state=directory`")
         .into());
     }
     let mut stored_names = Vec::new();

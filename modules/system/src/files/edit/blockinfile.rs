@@ -139,7 +139,7 @@ fn apply_block(args: &Args, before: &str) -> Result<String, ModuleError> {
     }
     if begin == end || own.iter().any(|line| *line == begin || *line == end) {
         let failure = Failure::new(
-            "the block could not be found again: its markers are alike, or stand within it",
+            "a later run could not find the block: its markers are identical, or appear inside it",
         );
         return Err(failure
             .hint("`marker` needs `{mark}` in it, and no line of `block` may be a marker")

@@ -88,7 +88,7 @@ fn own(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             Some(text) => (&args.path, text),
             None => {
                 return Err(Failure::new(format!(
-                    "{} does not exist, and nothing is kept aside in {}",
+                    "{} does not exist, and there is no saved copy in {}",
                     args.path.display(),
                     aside.display()
                 ))
@@ -208,7 +208,7 @@ fn put(json: &mut Json, path: &str, value: Json) -> Result<(), ModuleError> {
             }
             _ => {
                 return Err(ModuleError::failed(format!(
-                    "`{path}` cannot be set in the genesis: `{name}` would stand inside a plain value"
+                    "`{path}` cannot be set in the genesis: `{name}` would be nested inside a scalar value"
                 )));
             }
         };
@@ -386,7 +386,7 @@ mod tests {
         assert!(
             bench
                 .failure(&MODULE, own.clone())
-                .contains("does not exist, and nothing is kept aside")
+                .contains("does not exist, and there is no saved copy")
         );
         let generated = part("a").to_string();
         bench.write("g", &generated);

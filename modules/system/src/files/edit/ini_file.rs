@@ -98,7 +98,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return Err(Failure::new(
             "argument `values` of `ini_file` is an empty list, and `exclusive` would remove every value that is there",
         )
-        .hint("is what it is made of empty? `state: absent` removes them")
+        .hint("is the source list empty? To remove all values, set `state: absent`")
         .into());
     }
     let had = args

@@ -104,7 +104,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 host.in_words(|| {
                     format!(
                         "{} becomes {:?}",
-                        args.sought(),
+                        args.describe_search(),
                         args.line.as_deref().unwrap_or_default()
                     )
                 });
@@ -116,7 +116,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             (after, message.to_string(), None)
         }
         (State::Absent, _) => {
-            host.in_words(|| format!("without {}", args.sought()));
+            host.in_words(|| format!("without {}", args.describe_search()));
             let (after, found) = remove_lines(args, &lines)?;
             (
                 after,
@@ -158,7 +158,7 @@ fn declared_part(args: &Args, lines: &[String]) -> Result<Option<Part>, ModuleEr
 
 impl Args {
     /// Describes the lines that the task searches for.
-    fn sought(&self) -> String {
+    fn describe_search(&self) -> String {
         match (&self.regexp, &self.search_string, &self.line) {
             (Some(regexp), ..) => format!("lines that match `{regexp}`"),
             (_, Some(text), _) => format!("lines that hold {text:?}"),

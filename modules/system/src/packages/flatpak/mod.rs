@@ -174,7 +174,8 @@ fn listed(args: &Args, verb: &[&str], host: &mut Host) -> Result<Vec<String>, Mo
         .into_iter()
         .chain(verb.iter().copied())
         .chain([&method, "--columns=application,branch"]);
-    let output = host.query(&Command::new(argv))?.require("flatpak cannot list what there is")?;
+    let output =
+        host.query(&Command::new(argv))?.require("flatpak cannot list what is installed")?;
     Ok(output.text().lines().map(str::to_string).collect())
 }
 

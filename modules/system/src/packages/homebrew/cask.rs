@@ -1,7 +1,7 @@
 //! The `homebrew_cask` module: manages macOS applications with Homebrew.
 
-use super::formula::dashed;
-use super::{Brew, FOLDERS, Options, Wanted, told};
+use super::formula::as_long_option;
+use super::{Brew, FOLDERS, Options, Wanted, build_outcome};
 use contract::{arguments, module};
 use host::Host;
 use protocol::choices;
@@ -58,7 +58,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         State::Absent | State::Removed | State::Uninstalled => Wanted::Absent,
     };
     let mut install: Vec<String> =
-        args.install_options.iter().map(|option| dashed(option)).collect();
+        args.install_options.iter().map(|option| as_long_option(option)).collect();
     if args.accept_external_apps {
         // brew(1): `--adopt` takes over an identical application and leaves others alone.
         install.push("--adopt".into());
@@ -72,7 +72,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         };
         list.push(name.clone());
     }
-    Ok(told(changed, unchanged))
+    Ok(build_outcome(changed, unchanged))
 }
 
 #[cfg(test)]

@@ -1,6 +1,6 @@
 //! The `homebrew` module: manages Homebrew formulae.
 
-use super::{Brew, FOLDERS, Options, Wanted, told};
+use super::{Brew, FOLDERS, Options, Wanted, build_outcome};
 use contract::{arguments, module};
 use host::Host;
 use protocol::choices;
@@ -59,11 +59,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         State::Absent | State::Removed | State::Uninstalled => Wanted::Absent,
     };
     let mut install: Vec<String> =
-        args.install_options.iter().map(|option| dashed(option)).collect();
+        args.install_options.iter().map(|option| as_long_option(option)).collect();
     if args.state == State::Head {
         install.push("--HEAD".into());
     }
-    let upgrade: Vec<String> = args.upgrade_options.iter().map(|option| dashed(option)).collect();
+    let upgrade: Vec<String> =
+        args.upgrade_options.iter().map(|option| as_long_option(option)).collect();
     let options = Options { install: &install, upgrade: &upgrade };
     for name in &args.name {
         let list = if brew.converge("--formula", name, wanted, &options, host)? {
@@ -73,12 +74,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         };
         list.push(name.clone());
     }
-    Ok(told(changed, unchanged))
+    Ok(build_outcome(changed, unchanged))
 }
 
 /// Prefixes an option with `--` unless it begins with a dash: most playbooks write options without
 /// them.
-pub(super) fn dashed(option: &str) -> String {
+pub(super) fn as_long_option(option: &str) -> String {
     if option.starts_with('-') { option.to_owned() } else { format!("--{option}") }
 }
 

@@ -49,9 +49,7 @@ impl Brew {
             .map(|folder| format!("{}/brew", folder.trim_end_matches('/')));
         match places.chain(["brew".to_owned()]).find(|program| host.has_program(program)) {
             Some(program) => Ok(Brew { program }),
-            None => {
-                Err(host.missing_program("brew", "https://brew.sh tells how to install Homebrew"))
-            }
+            None => Err(host.missing_program("brew", "to install Homebrew, see https://brew.sh")),
         }
     }
 
@@ -79,9 +77,9 @@ impl Brew {
         if !output.success() && String::from_utf8_lossy(&output.stderr).contains("No available ") {
             return Ok(None);
         }
-        let output = output.require(&format!("brew tells nothing of {name}"))?;
+        let output = output.require(&format!("brew cannot show information about {name}"))?;
         let all: Json = serde_json::from_slice(&output.stdout)
-            .map_err(|e| ModuleError::failed(format!("brew wrote no JSON: {e}")))?;
+            .map_err(|e| ModuleError::failed(format!("brew's output is not valid JSON: {e}")))?;
         let first = |list: &str| all.get(list).and_then(|list| list.get(0)).cloned();
         Ok(match kind {
             "--cask" => first("casks").map(|cask| parse_cask(&cask)),
@@ -185,9 +183,9 @@ impl Brew {
             .collect();
         let output =
             host.query(&self.look(&[&["outdated", "--json=v2", kind], &greedy[..]].concat()))?;
-        let output = output.require("brew does not tell what is outdated")?;
+        let output = output.require("brew cannot list the outdated packages")?;
         let all: Json = serde_json::from_slice(&output.stdout)
-            .map_err(|e| ModuleError::failed(format!("brew wrote no JSON: {e}")))?;
+            .map_err(|e| ModuleError::failed(format!("brew's output is not valid JSON: {e}")))?;
         let (list, resource) =
             if kind == "--cask" { ("casks", "cask") } else { ("formulae", "formula") };
         let text = |json: Option<&Json>| json.and_then(Json::as_str).unwrap_or_default().to_owned();
@@ -266,7 +264,7 @@ fn parse_cask(cask: &Json) -> PackageInfo {
 }
 
 /// Builds the result, which lists the changed and unchanged packages.
-fn told(changed: Vec<String>, unchanged: Vec<String>) -> Outcome {
+fn build_outcome(changed: Vec<String>, unchanged: Vec<String>) -> Outcome {
     let message = format!("{} changed, {} unchanged", changed.len(), unchanged.len());
     Outcome::new()
         .with("msg", message)

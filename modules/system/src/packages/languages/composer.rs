@@ -229,7 +229,7 @@ fn is_satisfied(args: &Args, given: &[String], host: &mut Host) -> Result<bool, 
                 program(args).into_iter().chain(["config", "--global", "home"].map(str::to_string));
             PathBuf::from(
                 host.query(&Command::new(home))?
-                    .require("Composer does not tell its own folder")?
+                    .require("cannot query Composer's home directory")?
                     .text()
                     .trim(),
             )

@@ -182,7 +182,7 @@ fn seen(host: &mut Host, question: &str) -> Result<bool, ModuleError> {
 /// Returns a package's current answers, by question.
 fn answers(host: &mut Host, package: &str) -> Result<Map, ModuleError> {
     if !host.has_program("debconf-show") {
-        return Err(host.missing_program("debconf-show", "is this a host of Debian's family?"));
+        return Err(host.missing_program("debconf-show", "is this a Debian-based host?"));
     }
     let output =
         host.query(&Command::new(["debconf-show", package]))?.require("debconf-show failed")?;

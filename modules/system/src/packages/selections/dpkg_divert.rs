@@ -46,7 +46,7 @@ struct Diversion {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if !host.has_program("dpkg-divert") {
-        return Err(host.missing_program("dpkg-divert", "is this a host of Debian's family?"));
+        return Err(host.missing_program("dpkg-divert", "is this a Debian-based host?"));
     }
     let path = args.path.display().to_string();
     if !args.path.is_absolute() {
@@ -173,7 +173,7 @@ fn moves(args: &Args, from: &str, to: &str, host: &mut Host) -> Result<bool, Mod
     }
     if host.files().stat(Path::new(to))?.is_some() && !args.force {
         return Err(Failure::new(format!("cannot move {from}: {to} exists"))
-            .hint("`force: true` lets it take that place")
+            .hint("to overwrite it, set `force: true`")
             .into());
     }
     Ok(true)

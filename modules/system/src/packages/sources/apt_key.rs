@@ -180,7 +180,7 @@ fn add(
 ) -> Result<Option<String>, ModuleError> {
     let content = source(args, host)?;
     let new = keys(&content).ok_or_else(|| {
-        Failure::new("the data given holds no key of OpenPGP").hint("is the address right?")
+        Failure::new("the data given contains no OpenPGP key").hint("is the address right?")
     })?;
     if let Some(id) = args.id.as_deref().filter(|id| !new.iter().any(|key| key.is(id))) {
         return Err(
@@ -212,7 +212,7 @@ fn add(
         .is_some_and(|there| !there.trim_ascii().is_empty() && keys(&there).is_none())
     {
         let failure = Failure::new(format!(
-            "{} holds something else than keys of OpenPGP, which would be lost",
+            "{} contains data other than OpenPGP keys, which would be lost",
             ring.display()
         ));
         return Err(failure
@@ -336,7 +336,7 @@ mod tests {
         let ring = "/scratch/ring.gpg";
         assert_eq!(
             bench.failure(&MODULE, json!({"data": "xx", "keyring": ring})),
-            "the data given holds no key of OpenPGP"
+            "the data given contains no OpenPGP key"
         );
         let message =
             bench.failure(&MODULE, json!({"data": ARMORED, "id": "DEADBEEF", "keyring": ring}));

@@ -140,7 +140,7 @@ fn key(
     }
     let content = host.download(given)?;
     if openpgp::keys(&content).is_none() {
-        return Err(ModuleError::failed(format!("what is at {given} is no key of OpenPGP")));
+        return Err(ModuleError::failed(format!("the content of {given} is not an OpenPGP key")));
     }
     let end = if openpgp::is_armored(&content) { "asc" } else { "gpg" };
     let folder = Desired { entry: Some(Entry::Directory), ..Desired::default() };

@@ -42,14 +42,18 @@ struct Repository {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if !host.has_program("subscription-manager") {
-        return Err(host.missing_program("subscription-manager", "only hosts of Red Hat have it"));
+        return Err(
+            host.missing_program("subscription-manager", "it is only available on Red Hat hosts")
+        );
     }
     if args.purge && args.name.iter().all(|name| name.trim().is_empty()) {
         // This would disable every repository on the host.
         let failure = Failure::new(
             "argument `name` of `rhsm_repository` names no repository, and `purge` would disable all",
         );
-        return Err(failure.hint("is the list that it is made of empty? `name: '*'` with `state: disabled` means all").into());
+        return Err(failure
+            .hint("is the list of repositories empty? `name: '*'` with `state: disabled` means all")
+            .into());
     }
     let mut all = list(host)?;
     let wanted = args.state == State::Enabled;

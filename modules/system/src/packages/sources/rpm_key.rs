@@ -34,7 +34,7 @@ module! {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if !host.has_program("rpm") {
-        return Err(host.missing_program("rpm", "is this a host of Red Hat's family?"));
+        return Err(host.missing_program("rpm", "is this a Red Hat-based host?"));
     }
     let is_id = plain_id(&args.key).len() >= 8
         && plain_id(&args.key).chars().all(|c| c.is_ascii_hexdigit());

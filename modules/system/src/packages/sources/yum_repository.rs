@@ -144,7 +144,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     if host.files().stat_followed(&args.reposdir)?.is_none() {
         let message = format!("Repo directory '{}' does not exist.", args.reposdir.display());
-        return Err(Failure::new(message).hint("is this a host of Red Hat's family?").into());
+        return Err(Failure::new(message).hint("is this a Red Hat-based host?").into());
     }
     let path = args.reposdir.join(format!("{}.repo", args.file.as_ref().unwrap_or(&args.name)));
     let before = host.lines(&path)?.whole();

@@ -65,7 +65,7 @@ struct Repository {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if !host.has_program("zypper") {
-        return Err(host.missing_program("zypper", "is this a host of SUSE's family?"));
+        return Err(host.missing_program("zypper", "is this a SUSE-based host?"));
     }
     let keys = args.auto_import_keys.then_some("--gpg-auto-import-keys");
     let refresh = |alias: Option<&str>, host: &mut Host| -> Result<(), ModuleError> {
@@ -96,7 +96,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         let message =
             format!("More than one repo matched \"{}\": \"{}\".", wanted.alias, names.join(" "));
         return Err(Failure::new(message)
-            .hint("`overwrite_multiple: true` takes the place of all of them")
+            .hint("to replace all of them, set `overwrite_multiple: true`")
             .into());
     }
     let target = match args.state {
@@ -192,7 +192,7 @@ fn known(host: &mut Host) -> Result<Vec<Repository>, ModuleError> {
         return Ok(Vec::new());
     }
     parse_repos(&output.require("zypper repos failed")?.text())
-        .map_err(|why| ModuleError::failed(format!("what zypper says cannot be read: {why}")))
+        .map_err(|why| ModuleError::failed(format!("cannot parse zypper's output: {why}")))
 }
 
 /// Parses the output of `zypper --xmlout repos`.

@@ -83,7 +83,7 @@ pub(super) fn check(args: &Args, job: &str, host: &mut Host) -> Result<(), Modul
                 .zip(words.last())
                 .map_or_else(String::new, |(first, last)| format!(" or {first} to {last}"));
             let message = format!(
-                "argument `{name}` of `cron` cannot be {text:?}: cron would pass over the whole crontab"
+                "argument `{name}` of `cron` cannot be {text:?}: cron would ignore the whole crontab"
             );
             let failure = Failure::new(message);
             return Err(failure
@@ -104,14 +104,14 @@ pub(super) fn check(args: &Args, job: &str, host: &mut Host) -> Result<(), Modul
 
 /// Warns about another invalid entry in the file, which would make cron ignore the task's entry
 /// too.
-pub(super) fn tell_unreadable(file: &Path, text: &str, host: &mut Host) {
+pub(super) fn warn_if_unreadable(file: &Path, text: &str, host: &mut Host) {
     let path = host.files().followed(&Path::new(FOLDER).join(file)).unwrap_or_default();
     if let Some((number, line)) =
         first_invalid_line(text).filter(|_| path.parent() == Some(Path::new(FOLDER)))
     {
         let shown = encoding::legible(line);
         host.warn(format!(
-            "nothing in {} will run: cron cannot read its line {number}, `{shown}`, and passes over all others",
+            "nothing in {} will run: cron cannot read its line {number}, `{shown}`, and ignores all other lines",
             path.display()
         ));
     }
@@ -136,7 +136,7 @@ pub(super) fn require_short(text: &str, host: &Host) -> Result<(), ModuleError> 
         true => Err(lines::refused(
             text,
             &format!(
-                "is too long: cron reads {MAX_LINE_BYTES} characters, and would pass over the whole crontab"
+                "is too long: cron reads {MAX_LINE_BYTES} characters, and would ignore the whole crontab"
             ),
         )),
         false => Ok(()),
@@ -151,7 +151,7 @@ pub(super) fn check_user(file: &Path, user: &str, host: &mut Host) -> Result<(),
         return Ok(());
     }
     let message = format!(
-        "cron would pass over all of {}: there is no user {user} on this host",
+        "cron would ignore all of {}: there is no user {user} on this host",
         file.display()
     );
     Err(match host.may_still_come(HostObject::User(user)) {
@@ -162,7 +162,7 @@ pub(super) fn check_user(file: &Path, user: &str, host: &mut Host) -> Result<(),
 }
 
 /// Returns a warning if cron would silently ignore this file of `/etc/cron.d` because of its name.
-pub(super) fn passes_over(file: &Path, host: &Host) -> Option<String> {
+pub(super) fn ignored_file_warning(file: &Path, host: &Host) -> Option<String> {
     let name = file
         .file_name()
         .filter(|_| file.parent() == Some(Path::new(FOLDER)))?
@@ -176,7 +176,7 @@ pub(super) fn passes_over(file: &Path, host: &Host) -> Option<String> {
         }
         false => name.chars().all(|c| c.is_ascii_alphanumeric() || matches!(c, '-' | '_')),
     };
-    let why = "cron passes over files whose names hold more than letters, digits, hyphens and underscores";
+    let why = "cron ignores files whose names contain anything but letters, digits, hyphens and underscores";
     (!proper).then(|| format!("nothing in {} will run: {why}", file.display()))
 }
 
@@ -189,7 +189,7 @@ pub(super) fn variable(name: &str, value: &str) -> Result<String, ModuleError> {
         (true, false) => Ok(format!("{name}='{value}'")),
         (true, true) => Err(lines::refused(
             value,
-            "may not hold both kinds of quotes: cron could not tell where it ends",
+            "must not contain both kinds of quotes: cron could not find where it ends",
         )),
     }
 }

@@ -201,7 +201,7 @@ fn update_plist(args: &Args, plist: &Path, host: &mut Host) -> Result<bool, Modu
         .map(|on| ("RunAtLoad", on));
     for (key, on) in off.into_iter().chain(start) {
         text = property_list::with(&text, key, on).ok_or_else(|| {
-            let failure = Failure::new(format!("{} is no property list in XML", plist.display()));
+            let failure = Failure::new(format!("{} is not an XML property list", plist.display()));
             ModuleError::from(failure.hint("`plutil -convert xml1 FILE` makes it one"))
         })?;
     }
@@ -345,7 +345,7 @@ esac
         assert!(
             bench
                 .failure(&MODULE, of(json!({"enabled": true})))
-                .contains("is no property list in XML")
+                .contains("is not an XML property list")
         );
     }
 }

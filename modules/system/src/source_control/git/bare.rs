@@ -63,7 +63,7 @@ impl Git<'_> {
             return Ok(self.outcome(before.clone(), before).with("remote_url_changed", false));
         }
         let lost = self.lost_bare_commits(host, &names, &here, &others)?;
-        let mut change = self.tell_move(
+        let mut change = self.add_url_change(
             Change::new(Action::Update, "repository", self.shown()),
             moved,
             url.as_deref(),
@@ -152,7 +152,7 @@ impl Git<'_> {
         let command = Command { stdin: Some(there.into_bytes()), ..self.words(true, words) };
         let said = host
             .query(&command)?
-            .require(&format!("cannot tell which commits {} alone has", self.shown()))?;
+            .require(&format!("cannot determine which commits exist only in {}", self.shown()))?;
         let lost = super::unpushed::shortened(said.text().lines().map(str::to_string).collect());
         if !self.args.force && !lost.is_empty() {
             let message = format!(
@@ -161,7 +161,7 @@ impl Git<'_> {
                 lost.join(", ")
             );
             return Err(Failure::new(message)
-                .hint("push them; `force: true` gives them up")
+                .hint("push them; `force: true` discards them")
                 .into());
         }
         Ok(lost)

@@ -75,7 +75,7 @@ impl Git<'_> {
         let command = Command { stdin: Some(there.into_bytes()), ..self.words(true, words) };
         let said = host
             .query(&command)?
-            .require(&format!("cannot tell which commits {} alone has", self.shown()))?;
+            .require(&format!("cannot determine which commits exist only in {}", self.shown()))?;
         Ok(shortened(said.text().lines().map(str::to_string).collect()))
     }
 

@@ -15,7 +15,7 @@ impl Git<'_> {
         let output =
             host.query(&self.words(inside, ["ls-remote", "--", self.address.url.as_str()]))?;
         let output = match self
-            .answered(output)?
+            .require_trusted_owner(output)?
             .require(&format!("cannot ask the repository {}", self.address.url))
         {
             // An earlier task may still provide the key, the host name or the repository itself.

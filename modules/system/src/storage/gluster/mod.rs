@@ -14,7 +14,7 @@ pub(crate) fn gluster<'a>(words: impl IntoIterator<Item = &'a str>) -> Command {
 
 /// Runs a read-only `gluster` command and returns its output. A missing program or unreachable
 /// daemon is an error, or unknown in a plan that may still start it.
-pub(crate) fn asked(command: &Command, host: &mut Host) -> Result<Output, ModuleError> {
+pub(crate) fn query(command: &Command, host: &mut Host) -> Result<Output, ModuleError> {
     let output = host.query(command).map_err(|halt| match halt {
         ModuleError::Failed(failure) => {
             host.premature(failure.hint("the package is glusterfs-server"))
@@ -32,7 +32,7 @@ pub(crate) fn asked(command: &Command, host: &mut Host) -> Result<Output, Module
 
 /// Reads the peers' hostnames (`what` is `peers`) or the volumes' names (`vols`) from
 /// `/var/lib/glusterd`, for a plan that has yet to start the daemon.
-pub(crate) fn written(what: &str, host: &mut Host) -> Result<Vec<String>, ModuleError> {
+pub(crate) fn read_state_names(what: &str, host: &mut Host) -> Result<Vec<String>, ModuleError> {
     let folder = Path::new("/var/lib/glusterd").join(what);
     let names = host.files().list(&folder)?.unwrap_or_default();
     if what != "peers" {
@@ -52,7 +52,7 @@ pub(crate) fn written(what: &str, host: &mut Host) -> Result<Vec<String>, Module
 
 /// Runs a modifying `gluster` command for a change that is already recorded, and returns an error
 /// if it fails. A plan runs nothing.
-pub(crate) fn told(words: &[&str], host: &mut Host) -> Result<(), ModuleError> {
+pub(crate) fn run_change(words: &[&str], host: &mut Host) -> Result<(), ModuleError> {
     let command = gluster(words.iter().copied());
     match host.perform(&command)? {
         Some(output) => output.require(&format!("`{}` failed", command.line())).map(|_| ()),
@@ -61,7 +61,7 @@ pub(crate) fn told(words: &[&str], host: &mut Host) -> Result<(), ModuleError> {
 }
 
 /// Returns the trimmed content of every XML element `<name>` in the text, in order.
-pub(crate) fn tagged<'a>(text: &'a str, name: &str) -> Vec<&'a str> {
+pub(crate) fn element_texts<'a>(text: &'a str, name: &str) -> Vec<&'a str> {
     let (open, close) = (format!("<{name}>"), format!("</{name}>"));
     let parts = text.split(open.as_str()).skip(1);
     parts

@@ -1,6 +1,6 @@
 //! The `gluster_peer` module: manages the members of a GlusterFS trusted pool.
 
-use super::{asked, gluster, tagged, told, written};
+use super::{element_texts, gluster, query, read_state_names, run_change};
 use contract::{arguments, module};
 use host::{Command, Host};
 use protocol::change::{Action, Change};
@@ -32,12 +32,12 @@ module! {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let peers: Vec<String> = match asked(&gluster(["--xml", "peer", "status"]), host) {
-        Ok(output) => tagged(&output.require("gluster peer status")?.text(), "hostname")
+    let peers: Vec<String> = match query(&gluster(["--xml", "peer", "status"]), host) {
+        Ok(output) => element_texts(&output.require("gluster peer status")?.text(), "hostname")
             .into_iter()
             .map(str::to_string)
             .collect(),
-        Err(ModuleError::Unknown(_)) => written("peers", host)?,
+        Err(ModuleError::Unknown(_)) => read_state_names("peers", host)?,
         Err(failed) => return Err(failed),
     };
     let own = own_names(host)?;
@@ -63,9 +63,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             |host| {
                 if !present {
                     let words = ["peer", "detach", node.as_str(), "force"];
-                    return told(if args.force { &words } else { &words[..3] }, host);
+                    return run_change(if args.force { &words } else { &words[..3] }, host);
                 }
-                told(&["peer", "probe", node], host).map_err(|halt| match halt {
+                run_change(&["peer", "probe", node], host).map_err(|halt| match halt {
                     ModuleError::Failed(failure) => Failure::hint(
                         *failure,
                         "does glusterd run there, and do all hosts know each other's names?",
@@ -130,6 +130,6 @@ mod tests {
     fn peers_as_gluster_writes_them() {
         let text = "<?xml version=\"1.0\"?>\n<cliOutput><opRet>0</opRet><peerStatus><peer><uuid>6a</uuid><hostname>m-1</hostname>\
             <hostnames><hostname>m-1</hostname></hostnames><connected>1</connected></peer><peer><hostname>m-2</hostname></peer></peerStatus></cliOutput>";
-        assert_eq!(tagged(text, "hostname"), ["m-1", "m-1", "m-2"]);
+        assert_eq!(element_texts(text, "hostname"), ["m-1", "m-1", "m-2"]);
     }
 }

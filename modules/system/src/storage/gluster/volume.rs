@@ -1,6 +1,6 @@
 //! The `gluster_volume` module: manages GlusterFS volumes.
 
-use super::{asked, gluster, tagged, told, written};
+use super::{element_texts, gluster, query, read_state_names, run_change};
 use contract::{arguments, module};
 use host::{Command, Host};
 use protocol::change::{Action, Change};
@@ -89,9 +89,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             );
             host.make_so(change, Value::Null, |host| {
                 if volume.started {
-                    told(&["volume", "stop", name, "force"], host)?;
+                    run_change(&["volume", "stop", name, "force"], host)?;
                 }
-                told(&["volume", "delete", name], host)
+                run_change(&["volume", "delete", name], host)
             })?;
         }
         return Ok(Outcome::new());
@@ -103,7 +103,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         None => {
             let failure = Failure::new(format!("volume not found {name}"));
             return Err(host.premature(if args.state == State::Present {
-                failure.hint("`bricks` says what to make it of")
+                failure.hint("to create the volume, set `bricks`")
             } else {
                 failure
             }));
@@ -138,10 +138,10 @@ fn observe(name: &str, host: &mut Host) -> Result<Option<Volume>, ModuleError> {
             options: Vec::new(),
         }));
     }
-    match asked(&gluster(["--xml", "volume", "info"]), host) {
+    match query(&gluster(["--xml", "volume", "info"]), host) {
         Ok(output) => Ok(parse(&output.require("gluster volume info")?.text(), name)),
         Err(ModuleError::Unknown(_))
-            if !written("vols", host)?.iter().any(|there| there == name) =>
+            if !read_state_names("vols", host)?.iter().any(|there| there == name) =>
         {
             Ok(None)
         }
@@ -150,20 +150,22 @@ fn observe(name: &str, host: &mut Host) -> Result<Option<Volume>, ModuleError> {
 }
 
 fn parse(text: &str, name: &str) -> Option<Volume> {
-    let volume =
-        text.split("<volume>").skip(1).find(|part| tagged(part, "name").first() == Some(&name))?;
+    let volume = text
+        .split("<volume>")
+        .skip(1)
+        .find(|part| element_texts(part, "name").first() == Some(&name))?;
     let bricks = volume
         .split("<brick ")
         .skip(1)
-        .filter_map(|part| tagged(part, "name").first().map(|brick| brick.to_string()));
+        .filter_map(|part| element_texts(part, "name").first().map(|brick| brick.to_string()));
     let options = volume.split("<option>").skip(1).filter_map(|part| {
         Some((
-            tagged(part, "name").first()?.to_string(),
-            tagged(part, "value").first()?.to_string(),
+            element_texts(part, "name").first()?.to_string(),
+            element_texts(part, "value").first()?.to_string(),
         ))
     });
     Some(Volume {
-        started: tagged(volume, "statusStr").first() == Some(&"Started"),
+        started: element_texts(volume, "statusStr").first() == Some(&"Started"),
         bricks: bricks.collect(),
         options: options.collect(),
     })
@@ -215,8 +217,8 @@ fn create(args: &Args, bricks: &[String], host: &mut Host) -> Result<Volume, Mod
         Value::map([("started", Value::Bool(started)), ("bricks", Value::from(bricks.to_vec()))]);
     host.make_so(change, planned, |host| {
         let words: Vec<&str> = words.iter().map(String::as_str).collect();
-        told(&words, host)?;
-        if started { told(&["volume", "start", name], host) } else { Ok(()) }
+        run_change(&words, host)?;
+        if started { run_change(&["volume", "start", name], host) } else { Ok(()) }
     })?;
     Ok(Volume { started, bricks: bricks.to_vec(), options: Vec::new() })
 }
@@ -263,9 +265,9 @@ fn add_bricks(
         }
         words.extend(new.iter().map(|brick| brick.as_str()));
         words.extend(args.force.then_some("force"));
-        told(&words, host)?;
+        run_change(&words, host)?;
         if args.rebalance && there.started {
-            told(&["volume", "rebalance", name, "start"], host)
+            run_change(&["volume", "rebalance", name, "start"], host)
         } else {
             Ok(())
         }
@@ -323,14 +325,14 @@ fn set_options(args: &Args, there: &Volume, host: &mut Host) -> Result<(), Modul
     host.record(change);
     for words in &sets {
         let words: Vec<&str> = words.iter().map(String::as_str).collect();
-        told(&words, host)?;
+        run_change(&words, host)?;
     }
     Ok(())
 }
 
 /// Returns a directory's quota, converted from gluster's notation (`10.0GB`) to a task's (`10GB`).
 fn current_quota(name: &str, folder: &str, host: &mut Host) -> Result<Option<String>, ModuleError> {
-    let output = asked(&gluster(["volume", "quota", name, "list", folder]), host)?;
+    let output = query(&gluster(["volume", "quota", name, "list", folder]), host)?;
     let text = output.text();
     let line = text.lines().find(|line| line.split_whitespace().next() == Some(folder));
     let size = line.and_then(|line| line.split_whitespace().nth(1));
@@ -379,7 +381,7 @@ fn start_or_stop(args: &Args, there: &Volume, host: &mut Host) -> Result<(), Mod
         ("bricks", Value::from(there.bricks.clone())),
     ]);
     host.make_so(change, planned, |host| {
-        told(&["volume", if wanted { "start" } else { "stop" }, name], host)
+        run_change(&["volume", if wanted { "start" } else { "stop" }, name], host)
     })
 }
 

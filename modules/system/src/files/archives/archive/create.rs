@@ -250,22 +250,24 @@ impl Sources {
                     .is_some_and(|stat| stat.kind == FileKind::Directory)
             {
                 let message = format!(
-                    "{} is a link to a folder: `remove` would take away the link alone",
+                    "{} is a symlink to a directory: `remove` would delete only the symlink",
                     shown_path(&target)
                 );
-                return Err(Failure::new(message).hint("name the folder itself").into());
+                return Err(Failure::new(message)
+                    .hint("give the path of the directory itself")
+                    .into());
             }
             // The same directory can be visible at several paths.
             if dest.starts_with(&at)
                 || is_folder && dest.ancestors().any(|above| is_one(above, &at))
             {
                 let message = format!(
-                    "the archive {} would lie in {}, which `remove` takes away",
+                    "the archive {} would be inside {}, which `remove` deletes",
                     dest.display(),
                     shown_path(&target)
                 );
                 return Err(Failure::new(message)
-                    .hint("give `dest` another place, or leave `remove` out")
+                    .hint("choose another `dest`, or omit `remove`")
                     .into());
             }
             host.files().require_no_mounts(&target)?;

@@ -84,7 +84,7 @@ pub(super) fn zip(members: &[&Member], host: &mut Host) -> Result<Vec<u8>, Modul
                 let Some(target) = target.to_str() else {
                     let shown = shown_path(&member.path);
                     return Err(ModuleError::failed(format!(
-                        "cannot pack {shown}: what it leads to has a name that is not UTF-8"
+                        "cannot pack {shown}: the name of its target is not UTF-8"
                     )));
                 };
                 writer

@@ -37,10 +37,10 @@ pub(super) fn packed(
         if !left.contains(path) && !is_as_packed(path, members.get(path.as_path()).copied(), host)?
         {
             let failure = Failure::new(format!(
-                "{} came or changed while the archive was made: nothing was removed",
+                "{} was created or modified while the archive was being written: nothing was removed",
                 shown_path(path)
             ));
-            return Err(failure.hint("does something still write there?").into());
+            return Err(failure.hint("is a process still writing to it?").into());
         }
     }
     // Keep the directories that contain excluded paths.

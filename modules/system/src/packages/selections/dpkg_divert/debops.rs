@@ -36,7 +36,7 @@ module! {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if !host.has_program("dpkg-divert") {
-        return Err(host.missing_program("dpkg-divert", "is this a host of Debian's family?"));
+        return Err(host.missing_program("dpkg-divert", "is this a Debian-based host?"));
     }
     let path = args.path.display().to_string();
     let there = super::look(&path, host)?;
@@ -50,7 +50,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 "{path} is diverted to {} by {} already",
                 there.divert, there.holder
             ));
-            return Err(failure.hint("`force: true` does it all the same").into());
+            return Err(failure.hint("to proceed anyway, set `force: true`").into());
         }
     }
     // The source and destination of the move.

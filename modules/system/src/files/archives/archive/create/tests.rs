@@ -168,7 +168,7 @@ fn a_folder_is_packed_by_whatever_link_it_is_named() {
         let mut removes = given;
         removes["remove"] = true.into();
         assert!(
-            bench.failure(&MODULE, removes).contains("is a link to a folder")
+            bench.failure(&MODULE, removes).contains("is a symlink to a directory")
                 && bench.path("current").exists()
         );
     }
@@ -191,7 +191,7 @@ fn removes_nothing_that_is_not_in_the_archive() {
         let planned = bench.run(false, &MODULE, given.clone()).result;
         let message = bench.failure(&MODULE, given);
         assert!(
-            planned.is_err() && message.contains("which `remove` takes away") || dest == "d",
+            planned.is_err() && message.contains("which `remove` deletes") || dest == "d",
             "{dest}: {message}"
         );
         assert_eq!(bench.tree(), before);
