@@ -20,6 +20,9 @@ fn names_are_no_options() {
     assert_eq!(git("refspec", "+refs/pull/1-2/head"), None);
     assert_eq!(refused("apt", json!({"pkg": ["vim", "-oAPT::x=y"]})).as_deref(), Some("pkg"));
     assert_eq!(refused("apt", json!({"name": "vim,-oAPT::x=y"})).as_deref(), Some("name"));
+    assert_eq!(refused("zypper", json!({"pkg": ["vim", "--force"]})).as_deref(), Some("pkg"));
+    assert_eq!(refused("zypper", json!({"name": "vim,-nano"})).as_deref(), Some("name"));
+    assert_eq!(refused("zypper", json!({"name": "git-core>=2.0-1"})), None);
     assert_eq!(refused("user", json!({"name": "-R"})).as_deref(), Some("name"));
     assert_eq!(refused("archive", json!({"path": "--to-command=x"})).as_deref(), Some("path"));
     assert_eq!(refused("archive", json!({"path": "/a,-b"})), None);
@@ -125,6 +128,7 @@ fn all_of_them_are_there() {
         row!(containers::libvirt::pool, &["name"]),
         row!(system::packages::selections::yum_versionlock, &["name"]),
         row!(system::storage::zfs, &["name", "origin"]),
+        row!(system::packages::zypper, &["name"]),
         row!(system::packages::sources::zypper_repository, &["name"]),
     ];
     for (module, guarded, expected) in rows {

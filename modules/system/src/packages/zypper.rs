@@ -29,6 +29,7 @@ choices! {
 
 arguments! {
     pub struct Args {
+        @no_leading_dash ["name"];
         /// The package names. With `state: latest`, `*` means all installed packages.
         name ["pkg"]: Vec<String>,
         /// The desired state of the packages. `dist-upgrade` aligns all installed packages with the
