@@ -194,7 +194,7 @@ fn contradictions_are_explained() {
     );
     let err = project.refused("");
     for part in [
-        "no version of the collection `acme.base` suits everybody",
+        "no version of the collection `acme.base` satisfies all requirements",
         "requirements.yml:5 wants >=1.5",
         "acme.old 1.0.0 wants <1.5",
     ] {
@@ -272,7 +272,7 @@ fn what_is_not_as_announced_is_not_installed() {
     liar.wrong_digest = true;
     let liar = liar.start();
     let project = Project::new(&liar, "collections: [acme.base]\n");
-    assert!(project.refused("").contains("is not what the server says"));
+    assert!(project.refused("").contains("does not match the checksum from the server"));
     assert!(!project.at("home/.ansible/collections").exists());
     // Neither a server nor an archive can make the installer read local files.
     let mut curious = site().role("acme.odd", "1", &["file:///etc/x.tar.gz,1,x"]);
@@ -485,7 +485,7 @@ fn called_as_ansible_galaxy() {
     std::fs::write(project.at(&format!("{COLLECTION}/tools/README.md")), "edited").unwrap();
     for (words, said) in [
         ("acme.tools", "modified content in the following files:\n    README.md\n"),
-        ("acme.tools --offline", "`README.md` is another"),
+        ("acme.tools --offline", "`README.md` does not match its checksum"),
     ] {
         let verified = project.called("ansible-galaxy", &format!("collection verify {words}"));
         assert!(verified.code == 1 && (verified.out + &verified.err).contains(said), "{said}");

@@ -76,7 +76,7 @@ impl Api {
         let (own, below) = (format!("{url}/"), format!("{url}/api/"));
         let has_path = url.splitn(4, '/').nth(3).is_some_and(|path| !path.is_empty());
         let order = if has_path { [own, below] } else { [below, own] };
-        let mut trouble = None;
+        let mut parse_failure = None;
         for root in order {
             match self.server.get_json(&root)? {
                 JsonResponse::Json(json) => {
@@ -91,12 +91,14 @@ impl Api {
                 }
                 JsonResponse::NotFound => {}
                 // The response may be an HTML page, so try the other URL.
-                JsonResponse::NotJson(error) => trouble = trouble.or(Some(error)),
+                JsonResponse::NotJson(error) => parse_failure = parse_failure.or(Some(error)),
             }
         }
         let error = Diagnostic::new(Kind::Input, format!("there is no Galaxy API at {url}"));
-        let error =
-            trouble.into_iter().flat_map(|trouble| trouble.notes).fold(error, Diagnostic::note);
+        let error = parse_failure
+            .into_iter()
+            .flat_map(|parse_failure| parse_failure.notes)
+            .fold(error, Diagnostic::note);
         Err(Box::new(
             error.hint("is the address of the server right? An automation hub has one for each repository, which ends in `/content/NAME/`"),
         ))
@@ -143,26 +145,34 @@ impl Api {
                 return if page == 0 {
                     Ok(false)
                 } else {
-                    Err(Box::new(self.odd(&url, "a page of its list is missing")))
+                    Err(Box::new(self.unexpected_response(&url, "a page of its list is missing")))
                 };
             };
             match read(&json) {
-                None => return Err(Box::new(self.odd(&url, "that is no list"))),
+                None => {
+                    return Err(Box::new(
+                        self.unexpected_response(&url, "the response is not a list"),
+                    ));
+                }
                 Some(None) => return Ok(true),
                 Some(Some(next)) => {
                     let next = joined(&url, &next);
                     if next == url {
-                        return Err(Box::new(self.odd(&url, "the next page is the same")));
+                        return Err(Box::new(
+                            self.unexpected_response(&url, "the next page is the same"),
+                        ));
                     }
                     url = next;
                 }
             }
         }
-        Err(Box::new(self.odd(first, &format!("its list has more than {MAX_PAGES} pages"))))
+        Err(Box::new(
+            self.unexpected_response(first, &format!("its list has more than {MAX_PAGES} pages")),
+        ))
     }
 
     /// Returns the error for a response from `url` that does not follow Galaxy's documented API.
-    fn odd(&self, url: &str, what: &str) -> Diagnostic {
+    fn unexpected_response(&self, url: &str, what: &str) -> Diagnostic {
         let error = Diagnostic::new(
             Kind::System,
             format!("the galaxy server {} does not answer as documented: {what}", self.server.name),
@@ -198,12 +208,10 @@ impl Api {
             })
         })();
         found.map(Some).ok_or_else(|| {
-            Box::new(
-                self.odd(
-                    &url,
-                    "`version`, `download_url` or `artifact.sha256` is missing or wrong",
-                ),
-            )
+            Box::new(self.unexpected_response(
+                &url,
+                "`version`, `download_url` or `artifact.sha256` is missing or wrong",
+            ))
         })
     }
 
@@ -225,7 +233,8 @@ impl Api {
             .as_u64()
             .map(|id| id.to_string())
             .or_else(|| role["id"].as_str().map(escaped));
-        let id = id.ok_or_else(|| Box::new(self.odd(&url, "the role has no `id`")))?;
+        let id =
+            id.ok_or_else(|| Box::new(self.unexpected_response(&url, "the role has no `id`")))?;
         let mut tags: Vec<(String, Option<String>)> = Vec::new();
         self.pages(&format!("{root}roles/{id}/versions/?page_size=50"), &mut |json| {
             let text =
@@ -267,7 +276,9 @@ impl Api {
             .and_then(|(_, source)| source.as_ref())
             .and_then(|source| resolve_http_url(&url, source));
         let address = address.or_else(repository).ok_or_else(|| {
-            Box::new(self.odd(&url, "the role has no `github_user` and `github_repo`"))
+            Box::new(
+                self.unexpected_response(&url, "the role has no `github_user` and `github_repo`"),
+            )
         })?;
         Ok(Some(RoleInfo { version, url: address }))
     }
@@ -281,10 +292,9 @@ impl Api {
     /// # Errors
     /// Fails if the server rejects the upload.
     pub fn publish(&self, file: &str, bytes: &[u8]) -> Result<Option<String>> {
-        let root = self
-            .roots()?
-            .collections
-            .ok_or_else(|| Box::new(self.odd(&self.server.url, "it has no API for collections")))?;
+        let root = self.roots()?.collections.ok_or_else(|| {
+            Box::new(self.unexpected_response(&self.server.url, "it has no API for collections"))
+        })?;
         let url = format!("{root}artifacts/collections/");
         let digest = HEXLOWER.encode(&Sha256::digest(bytes));
         // The content cannot contain its own digest, so this boundary is safe.
@@ -346,9 +356,9 @@ impl Api {
                 _ if limit.is_some_and(|limit| started.elapsed() > limit) => {
                     let error = Diagnostic::new(
                         Kind::System,
-                        format!("{} still looks at the collection", self.server.name),
+                        format!("{} is still processing the collection", self.server.name),
                     );
-                    return Err(Box::new(error.note(format!("{task} tells how it goes on"))));
+                    return Err(Box::new(error.note(format!("{task} shows its progress"))));
                 }
                 _ => std::thread::sleep(pause),
             }

@@ -74,13 +74,13 @@ impl Tree {
                     .entries
                     .get(&other)
                     .cloned()
-                    .ok_or_else(|| entry_error(path, "is a link to what is not there"))?,
+                    .ok_or_else(|| entry_error(path, "is a link to a missing file"))?,
                 Member::File(content, is_program) if is_metadata(path) => {
                     let mut text = Vec::new();
                     content.take(left + 1).read_to_end(&mut text)?;
                     left = left
                         .checked_sub(text.len() as u64)
-                        .ok_or_else(|| entry_error(path, "is too large for what it says"))?;
+                        .ok_or_else(|| entry_error(path, "is too large for a metadata file"))?;
                     let digest = HEXLOWER.encode(&Sha256::digest(&text));
                     tree.texts.insert(path.to_owned(), text);
                     Entry::File(digest, is_program)
@@ -266,7 +266,7 @@ fn walk(bytes: &[u8], visit: &mut dyn FnMut(&str, Member<'_>) -> io::Result<()>)
     let mut links: HashSet<String> = HashSet::new();
     for (number, member) in archive.entries()?.enumerate() {
         let mut member = member.map_err(|error| match number {
-            0 => io::Error::other("it is no archive of tar"),
+            0 => io::Error::other("it is not a tar archive"),
             _ => error,
         })?;
         if number >= MAX_MEMBERS {
@@ -286,7 +286,7 @@ fn walk(bytes: &[u8], visit: &mut dyn FnMut(&str, Member<'_>) -> io::Result<()>)
         }
         let target = match member.link_name_bytes() {
             Some(target) => String::from_utf8(target.into_owned())
-                .map_err(|_| entry_error(&path, "leads to a name that is no text"))?,
+                .map_err(|_| entry_error(&path, "leads to a name that is not valid UTF-8"))?,
             None => String::new(),
         };
         if kind.is_file() || kind.is_contiguous() || kind.is_gnu_sparse() {
@@ -310,8 +310,9 @@ fn walk(bytes: &[u8], visit: &mut dyn FnMut(&str, Member<'_>) -> io::Result<()>)
 /// Returns the normalised path of an archive member. Fails if it is absolute, too long or not
 /// UTF-8, or contains `..`, a line break or NUL.
 fn inner(path: &[u8]) -> io::Result<String> {
-    let text = std::str::from_utf8(path)
-        .map_err(|_| entry_error(&String::from_utf8_lossy(path), "has a name that is no text"))?;
+    let text = std::str::from_utf8(path).map_err(|_| {
+        entry_error(&String::from_utf8_lossy(path), "has a name that is not valid UTF-8")
+    })?;
     let mut parts = Vec::new();
     for part in Path::new(text).components() {
         match part {
@@ -404,7 +405,7 @@ pub fn files_below(
         for entry in std::fs::read_dir(folder.join(&below))? {
             let entry = entry?;
             let name = entry.file_name().into_string().map_err(|name| {
-                entry_error(&name.to_string_lossy(), "has a name that is no text")
+                entry_error(&name.to_string_lossy(), "has a name that is not valid UTF-8")
             })?;
             let path = if below.is_empty() { name.clone() } else { format!("{below}/{name}") };
             if is_leftover(&path) || ignored(&path) {
@@ -534,7 +535,7 @@ mod tests {
                 "leads out of it",
             ),
             (&[("h", "== /etc/passwd")], "leads out of the archive"),
-            (&[("h", "== none")], "is a link to what is not there"),
+            (&[("h", "== none")], "is a link to a missing file"),
             (&[("d", "device")], "is a device or a pipe"),
         ] {
             let error = unpacked(members).expect_err(why);
@@ -586,6 +587,6 @@ mod tests {
         let error =
             Tree::read(&archive(&[("a/galaxy.yml", &half), ("b/galaxy.yml", &half)])).unwrap_err();
         assert!(error.contains("`b/galaxy.yml` is too large"), "{error}");
-        assert!(Tree::read(b"no archive at all").unwrap_err().contains("no archive"));
+        assert!(Tree::read(b"no archive at all").unwrap_err().contains("not a tar archive"));
     }
 }

@@ -47,7 +47,7 @@ pub fn download(url: &str, server: &Server) -> Result<LargeContent> {
                 Some(404) => {
                     error.hint("is the version right? The tag, the release or the file may be gone")
                 }
-                Some(401 | 403) => error.hint("a login for the server can stand in `~/.netrc`"),
+                Some(401 | 403) => error.hint("put credentials for the server in `~/.netrc`"),
                 _ => error,
             }))
         }
@@ -146,7 +146,10 @@ pub fn git(url: &str, version: Option<&str>, folder: Option<&str>) -> Result<Che
         }
     }
     let place = tempfile::tempdir().map_err(|error| {
-        Box::new(Diagnostic::new(Kind::System, format!("no folder for git: {error}")))
+        Box::new(Diagnostic::new(
+            Kind::System,
+            format!("cannot create a directory for git: {error}"),
+        ))
     })?;
     let git = |words: &[&str]| run("git", words, place.path());
     let refused = |said: String| {
@@ -199,7 +202,10 @@ pub fn mercurial(url: &str, version: Option<&str>) -> Result<Checkout> {
         ))));
     }
     let place = tempfile::tempdir().map_err(|error| {
-        Box::new(Diagnostic::new(Kind::System, format!("no folder for hg: {error}")))
+        Box::new(Diagnostic::new(
+            Kind::System,
+            format!("cannot create a directory for hg: {error}"),
+        ))
     })?;
     let whole = if url.contains(':') {
         url.into()

@@ -242,8 +242,9 @@ impl Installer<'_> {
         if !self.keeps_installed || self.force {
             return Ok(Vec::new());
         }
-        let there = place::all_installed(Kind::Collection, &self.places.target(Kind::Collection)?);
-        let known = there.into_iter().filter(|installed| installed.version.is_some());
+        let existing =
+            place::all_installed(Kind::Collection, &self.places.target(Kind::Collection)?);
+        let known = existing.into_iter().filter(|installed| installed.version.is_some());
         let locked = known.map(|one| Locked {
             name: one.name,
             version: one.version,
@@ -272,10 +273,10 @@ impl Installer<'_> {
         };
         let archive = format!("sha256:{}", release.sha256);
         // If the archive digest is unchanged, so is the content digest.
-        let there = installed(Kind::Collection, &self.places.target(Kind::Collection)?, &name);
-        let content = there
-            .filter(|there| there.archive.as_ref() == Some(&archive))
-            .and_then(|there| there.content);
+        let existing = installed(Kind::Collection, &self.places.target(Kind::Collection)?, &name);
+        let content = existing
+            .filter(|existing| existing.archive.as_ref() == Some(&archive))
+            .and_then(|existing| existing.content);
         let locked = Locked {
             name,
             version: Some(release.version.to_string()),
@@ -318,7 +319,7 @@ impl Installer<'_> {
                             warning
                                 .note(format!("{} wants {}", wanted.asked_by, version(&wanted)))
                                 .hint(
-                                    "name the right one in `requirements.yml`: that counts first",
+                                    "name the right one in `requirements.yml`: that file takes precedence",
                                 ),
                         );
                     }
@@ -355,14 +356,14 @@ impl Installer<'_> {
         }
         let name = wanted.name.clone().unwrap_or_default();
         if self.keeps_installed && !self.upgrade && !self.force && self.lock.is_none() {
-            let there = installed(Kind::Role, &self.places.target(Kind::Role)?, &name);
-            if let Some(there) = there.filter(|there| {
-                there.version.is_some()
-                    && (wanted.version.is_none() || there.version == wanted.version)
+            let existing = installed(Kind::Role, &self.places.target(Kind::Role)?, &name);
+            if let Some(existing) = existing.filter(|existing| {
+                existing.version.is_some()
+                    && (wanted.version.is_none() || existing.version == wanted.version)
             }) {
-                let meta = std::fs::read(there.path.join("meta/main.yml")).unwrap_or_default();
+                let meta = std::fs::read(existing.path.join("meta/main.yml")).unwrap_or_default();
                 let needs = requirements::of_role(&name, "meta/main.yml", &meta)?;
-                let locked = Locked { name, version: there.version, ..Locked::default() };
+                let locked = Locked { name, version: existing.version, ..Locked::default() };
                 return Ok(vec![Package {
                     is_kept: true,
                     needs,
@@ -410,9 +411,9 @@ impl Installer<'_> {
         for package in
             packages.iter_mut().filter(|package| package.content.is_none() && !package.is_kept)
         {
-            let there =
+            let existing =
                 installed(package.kind, &self.places.target(package.kind)?, &package.locked.name);
-            if self.force || !there.is_some_and(|there| there.is(&package.locked)) {
+            if self.force || !existing.is_some_and(|existing| existing.is(&package.locked)) {
                 missing.push(package);
             }
         }
@@ -421,7 +422,7 @@ impl Installer<'_> {
             let loaded = loaded?;
             if package.locked.content.is_some() && package.locked.content != loaded.locked.content {
                 let error = Diagnostic::input(format!(
-                    "the {} `{}` is not what was locked: its files are others",
+                    "the {} `{}` is not what was locked: its files differ",
                     package.kind.word(),
                     package.locked.name
                 ));
@@ -519,7 +520,7 @@ impl Installer<'_> {
         let digest = format!("sha256:{}", release.sha256);
         let differs = |who: &str| {
             let error = Diagnostic::input(format!(
-                "the archive of `{}` {} is not what {who} says",
+                "the archive of `{}` {} does not match the checksum from {who}",
                 package.locked.name, release.version
             ));
             Box::new(error.note(format!(
@@ -537,7 +538,7 @@ impl Installer<'_> {
         if cache::key_of(&bytes) != digest {
             return Err(Box::new(
                 differs("the server")
-                    .hint("the download may be damaged, or somebody is in between: try again, then ask who runs the server"),
+                    .hint("the download may be damaged, or tampered with: try again, then contact the server's administrator"),
             ));
         }
         let read = Package::collection(package.locked.clone(), bytes)?;

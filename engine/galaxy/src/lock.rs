@@ -128,8 +128,12 @@ impl Lock {
             Err(error) => return Err(language::files::unreadable(path, &error)),
         };
         let lock: Lock = serde_yaml::from_str(&text).map_err(|error| {
-            let diagnostic = Diagnostic::input(format!("`{}` cannot be read as a lock file", path.display())).note(error.to_string());
-            Box::new(diagnostic.hint("take it out of version control again, or delete it: `engine install` makes a new one"))
+            let diagnostic =
+                Diagnostic::input(format!("`{}` cannot be read as a lock file", path.display()))
+                    .note(error.to_string());
+            Box::new(diagnostic.hint(
+                "restore it from version control, or delete it: `engine install` makes a new one",
+            ))
         })?;
         if lock.version > VERSION {
             let error = Diagnostic::input(format!(

@@ -120,7 +120,7 @@ pub fn check(tree: &mut Tree) -> Result<Collection, String> {
     let files = read("FILES.json")?;
     let digest = HEXLOWER.encode(&Sha256::digest(files));
     if manifest.file_manifest_file.chksum_sha256.as_deref() != Some(digest.as_str()) {
-        return Err("its `FILES.json` is another than `MANIFEST.json` says".into());
+        return Err("its `FILES.json` does not match its checksum in `MANIFEST.json`".into());
     }
     let files: Files =
         serde_json::from_slice(files).map_err(|error| wrong("FILES.json", &error))?;
@@ -146,14 +146,17 @@ pub fn check(tree: &mut Tree) -> Result<Collection, String> {
                 return Err(format!("`{}` is missing, which `FILES.json` lists", listed.name));
             }
             (Some(_), _) => {
-                return Err(format!("`{}` is another than `FILES.json` says", listed.name));
+                return Err(format!(
+                    "`{}` does not match its checksum in `FILES.json`",
+                    listed.name
+                ));
             }
         }
     }
     tree.entries = entries;
     let info = manifest.collection_info;
     if !super::requirements::is_collection_name(&info.full_name()) {
-        return Err(format!("`{}` is no name of a collection", info.full_name()));
+        return Err(format!("`{}` is not a valid name for a collection", info.full_name()));
     }
     Ok(info)
 }
@@ -174,7 +177,7 @@ pub fn source(folder: &Path) -> Result<Option<Collection>> {
         .map_err(|error| language::files::unreadable(&path, &error))?;
     let info: Collection = serde_yaml::from_str(&text).map_err(|error| {
         Box::new(
-            Diagnostic::input(format!("`{}` does not say what the collection is", path.display()))
+            Diagnostic::input(format!("`{}` is not valid collection metadata", path.display()))
                 .note(error.to_string()),
         )
     })?;
@@ -294,9 +297,10 @@ impl SignaturePolicy {
         };
         let wrong = || {
             Box::new(
-                Diagnostic::new(Kind::Usage, format!("`{text}` is no number of signatures")).hint(
-                    "it is a number above 0 or `all`, with `+` in front if there must be one",
-                ),
+                Diagnostic::new(Kind::Usage, format!("`{text}` is not a valid signature count"))
+                    .hint(
+                        "it is a number above 0 or `all`, with `+` in front if there must be one",
+                    ),
             )
         };
         Ok((required.ok_or_else(wrong)?, strict))
@@ -386,7 +390,7 @@ impl SignaturePolicy {
         }
         Ok(found
             .find(|status| !self.ignored.iter().any(|ignored| ignored == **status))
-            .map(|status| format!("gpg says {status}")))
+            .map(|status| format!("gpg reported {status}")))
     }
 }
 
@@ -460,7 +464,7 @@ mod tests {
         assert!(
             checked(&|at| std::fs::write(at.join(module), "evil()").unwrap())
                 .unwrap_err()
-                .contains("is another than")
+                .contains("does not match its checksum in")
         );
         assert!(
             checked(&|at| std::fs::remove_file(at.join(module)).unwrap())
@@ -470,7 +474,7 @@ mod tests {
         assert!(
             checked(&|at| std::fs::write(at.join("FILES.json"), "{}").unwrap())
                 .unwrap_err()
-                .contains("is another than")
+                .contains("does not match its checksum in")
         );
     }
 }

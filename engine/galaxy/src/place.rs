@@ -80,12 +80,13 @@ impl Places {
     pub fn target(&self, kind: Kind) -> Result<PathBuf> {
         let folders = if kind == Kind::Role { &self.roles } else { &self.collections };
         let can_write = |folder: &&PathBuf| {
-            let there = folder
+            let existing = folder
                 .ancestors()
                 .find(|above| above.exists() || above.as_os_str().is_empty())
                 .unwrap_or(Path::new("."));
-            let there = if there.as_os_str().is_empty() { Path::new(".") } else { there };
-            there.is_dir() && rustix::fs::access(there, Access::WRITE_OK | Access::EXEC_OK).is_ok()
+            let existing = if existing.as_os_str().is_empty() { Path::new(".") } else { existing };
+            existing.is_dir()
+                && rustix::fs::access(existing, Access::WRITE_OK | Access::EXEC_OK).is_ok()
         };
         let target = folders.iter().find(can_write).ok_or_else(|| {
             let error = Diagnostic::input(format!(
@@ -195,7 +196,7 @@ impl Installed {
 
     /// Fails if replacing this installation would lose the user's work: it is a symlink, was
     /// edited, or was created by hand.
-    fn may_go(&self, kind: Kind) -> Result<()> {
+    fn check_replaceable(&self, kind: Kind) -> Result<()> {
         let refuse = |what: String| {
             let error = Diagnostic::input(format!("the {} `{}` {what}", kind.word(), self.name))
                 .note(format!("it is in {}", self.path.display()));
@@ -204,7 +205,7 @@ impl Installed {
             ))
         };
         if self.path.is_symlink() {
-            return refuse("is a link to a folder elsewhere, which nobody installed".into());
+            return refuse("is a link to another directory, not an installed copy".into());
         }
         match &self.content {
             Some(content)
@@ -248,7 +249,7 @@ pub fn put(package: &Package, target: &Path, force: bool) -> Result<Outcome> {
         return Ok(Outcome::Kept);
     }
     if let Some(before) = before.as_ref().filter(|_| !force) {
-        before.may_go(kind)?;
+        before.check_replaceable(kind)?;
     }
     let folder = folder_of(kind, target, &locked.name);
     let around = folder.parent().unwrap_or(target);
@@ -330,7 +331,7 @@ pub fn remove_role(target: &Path, name: &str) -> Result<()> {
         Box::new(Diagnostic::input(format!("the role `{name}` cannot be removed: {why}")))
     };
     if !super::requirements::is_folder_name(name) {
-        return Err(failed("that is no name of a role".into()));
+        return Err(failed("that is not a valid name for a role".into()));
     }
     let path = target.join(name);
     let done = if path.is_symlink() {

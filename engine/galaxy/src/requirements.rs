@@ -94,7 +94,7 @@ impl Requirement {
         let text = self.version.as_deref().unwrap_or("*");
         Range::parse(text).map_err(|why| {
             Box::new(
-                Diagnostic::input(format!("`{text}` is no range of versions: {why}"))
+                Diagnostic::input(format!("`{text}` is not a valid version range: {why}"))
                     .at(&self.place),
             )
         })
@@ -288,7 +288,7 @@ impl File<'_> {
             let name = include.as_str().unwrap_or_default();
             let path = self.path.parent().unwrap_or(Path::new("")).join(name);
             if self.depth >= MAX_INCLUDE_DEPTH {
-                return refuse(include, "files of requirements include each other");
+                return refuse(include, "requirements files include each other");
             }
             let bytes = std::fs::read(&path)
                 .map_err(|error| Box::new(unreadable(&path, &error).at(include.place())))?;
@@ -364,15 +364,17 @@ impl File<'_> {
             return refuse(entry, "a role needs `src` or `name`");
         };
         let origin = role_origin(&given, scm.as_deref()).ok_or_else(|| {
-            let error =
-                Diagnostic::input(format!("`{}` is no way to get a role", scm.unwrap_or_default()))
-                    .at(entry.place());
+            let error = Diagnostic::input(format!(
+                "`{}` is not a supported `scm` for a role",
+                scm.unwrap_or_default()
+            ))
+            .at(entry.place());
             Box::new(error.hint("`scm` is `git` or `hg`"))
         })?;
         let on_galaxy = matches!(origin, Origin::Galaxy(..));
         if on_galaxy && given.split('.').count() != 2 {
             let error = Diagnostic::input(format!(
-                "`{given}` is no role of Galaxy, whose names are `namespace.name`"
+                "`{given}` is not a Galaxy role name, which has the form `namespace.name`"
             ))
             .at(entry.place());
             return Err(Box::new(error.hint("for another source, give its address: `src: https://…`, with `scm: git` for a repository")));
@@ -440,8 +442,9 @@ impl File<'_> {
                     .split_once(':')
                     .map_or((name.as_str(), None), |(bare, range)| (bare, Some(range.to_owned())));
                 if !is_collection_name(bare) {
-                    let error = Diagnostic::input(format!("`{bare}` is no name of a collection"))
-                        .at(entry.place());
+                    let error =
+                        Diagnostic::input(format!("`{bare}` is not a valid name for a collection"))
+                            .at(entry.place());
                     return Err(Box::new(
                         error.hint("names are `namespace.name`, of letters, digits and `_`"),
                     ));
@@ -456,7 +459,7 @@ impl File<'_> {
             "dir" => Origin::Folder(home(&name)),
             "subdirs" => Origin::Subfolders(home(&name)),
             other => {
-                let error = Diagnostic::input(format!("`{other}` is no type of a collection"))
+                let error = Diagnostic::input(format!("`{other}` is not a valid collection type"))
                     .at(entry.place());
                 return Err(Box::new(
                     error.nearest(other, ["galaxy", "git", "url", "file", "dir", "subdirs"]),

@@ -48,7 +48,7 @@ pub struct Server {
     validate_certs: bool,
     timeout: Duration,
     /// The access token obtained for the refresh token, fetched on first use.
-    exchanged: OnceLock<Result<String>>,
+    exchanged_token: OnceLock<Result<String>>,
 }
 
 /// The server options from the command line.
@@ -171,7 +171,7 @@ impl Server {
             login,
             validate_certs,
             timeout,
-            exchanged: OnceLock::new(),
+            exchanged_token: OnceLock::new(),
         }
     }
 
@@ -209,7 +209,7 @@ impl Server {
             Some(200..300) => match serde_json::from_slice(&answer.body) {
                 Ok(json) => Ok(JsonResponse::Json(json)),
                 Err(error) => Ok(JsonResponse::NotJson(Box::new(
-                    self.trouble(url, &format!("the answer is no JSON: {error}")),
+                    self.server_error(url, &format!("the response is not JSON: {error}")),
                 ))),
             },
             Some(404) => Ok(JsonResponse::NotFound),
@@ -239,7 +239,9 @@ impl Server {
                 }
                 Login::Exchanged(at, client, token) => Some(format!(
                     "Bearer {}",
-                    self.exchanged.get_or_init(|| self.exchange(at, client, token)).clone()?
+                    self.exchanged_token
+                        .get_or_init(|| self.exchange(at, client, token))
+                        .clone()?
                 )),
             };
             request.headers.extend(header.map(|value| ("Authorization".to_owned(), value)));
@@ -283,7 +285,8 @@ impl Server {
     /// # Errors
     /// Fails if the connection still fails on the last attempt.
     pub fn ask(&self, request: Request) -> Result<Response> {
-        self.send_with_retries(&request).map_err(|why| Box::new(self.trouble(&request.url, &why)))
+        self.send_with_retries(&request)
+            .map_err(|why| Box::new(self.server_error(&request.url, &why)))
     }
 
     /// Like [`Server::ask`], but an error is only the reason, so that the caller can word the
@@ -302,13 +305,13 @@ impl Server {
                 Err(_) => std::thread::sleep(Duration::from_millis(200) * 2_u32.pow(tries)),
             }
         }
-        Err("it has too much to do".into())
+        Err("it is overloaded".into())
     }
 
     /// Returns the error for an HTTP error response, with the server's own explanation and, for 401
     /// and 403, a hint about tokens.
     pub(super) fn refusal(&self, url: &str, answer: &Response) -> Diagnostic {
-        let error = self.trouble(
+        let error = self.server_error(
             url,
             &format!("it answered {} {}", answer.status.unwrap_or_default(), answer.reason),
         );
@@ -335,7 +338,7 @@ impl Server {
 
     /// Returns the error that this server cannot be used because of `why`, with passwords removed
     /// from its URLs.
-    fn trouble(&self, url: &str, why: &str) -> Diagnostic {
+    fn server_error(&self, url: &str, why: &str) -> Diagnostic {
         let error = Diagnostic::new(
             Kind::System,
             format!("the galaxy server {} cannot be used: {why}", without_password(&self.name)),

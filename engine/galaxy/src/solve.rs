@@ -191,7 +191,9 @@ impl<'a> Solver<'a> {
         let length = wants.len();
         for (needed, range) in choice.dependencies.iter().filter(|_| !self.alone) {
             let range = Range::parse(range).map_err(|why| {
-                Box::new(Diagnostic::input(format!("{by} needs `{needed}` in no version: {why}")))
+                Box::new(Diagnostic::input(format!(
+                    "{by} has an invalid version range for `{needed}`: {why}"
+                )))
             })?;
             wants.push(Want { name: needed.clone(), range, by: by.clone() });
         }
@@ -228,14 +230,14 @@ impl<'a> Solver<'a> {
                 Diagnostic::input(format!("there is no such version of the collection `{name}`"))
             }
             _ => Diagnostic::input(format!(
-                "no version of the collection `{name}` suits everybody who wants it"
+                "no version of the collection `{name}` satisfies all requirements"
             )),
         };
         let error = by.into_iter().fold(error, Diagnostic::note);
         let shown = shown_list(known.iter().map(ToString::to_string));
         Box::new(match known {
             [] => error.hint("is the name right? Another server can be named by `source`, or in `server_list` of `ansible.cfg`"),
-            [_] => error.note(format!("chosen is {shown}")),
+            [_] => error.note(format!("selected: {shown}")),
             _ => error.note(format!("there are {shown}")),
         })
     }
@@ -349,6 +351,6 @@ impl<'a> Solver<'a> {
 pub(super) fn unsuited(name: &str, why: &str) -> Diagnostic {
     let error = Diagnostic::input(format!("the collection `{name}` is not installed: {why}"));
     error.hint(
-        "`collections_on_ansible_version_mismatch = ignore` in `ansible.cfg` takes it nevertheless",
+        "`collections_on_ansible_version_mismatch = ignore` in `ansible.cfg` installs it anyway",
     )
 }

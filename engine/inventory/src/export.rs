@@ -146,11 +146,11 @@ fn ssh_config(targets: &[Target], warnings: &mut Vec<Diagnostic>) -> String {
                 .any(|word| word.chars().any(|c| c.is_control() || matches!(c, '"' | '\\')))
         {
             let warning = Diagnostic::input(format!(
-                "`{}` cannot stand in the configuration of ssh",
+                "`{}` cannot be written to an ssh configuration",
                 target.name.escape_debug()
             ));
             warnings.push(warning.note(
-                "it is left out: a word of it has characters that mean something else there",
+                "it is left out: it contains characters that are special in an ssh configuration",
             ));
             continue;
         }

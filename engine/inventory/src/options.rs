@@ -83,7 +83,7 @@ impl<'a> Options<'a> {
             let name = names.first().copied().unwrap_or_default();
             let places = std::iter::once(format!("`{name}`"))
                 .chain(variables.first().map(|name| (*name).to_owned()));
-            let failure = Failure::new(format!("{service} is not asked without `{name}`"));
+            let failure = Failure::new(format!("{service} cannot be queried without `{name}`"));
             self.failed(failure.hint(format!("set {}", places.collect::<Vec<_>>().join(" or "))))
         })
     }

@@ -141,7 +141,7 @@ fn matcher(expression: &str) -> Result<Option<Pattern>> {
     match Pattern::at_start(&source, Flags::default()) {
         Ok(regex) => Ok(Some(regex)),
         Err(e) => Err(Box::new(
-            Diagnostic::input(format!("the host pattern `{expression}` is no valid expression"))
+            Diagnostic::input(format!("the host pattern `{expression}` is not a valid expression"))
                 .note(e),
         )),
     }
@@ -187,7 +187,7 @@ fn parts(pattern: &str) -> Result<Vec<Part>> {
         match piece.strip_prefix('@') {
             Some(path) if std::path::Path::new(path).is_dir() => {
                 return Err(Box::new(Diagnostic::input(format!(
-                    "`{piece}` names a directory: what stands after `@` must be a file"
+                    "`{piece}` names a directory: the path after `@` must be a file"
                 ))));
             }
             Some(path) => {

@@ -68,7 +68,7 @@ struct Plugin {
     endings: &'static [&'static str],
     /// Options that only Ansible's own plugin supports. Using one requires an installed
     /// ansible-core.
-    beyond: &'static [&'static str],
+    unsupported_options: &'static [&'static str],
     /// The group to which all of its hosts are added.
     group: Option<&'static str>,
     /// Queries the service. The response is what gets cached.
@@ -139,7 +139,7 @@ pub(super) fn read(config: &Node, named: &str, draft: &mut InventoryBuilder) -> 
             .get(name)
             .is_some_and(|value| value.raw().truthy() && value.as_str() != Some("false"))
     };
-    match plugin.beyond.iter().find(asks) {
+    match plugin.unsupported_options.iter().find(asks) {
         None => Some(run_plugin(plugin, config, draft)),
         Some(_) if playbook::library::installed().is_some() => None,
         Some(name) => {

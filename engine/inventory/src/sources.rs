@@ -194,7 +194,7 @@ fn file(path: &Path, draft: &mut InventoryBuilder) -> Result<()> {
                     "`{}` looks like an inventory script but is not executable",
                     path.display()
                 ))
-                .hint(format!("make it so: chmod +x {}", path.display())),
+                .hint(format!("make it executable: chmod +x {}", path.display())),
             ));
         }
         _ => {}

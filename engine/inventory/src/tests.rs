@@ -349,7 +349,10 @@ fn scripts_are_run() {
     );
     let folder = folder(&[("s7", "#!/bin/sh\n")]);
     fs::set_permissions(folder.path().join("s7"), fs::Permissions::from_mode(0o644)).unwrap();
-    assert!(read_at(&folder, &["s7"]).unwrap_err()[0].hints[0].starts_with("make it so: chmod +x"));
+    assert!(
+        read_at(&folder, &["s7"]).unwrap_err()[0].hints[0]
+            .starts_with("make it executable: chmod +x")
+    );
 }
 
 #[test]
@@ -429,7 +432,7 @@ fn mistakes_are_shown_with_their_place() {
         ("x", "[a:children]\nb\n[b:children]\na\n", "would contain itself", "x:4:1"),
         ("x", "y[3:1]\n", "ends before it begins", "x:1:1"),
         ("x", "$ANSIBLE_VAULT;1.1;AES256\n3131\n", "no vault password was given", "x:1:1"),
-        ("x.toml", "[a\n", "this is no TOML", "x.toml:1:3"),
+        ("x.toml", "[a\n", "this is not valid TOML", "x.toml:1:3"),
         ("x.toml", "[a]\nhosts = 1\n", "`hosts` of group `a` must be a dictionary", "x.toml:2:9"),
     ];
     for (name, text, summary, place) in table {

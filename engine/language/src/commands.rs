@@ -14,7 +14,7 @@ pub fn split_args(line: &str) -> Result<Vec<String>> {
             SplitError::UnclosedSingleQuote | SplitError::UnclosedDoubleQuote => {
                 "a quote is not closed"
             }
-            SplitError::TrailingBackslash => "a backslash stands at the end",
+            SplitError::TrailingBackslash => "there is a trailing backslash",
         };
         Box::new(Diagnostic::input(format!("{problem} in `{line}`")))
     })

@@ -101,9 +101,10 @@ impl Plugin {
     ) -> Result<Value> {
         let request = messages::call(self, args, named);
         // An action can be slow, so it gets its own process and does not block other plugins.
-        let ask = if self.kind == Kind::Action { process::ask_apart } else { process::ask };
+        let ask =
+            if self.kind == Kind::Action { process::ask_in_action_pool } else { process::ask };
         ask(&request, &self.path, answers)
-            .map_err(|trouble| Box::new(trouble.of(self.kind, &self.name, &self.path)))
+            .map_err(|plugin_error| Box::new(plugin_error.of(self.kind, &self.name, &self.path)))
     }
 }
 
@@ -119,15 +120,15 @@ fn names(kind: Kind, path: &Path) -> Arc<Result<Vec<String>, Diagnostic>> {
         return known.clone();
     }
     let nothing = &mut |_| Ok(None);
-    let told = match process::ask(&messages::names(kind, path), path, nothing) {
+    let plugin_names = match process::ask(&messages::names(kind, path), path, nothing) {
         Ok(names) => {
             Ok(names.as_list().unwrap_or_default().iter().map(ToString::to_string).collect())
         }
-        Err(trouble) => Err(trouble.of_file(kind, path)),
+        Err(plugin_error) => Err(plugin_error.of_file(kind, path)),
     };
-    let told = Arc::new(told);
-    NAME_CACHE.lock().unwrap_or_else(PoisonError::into_inner).insert(key, told.clone());
-    told
+    let plugin_names = Arc::new(plugin_names);
+    NAME_CACHE.lock().unwrap_or_else(PoisonError::into_inner).insert(key, plugin_names.clone());
+    plugin_names
 }
 
 /// Finds a user's plugin by name. If the engine has a built-in with this name (`native`), only
@@ -160,24 +161,24 @@ pub fn find(kind: Kind, name: &str, native: bool) -> Result<Option<Plugin>> {
 
 /// Why a plugin call failed.
 #[derive(Debug)]
-enum Trouble {
+enum PluginError {
     /// The plugin raised an exception. Holds the message and, if known, the line number.
     Raised(String, Option<i64>),
     /// Python is missing or has exited.
     NoPython(String),
 }
 
-impl Trouble {
+impl PluginError {
     /// Converts the failure of a plugin call to a diagnostic that names the plugin and its file.
     fn of(self, kind: Kind, name: &str, path: &Path) -> Diagnostic {
         let what = format!("the {} `{name}`", kind.word());
         match self {
-            Trouble::Raised(words, line) => {
+            PluginError::Raised(words, line) => {
                 let line = line.map_or_else(String::new, |line| format!(":{line}"));
                 let error = Diagnostic::new(ErrorKind::Template, format!("{what} failed: {words}"));
                 error.said(words).note(format!("it is in {}{line}", path.display()))
             }
-            Trouble::NoPython(words) => without_python(&what, &words, path),
+            PluginError::NoPython(words) => without_python(&what, &words, path),
         }
     }
 
@@ -185,10 +186,10 @@ impl Trouble {
     fn of_file(self, kind: Kind, path: &Path) -> Diagnostic {
         let what = format!("the {}s of `{}`", kind.word(), path.display());
         match self {
-            Trouble::Raised(words, _) => {
+            PluginError::Raised(words, _) => {
                 Diagnostic::new(ErrorKind::Template, format!("cannot load {what}: {words}"))
             }
-            Trouble::NoPython(words) => without_python(&what, &words, path),
+            PluginError::NoPython(words) => without_python(&what, &words, path),
         }
     }
 }

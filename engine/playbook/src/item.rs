@@ -313,7 +313,7 @@ impl Reader<'_> {
             let error =
                 Diagnostic::input(format!("`{import}` does not take `apply`")).at(value.place());
             let error = error.hint(format!(
-                "write its keywords beside `{import}`: they hold for all that is imported"
+                "write its keywords beside `{import}`: they apply to every imported task"
             ));
             self.error(error.said(format!("Invalid options for {import}: apply")));
         }
@@ -417,9 +417,10 @@ impl Reader<'_> {
         for (name, expression) in pairs {
             self.check_variable("register", name);
             if let Some(text) = expression.as_str().filter(|text| is_template(text)) {
-                let error =
-                    Diagnostic::input("`register` takes expressions, which stand without `{{ }}`")
-                        .at(expression.place());
+                let error = Diagnostic::input(
+                    "`register` takes expressions, which are written without `{{ }}`",
+                )
+                .at(expression.place());
                 self.error(
                     error.hint(format!(
                         "write `{}`",
@@ -445,7 +446,7 @@ impl Reader<'_> {
         }
         let shown = name.raw();
         let error = Diagnostic::input(format!(
-            "`{keyword}` must name a variable, and `{shown}` is no valid name"
+            "`{keyword}` must name a variable, and `{shown}` is not a valid name"
         ))
         .at(name.place());
         let error = error.said(format!("Invalid variable name '{shown}'."));

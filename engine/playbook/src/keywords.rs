@@ -345,7 +345,7 @@ impl Reader<'_> {
                 error.hint(format!("write `{}` instead", name.replacen("sudo", "become", 1)))
             }
             None if is_module(name) || name.starts_with("with_") => {
-                error.hint(format!("`{name}` belongs into a task, under `tasks`"))
+                error.hint(format!("`{name}` belongs in a task, under `tasks`"))
             }
             None => error.nearest(name, names(owner)),
         };

@@ -55,7 +55,7 @@ impl Loader {
                 files.filter(|path| path.extension().is_some_and(|ending| ending == "py")).min()
             {
                 self.files.warn(Diagnostic::input(format!(
-                    "`{}` is not used: {what} of plugins are left out",
+                    "`{}` is not used: {what} plugins are not supported",
                     file.display()
                 )));
             }
@@ -176,9 +176,9 @@ impl Loader {
 
 /// Unsupported plugin types, each with a description of what they provide.
 const UNSUPPORTED_PLUGINS: [(&str, &str); 5] = [
-    ("become_plugins", "ways to become another user"),
-    ("cache_plugins", "places for facts"),
-    ("connection_plugins", "ways to reach hosts"),
-    ("strategy_plugins", "orders of tasks"),
-    ("vars_plugins", "variables"),
+    ("become_plugins", "become"),
+    ("cache_plugins", "cache"),
+    ("connection_plugins", "connection"),
+    ("strategy_plugins", "strategy"),
+    ("vars_plugins", "vars"),
 ];

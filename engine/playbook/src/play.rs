@@ -121,9 +121,9 @@ impl Reader<'_> {
                 .find(|key| known_module(key));
             error = match module {
                 Some(module) => {
-                    error.hint(format!("a task with `{module}` stands under `tasks` of a play"))
+                    error.hint(format!("a task with `{module}` belongs under a play's `tasks`"))
                 }
-                None => error.hint("say on which hosts it runs, e.g. `hosts: all`"),
+                None => error.hint("specify the hosts to run on, e.g. `hosts: all`"),
             };
             self.error(error);
             return None;
@@ -202,7 +202,7 @@ impl Reader<'_> {
     fn role_use(&mut self, node: &Node) -> Option<RoleUse> {
         let place = node.place().clone();
         if let Some(old) = node.as_str().filter(|text| text.contains(',') && !is_template(text)) {
-            let error = Diagnostic::input(format!("`{old}` is no role's name")).at(&place);
+            let error = Diagnostic::input(format!("`{old}` is not a valid role name")).at(&place);
             self.error(
                 error
                     .hint("write `role: NAME`")

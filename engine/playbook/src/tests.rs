@@ -388,8 +388,8 @@ fn mistakes_in_playbooks() {
         (
             "- debug: msg=x",
             vec![
-                "1:3 a play has no keyword `debug` | `debug` belongs into a task, under `tasks`",
-                "1:3 the play has no `hosts` | a task with `debug` stands under `tasks` of a play",
+                "1:3 a play has no keyword `debug` | `debug` belongs in a task, under `tasks`",
+                "1:3 the play has no `hosts` | a task with `debug` belongs under a play's `tasks`",
             ],
         ),
         ("- hosts:", vec!["1:9 `hosts` must be a pattern or a list of patterns, not nothing"]),

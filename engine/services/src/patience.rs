@@ -69,12 +69,10 @@ pub(crate) fn ask_until(
 fn retries_exhausted(place: &str, answer: &Response, busy: bool) -> Failure {
     let status = format!("{} {}", answer.status.unwrap_or_default(), answer.reason);
     let failure = match busy || matches!(answer.status, Some(429 | 503)) {
-        true => {
-            Failure::new(format!("{place} has too much to do, and said so {MAX_ATTEMPTS} times"))
-                .note(status)
-                .hint("try again later, or ask for less at once")
-        }
-        false => Failure::new(format!("{place} fails: it answered {status} {MAX_ATTEMPTS} times")),
+        true => Failure::new(format!("{place} was still overloaded after {MAX_ATTEMPTS} attempts"))
+            .note(status)
+            .hint("try again later, or request less data"),
+        false => Failure::new(format!("{place} failed: it returned {status} {MAX_ATTEMPTS} times")),
     };
     let said = String::from_utf8_lossy(&answer.body);
     let said = said.trim();
@@ -121,9 +119,9 @@ pub fn json(answer: &Response) -> Result<serde_json::Value> {
         let start: String = String::from_utf8_lossy(&answer.body).chars().take(200).collect();
         let place = without_password(&answer.url);
         Box::new(
-            Failure::new(format!("{place} answered no JSON"))
+            Failure::new(format!("{place} did not return JSON"))
                 .note(e.to_string())
-                .note(format!("its answer starts with {start:?}")),
+                .note(format!("its response starts with {start:?}")),
         )
     })
 }

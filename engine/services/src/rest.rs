@@ -105,7 +105,7 @@ impl<'a> Api<'a> {
         };
         Err(Box::new(match status {
             401 | 403 if self.headers.is_empty() => failure,
-            401 | 403 => failure.hint("check who asks, and what they may read"),
+            401 | 403 => failure.hint("check the credentials and their read permissions"),
             _ => failure,
         }))
     }
@@ -127,7 +127,7 @@ impl<'a> Api<'a> {
                 None => return Ok(()),
                 Some(after) if after == at => {
                     return Err(Box::new(Failure::new(format!(
-                        "{} answers the same page again and again",
+                        "{} keeps returning the same page",
                         self.name
                     ))));
                 }
@@ -154,7 +154,7 @@ impl<'a> Api<'a> {
                 Some(Json::Array(found)) => items.extend(found),
                 _ => {
                     return Err(Box::new(
-                        Failure::new(format!("{} answers no `{key}`", self.name))
+                        Failure::new(format!("{} returned no `{key}`", self.name))
                             .note(format!("asked {path}")),
                     ));
                 }

@@ -54,7 +54,7 @@ pub fn opened(file: &Value, around: &Environment) -> Result<Value> {
         Ok(wanted) if wanted == found => Ok(data.into()),
         _ => Err(Box::new(
             Failure::new("it was changed without SOPS: its authentication code does not fit")
-                .hint("look who changed it and what; if all is well, `sops --ignore-mac` opens it to be saved again"),
+                .hint("review the change; if it is legitimate, `sops --ignore-mac` opens it to be saved again"),
         )),
     }
 }
@@ -75,7 +75,7 @@ impl Rules {
             let compiled = text(name).map(|pattern| fancy_regex::Regex::new(&pattern));
             compiled.transpose().map_err(|e| {
                 Box::new(
-                    Failure::new(format!("its `{name}` is no regular expression"))
+                    Failure::new(format!("its `{name}` is not a valid regular expression"))
                         .note(e.to_string()),
                 )
             })
@@ -181,7 +181,7 @@ impl Decryptor<'_> {
 /// additional authenticated data.
 fn decrypted(text: &str, key: &[u8], place: &str) -> Result<Value> {
     let damaged =
-        || Box::new(Failure::new("a value is damaged, or stood elsewhere when it was encrypted"));
+        || Box::new(Failure::new("a value is damaged, or was moved after it was encrypted"));
     let inner = text
         .strip_prefix("ENC[AES256_GCM,")
         .and_then(|text| text.split(']').next())

@@ -52,7 +52,7 @@ impl Session<'_> {
             self.ask("POST", &format!("auth/{path}"), Some(body.into()))?.unwrap_or_default();
         let token = answer.pointer("/auth/client_token").and_then(Json::as_str);
         let token = token.ok_or_else(|| {
-            Box::new(Failure::new(format!("the login at auth/{path} gives no token")))
+            Box::new(Failure::new(format!("the login at auth/{path} returned no token")))
         })?;
         let seconds = answer
             .pointer("/auth/lease_duration")
@@ -136,7 +136,7 @@ impl Session<'_> {
         let failure = failure.note(format!("asked {}", self.server.url));
         Err(Box::new(match status {
             403 => failure.hint("the token may have expired, or its policy does not allow this path; `vault token lookup` shows it"),
-            400 if path.starts_with("auth/") => failure.hint("check what the login is given, and where its method is mounted"),
+            400 if path.starts_with("auth/") => failure.hint("check the login credentials and the auth method's mount point"),
             _ => failure,
         }))
     }

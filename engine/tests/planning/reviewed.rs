@@ -174,14 +174,14 @@ fn files_of_others_decide_nothing_by_themselves() {
     assert!(code == 0 && site.path().join("ran").exists(), "{said}");
     // A playbook is not picked up implicitly from a world-writable directory.
     let (code, said) = site.shell("chmod 1777 .; engine plan -i hosts");
-    assert!(code == 1 && said.contains("anybody may write"), "{said}");
+    assert!(code == 1 && said.contains("is in a world-writable directory"), "{said}");
     assert_eq!(site.shell("engine plan -i hosts site.yaml").0, 0);
     // CI systems make their checkouts world-writable, so files that the user owns are accepted.
     assert_eq!(site.shell("chmod 777 .; engine plan -i hosts").0, 0);
     let (code, said) = site.shell(
         "chown nobody site.yaml; engine plan -i hosts; code=$?; chown 0 site.yaml; exit $code",
     );
-    assert!(code == 1 && said.contains("anybody may write"), "{said}");
+    assert!(code == 1 && said.contains("is in a world-writable directory"), "{said}");
     // Reports and logs do not follow another user's symlink.
     for line in [
         "graph -i hosts site.yaml -o link",

@@ -179,7 +179,8 @@ fn machines_of_azure() {
     assert!(asked.lock().unwrap().len() < 20);
     let (_, words) = inventory("a.azure_rm.yml", &text.replace("secret: s", "secret: x"), &[]);
     assert!(
-        words.contains("Azure gives no token: invalid_client") && words.contains("AADSTS7000215"),
+        words.contains("Azure returned no token: invalid_client")
+            && words.contains("AADSTS7000215"),
         "{words}"
     );
     let (_, words) = inventory(
@@ -223,7 +224,7 @@ fn droplets_of_digitalocean() {
         &json!({"x_id": 3, "x_tags": ["web"], "x_region": {"slug": "fra1"}})
     );
     let (_, words) = inventory("a.digitalocean.yml", &text, &[]);
-    assert!(words.contains("DigitalOcean is not asked without `oauth_token`"), "{words}");
+    assert!(words.contains("DigitalOcean cannot be queried without `oauth_token`"), "{words}");
 }
 
 #[test]
@@ -284,7 +285,7 @@ fn guests_of_proxmox() {
     let agent = asked.lock().unwrap().iter().filter(|asked| asked.contains("/agent/")).count();
     assert_eq!(agent, 1, "it is not asked again");
     let (_, words) = inventory("a.proxmox.yml", &text.replace("p&w", "x"), &[]);
-    assert!(words.contains("Proxmox does not let `me@pve` in"), "{words}");
+    assert!(words.contains("Proxmox rejected the login of `me@pve`"), "{words}");
 }
 
 #[test]

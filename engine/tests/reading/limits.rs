@@ -48,7 +48,7 @@ fn templates_that_make_too_much_are_refused_by_name() {
         ("{{ range(1000) | product(range(1000), range(1000)) | length }}", list),
         ("{{ ([1] * 100000000) | length }}", list),
         ("{{ lookup('pipe', 'yes') | length }}", "`yes`: it printed more than 128 MiB"),
-        ("{{ lookup('file', '/dev/zero') | length }}", "more than 256 MiB"),
+        ("{{ lookup('file', '/dev/zero') | length }}", "exceeds the file size limit of 256 MiB"),
     ];
     for (template, reason) in greedy {
         let task = serde_json::json!([{"hosts": "all", "gather_facts": false, "tasks": [{"name": "greedy", "debug": {"msg": template}}]}]);

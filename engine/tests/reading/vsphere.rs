@@ -145,7 +145,7 @@ fn machines_come_page_by_page_with_folders_and_tags() {
         (&json!(["DC_1_vm"]), &json!(["web", "db"]))
     );
     assert_eq!(found["poweredOn"]["hosts"], json!(["web", "db"]));
-    assert!(words.contains("several objects of vSphere are called `web`"), "{words}");
+    assert!(words.contains("several vSphere objects are called `web`"), "{words}");
     assert!(
         asked.lock().unwrap().iter().any(|asked| asked.contains("Logout")),
         "the session is ended"
@@ -184,7 +184,7 @@ fn refusals_of_vsphere_are_explained() {
     let text = format!("plugin: vmware.vmware.vms\nhostname: {url}\nusername: me@vsphere.local\n");
     let (_, words) = inventory("a.vms.yml", &format!("{text}password: x\n"), &[]);
     assert!(
-        words.contains("vSphere does not let `me@vsphere.local` in")
+        words.contains("vSphere rejected the login of `me@vsphere.local`")
             && words.contains("Cannot complete login."),
         "{words}"
     );

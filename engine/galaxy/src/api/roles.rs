@@ -25,9 +25,9 @@ pub struct Search {
 impl Api {
     /// Returns the base URL of the server's role API (v1), or fails if it has none.
     fn roles_url(&self) -> Result<String> {
-        self.roots()?
-            .roles
-            .ok_or_else(|| Box::new(self.odd(&self.server.url, "it has no API for roles")))
+        self.roots()?.roles.ok_or_else(|| {
+            Box::new(self.unexpected_response(&self.server.url, "it has no API for roles"))
+        })
     }
 
     /// Searches for roles and returns their names and descriptions.
@@ -47,9 +47,9 @@ impl Api {
             url.extend(value.iter().map(|value| format!("&{name}={}", escaped(value))));
         }
         let json = self.server.json(&url)?.unwrap_or_default();
-        let results = json["results"]
-            .as_array()
-            .ok_or_else(|| Box::new(self.odd(&url, "that is no list")))?;
+        let results = json["results"].as_array().ok_or_else(|| {
+            Box::new(self.unexpected_response(&url, "the response is not a list"))
+        })?;
         let text = |value: &Json| value.as_str().unwrap_or_default().to_owned();
         let owner = |role: &Json| {
             role["username"]
@@ -102,10 +102,9 @@ impl Api {
         ];
         fields.extend(name.map(|name| ("alternate_role_name", name)));
         let json = self.send("POST", &url, &fields)?;
-        json["results"]
-            .as_array()
-            .cloned()
-            .ok_or_else(|| Box::new(self.odd(&url, "it names no import")))
+        json["results"].as_array().cloned().ok_or_else(|| {
+            Box::new(self.unexpected_response(&url, "the response contains no import"))
+        })
     }
 
     /// Sends a mutating request with form-encoded fields.
@@ -159,7 +158,7 @@ impl Api {
         let url = format!("{}notification_secrets", self.roles_url()?);
         let json = self.server.json(&url)?.unwrap_or_default();
         let list = json.as_array().or_else(|| json["results"].as_array()).cloned();
-        list.ok_or_else(|| Box::new(self.odd(&url, "that is no list")))
+        list.ok_or_else(|| Box::new(self.unexpected_response(&url, "the response is not a list")))
     }
 
     /// Deletes the CI integration with this ID from the server.
@@ -208,7 +207,7 @@ impl Api {
         let json = self.server.json(&url)?.unwrap_or_default();
         let found = json["results"].as_array().filter(|results| !results.is_empty()).cloned();
         found.ok_or_else(|| {
-            Box::new(Diagnostic::input(format!("{} knows no such import", self.server.name)))
+            Box::new(Diagnostic::input(format!("{} has no such import", self.server.name)))
         })
     }
 }

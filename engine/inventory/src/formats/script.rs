@@ -71,9 +71,8 @@ fn listed(
                 match ask(&["--host", &host]) {
                     Ok(vars) => variables(&host, &vars, draft),
                     // Only warn, so that the other hosts keep their variables.
-                    Err(error) => {
-                        draft.warn(error.note(format!("`{host}` has no variables of this script")))
-                    }
+                    Err(error) => draft
+                        .warn(error.note(format!("`{host}` gets no variables from this script"))),
                 }
             }
         }
@@ -114,7 +113,7 @@ fn group(name: &str, body: &Value, place: &Place, draft: &mut InventoryBuilder) 
     }
     let map = body
         .as_map()
-        .ok_or_else(|| malformed("neither a list of hosts nor a dictionary is the value"))?;
+        .ok_or_else(|| malformed("expected a list of hosts or a dictionary as the value"))?;
     let sections = ["hosts", "vars", "children"];
     if !map.is_empty() && !sections.iter().any(|s| map.contains_key(*s)) {
         // The legacy form: a single host with its variables.
@@ -165,7 +164,9 @@ fn run(path: &Path, command: &mut Command) -> Result<Value> {
     };
     let output = language::files::output::of(command.stdin(Stdio::null()), &call).map_err(|e| {
         Box::new(match e.kind() {
-            std::io::ErrorKind::Other => failed(format!("the inventory script is no use: {e}")),
+            std::io::ErrorKind::Other => {
+                failed(format!("the inventory script cannot be used: {e}"))
+            }
             _ => failed("the inventory script cannot be run".into())
                 .note(e.to_string())
                 .hint("check the interpreter in its first line"),

@@ -15,7 +15,9 @@ pub(crate) fn parse(source: &Source) -> Result<Node> {
     let text = source.text();
     let document = DeTable::parse(text).map_err(|error| {
         let place = place(source, &error.span().unwrap_or_default());
-        Box::new(Diagnostic::input(format!("this is no TOML: {}", error.message())).at(&place))
+        Box::new(
+            Diagnostic::input(format!("this is not valid TOML: {}", error.message())).at(&place),
+        )
     })?;
     let groups = pairs(source, document.get_ref());
     let groups = groups.into_iter().map(|(name, body)| (name, group(&body)));

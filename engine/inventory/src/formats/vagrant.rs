@@ -79,7 +79,7 @@ pub(crate) fn read(vagrantfile: &Path, draft: &mut InventoryBuilder) -> Result<(
             Ok(None) => {}
             Err(words) => {
                 let warning = Diagnostic::input(format!(
-                    "machine `{}` does not tell its private address",
+                    "machine `{}` did not report its private address",
                     machine.name
                 ))
                 .at(&place);
@@ -139,7 +139,7 @@ fn ssh_config_error(folder: &Path, output: &Output) -> Diagnostic {
     }
     let (noun, verb) = if down.len() == 1 { ("machine", "does") } else { ("machines", "do") };
     Diagnostic::input(format!("{noun} {} {verb} not run", down.join(", "))).hint(format!(
-        "boot what is down: cd {} && vagrant up",
+        "start the stopped machines: cd {} && vagrant up",
         quoted(&folder.display().to_string())
     ))
 }

@@ -40,7 +40,7 @@ pub(crate) fn read(root: &Node, draft: &mut InventoryBuilder) {
 fn unknown_plugin(name: &protocol::value::Value, place: &language::source::Place) -> Diagnostic {
     let error =
         Diagnostic::input(format!("the inventory plugin `{name}` is not supported")).at(place);
-    error.hint("it runs where ansible-core is installed beside this program; an executable script that prints JSON needs none")
+    error.hint("install ansible-core to use it, or use an executable script that prints JSON")
 }
 
 /// Adds a group with its hosts, variables and children, and returns its name. Warns and returns

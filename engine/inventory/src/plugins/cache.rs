@@ -11,7 +11,7 @@ use std::time::Duration;
 struct Place {
     file: PathBuf,
     /// How long the entry is valid, or `None` if it never expires.
-    lasts: Option<Duration>,
+    time_to_live: Option<Duration>,
 }
 
 /// Returns the cached response for this inventory file if it has not expired. Otherwise calls `ask`
@@ -69,7 +69,7 @@ fn place(plugin: &str, options: &Options<'_>) -> Result<Option<Place>> {
     );
     Ok(Some(Place {
         file: options.around.path(&folder).join(name),
-        lasts: (seconds > 0).then(|| Duration::from_secs(seconds)),
+        time_to_live: (seconds > 0).then(|| Duration::from_secs(seconds)),
     }))
 }
 
@@ -77,7 +77,10 @@ impl Place {
     /// Returns the cached response, or `None` if it is missing, expired or corrupt.
     fn read(&self) -> Option<Value> {
         let written = std::fs::metadata(&self.file).ok()?.modified().ok()?;
-        if self.lasts.is_some_and(|lasts| written.elapsed().is_ok_and(|age| age > lasts)) {
+        if self
+            .time_to_live
+            .is_some_and(|time_to_live| written.elapsed().is_ok_and(|age| age > time_to_live))
+        {
             return None;
         }
         // A corrupt entry is a cache miss.

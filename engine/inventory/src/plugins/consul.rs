@@ -16,7 +16,7 @@ pub(super) const PLUGIN: Plugin = Plugin {
     name: "engine.consul",
     earlier: &[],
     endings: &[],
-    beyond: &[],
+    unsupported_options: &[],
     group: Some("consul"),
     ask,
     hosts,
@@ -63,18 +63,18 @@ fn ask(options: &Options<'_>) -> Result<Value> {
     // The filter applies only to the node list.
     let query: Vec<&str> = query.split('&').filter(|part| !part.starts_with("filter=")).collect();
     let query = query.join("&");
-    let told = services::side_by_side(&names, |name| {
+    let response = services::side_by_side(&names, |name| {
         api.get(&format!("/catalog/node-services/{}?{query}", encoded(name)))
     });
-    Ok(Value::from_json(&Json::Array(told.map_err(failed)?)))
+    Ok(Value::from_json(&Json::Array(response.map_err(failed)?)))
 }
 
 /// Turns the fetched nodes that pass `filters` into inventory hosts, with a group for each service.
 fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
     let mut found = Vec::new();
-    for told in answer.as_list().unwrap_or_default() {
-        let Some(node) = told.get("Node").filter(|node| node.truthy()) else { continue };
-        let services = told.get("Services").and_then(Value::as_list).unwrap_or_default();
+    for response in answer.as_list().unwrap_or_default() {
+        let Some(node) = response.get("Node").filter(|node| node.truthy()) else { continue };
+        let services = response.get("Services").and_then(Value::as_list).unwrap_or_default();
         let part = |of: &Value, name: &str| of.get(name).cloned().unwrap_or_default();
         let one = |service: &Value| {
             let parts = [

@@ -19,7 +19,7 @@ pub(super) const PLUGIN: Plugin = Plugin {
     name: "netbox.netbox.nb_inventory",
     earlier: &[],
     endings: &[],
-    beyond: &[],
+    unsupported_options: &[],
     group: None,
     ask,
     hosts,
@@ -56,7 +56,7 @@ fn api<'a>(options: &'a Options<'_>) -> Result<Api<'a>> {
     let mut headers = options.value(&["headers"])?.unwrap_or_default();
     if let Some(text) = options.around.get("NETBOX_HEADERS").filter(|_| !headers.truthy()) {
         headers = Value::parse_json(text).map_err(|e| {
-            options.failed(Failure::new("NETBOX_HEADERS holds no JSON").note(e.to_string()))
+            options.failed(Failure::new("NETBOX_HEADERS does not contain JSON").note(e.to_string()))
         })?;
     }
     api.headers.extend(
@@ -136,11 +136,11 @@ fn ask(options: &Options<'_>) -> Result<Value> {
     if flag("racks", true)? {
         add("racks", "/dcim/racks/", "");
     }
-    let (cards, names) = (
+    let (network_interfaces, names) = (
         flag("interfaces", false)?,
         flag("dns_name", false)? || flag("ansible_host_dns_name", false)?,
     );
-    if cards || names {
+    if network_interfaces || names {
         add("addresses", "/ipam/ip-addresses/", "&assigned_to_interface=true");
     }
     if flag("prefixes", false)? {
@@ -150,8 +150,8 @@ fn ask(options: &Options<'_>) -> Result<Value> {
     let longest = usize::try_from(options.number("max_uri_length", 4000)?).unwrap_or(4000);
     for (name, path, is_asked, of_devices, of_virtuals) in [
         ("services", "/ipam/services/", flag("services", true)?, true, true),
-        ("interfaces", "/dcim/interfaces/", cards, true, false),
-        ("virtual_interfaces", "/virtualization/interfaces/", cards, false, true),
+        ("interfaces", "/dcim/interfaces/", network_interfaces, true, false),
+        ("virtual_interfaces", "/virtualization/interfaces/", network_interfaces, false, true),
         (
             "virtual_disks",
             "/virtualization/virtual-disks/",
@@ -229,7 +229,7 @@ fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
         options.text(&["hostname_field"])?.filter(|name| name != "False"),
         options.flag("virtual_chassis_name", false)?,
     );
-    let telling = variables::Telling::new(answer, options)?;
+    let variable_builder = variables::VariableBuilder::new(answer, options)?;
     let grouping = groups::Grouping::new(options)?;
     let mut findings = Findings { groups: grouping.around(answer), ..Findings::default() };
     for (machine, is_virtual) in list("devices")
@@ -248,12 +248,12 @@ fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
         // NetBox devices may be unnamed, so fall back to the ID, which is stable.
         let name =
             name.unwrap_or_else(|| format!("device-{}", text(machine, "id").unwrap_or_default()));
-        let known = telling.of(machine, is_virtual)?;
+        let known = variable_builder.of(machine, is_virtual)?;
         let groups = grouping.of(machine, &known);
         let facts = machine.as_map().cloned().unwrap_or_default();
         findings.hosts.push(Found {
             names: vec![name],
-            vars: telling.shown(known)?,
+            vars: variable_builder.shown(known)?,
             facts,
             groups,
         });

@@ -17,7 +17,7 @@ pub(super) const PLUGIN: Plugin = Plugin {
     name: "engine.ssh_config",
     earlier: &[],
     endings: &[],
-    beyond: &[],
+    unsupported_options: &[],
     group: None,
     ask,
     hosts,
@@ -54,7 +54,7 @@ fn read(
 ) -> services::Result<()> {
     let text = std::fs::read_to_string(path).map_err(|e| {
         Box::new(
-            Failure::new(format!("cannot read the configuration of ssh {}", path.display()))
+            Failure::new(format!("cannot read the ssh configuration {}", path.display()))
                 .note(e.to_string()),
         )
     })?;

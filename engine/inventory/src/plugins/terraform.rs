@@ -18,7 +18,7 @@ pub(super) const STATE: Plugin = Plugin {
     name: "cloud.terraform.terraform_state",
     earlier: &[],
     endings: &["terraform_state"],
-    beyond: &[],
+    unsupported_options: &[],
     group: None,
     ask: state,
     hosts: machines,
@@ -29,7 +29,7 @@ pub(super) const PROVIDER: Plugin = Plugin {
     name: "cloud.terraform.terraform_provider",
     earlier: &[],
     endings: &[],
-    beyond: &[],
+    unsupported_options: &[],
     group: None,
     ask: project,
     hosts: declared,
@@ -126,10 +126,11 @@ fn outputs(states: &[Value], options: &Options<'_>) -> Result<Vec<FoundGroup>> {
         .filter(is_name)
         .ok_or_else(|| options.wrong("outputs", "names the variable that holds them", &given))?;
     let mut known = Map::default();
-    for (output, told) in states.iter().filter_map(|state| state.get("outputs")?.as_map()).flatten()
+    for (output, definition) in
+        states.iter().filter_map(|state| state.get("outputs")?.as_map()).flatten()
     {
-        let value = told.get("value").cloned().unwrap_or_default();
-        let is_secret = told.get("sensitive").is_some_and(Value::truthy);
+        let value = definition.get("value").cloned().unwrap_or_default();
+        let is_secret = definition.get("sensitive").is_some_and(Value::truthy);
         known.insert(output.clone(), if is_secret { value.into_secret() } else { value });
     }
     let vars = Map::from_iter([(Value::str(name), known.into())]);
@@ -181,7 +182,7 @@ fn machines(state: &Value, options: &Options<'_>) -> Result<Findings> {
     }
     let warning = |name: String| {
         let warning = Diagnostic::input(format!(
-            "several machines of the state are called `{name}`, of which the last counts"
+            "several machines in the state are called `{name}`; the last one is used"
         ));
         warning
             .at(options.file.place())
@@ -249,11 +250,9 @@ fn declared(states: &Value, options: &Options<'_>) -> Result<Findings> {
     if found.hosts.is_empty() {
         let error =
             Diagnostic::input("the state has no resource `ansible_host`").at(options.file.place());
-        found
-            .warnings
-            .push(error.hint(
-                "apply the project first; for machines of clouds there is `terraform_state`",
-            ));
+        found.warnings.push(
+            error.hint("apply the project first; for cloud instances, use `terraform_state`"),
+        );
     }
     Ok(found)
 }

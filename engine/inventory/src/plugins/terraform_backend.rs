@@ -19,7 +19,7 @@ type Config = BTreeMap<String, String>;
 /// Fetches the state specified by `backend_type` and `backend_config`.
 pub(super) fn state(options: &Options<'_>) -> Result<Value> {
     let kind = options.text(&["backend_type"])?.ok_or_else(|| {
-        let error = Diagnostic::input("`backend_type` says where the state is, and is missing")
+        let error = Diagnostic::input("`backend_type` is required to locate the state")
             .at(options.file.place());
         Box::new(error.hint("`local`, `http` and `s3` are read without any program"))
     })?;
@@ -118,16 +118,15 @@ fn read(path: &Path, options: &Options<'_>) -> Result<Value> {
 /// origin in errors.
 fn parse_state(text: &[u8], place: &str, options: &Options<'_>) -> Result<Value> {
     let failed = |why: String| {
-        options.failed(
-            Failure::new(format!("{place} holds no state of Terraform or OpenTofu")).note(why),
-        )
+        options
+            .failed(Failure::new(format!("{place} is not a Terraform or OpenTofu state")).note(why))
     };
     let state =
         Value::parse_json(&String::from_utf8_lossy(text)).map_err(|e| failed(e.to_string()))?;
     match state.get("version").and_then(Value::as_int) {
         Some(4) => Ok(state),
         Some(version) => Err(failed(format!(
-            "its version is {version}, and 4 is known; newer programs write that one"
+            "its version is {version}, but only version 4, which newer releases write, is supported"
         ))),
         // OpenTofu can encrypt the state.
         None if state.get("encrypted_data").is_some() => {
@@ -209,7 +208,7 @@ fn fetch_from_http(config: &Config, options: &Options<'_>) -> Result<Value> {
         )),
         status => {
             let failure = Failure::new(format!(
-                "{place} does not give the state: {status} {}",
+                "{place} did not return the state: {status} {}",
                 answer.reason
             ));
             Err(options.failed(if matches!(status, 401 | 403) {
@@ -278,7 +277,7 @@ fn fetch_with_cli(
         options.failed(failure.hint("`local`, `http` and `s3` are read without any program; for others, name one with `binary_path`"))
     };
     if !kind.chars().all(|c| c.is_ascii_alphanumeric() || c == '_') {
-        return Err(failed("that is no name of a backend".into()));
+        return Err(failed("that is not a valid name for a backend".into()));
     }
     let folder = tempfile::tempdir().map_err(|e| failed(e.to_string()))?;
     let main = if kind == "cloud" {
@@ -293,8 +292,8 @@ fn fetch_with_cli(
         .iter()
         .map(|(name, value)| format!("{name} = {}\n", serde_json::Value::from(value.as_str())))
         .collect();
-    let told = folder.path().join("told.hcl");
-    std::fs::write(&told, lines).map_err(|e| failed(e.to_string()))?;
+    let config_file = folder.path().join("told.hcl");
+    std::fs::write(&config_file, lines).map_err(|e| failed(e.to_string()))?;
     let names = program.map_or_else(|| vec!["terraform", "tofu"], |program| vec![program]);
     let found = names.into_iter().find_map(|name| {
         Command::new(options.around.path(name))
@@ -316,7 +315,12 @@ fn fetch_with_cli(
             false => Err(failed(String::from_utf8_lossy(&output.stderr).trim().to_owned())),
         }
     };
-    run(&["init", "-input=false", "-no-color", &format!("-backend-config={}", told.display())])?;
+    run(&[
+        "init",
+        "-input=false",
+        "-no-color",
+        &format!("-backend-config={}", config_file.display()),
+    ])?;
     let text = run(&["state", "pull"])?;
     parse_state(&text, &format!("the backend `{kind}`"), options)
 }

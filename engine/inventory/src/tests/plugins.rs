@@ -76,7 +76,7 @@ fn a_service_that_refuses_says_why() {
     };
     let said = |url: &str, more: &str| Inventory::read(&[instances(folder.path(), url, more)]);
     let error = said(&refusal("RequestExpired"), "").unwrap_err().remove(0);
-    assert_eq!(error.summary, "EC2 refuses in eu-west-1: RequestExpired");
+    assert_eq!(error.summary, "EC2 rejected the request in eu-west-1: RequestExpired");
     assert!(
         error.notes.iter().any(|note| note == "Nothing for you.")
             && error.hints[0].contains("sign in again"),

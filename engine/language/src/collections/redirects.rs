@@ -40,20 +40,24 @@ pub fn follow(keys: &[&str], name: &str, near: &[PathBuf]) -> Result<Route, Stri
             route.warnings.push(format!(
                 "`{}` is deprecated{}",
                 route.name,
-                removal_notice(notice, "and goes with version", "and goes after")
+                removal_notice(
+                    notice,
+                    "and will be removed in version",
+                    "and will be removed after"
+                )
             ));
         }
         let Some(next) = entry.get("redirect").and_then(Node::as_str) else { break };
         if split(next).is_none() {
             return Err(format!(
-                "`{}` leads to `{next}`, which is not the full name that a collection has to give",
+                "`{}` redirects to `{next}`, which is not a fully qualified collection name",
                 route.name
             ));
         }
         passed.push(std::mem::replace(&mut route.name, next.to_owned()));
         if passed.contains(&route.name) {
             return Err(format!(
-                "`{name}` leads in a circle: {} and again {}",
+                "`{name}` has a redirect loop: {} and back to {}",
                 passed.join(", "),
                 route.name
             ));
@@ -135,7 +139,7 @@ mod tests {
         assert_eq!(found.name, "ansible.builtin.copy");
         assert_eq!(
             found.warnings,
-            ["`its.own.b` is deprecated and goes with version 3.0.0: use copy"]
+            ["`its.own.b` is deprecated and will be removed in version 3.0.0: use copy"]
         );
         assert_eq!(follow(&["filter"], "its.own.a", &near).expect("leads on").name, "its.own.f");
         for same in ["its.own.none", "no.such.one", "copy"] {
@@ -147,7 +151,7 @@ mod tests {
         );
         assert_eq!(
             go("its.own.one").expect_err("a circle"),
-            "`its.own.one` leads in a circle: its.own.one, its.own.two and again its.own.one"
+            "`its.own.one` has a redirect loop: its.own.one, its.own.two and back to its.own.one"
         );
         assert!(go("its.own.short").expect_err("no full name").contains("`ping`"));
     }

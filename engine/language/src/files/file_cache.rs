@@ -27,14 +27,14 @@ impl<T: Clone> FileCache<T> {
         // call.
         let is_planned = matches!(super::planned::content(path), Ok(Some(_)));
         let Some(stamp) = Stamp::of_path(path).filter(|_| !is_planned) else { return make() };
-        if let Some((known, made)) = self.lock().get(path)
+        if let Some((known, computed)) = self.lock().get(path)
             && *known == stamp
         {
-            return Ok(made.clone());
+            return Ok(computed.clone());
         }
-        let made = make()?;
-        self.lock().insert(path.to_owned(), (stamp, made.clone()));
-        Ok(made)
+        let computed = make()?;
+        self.lock().insert(path.to_owned(), (stamp, computed.clone()));
+        Ok(computed)
     }
 
     fn lock(&self) -> MutexGuard<'_, HashMap<PathBuf, (Stamp, T)>> {
@@ -53,11 +53,11 @@ mod tests {
         let path = dir.path().join("f");
         let (unchanged, mut times) = (FileCache::default(), 0);
         let mut read = || {
-            let made = unchanged.of(&path, || {
+            let computed = unchanged.of(&path, || {
                 times += 1;
                 Ok(fs::read_to_string(&path).expect("read"))
             });
-            (made.expect("made"), times)
+            (computed.expect("made"), times)
         };
         fs::write(&path, "one").expect("written");
         assert_eq!(

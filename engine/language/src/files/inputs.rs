@@ -36,8 +36,7 @@ pub fn read(path: &Path) -> io::Result<Vec<u8>> {
     let mut bytes = Vec::with_capacity(usize::try_from(length).unwrap_or(0) + 1);
     file.take(LIMIT + 1).read_to_end(&mut bytes)?;
     if bytes.len() as u64 > LIMIT {
-        let error =
-            format!("it has more than {} MiB, the most that is read of one file", LIMIT >> 20);
+        let error = format!("it exceeds the file size limit of {} MiB", LIMIT >> 20);
         return Err(io::Error::new(io::ErrorKind::FileTooLarge, error));
     }
     note(path, digest::content(&bytes));

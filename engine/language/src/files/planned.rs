@@ -13,7 +13,7 @@ use std::sync::{PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 struct Planned {
     paths: BTreeMap<PathBuf, State>,
     /// Tasks that ran, or would run, and may create files.
-    makers: Vec<PossibleCreator>,
+    creators: Vec<PossibleCreator>,
 }
 
 /// Produces the content of a planned file on demand.
@@ -25,7 +25,7 @@ enum State {
         secret: bool,
     },
     Folder,
-    /// Removed. Holds the length of `makers` at the time of removal.
+    /// Removed. Holds the length of `creators` at the time of removal.
     Gone(usize),
     /// Unknown until apply. Holds a noun phrase for what the path depends on.
     Open(String),
@@ -51,7 +51,7 @@ pub enum Found {
 }
 
 static PLANNED: RwLock<Planned> =
-    RwLock::new(Planned { paths: BTreeMap::new(), makers: Vec::new() });
+    RwLock::new(Planned { paths: BTreeMap::new(), creators: Vec::new() });
 
 // A poisoned lock is safe to use, because every change is a single insertion.
 fn read() -> RwLockReadGuard<'static, Planned> {
@@ -97,8 +97,8 @@ pub fn folder(path: &Path) {
 pub fn gone(path: &Path) {
     let (path, mut planned) = (absolute_path(path), write());
     planned.paths.retain(|other, _| !other.starts_with(&path));
-    let makers = planned.makers.len();
-    planned.paths.insert(path, State::Gone(makers));
+    let creators = planned.creators.len();
+    planned.paths.insert(path, State::Gone(creators));
 }
 
 /// Records that the content of a path is unknown until apply because it depends on `what`, a noun
@@ -110,7 +110,7 @@ pub fn leave_open(path: &Path, what: &str) {
 /// Records that a task called `name`, with the arguments `words`, would run and may create any
 /// local file.
 pub fn may_make(name: &str, words: &str) {
-    write().makers.push(PossibleCreator { name: name.to_owned(), words: words.to_owned() });
+    write().creators.push(PossibleCreator { name: name.to_owned(), words: words.to_owned() });
 }
 
 /// Returns the first of the paths that exists once the planned changes are made, or `Open` if only
@@ -127,14 +127,14 @@ pub fn first(paths: impl IntoIterator<Item = PathBuf>, file: bool) -> Found {
     // None of the paths exists. Any earlier task may have created one, unless one was removed after
     // the last such task.
     let last = planned
-        .makers
+        .creators
         .last()
         .filter(|_| !missing.is_empty() && !missing.iter().any(|path| planned.is_gone(path)));
-    last.map_or(Found::Missing, |maker| {
+    last.map_or(Found::Missing, |creator| {
         Found::Open(format!(
             "{}, which {} may make",
             missing[missing.len() - 1].display(),
-            maker.name
+            creator.name
         ))
     })
 }
@@ -174,7 +174,7 @@ pub fn matching(
     fits: &dyn Fn(&str) -> bool,
 ) -> Result<Vec<PathBuf>, String> {
     let planned = read();
-    if planned.paths.is_empty() && planned.makers.is_empty() {
+    if planned.paths.is_empty() && planned.creators.is_empty() {
         return Ok(found);
     }
     let mut files: Vec<PathBuf> = found
@@ -199,9 +199,13 @@ pub fn matching(
         .unwrap_or_default()
         .to_string_lossy()
         .into_owned();
-    match planned.makers.iter().find(|maker| !folder.is_empty() && maker.words.contains(&folder)) {
-        Some(maker) if files.is_empty() => {
-            Err(format!("{}, which {} may make", pattern.display(), maker.name))
+    match planned
+        .creators
+        .iter()
+        .find(|creator| !folder.is_empty() && creator.words.contains(&folder))
+    {
+        Some(creator) if files.is_empty() => {
+            Err(format!("{}, which {} may make", pattern.display(), creator.name))
         }
         _ => Ok(files),
     }
@@ -236,14 +240,14 @@ impl Planned {
 
     /// Returns true if the plan removes the path and no later task may have created it again.
     fn is_gone(&self, path: &Path) -> bool {
-        matches!(self.nearest(&absolute_path(path)), Some((_, State::Gone(makers))) if *makers == self.makers.len())
+        matches!(self.nearest(&absolute_path(path)), Some((_, State::Gone(creators))) if *creators == self.creators.len())
     }
 
     /// Returns whether a path exists once the planned changes are made, or `Open` if only apply can
     /// tell. With `file`, only a regular file counts.
     fn at(&self, path: &Path, file: bool) -> Found {
         let is_there = || if file { path.is_file() } else { path.exists() };
-        if self.paths.is_empty() && self.makers.is_empty() {
+        if self.paths.is_empty() && self.creators.is_empty() {
             return if is_there() { Found::There(path.to_path_buf()) } else { Found::Missing };
         }
         let full = absolute_path(path);
@@ -255,14 +259,15 @@ impl Planned {
             Some((_, State::Open(what))) => {
                 return Found::Open(format!("{}, which depends on {what}", path.display()));
             }
-            Some((_, State::Gone(makers))) => *makers,
+            Some((_, State::Gone(creators))) => *creators,
             _ if is_there() => return Found::There(path.to_path_buf()),
             _ => 0,
         };
         let name = full.file_name().unwrap_or_default().to_string_lossy();
-        let maker = self.makers.iter().skip(since).find(|maker| maker.words.contains(&*name));
-        maker.map_or(Found::Missing, |maker| {
-            Found::Open(format!("{}, which {} may make", path.display(), maker.name))
+        let creator =
+            self.creators.iter().skip(since).find(|creator| creator.words.contains(&*name));
+        creator.map_or(Found::Missing, |creator| {
+            Found::Open(format!("{}, which {} may make", path.display(), creator.name))
         })
     }
 }

@@ -43,12 +43,12 @@ pub fn found(path: &Path) -> Result<(), Vec<Diagnostic>> {
     }
     let shown = path.display();
     let error = Diagnostic::input(format!(
-        "`{shown}` was not named, and lies in a folder that anybody may write to"
+        "`{shown}` was not given explicitly and is in a world-writable directory"
     ));
     Err(vec![
         error
             .note("somebody else may have put it there, or roles and variables beside it")
-            .hint(format!("name it if it is meant: `… {shown}`")),
+            .hint(format!("to use it, pass it explicitly: `… {shown}`")),
     ])
 }
 
@@ -60,7 +60,7 @@ fn is_shared(folder: &Path) -> bool {
 
 /// Returns true if the path is a symlink owned by an untrusted user. Such a link could point to any
 /// of the current user's files.
-pub(super) fn is_others_link(path: &Path) -> bool {
+pub(super) fn is_other_users_link(path: &Path) -> bool {
     std::fs::symlink_metadata(path).is_ok_and(|link| link.is_symlink() && !is_trusted(link.uid()))
 }
 

@@ -1,6 +1,6 @@
 //! Writes local files atomically, replacing symlinks instead of following them.
 
-use super::trust::is_others_link;
+use super::trust::is_other_users_link;
 use std::fs::{File, OpenOptions, Permissions};
 use std::io::{ErrorKind, Result, Write};
 use std::os::unix::fs::{OpenOptionsExt, PermissionsExt};
@@ -19,10 +19,10 @@ pub fn shared(path: &Path, bytes: &[u8]) -> Result<()> {
 /// Opens a log file for appending, creating it if necessary. The user's own symlink is followed,
 /// since log files are often symlinks; another user's is rejected.
 pub fn log(path: &Path) -> Result<File> {
-    if is_others_link(path) {
+    if is_other_users_link(path) {
         return Err(std::io::Error::new(
             ErrorKind::PermissionDenied,
-            "it is a link of another user's",
+            "it is a symbolic link owned by another user",
         ));
     }
     OpenOptions::new().create(true).append(true).open(path)

@@ -1,7 +1,7 @@
 //! Runs users' Python callback plugins in a dedicated process, sending them one event at a time.
 
 use super::process::Helper;
-use super::{Trouble, without_python};
+use super::{PluginError, without_python};
 use crate::diagnostic::{Diagnostic, Kind, Result};
 use serde_json::{Map, Value as Json, json};
 use std::path::{Path, PathBuf};
@@ -30,8 +30,8 @@ impl Callbacks {
     /// # Errors
     /// Python cannot be run. A plugin that fails to load is only reported and skipped.
     pub fn start(near: &Path, given: &Json, hear: &mut dyn FnMut(Said<'_>)) -> Result<Callbacks> {
-        let helper =
-            Helper::start(near).map_err(|trouble| Box::new(callback_error(trouble, near)))?;
+        let helper = Helper::start(near)
+            .map_err(|plugin_error| Box::new(callback_error(plugin_error, near)))?;
         let mut callbacks = Callbacks { helper, near: near.to_path_buf() };
         callbacks.send(&json!(["plugins", "", given.to_string()]), hear)?;
         Ok(callbacks)
@@ -58,12 +58,12 @@ impl Callbacks {
     fn send(&mut self, message: &Json, hear: &mut dyn FnMut(Said<'_>)) -> Result<()> {
         self.helper
             .send(message)
-            .map_err(|trouble| Box::new(callback_error(trouble, &self.near)))?;
+            .map_err(|plugin_error| Box::new(callback_error(plugin_error, &self.near)))?;
         loop {
             let line = self
                 .helper
                 .line()
-                .map_err(|trouble| Box::new(callback_error(trouble, &self.near)))?;
+                .map_err(|plugin_error| Box::new(callback_error(plugin_error, &self.near)))?;
             let said: Json = serde_json::from_str(&line).unwrap_or_default();
             let text = said[1].as_str().unwrap_or_default();
             match said[0].as_str() {
@@ -73,7 +73,7 @@ impl Callbacks {
                 Some("value") => return Ok(()),
                 _ => {
                     return Err(Box::new(callback_error(
-                        Trouble::Raised(text.to_owned(), None),
+                        PluginError::Raised(text.to_owned(), None),
                         &self.near,
                     )));
                 }
@@ -83,10 +83,10 @@ impl Callbacks {
 }
 
 /// Converts a failure of the callback plugins' process to a diagnostic.
-fn callback_error(trouble: Trouble, near: &Path) -> Diagnostic {
-    match trouble {
-        Trouble::NoPython(words) => without_python("a callback plugin", &words, near),
-        Trouble::Raised(words, _) => {
+fn callback_error(plugin_error: PluginError, near: &Path) -> Diagnostic {
+    match plugin_error {
+        PluginError::NoPython(words) => without_python("a callback plugin", &words, near),
+        PluginError::Raised(words, _) => {
             Diagnostic::new(Kind::System, "callback plugins failed").note(words)
         }
     }

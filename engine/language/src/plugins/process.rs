@@ -3,7 +3,7 @@
 
 use super::messages::{self, Answer};
 use super::stand_ins::{self, is_package};
-use super::{Answers, Trouble};
+use super::{Answers, PluginError};
 use crate::collections::installed;
 use protocol::value::Value;
 use serde_json::Value as Json;
@@ -40,19 +40,19 @@ pub(super) fn ask(
     request: &Json,
     path: &Path,
     answers: &mut Answers<'_>,
-) -> Result<Value, Trouble> {
+) -> Result<Value, PluginError> {
     // A saved plan is valid only with the plugins that it was made with.
     let _ = crate::files::inputs::read(path);
     if let Some(helper) = WAITING.take() {
-        let (helper, answer) = helper.talk(request, answers);
+        let (helper, answer) = helper.converse(request, answers);
         WAITING.set(Some(helper));
         return answer;
     }
     let mut idle = IDLE.lock().unwrap_or_else(PoisonError::into_inner);
     let helper = idle.take().map_or_else(|| Helper::start(path), Ok)?;
-    let (helper, answer) = helper.talk(request, answers);
+    let (helper, answer) = helper.converse(request, answers);
     // Discard a process that has exited, so that the next call starts a new one.
-    *idle = Some(helper).filter(|_| !matches!(answer, Err(Trouble::NoPython(_))));
+    *idle = Some(helper).filter(|_| !matches!(answer, Err(PluginError::NoPython(_))));
     answer
 }
 
@@ -61,16 +61,16 @@ static ACTION_POOL: Mutex<Vec<Helper>> = Mutex::new(Vec::new());
 
 /// Like `ask`, but uses a dedicated process from the pool, so that a slow action does not block
 /// other plugins.
-pub(super) fn ask_apart(
+pub(super) fn ask_in_action_pool(
     request: &Json,
     path: &Path,
     answers: &mut Answers<'_>,
-) -> Result<Value, Trouble> {
+) -> Result<Value, PluginError> {
     let _ = crate::files::inputs::read(path);
     let free = || ACTION_POOL.lock().unwrap_or_else(PoisonError::into_inner);
     let idle = free().pop();
-    let (helper, answer) = idle.map_or_else(|| Helper::start(path), Ok)?.talk(request, answers);
-    if !matches!(answer, Err(Trouble::NoPython(_))) {
+    let (helper, answer) = idle.map_or_else(|| Helper::start(path), Ok)?.converse(request, answers);
+    if !matches!(answer, Err(PluginError::NoPython(_))) {
         free().push(helper);
     }
     answer
@@ -78,7 +78,7 @@ pub(super) fn ask_apart(
 
 impl Helper {
     /// Starts a Python helper process that can import the collections found from `near`.
-    pub(super) fn start(near: &Path) -> Result<Helper, Trouble> {
+    pub(super) fn start(near: &Path) -> Result<Helper, PluginError> {
         let python = installed::installed()
             .map_or_else(|| "python3".into(), |ansible| ansible.python.clone());
         // `-B` avoids writing bytecode next to the user's files.
@@ -88,7 +88,7 @@ impl Helper {
         // children exit with the engine.
         std::os::unix::process::CommandExt::process_group(&mut command, 0);
         let failed = |e: std::io::Error| {
-            Trouble::NoPython(format!("cannot start `{}`: {e}", python.display()))
+            PluginError::NoPython(format!("cannot start `{}`: {e}", python.display()))
         };
         let mut process =
             command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().map_err(failed)?;
@@ -99,51 +99,53 @@ impl Helper {
                 writeln!(to, "{}", serde_json::json!([SCRIPT, sources])).map_err(failed)?;
                 Ok(Helper { process, to, from: BufReader::new(from) })
             }
-            _ => Err(Trouble::NoPython("it has no input and output".into())),
+            _ => Err(PluginError::NoPython("it has no input and output".into())),
         }
     }
 
     /// Sends a request and handles the plugin's own requests until the reply arrives.
-    fn talk(
+    fn converse(
         mut self,
         request: &Json,
         answers: &mut Answers<'_>,
-    ) -> (Helper, Result<Value, Trouble>) {
-        let mut heard = self.exchange(request);
-        while let Ok(Answer::Asks(question)) = heard {
+    ) -> (Helper, Result<Value, PluginError>) {
+        let mut received = self.exchange(request);
+        while let Ok(Answer::Asks(question)) = received {
             WAITING.set(Some(self));
             let answer = answers(question);
             // Any nested call that took the process has put it back.
             let Some(back) = WAITING.take() else {
-                unreachable!("a thread that answers holds the process")
+                unreachable!("the plugin process is in use by another thread")
             };
             self = back;
-            heard = self.exchange(&messages::answer(&answer));
+            received = self.exchange(&messages::answer(&answer));
         }
-        let answer = match heard {
+        let answer = match received {
             Ok(Answer::Value(value)) => Ok(value),
-            Ok(Answer::Error { words, line }) => Err(Trouble::Raised(words, line)),
-            Ok(Answer::Asks(_)) => Err(Trouble::NoPython("it asks in vain".into())),
-            Err(trouble) => Err(trouble),
+            Ok(Answer::Error { words, line }) => Err(PluginError::Raised(words, line)),
+            Ok(Answer::Asks(_)) => {
+                Err(PluginError::NoPython("its request cannot be answered".into()))
+            }
+            Err(plugin_error) => Err(plugin_error),
         };
         (self, answer)
     }
 
     /// Sends a message and reads the response.
-    fn exchange(&mut self, message: &Json) -> Result<Answer, Trouble> {
+    fn exchange(&mut self, message: &Json) -> Result<Answer, PluginError> {
         self.send(message)?;
         let line = self.line()?;
         messages::said(&line)
-            .ok_or_else(|| Trouble::NoPython(format!("it said `{}`", line.trim_end())))
+            .ok_or_else(|| PluginError::NoPython(format!("it printed `{}`", line.trim_end())))
     }
 
     /// Sends a line.
-    pub(super) fn send(&mut self, message: &Json) -> Result<(), Trouble> {
+    pub(super) fn send(&mut self, message: &Json) -> Result<(), PluginError> {
         writeln!(self.to, "{message}").and_then(|()| self.to.flush()).map_err(|_| self.ended())
     }
 
     /// Reads a line.
-    pub(super) fn line(&mut self) -> Result<String, Trouble> {
+    pub(super) fn line(&mut self) -> Result<String, PluginError> {
         let mut line = String::new();
         match self.from.read_line(&mut line) {
             Ok(1..) => Ok(line),
@@ -152,8 +154,8 @@ impl Helper {
     }
 
     /// Waits for the Python process to exit and returns the error with its exit status.
-    fn ended(&mut self) -> Trouble {
+    fn ended(&mut self) -> PluginError {
         let ended = self.process.wait().map_or_else(|e| e.to_string(), |status| status.to_string());
-        Trouble::NoPython(format!("Python ended ({ended})"))
+        PluginError::NoPython(format!("Python ended ({ended})"))
     }
 }

@@ -52,7 +52,7 @@ pub(crate) fn from_data(value: &Value) -> Option<JinjaValue> {
 /// Earlier tasks have not finished. The template is then rendered again later.
 pub(crate) fn read_clock() -> Result<i128, Error> {
     frame::use_volatile("the current time");
-    frame::in_time(frame::Frame::running().as_deref())?;
+    frame::require_task_started(frame::Frame::running().as_deref())?;
     Ok(jiff::Timestamp::now().as_microsecond().into())
 }
 

@@ -119,11 +119,11 @@ pub(crate) fn add(environment: &mut Environment<'static>) {
                 } else {
                     value
                 };
-                let made = filter(&value, &call).map_err(|e| failed(name, e))?;
+                let filtered = filter(&value, &call).map_err(|e| failed(name, e))?;
                 // If the result is a string, recompute it without the omitted values. Filters that pass
                 // `omit` through still do so.
-                let is_text = made.as_str().is_some_and(|text| text != OMIT);
-                let made = match &value {
+                let is_text = filtered.as_str().is_some_and(|text| text != OMIT);
+                let filtered = match &value {
                     Value::Str(text) if is_text && **text == *OMIT => {
                         filter(&Value::str(""), &call).map_err(|e| failed(name, e))?
                     }
@@ -131,9 +131,9 @@ pub(crate) fn add(environment: &mut Environment<'static>) {
                         filter(&without_omitted(value.clone()), &call)
                             .map_err(|e| failed(name, e))?
                     }
-                    _ => made,
+                    _ => filtered,
                 };
-                Ok(to_jinja(made))
+                Ok(to_jinja(filtered))
             },
         );
     }

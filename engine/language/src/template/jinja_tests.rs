@@ -303,7 +303,7 @@ fn tagged_with(call: &Call) -> Result<bool, Error> {
 /// tasks have not finished.
 fn path(call: &Call) -> Result<PathBuf, Error> {
     taint::known_only("the path")?;
-    frame::in_time(frame::Frame::running().as_deref())?;
+    frame::require_task_started(frame::Frame::running().as_deref())?;
     text(call).map(PathBuf::from)
 }
 

@@ -101,7 +101,7 @@ impl Implementation {
     /// Fails if the lookup accesses external state (a user's plugin, or one of `EXTERNAL_LOOKUPS`)
     /// while earlier tasks have not finished. Speculative rendering may only use lookups that
     /// depend solely on their terms and on variables.
-    fn in_time(&self, name: &str, frame: &Frame) -> std::result::Result<(), Error> {
+    fn require_task_started(&self, name: &str, frame: &Frame) -> std::result::Result<(), Error> {
         let short = name.rsplit('.').next().unwrap_or(name);
         match self {
             Implementation::Own(_)
@@ -115,7 +115,7 @@ impl Implementation {
             _ if short != "password" && !frame.may_execute() => {
                 Err(taint::unknown(&format!("the lookup `{name}`")))
             }
-            _ => frame::in_time(Some(frame)),
+            _ => frame::require_task_started(Some(frame)),
         }
     }
 }
@@ -154,7 +154,7 @@ pub(crate) fn function(mut call: Call, wants_list: bool) -> std::result::Result<
         return Err(refuse("a lookup needs a name"));
     }
     let name = argument(&call.positions.remove(0))?.to_string();
-    let frame = Frame::running().ok_or_else(|| refuse("a lookup needs variables around it"))?;
+    let frame = Frame::running().ok_or_else(|| refuse("a lookup needs a variable scope"))?;
     let wants_list = call.flag_or_none(usize::MAX, "wantlist")?.unwrap_or(wants_list);
     let errors = call.text(usize::MAX, "errors")?;
     // The `default` argument may itself be undefined.
@@ -163,7 +163,7 @@ pub(crate) fn function(mut call: Call, wants_list: bool) -> std::result::Result<
     let found = find(&name).and_then(|lookup| {
         let terms = call.all()?;
         taint::known_only("the lookup")?;
-        lookup.in_time(&name, &frame)?;
+        lookup.require_task_started(&name, &frame)?;
         Ok(lookup.ask(
             &name,
             &Request {
@@ -245,7 +245,9 @@ pub(crate) fn with(name: &str, terms: &Node, module: &str, frame: &Arc<Frame>) -
         let request =
             Request { frame, terms: terms_value, options: &options, folder: folder_of(module) };
         let found = frame
-            .run(|| lookup.in_time(name, frame).and_then(|()| lookup.ask(name, &request)))
+            .run(|| {
+                lookup.require_task_started(name, frame).and_then(|()| lookup.ask(name, &request))
+            })
             .map(|found| {
                 containers::List::new(found.into_iter().map(lazy_value::LazyValue::Data).collect())
             });

@@ -31,7 +31,7 @@ pub(super) struct Damage(pub(super) &'static str);
 pub(super) fn damaged(why: Damage) -> Diagnostic {
     Diagnostic::input("this encrypted text is damaged")
         .label(why.0)
-        .hint("take it from a copy, or encrypt it again")
+        .hint("restore it from a backup, or encrypt it again")
 }
 
 impl fmt::Display for Envelope {
@@ -81,6 +81,6 @@ pub(super) fn hex(bytes: &[u8]) -> String {
 pub(super) fn unhex(text: &str) -> Result<Vec<u8>, Damage> {
     HEXLOWER_PERMISSIVE.decode(text.as_bytes()).map_err(|error| match error.kind {
         DecodeKind::Length => Damage("it ends too early"),
-        _ => Damage("it holds other characters than hexadecimal ones"),
+        _ => Damage("it contains non-hexadecimal characters"),
     })
 }

@@ -118,23 +118,22 @@ fn from_script(path: &Path, id: &str) -> Result<Vec<u8>> {
     let failed = |summary: String| Diagnostic::new(Kind::System, summary);
     let started =
         command.stdin(Stdio::inherit()).stdout(Stdio::piped()).stderr(Stdio::inherit()).spawn();
-    let output = started
-        .and_then(|child| crate::files::output::finished(child, &path.display().to_string()))
-        .map_err(|e| {
-            let error =
-                failed(format!("cannot run the vault password script `{}`", path.display()))
-                    .note(e.to_string());
-            Box::new(error.hint(
-                "if it is no script but holds the password, take its execute bits away: chmod -x",
-            ))
-        })?;
+    let output =
+        started
+            .and_then(|child| crate::files::output::finished(child, &path.display().to_string()))
+            .map_err(|e| {
+                let error =
+                    failed(format!("cannot run the vault password script `{}`", path.display()))
+                        .note(e.to_string());
+                Box::new(error.hint(
+                    "if it is a plain password file, remove its execute permission: chmod -x",
+                ))
+            })?;
     if !output.status.success() {
         let error = failed(format!("the vault password script `{}` failed", path.display()))
             .note(output.status.to_string());
         return Err(Box::new(match output.status.code() {
-            Some(2) if client => {
-                error.note(format!("it knows no password for the vault id `{id}`"))
-            }
+            Some(2) if client => error.note(format!("it has no password for the vault id `{id}`")),
             _ => error,
         }));
     }

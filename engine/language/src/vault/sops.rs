@@ -34,7 +34,7 @@ impl Format {
             "yaml" | "yml" => Ok(Format::Yaml),
             "json" => Ok(Format::Json),
             kind @ ("env" | "ini") => Err(Box::new(Failure::new(format!(
-                "files of SOPS that end with `.{kind}` are not supported"
+                "SOPS files that end with `.{kind}` are not supported"
             )))),
             _ => Ok(Format::Binary),
         }
@@ -96,7 +96,8 @@ pub(crate) fn decrypted(
             .first()
             .map(crate::yaml::Node::raw),
         Format::Json | Format::Binary => Some(
-            Value::parse_json(source.text()).map_err(|e| wrong(format!("it is no JSON: {e}")))?,
+            Value::parse_json(source.text())
+                .map_err(|e| wrong(format!("it is not valid JSON: {e}")))?,
         ),
     };
     let plain = opened(&file.unwrap_or_default(), around).map_err(named)?.revealed();

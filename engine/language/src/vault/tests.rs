@@ -91,7 +91,7 @@ fn says_why_it_does_not_open() {
     assert_eq!(error.summary, "this is encrypted, and no vault password was given");
     let vault = Vault::new(vec![secret("default", "geheim")]);
     for (from, to, why) in [
-        ("34366", "3436z", "it holds other characters than hexadecimal ones"),
+        ("34366", "3436z", "it contains non-hexadecimal characters"),
         ("3738\n", "373\n", "it ends too early"),
         ("1.1", "1.0", "its format is neither 1.1 nor 1.2"),
         ("AES256", "AES", "its cipher is not AES256"),

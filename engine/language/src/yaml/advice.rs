@@ -62,7 +62,7 @@ fn summary(problem: &str) -> String {
         }
         "did not find expected key" => "expected a key here".into(),
         "could not find expected ':'" => "this key has no `:`".into(),
-        "found unexpected end of stream" => "a quoted text never ends".into(),
+        "found unexpected end of stream" => "a quoted string is never closed".into(),
         "found character that cannot start any token" => {
             "a value cannot start with this character".into()
         }
@@ -104,7 +104,7 @@ fn advice(error: &Error, line: &str, above: &str) -> Option<String> {
         "found character that cannot start any token" => format!("quote the value: {}", quoted(line, value)?),
         "found unknown escape character" => "in double quotes write `\\\\` for a backslash, or use single quotes".into(),
         "did not find expected key" if value.starts_with(['"', '\'']) => {
-            "the value goes on after its closing quote; put the whole value into quotes".into()
+            "the value continues after its closing quote; quote the whole value".into()
         }
         "did not find expected key" => "keys of one dictionary start in the same column; check the indentation".into(),
         "did not find expected '-' indicator" | "block sequence entries are not allowed in this context" => {
@@ -115,7 +115,7 @@ fn advice(error: &Error, line: &str, above: &str) -> Option<String> {
         "did not find expected alphabetic or numeric character" => {
             format!("a plain value cannot start with `*` or `&`; quote it: {}", quoted(line, value)?)
         }
-        "did not find expected <document start>" => "check the indentation: this line does not belong to what stands above".into(),
+        "did not find expected <document start>" => "check the indentation: this line does not line up with the lines above".into(),
         _ => return None,
     })
 }
@@ -192,7 +192,7 @@ pub(super) fn duplicate(key: &Node, first: &Node) -> Diagnostic {
     let name = key.as_str().map_or_else(|| key.raw().to_string(), str::to_owned);
     Diagnostic::input(format!("duplicate key `{name}`"))
         .at(key.place())
-        .label("this value is the one that counts")
+        .label("this value is used")
         .note(format!("first use: {}", first.place()))
         .hint("remove one of them")
         .said(format!("Found duplicate mapping key '{name}'."))

@@ -193,7 +193,7 @@ impl Composer<'_, '_, '_> {
                 Ok(built)
             }
             Some(Anchored::Open) => Err(Box::new(
-                Diagnostic::input(format!("`*{anchor}` stands inside of what it names"))
+                Diagnostic::input(format!("`*{anchor}` is inside the value it refers to"))
                     .at(&place)
                     .label("would contain itself"),
             )),

@@ -81,7 +81,7 @@ impl Client<'_> {
     /// Builds the failure for an AWS error response, with a hint for the codes of bad credentials
     /// and missing permissions.
     fn refused(&self, code: &str, message: &str, status: u16) -> Failure {
-        let summary = format!("{} refuses in {}: {code}", self.shown(), self.region);
+        let summary = format!("{} rejected the request in {}: {code}", self.shown(), self.region);
         let failure = Failure { status: Some(status), ..Failure::new(summary).code(code) };
         let failure = if message.is_empty() { failure } else { failure.note(message) };
         let whose = format!("the credentials are those of {}", self.credentials.source);

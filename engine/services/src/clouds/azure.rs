@@ -72,7 +72,7 @@ pub struct Account<'a> {
 }
 
 /// Returns whether these fields are enough to log in.
-fn suffices(fields: &HashMap<&'static str, String>) -> bool {
+fn has_credentials(fields: &HashMap<&'static str, String>) -> bool {
     let has = |name: &str| fields.contains_key(name);
     let proof = ["secret", "oidc_token", "oidc_token_file_path", "x509_certificate_path"]
         .into_iter()
@@ -127,21 +127,22 @@ impl<'a> Account<'a> {
                     .rev()
                     .flat_map(|fields| fields.iter().map(|(name, value)| (*name, value.clone())))
                     .collect();
-                match from.into_iter().find(suffices) {
+                match from.into_iter().find(has_credentials) {
                     Some(fields) => (fields, AuthMethod::Fields),
-                    None if suffices(&all) => (all, AuthMethod::Fields),
+                    None if has_credentials(&all) => (all, AuthMethod::Fields),
                     None => (all, AuthMethod::Program),
                 }
             }
             other => {
-                let failure = Failure::new(format!("`{other}` is no way to log in to Azure"));
+                let failure =
+                    Failure::new(format!("`{other}` is not a valid login method for Azure"));
                 return Err(Box::new(
                     failure.hint("`auth_source` is auto, env, credential_file, cli or msi"),
                 ));
             }
         };
         fields.extend(chosen.fields.clone());
-        if way == AuthMethod::Fields && !suffices(&fields) {
+        if way == AuthMethod::Fields && !has_credentials(&fields) {
             let failure = Failure::new("there are no credentials for Azure")
                 .note(format!("looked for them by `auth_source: {source}`"));
             return Err(Box::new(
@@ -250,7 +251,7 @@ impl<'a> Account<'a> {
         said.get("accessToken")
             .and_then(Json::as_str)
             .map(str::to_owned)
-            .ok_or_else(|| lacking("`az` gives no token".into()))
+            .ok_or_else(|| lacking("`az` returned no token".into()))
     }
 
     /// Obtains an access token for the machine's managed identity from its metadata service.
@@ -284,7 +285,7 @@ impl<'a> Account<'a> {
         };
         let lacking = |why: String| {
             let failure = Failure::new("this machine has no identity in Azure").note(why);
-            Box::new(failure.hint("give it one, and `client_id` if it has several; elsewhere, use another `auth_source`"))
+            Box::new(failure.hint("assign it a managed identity, and set `client_id` if it has several; elsewhere, use another `auth_source`"))
         };
         let answer = http::ask(&request).map_err(|trouble| lacking(trouble.to_string()))?;
         let said = crate::json(&answer).unwrap_or_default();
@@ -329,7 +330,7 @@ impl<'a> Account<'a> {
             all.pointer("/value/0/subscriptionId").and_then(Json::as_str).map(str::to_owned);
         first.ok_or_else(|| {
             Box::new(
-                Failure::new("this account sees no subscription of Azure")
+                Failure::new("this account has access to no Azure subscription")
                     .hint("name one with `subscription_id`"),
             )
         })
@@ -384,8 +385,9 @@ fn cloud(name: &str, around: &Environment) -> Result<Cloud> {
             let text = |place: &str| {
                 said.pointer(place).and_then(Json::as_str).map(|text| text.trim_end_matches('/'))
             };
-            let login = text("/authentication/loginEndpoint")
-                .ok_or_else(|| Box::new(Failure::new(format!("{root} tells of no cloud"))))?;
+            let login = text("/authentication/loginEndpoint").ok_or_else(|| {
+                Box::new(Failure::new(format!("{root} returned no cloud metadata")))
+            })?;
             of(
                 login,
                 text("/resourceManager").unwrap_or(root),
@@ -393,7 +395,7 @@ fn cloud(name: &str, around: &Environment) -> Result<Cloud> {
             )
         }
         other => {
-            let failure = Failure::new(format!("there is no cloud `{other}` of Azure"));
+            let failure = Failure::new(format!("unknown Azure cloud `{other}`"));
             Err(Box::new(failure.hint("`cloud_environment` is AzureCloud, AzureChinaCloud, AzureUSGovernment, or an address")))
         }
     }
@@ -451,7 +453,7 @@ mod tests {
         let refused = Account::find(&client("x"), &around).unwrap().token("r").unwrap_err();
         assert_eq!(
             (refused.summary.as_str(), refused.notes[0].as_str()),
-            ("Azure gives no token: invalid_client", "AADSTS7000215")
+            ("Azure returned no token: invalid_client", "AADSTS7000215")
         );
         let of_environment = Chosen { source: Some("env".into()), ..Chosen::default() };
         assert_eq!(

@@ -76,12 +76,13 @@ pub fn token(chosen: &Chosen, around: &Environment) -> Result<String> {
         "machineaccount" => token_from_metadata_server(chosen, around)?.ok_or_else(|| {
             lacking(
                 "account of this machine",
-                "this works on machines of Google Cloud alone; elsewhere, use a service account",
+                "this works only on Google Cloud instances; elsewhere, use a service account",
             )
         }),
         "application" => token_from_default_credentials(chosen, around),
         other => {
-            let failure = Failure::new(format!("`{other}` is no way to log in to Google Cloud"));
+            let failure =
+                Failure::new(format!("`{other}` is not a valid login method for Google Cloud"));
             Err(Box::new(
                 failure.hint(
                     "`auth_kind` is application, serviceaccount, machineaccount or accesstoken",
@@ -161,7 +162,7 @@ fn token_from_json(
             oauth::token(
                 "Google",
                 url,
-                &[("grant_type", oauth::BY_STATEMENT), ("assertion", &statement)],
+                &[("grant_type", oauth::JWT_BEARER_GRANT), ("assertion", &statement)],
                 around,
             )
         }
@@ -264,7 +265,7 @@ mod tests {
                     .to_owned()
             )
         );
-        assert_eq!(user("/gone").unwrap_err().summary, "Google gives no token: invalid_grant");
+        assert_eq!(user("/gone").unwrap_err().summary, "Google returned no token: invalid_grant");
         std::fs::remove_dir_all(folder).unwrap();
     }
 }

@@ -10,7 +10,7 @@ use serde_json::{Value as Json, json};
 use std::time::{SystemTime, UNIX_EPOCH};
 
 /// The grant type for a signed JWT assertion.
-pub(crate) const BY_STATEMENT: &str = "urn:ietf:params:oauth:grant-type:jwt-bearer";
+pub(crate) const JWT_BEARER_GRANT: &str = "urn:ietf:params:oauth:grant-type:jwt-bearer";
 
 /// Posts the form fields of an OAuth grant to a token endpoint and returns the access token.
 pub(crate) fn token(
@@ -39,11 +39,13 @@ pub(crate) fn token(
     );
     let failure = Failure {
         status: answer.status,
-        ..Failure::new(format!("{service} gives no token: {why}"))
+        ..Failure::new(format!("{service} returned no token: {why}"))
     };
     let failure = text("error_description").into_iter().fold(failure, Failure::note);
     Err(Box::new(
-        failure.note(format!("asked {url}")).hint("check who asks, and this machine's clock"),
+        failure
+            .note(format!("asked {url}"))
+            .hint("check the credentials, and this machine's clock"),
     ))
 }
 
@@ -80,6 +82,6 @@ pub(crate) fn statement(mut header: Json, mut claims: Json, pem: &str) -> Result
     let text = format!("{}.{}", part(&header), part(&claims));
     let mut signature = vec![0; key.public().modulus_len()];
     key.sign(&RSA_PKCS1_SHA256, &SystemRandom::new(), text.as_bytes(), &mut signature)
-        .map_err(|_| unusable("it signs nothing".into()))?;
+        .map_err(|_| unusable("signing failed".into()))?;
     Ok(format!("{text}.{}", URL_SAFE_NO_PAD.encode(signature)))
 }

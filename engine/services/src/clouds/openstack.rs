@@ -114,13 +114,13 @@ impl<'a> Session<'a> {
             Some(401) => Box::new(
                 failure
                     .note(format!("the cloud is `{name}`"))
-                    .hint("check what `clouds.yaml` says of it"),
+                    .hint("check its entry in `clouds.yaml`"),
             ),
             _ => failure,
         })?;
-        let token = answer
-            .header("x-subject-token")
-            .ok_or_else(|| Box::new(Failure::new(format!("the cloud `{name}` gives no token"))))?;
+        let token = answer.header("x-subject-token").ok_or_else(|| {
+            Box::new(Failure::new(format!("the cloud `{name}` returned no token")))
+        })?;
         let catalog =
             crate::json(&answer)?.pointer_mut("/token/catalog").map(Json::take).unwrap_or_default();
         let interface =

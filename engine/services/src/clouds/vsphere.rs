@@ -97,7 +97,7 @@ fn call(
         answer.header("set-cookie").and_then(|cookie| cookie.split(';').next().map(str::to_owned));
     let read = Answer::read(&answer.body);
     let xml = read.map_err(|why| {
-        Box::new(Failure::new(format!("{} answers {method} with no XML", api.name)).note(why))
+        Box::new(Failure::new(format!("{} did not return XML for {method}", api.name)).note(why))
     })?;
     Ok((xml, cookie))
 }
@@ -116,7 +116,7 @@ impl<'a> Session<'a> {
         let (answer, _) = call(&api, "RetrieveServiceContent", &start, "")?;
         let place = answer.at(&["Body", "RetrieveServiceContentResponse", "returnval"]);
         let place = place.ok_or_else(|| {
-            Box::new(Failure::new(format!("{} is no vCenter and no ESXi host", api.root)))
+            Box::new(Failure::new(format!("{} is neither a vCenter nor an ESXi host", api.root)))
         })?;
         let content = answer
             .children(place)
@@ -133,7 +133,7 @@ impl<'a> Session<'a> {
                 Some(500) => {
                     let hint = "check `username`, with its domain as in `me@vsphere.local`, and `password`";
                     let refused =
-                        Failure { notes: failure.notes, ..Failure::new(format!("{} does not let `{user}` in", session.api.name)) };
+                        Failure { notes: failure.notes, ..Failure::new(format!("{} rejected the login of `{user}`", session.api.name)) };
                     Box::new(refused.hint(hint))
                 }
                 _ => failure,
@@ -191,7 +191,10 @@ impl<'a> Session<'a> {
             .at(&["Body", "CreateContainerViewResponse", "returnval"])
             .map(|id| parse_reference(&answer, id));
         let view = view.ok_or_else(|| {
-            Box::new(Failure::new(format!("{} shows nothing of `{}`", self.api.name, container.id)))
+            Box::new(Failure::new(format!(
+                "{} returned no properties for `{}`",
+                self.api.name, container.id
+            )))
         })?;
         let way = "<skip>true</skip><selectSet xsi:type=\"TraversalSpec\"><name>view</name><type>ContainerView</type><path>view</path>\
                    <skip>false</skip></selectSet>";

@@ -21,7 +21,7 @@ pub(super) fn data_key(about: &Value, around: &Environment) -> Result<Vec<u8>> {
     let message = |entry: &Value| entry.get("enc").map(ToString::to_string).unwrap_or_default();
     if about.get("shamir_threshold").and_then(Value::as_int).unwrap_or(0) > 1 {
         return Err(Box::new(Failure::new(
-            "its key is divided among several (`shamir_threshold`), which is not supported",
+            "its key is split across key groups (`shamir_threshold`), which is not supported",
         )));
     }
     let mut tried = Vec::new();
@@ -39,7 +39,7 @@ pub(super) fn data_key(about: &Value, around: &Environment) -> Result<Vec<u8>> {
         let have = if identities.is_empty() {
             "there is no age key here"
         } else {
-            "none of the age keys here fits"
+            "none of the available age keys matches"
         };
         tried.push(format!("{have}; it wants one of {}", names.join(", ")));
     }
@@ -65,7 +65,8 @@ pub(super) fn data_key(about: &Value, around: &Environment) -> Result<Vec<u8>> {
     if !others.is_empty() {
         tried.push(format!("keys of {} are not supported", others.join(", ")));
     }
-    let failure = tried.into_iter().fold(Failure::new("no key here opens it"), Failure::note);
+    let failure =
+        tried.into_iter().fold(Failure::new("no available key can decrypt it"), Failure::note);
     Err(Box::new(failure.hint("set SOPS_AGE_KEY_FILE, or import the PGP key into gpg")))
 }
 
@@ -94,7 +95,7 @@ fn decrypt_with_kms(entry: &Value, around: &Environment) -> Result<Vec<u8>> {
     )?;
     let plain = said.get("Plaintext").and_then(serde_json::Value::as_str).unwrap_or_default();
     BASE64_STANDARD.decode(plain).map_err(|e| {
-        Box::new(Failure::new(format!("AWS KMS gives no key for {arn}")).note(e.to_string()))
+        Box::new(Failure::new(format!("AWS KMS returned no key for {arn}")).note(e.to_string()))
     })
 }
 
@@ -104,7 +105,7 @@ fn identities(around: &Environment) -> Result<Vec<Identity>> {
     let mut identities = Identity::all(around.get("SOPS_AGE_KEY").unwrap_or_default());
     if let Some(line) = around.get("SOPS_AGE_KEY_CMD") {
         let failed = |why: String| {
-            Box::new(Failure::new("the program of SOPS_AGE_KEY_CMD gives no key").note(why))
+            Box::new(Failure::new("the program of SOPS_AGE_KEY_CMD returned no key").note(why))
         };
         let output =
             Command::new("sh").args(["-c", line]).output().map_err(|e| failed(e.to_string()))?;

@@ -15,7 +15,7 @@ pub(in crate::plugins) const PLUGIN: Plugin = Plugin {
     name: "amazon.aws.aws_ec2",
     earlier: &[],
     endings: &["aws_ec2"],
-    beyond: &["route53_enabled", "use_ssm_inventory"],
+    unsupported_options: &["route53_enabled", "use_ssm_inventory"],
     group: Some("aws_ec2"),
     ask,
     hosts,

@@ -16,7 +16,7 @@ pub(in crate::plugins) const PLUGIN: Plugin = Plugin {
     name: "amazon.aws.aws_rds",
     earlier: &[],
     endings: &["aws_rds"],
-    beyond: &[],
+    unsupported_options: &[],
     group: Some("aws_rds"),
     ask,
     hosts,

@@ -22,7 +22,7 @@ pub(in crate::plugins) const PLUGIN: Plugin = Plugin {
     name: "azure.azcollection.azure_rm",
     earlier: &[],
     endings: &["azure_rm"],
-    beyond: &["include_arc_resource_groups", "include_hcivm_resource_groups"],
+    unsupported_options: &["include_arc_resource_groups", "include_hcivm_resource_groups"],
     group: None,
     ask,
     hosts,
@@ -137,7 +137,7 @@ fn machines(
     let table = |items: Vec<Json>| -> ResourcesById {
         items.into_iter().map(|item| (id_of(&item), item)).collect()
     };
-    let (mut states, mut cards, mut addresses) =
+    let (mut states, mut nics, mut addresses) =
         (ResourcesById::new(), ResourcesById::new(), ResourcesById::new());
     if groups.iter().any(|name| name == "*") && machines.len() > 1 {
         // Three list requests replace three requests per machine.
@@ -151,7 +151,7 @@ fn machines(
             .iter()
             .filter_map(|one| Some((id_of(one), one.pointer("/properties/instanceView")?.clone())))
             .collect();
-        cards = table(listed(groups, "Microsoft.Network/networkInterfaces", NETWORK)?);
+        nics = table(listed(groups, "Microsoft.Network/networkInterfaces", NETWORK)?);
         addresses = table(listed(groups, "Microsoft.Network/publicIPAddresses", NETWORK)?);
     }
     for set in if sets.is_empty() {
@@ -164,7 +164,7 @@ fn machines(
         if set.pointer("/properties/orchestrationMode").and_then(Json::as_str) == Some("Flexible") {
             continue;
         }
-        cards.extend(table(all(
+        nics.extend(table(all(
             &api,
             &format!("{id}/networkInterfaces?{SCALE_SET_NETWORK_VERSION}"),
         )?));
@@ -185,10 +185,10 @@ fn machines(
     fetch_missing(&api, &own, "/instanceView", COMPUTE, &mut states)?;
     let wanted: Vec<String> =
         machines.iter().flat_map(|machine| ids(machine, INTERFACES_POINTER, "/id")).collect();
-    fetch_missing(&api, &wanted, "", NETWORK, &mut cards)?;
-    let wanted: Vec<String> = cards
+    fetch_missing(&api, &wanted, "", NETWORK, &mut nics)?;
+    let wanted: Vec<String> = nics
         .values()
-        .flat_map(|card| ids(card, IP_CONFIGURATIONS_POINTER, "/properties/publicIPAddress/id"))
+        .flat_map(|nic| ids(nic, IP_CONFIGURATIONS_POINTER, "/properties/publicIPAddress/id"))
         .collect();
     fetch_missing(&api, &wanted, "", NETWORK, &mut addresses)?;
     for machine in &mut machines {
@@ -199,12 +199,12 @@ fn machines(
                 .cloned()
                 .collect()
         };
-        let own = of(ids(machine, INTERFACES_POINTER, "/id"), &cards);
+        let own = of(ids(machine, INTERFACES_POINTER, "/id"), &nics);
         let outside: Vec<Json> = own
             .iter()
-            .flat_map(|card| {
+            .flat_map(|nic| {
                 of(
-                    ids(card, IP_CONFIGURATIONS_POINTER, "/properties/publicIPAddress/id"),
+                    ids(nic, IP_CONFIGURATIONS_POINTER, "/properties/publicIPAddress/id"),
                     &addresses,
                 )
             })
@@ -230,14 +230,14 @@ fn variables(machine: &Value, name: &str) -> Map {
     let list = |way: &str| {
         at(machine, way).and_then(|list| list.as_list().map(<[Value]>::to_vec)).unwrap_or_default()
     };
-    let mut cards = list("cards");
+    let mut nics = list("cards");
     // Put the primary interface first, because its address is used to connect.
-    cards.sort_by_key(|card| !at(card, "properties.primary").is_some_and(|flag| flag.truthy()));
-    let of_cards = |way: &str| Value::list(cards.iter().filter_map(|card| at(card, way)));
+    nics.sort_by_key(|nic| !at(nic, "properties.primary").is_some_and(|flag| flag.truthy()));
+    let from_nics = |way: &str| Value::list(nics.iter().filter_map(|nic| at(nic, way)));
     let last = |id: &Value| Value::str(id.to_string().rsplit('/').next().unwrap_or_default());
-    let parts: Vec<Value> = cards
+    let parts: Vec<Value> = nics
         .iter()
-        .filter_map(|card| at(card, "properties.ipConfigurations"))
+        .filter_map(|nic| at(nic, "properties.ipConfigurations"))
         .filter_map(|all| all.as_list().map(<[Value]>::to_vec))
         .flatten()
         .collect();
@@ -287,8 +287,8 @@ fn variables(machine: &Value, name: &str) -> Map {
         )
     });
     let group = text("id").unwrap_or_default().split('/').nth(4).unwrap_or_default().to_owned();
-    let guards = of_cards("properties.networkSecurityGroup.id");
-    let ids = of_cards("id");
+    let guards = from_nics("properties.networkSecurityGroup.id");
+    let ids = from_nics("id");
     let empty = || Value::from(Map::default());
     let mut vars: Map = [
         ("ansible_host", public.first().or_else(|| private.first()).cloned().unwrap_or_default()),
@@ -316,11 +316,11 @@ fn variables(machine: &Value, name: &str) -> Map {
             at(machine, "properties.licenseType").unwrap_or_else(|| Value::str("Unknown")),
         ),
         ("location", at(machine, "location").unwrap_or_default()),
-        ("mac_address", of_cards("properties.macAddress")),
+        ("mac_address", from_nics("properties.macAddress")),
         ("name", at(machine, "name").unwrap_or_default()),
         ("network_interface", Value::list(ids.as_list().unwrap_or_default().iter().map(last))),
         ("network_interface_id", ids),
-        ("network_interface_properties", Value::list(cards.iter().cloned())),
+        ("network_interface_properties", Value::list(nics.iter().cloned())),
         ("os_disk", disk.unwrap_or_else(empty)),
         ("os_name", at(machine, "state.osName").unwrap_or_default()),
         ("os_profile", Value::map([("system", Value::str(&system))])),
@@ -368,7 +368,7 @@ struct Expressions<'a> {
 impl Expressions<'_> {
     /// Returns a result unchanged in strict mode, and otherwise replaces an error with the default
     /// value.
-    fn forgiven<T: Default>(&self, said: Result<T>) -> Result<T> {
+    fn default_on_template_error<T: Default>(&self, said: Result<T>) -> Result<T> {
         if self.strict { said } else { Ok(said.unwrap_or_default()) }
     }
 
@@ -376,7 +376,7 @@ impl Expressions<'_> {
     /// mode.
     fn value(&self, expression: &Node, known: &Map) -> Result<Value> {
         let scope: Arc<dyn Scope> = Arc::new(Pairs(Arc::new(known.clone())));
-        self.forgiven(self.options.evaluated(expression, &scope))
+        self.default_on_template_error(self.options.evaluated(expression, &scope))
     }
 
     /// Returns whether any condition in a list option holds, or `None` if the option is not set.
@@ -385,7 +385,7 @@ impl Expressions<'_> {
             return Ok(None);
         }
         for condition in self.options.conditions(name) {
-            if self.forgiven(self.options.holds(condition, known))? {
+            if self.default_on_template_error(self.options.holds(condition, known))? {
                 return Ok(Some(true));
             }
         }
@@ -444,7 +444,7 @@ fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
         }
         let mut groups = Vec::new();
         for (group, condition) in expressions.pairs("conditional_groups") {
-            if expressions.forgiven(options.holds(condition, &vars))? {
+            if expressions.default_on_template_error(options.holds(condition, &vars))? {
                 groups.push(safe(&group.raw().to_string(), false));
             }
         }

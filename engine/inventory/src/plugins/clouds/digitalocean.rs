@@ -17,7 +17,7 @@ pub(in crate::plugins) const PLUGIN: Plugin = Plugin {
     name: "community.digitalocean.digitalocean",
     earlier: &[],
     endings: &["do_hosts", "digitalocean", "digital_ocean"],
-    beyond: &[],
+    unsupported_options: &[],
     group: None,
     ask,
     hosts,

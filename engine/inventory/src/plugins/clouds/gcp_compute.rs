@@ -17,7 +17,7 @@ pub(in crate::plugins) const PLUGIN: Plugin = Plugin {
     name: "google.cloud.gcp_compute",
     earlier: &[],
     endings: &["gcp", "gcp_compute"],
-    beyond: &[],
+    unsupported_options: &[],
     group: None,
     ask,
     hosts,
@@ -198,13 +198,17 @@ fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
 /// Returns an instance's host name for one entry of `hostnames`: `public_ip`, `private_ip`, `name`
 /// (with `suffix`) or a dotted path.
 fn host_name(instance: &Value, kind: &str, suffix: &str) -> Option<String> {
-    let cards =
+    let network_interfaces =
         || instance.get("networkInterfaces").and_then(Value::as_list).unwrap_or_default().iter();
     let name = match kind {
-        "public_ip" => cards()
-            .flat_map(|card| card.get("accessConfigs").and_then(Value::as_list).unwrap_or_default())
+        "public_ip" => network_interfaces()
+            .flat_map(|network_interface| {
+                network_interface.get("accessConfigs").and_then(Value::as_list).unwrap_or_default()
+            })
             .find_map(|it| it.get("natIP")),
-        "private_ip" => cards().find_map(|card| card.get("networkIP")),
+        "private_ip" => {
+            network_interfaces().find_map(|network_interface| network_interface.get("networkIP"))
+        }
         "name" => return Some(format!("{}{suffix}", instance.get("name")?)),
         other => {
             return at(instance, other)
@@ -234,8 +238,11 @@ fn facts(instance: &Value, project: Option<&Value>, disks: &[Value]) -> Map {
         Some((item.get("key")?.clone(), item.get("value").cloned().unwrap_or_default()))
     });
     facts.insert(Value::str("metadata"), pairs.collect::<Map>().into());
-    if let Some(cards) = instance.get("networkInterfaces").and_then(Value::as_list) {
-        facts.insert(Value::str("networkInterfaces"), Value::list(cards.iter().map(card)));
+    if let Some(network_interfaces) = instance.get("networkInterfaces").and_then(Value::as_list) {
+        facts.insert(
+            Value::str("networkInterfaces"),
+            Value::list(network_interfaces.iter().map(network_interface)),
+        );
     }
     facts.extend(project.map(|project| (Value::str("project"), project.clone())));
     facts.insert(Value::str("image"), image(instance, disks).map_or(Value::Null, Value::from));
@@ -244,10 +251,10 @@ fn facts(instance: &Value, project: Option<&Value>, disks: &[Value]) -> Map {
 
 /// Returns a network interface with its network and subnetwork URLs expanded to `selfLink`, `name`
 /// and `region`.
-fn card(card: &Value) -> Value {
-    let mut parts = card.as_map().cloned().unwrap_or_default();
+fn network_interface(network_interface: &Value) -> Value {
+    let mut parts = network_interface.as_map().cloned().unwrap_or_default();
     for name in ["network", "subnetwork"] {
-        if let Some(url) = card.get(name) {
+        if let Some(url) = network_interface.get(name) {
             // `…/projects/p/regions/europe-west1/subnetworks/a`, or `…/global/networks/a`.
             let text = url.to_string();
             let region = text.rsplit('/').nth(2).unwrap_or_default().to_owned();

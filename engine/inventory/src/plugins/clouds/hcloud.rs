@@ -15,7 +15,7 @@ pub(in crate::plugins) const PLUGIN: Plugin = Plugin {
     name: "hetzner.hcloud.hcloud",
     earlier: &[],
     endings: &["hcloud"],
-    beyond: &[],
+    unsupported_options: &[],
     group: None,
     ask,
     hosts,

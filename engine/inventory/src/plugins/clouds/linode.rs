@@ -16,7 +16,7 @@ pub(in crate::plugins) const PLUGIN: Plugin = Plugin {
     name: "community.general.linode",
     earlier: &[],
     endings: &["linode"],
-    beyond: &[],
+    unsupported_options: &[],
     group: None,
     ask,
     hosts,
@@ -44,11 +44,11 @@ fn ask(options: &Options<'_>) -> Result<Value> {
     let failed = |failure: Box<Failure>| options.failed(*failure);
     let mut instances = all("/linode/instances").map_err(failed)?;
     if options.text(&["ip_style"])?.as_deref() == Some("api") {
-        let told = services::side_by_side(&instances, |one| {
+        let address_details = services::side_by_side(&instances, |one| {
             api.get(&format!("/linode/instances/{}/ips", one["id"]))
         })
         .map_err(failed)?;
-        for (instance, addresses) in instances.iter_mut().zip(told) {
+        for (instance, addresses) in instances.iter_mut().zip(address_details) {
             instance["addresses"] = addresses;
         }
     }
@@ -79,7 +79,7 @@ fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
         }
         let mut vars = instance.as_map().cloned().unwrap_or_default();
         if let Some(addresses) = vars.shift_remove("addresses") {
-            vars.extend(told(&addresses));
+            vars.extend(address_details(&addresses));
         }
         let groups = Some(text("group")).filter(|group| !group.is_empty()).into_iter().collect();
         found.push(Found { names: vec![text("label")], vars, groups, ..Found::default() });
@@ -89,7 +89,7 @@ fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
 
 /// Returns the `ipv4` and `ipv6…` host variables with the API's full details of each address, for
 /// `ip_style: api`.
-fn told(addresses: &Value) -> Map {
+fn address_details(addresses: &Value) -> Map {
     let part = |way: &str| at(addresses, way);
     let four = ["public", "private", "shared", "reserved"]
         .iter()

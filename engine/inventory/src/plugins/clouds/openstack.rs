@@ -20,7 +20,7 @@ pub(in crate::plugins) const PLUGIN: Plugin = Plugin {
     name: "openstack.cloud.openstack",
     earlier: &["community.openstack.openstack"],
     endings: &["openstack"],
-    beyond: &[],
+    unsupported_options: &[],
     group: None,
     ask,
     hosts,
@@ -134,7 +134,7 @@ fn ask(options: &Options<'_>) -> Result<Value> {
         .filter(|(name, _)| wanted.is_empty() || wanted.contains(name))
         .collect();
     if known.is_empty() {
-        let failure = Failure::new("no cloud of OpenStack is described here");
+        let failure = Failure::new("no OpenStack cloud is configured");
         return Err(options.failed(failure.hint(
             "describe it in `clouds.yaml`, and name it in `only_clouds`, if there is such a list",
         )));

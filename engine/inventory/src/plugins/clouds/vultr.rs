@@ -15,7 +15,7 @@ pub(in crate::plugins) const PLUGIN: Plugin = Plugin {
     name: "vultr.cloud.vultr",
     earlier: &["ngine_io.vultr.vultr"],
     endings: &["vultr", "vultr_hosts", "vultr_instances"],
-    beyond: &[],
+    unsupported_options: &[],
     group: None,
     ask,
     hosts,

@@ -18,7 +18,7 @@ pub(in crate::plugins) const PLUGIN: Plugin = Plugin {
     name: "community.docker.docker_containers",
     earlier: &[],
     endings: &["docker"],
-    beyond: &[],
+    unsupported_options: &[],
     group: None,
     ask,
     hosts,
@@ -129,11 +129,13 @@ fn ask(options: &Options<'_>) -> Result<Value> {
         said.map(|json| json.map(|json| Value::from_json(&json))).map_err(|error| {
             Box::new(match error {
                 ModuleError::Failed(failure) => {
-                    let told = Failure::new(failure.message.clone());
+                    let reported = Failure::new(failure.message.clone());
                     if engine.address.starts_with("unix:") {
-                        told.hint("does it run, and may this user use its socket?")
+                        reported.hint(
+                            "check that it is running and that this user can access its socket",
+                        )
                     } else {
-                        told
+                        reported
                     }
                 }
                 ModuleError::Unknown(what) => Failure::new(what),

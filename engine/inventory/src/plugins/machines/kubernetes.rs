@@ -15,7 +15,7 @@ pub(in crate::plugins) const PLUGIN: Plugin = Plugin {
     name: "kubernetes.core.k8s",
     earlier: &["community.kubernetes.k8s"],
     endings: &["k8s"],
-    beyond: &[],
+    unsupported_options: &[],
     group: None,
     ask,
     hosts,

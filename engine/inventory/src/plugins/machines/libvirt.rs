@@ -17,7 +17,7 @@ pub(in crate::plugins) const PLUGIN: Plugin = Plugin {
     name: "community.libvirt.libvirt",
     earlier: &[],
     endings: &[],
-    beyond: &[],
+    unsupported_options: &[],
     group: None,
     ask,
     hosts,

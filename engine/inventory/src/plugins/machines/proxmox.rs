@@ -15,7 +15,7 @@ pub(in crate::plugins) const PLUGIN: Plugin = Plugin {
     name: "community.proxmox.proxmox",
     earlier: &["community.general.proxmox"],
     endings: &["proxmox"],
-    beyond: &[],
+    unsupported_options: &[],
     group: None,
     ask,
     hosts,
@@ -52,7 +52,7 @@ fn api<'a>(options: &'a Options<'_>) -> Result<Api<'a>> {
         answer.and_then(|answer| services::json(&answer)).map_err(|failure| {
             match failure.status {
                 Some(401) => options.failed(
-                    Failure::new(format!("Proxmox does not let `{user}` in"))
+                    Failure::new(format!("Proxmox rejected the login of `{user}`"))
                         .hint("check `user`, with its realm, and `password`"),
                 ),
                 _ => options.failed(*failure),

@@ -20,7 +20,7 @@ pub(in crate::plugins) const MACHINES: Plugin = Plugin {
     name: "vmware.vmware.vms",
     earlier: &[],
     endings: &["vms"],
-    beyond: &["proxy_host"],
+    unsupported_options: &["proxy_host"],
     group: None,
     ask: |options| ask(options, &Wanted::MACHINES),
     hosts: |answer, options| hosts(answer, options, &Wanted::MACHINES),
@@ -30,7 +30,7 @@ pub(in crate::plugins) const HOSTS: Plugin = Plugin {
     name: "vmware.vmware.esxi_hosts",
     earlier: &[],
     endings: &["esxi_hosts"],
-    beyond: &["proxy_host"],
+    unsupported_options: &["proxy_host"],
     group: None,
     ask: |options| ask(options, &Wanted::HOSTS),
     hosts: |answer, options| hosts(answer, options, &Wanted::HOSTS),
@@ -41,7 +41,7 @@ pub(in crate::plugins) const EARLIER: Plugin = Plugin {
     name: "community.vmware.vmware_vm_inventory",
     earlier: &[],
     endings: &["vmware", "vmware_vm_inventory"],
-    beyond: &["proxy_host", "with_path", "resources", "subproperties"],
+    unsupported_options: &["proxy_host", "with_path", "resources", "subproperties"],
     group: None,
     ask: |options| ask(options, &Wanted::EARLIER),
     hosts: |answer, options| hosts(answer, options, &Wanted::EARLIER),
@@ -369,7 +369,7 @@ fn hosts(answer: &Value, options: &Options<'_>, wanted: &Wanted) -> Result<Findi
         let Some(name) = host_name(&facts, options, wanted)? else { continue };
         if !names.insert(name.clone()) {
             let error = Diagnostic::input(format!(
-                "several objects of vSphere are called `{name}`: only the first one is a host"
+                "several vSphere objects are called `{name}`: only the first one is a host"
             ));
             let error = error
                 .at(options.file.place())

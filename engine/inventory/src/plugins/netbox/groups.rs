@@ -22,7 +22,7 @@ impl Grouping {
         if by.iter().any(|name| name == "utc_offset") {
             return Err(options.wrong(
                 "group_by",
-                "does not know offsets of time zones here; `time_zone` groups by their names",
+                "does not support time zone offsets; `time_zone` groups by their names",
                 &Value::str("utc_offset"),
             ));
         }

@@ -8,7 +8,7 @@ use language::diagnostic::Result;
 use protocol::value::{Map, Value};
 
 /// Builds host variables from the options and the fetched related objects.
-pub(super) struct Telling<'a> {
+pub(super) struct VariableBuilder<'a> {
     answer: &'a Value,
     /// If true, most values are one-item lists with plural names.
     plurals: bool,
@@ -49,21 +49,21 @@ pub(super) fn chain(all: &[Value], first: Option<String>) -> Vec<String> {
     found
 }
 
-impl<'a> Telling<'a> {
-    pub(super) fn new(answer: &'a Value, options: &Options<'_>) -> Result<Telling<'a>> {
+impl<'a> VariableBuilder<'a> {
+    pub(super) fn new(answer: &'a Value, options: &Options<'_>) -> Result<VariableBuilder<'a>> {
         let mut renamed = Vec::new();
         for entry in options.list("rename_variables")? {
             let part = |name: &str| entry.get(name).map(ToString::to_string).unwrap_or_default();
             let pattern = Pattern::new(&part("pattern"), Flags::default()).map_err(|_| {
                 options.wrong(
                     "rename_variables",
-                    "has a pattern that is no regular expression",
+                    "has a pattern that is not a valid regular expression",
                     &entry,
                 )
             })?;
             renamed.push((pattern, part("repl")));
         }
-        Ok(Telling {
+        Ok(VariableBuilder {
             answer,
             plurals: options.flag("plurals", true)?,
             site_data: options.flag("site_data", false)?,
@@ -128,13 +128,14 @@ impl<'a> Telling<'a> {
         if let Some(services) = self.list("services") {
             add("services", Value::list(services.iter().filter(|one| owner(one)).cloned()));
         }
-        if let Some(cards) = self.list(if is_virtual { "virtual_interfaces" } else { "interfaces" })
+        if let Some(network_interfaces) =
+            self.list(if is_virtual { "virtual_interfaces" } else { "interfaces" })
         {
             add(
                 "interfaces",
-                Value::list(
-                    cards.iter().filter(|one| owner(one)).map(|card| self.card(card, is_virtual)),
-                ),
+                Value::list(network_interfaces.iter().filter(|one| owner(one)).map(
+                    |network_interface| self.network_interface(network_interface, is_virtual),
+                )),
             );
         }
         if let Some(disks) = self.list("virtual_disks") {
@@ -246,14 +247,14 @@ impl<'a> Telling<'a> {
     }
 
     /// Returns a network interface with its IP addresses added.
-    fn card(&self, card: &Value, is_virtual: bool) -> Value {
+    fn network_interface(&self, network_interface: &Value, is_virtual: bool) -> Value {
         let kind = if is_virtual { "virtualization.vminterface" } else { "dcim.interface" };
         let own = |one: &&Value| {
             text(one, "assigned_object_type").as_deref() == Some(kind)
-                && text(one, "assigned_object_id") == text(card, "id")
+                && text(one, "assigned_object_id") == text(network_interface, "id")
         };
         let addresses = self.list("addresses").unwrap_or_default().iter().filter(own);
-        let mut parts = card.as_map().cloned().unwrap_or_default();
+        let mut parts = network_interface.as_map().cloned().unwrap_or_default();
         let addresses = addresses.map(|one| {
             without(one, &["assigned_object_id", "assigned_object_type", "assigned_object"])
         });

@@ -120,7 +120,7 @@ pub(crate) fn refuse_unknown(filter: &str, call: &Call) -> Result<(), Error> {
         return Ok(());
     };
     let has = if known.is_empty() {
-        "takes none by name".to_owned()
+        "takes no keyword arguments".to_owned()
     } else {
         format!("has {}", known.join(", "))
     };

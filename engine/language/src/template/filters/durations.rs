@@ -48,7 +48,7 @@ fn unit_millis(unit: &str, call: &Call) -> Result<Option<f64>, Error> {
 /// Parses a duration such as `1h 30m` and returns it as a float in `unit`.
 fn convert_duration(value: &Value, call: &Call, unit: &str) -> Result<Value, Error> {
     let unknown =
-        |unit: &str| refuse(format!("`{unit}` is no unit of time (ms, s, m, h, d, w, mo, y)"));
+        |unit: &str| refuse(format!("`{unit}` is not a unit of time (ms, s, m, h, d, w, mo, y)"));
     let into = unit_millis(&unit.to_lowercase(), call)?.ok_or_else(|| unknown(unit))?;
     let text = value.to_string();
     let mut total = 0.0;

@@ -29,7 +29,7 @@ pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
         let by = int(&by).ok_or_else(|| refuse(format!("ipmath adds a whole number, not {by}")))?;
         let sum = needed(v)?
             .moved(by.into())
-            .ok_or_else(|| refuse(format!("{v} and {by} is no address")))?;
+            .ok_or_else(|| refuse(format!("{v} plus {by} is not a valid address")))?;
         Ok(Value::from(sum.host()))
     }),
     ("next_nth_usable", |v, c| Ok(nth_usable(v, c, 1)?.map_or(Value::Null, Value::from))),

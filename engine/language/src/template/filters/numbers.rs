@@ -255,7 +255,7 @@ fn human_readable(value: &Value, call: &Call) -> Result<Value, Error> {
             )));
         }
     }
-    Err(refuse(format!("{} is no unit of size", wanted.unwrap_or_default())))
+    Err(refuse(format!("{} is not a unit of size", wanted.unwrap_or_default())))
 }
 
 fn human_to_bytes(value: &Value, call: &Call) -> Result<Value, Error> {
@@ -277,7 +277,7 @@ fn human_to_bytes(value: &Value, call: &Call) -> Result<Value, Error> {
     let power = UNITS
         .iter()
         .position(|u| *u == letter)
-        .ok_or_else(|| refuse(format!("{unit} is no unit of size")))?;
+        .ok_or_else(|| refuse(format!("{unit} is not a unit of size")))?;
     integers::to_data(
         integers::from_float((size * 1024f64.powi(power as i32)).round_ties_even())
             .ok_or_else(integers::too_large)?,

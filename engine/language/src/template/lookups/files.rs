@@ -342,7 +342,7 @@ fn first_found(request: &Request<'_>) -> Result<Vec<Value>, Error> {
                 )
                 .said("No file was found when using first_found.")
                 .note(list.join(", "))
-                .hint("`skip: true` lets it find nothing"),
+                .hint("set `skip: true` to allow no match"),
             ))
         }
     }

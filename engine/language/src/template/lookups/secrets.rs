@@ -52,7 +52,7 @@ type Slot = Arc<Mutex<Option<CachedResponse>>>;
 struct CachedResponse {
     answer: Answer,
     since: Instant,
-    lasts: Option<Duration>,
+    time_to_live: Option<Duration>,
 }
 
 impl CachedResponse {
@@ -60,7 +60,9 @@ impl CachedResponse {
     /// until its lease expires, and a failure only for requests that were already waiting.
     fn counts(&self, asked: Instant) -> bool {
         match &self.answer {
-            Ok(_) => self.lasts.is_none_or(|lasts| self.since.elapsed() < lasts),
+            Ok(_) => {
+                self.time_to_live.is_none_or(|time_to_live| self.since.elapsed() < time_to_live)
+            }
             // Callers that were waiting would get the same error. Later callers retry, because the
             // problem may have been fixed.
             Err(_) => asked < self.since,
@@ -93,13 +95,13 @@ fn once(
     if let Some(known) = known.as_ref().filter(|known| known.counts(asked)) {
         return Ok(track_secret(&known.answer));
     }
-    frame::in_time(Some(request.frame))?;
-    let (answer, lasts) = match ask() {
-        Ok((answer, lasts)) => (Ok(answer), lasts),
+    frame::require_task_started(Some(request.frame))?;
+    let (answer, time_to_live) = match ask() {
+        Ok((answer, time_to_live)) => (Ok(answer), time_to_live),
         Err(failure) => (Err(*failure), None),
     };
     let answer = track_secret(&answer);
-    *known = Some(CachedResponse { answer: answer.clone(), since: Instant::now(), lasts });
+    *known = Some(CachedResponse { answer: answer.clone(), since: Instant::now(), time_to_live });
     Ok(answer)
 }
 
@@ -130,9 +132,9 @@ fn by_collection(request: &Request<'_>, name: &str, what: &str) -> Result<Vec<Va
     let plugin = plugins::installed_lookup(name)?.ok_or_else(|| {
         let failure =
             Failure::new(format!("{what} is not supported by this program's own lookup `{name}`"));
-        failed(failure.hint("it works where the collection is installed for an ansible-core"), None)
+        failed(failure.hint("to use it, install ansible-core and the collection"), None)
     })?;
-    frame::in_time(Some(request.frame))?;
+    frame::require_task_started(Some(request.frame))?;
     taint::mark_secret();
     let found = plugins::run(&plugin, name, &request.terms, request.options)?;
     Ok(found.as_list().unwrap_or_default().to_vec())

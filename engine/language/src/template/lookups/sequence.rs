@@ -73,7 +73,7 @@ fn number(text: &str) -> Option<i64> {
 /// Parses the integer option `name`, with an error that names it.
 fn integer_option(name: &str, text: &str) -> Result<i64, Error> {
     number(text).ok_or_else(|| {
-        refuse(format!("option '{name}' has an invalid value: '{text}' is no whole number"))
+        refuse(format!("option '{name}' has an invalid value: '{text}' is not an integer"))
     })
 }
 

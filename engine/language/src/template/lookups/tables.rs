@@ -228,7 +228,7 @@ fn csvfile(request: &Request<'_>) -> Result<Vec<Value>, Error> {
         let column = |name: &str, other: usize| match inline.text(request, name)? {
             None => Ok(other),
             Some(text) => text.trim().parse().map_err(|_| {
-                refuse(format!("Option '{name}' has an invalid value: '{text}' is no whole number"))
+                refuse(format!("Option '{name}' has an invalid value: '{text}' is not an integer"))
             }),
         };
         let (wanted, key) = (column("col", 1)?, column("keycol", 0)?);

@@ -146,14 +146,14 @@ pub fn reads_variables(text: &str, place: &Place) -> bool {
 fn empty_error(node: &Node) -> Diagnostic {
     let error = Diagnostic::new(Kind::Template, "a condition is empty")
         .said("Empty conditional expressions are not allowed.");
-    error.at(node.place()).hint("leave it out, or write what must hold")
+    error.at(node.place()).hint("remove it, or write an expression")
 }
 
 /// Returns the error for a condition whose text was computed rather than written by the user.
 fn untrusted_error(text: &str, node: &Node) -> Diagnostic {
     match text.trim().is_empty() {
         true => empty_error(node),
-        false => Diagnostic::new(Kind::Template, "a text that was computed is not taken as a condition")
+        false => Diagnostic::new(Kind::Template, "a string produced by a template is not evaluated as a condition")
             .said("Encountered untrusted template or expression.")
             .hint("write the condition without `{{ }}`, or add `| bool` to read the text as a truth value")
             .at(node.place()),

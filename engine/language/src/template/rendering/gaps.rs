@@ -6,7 +6,7 @@ use super::files::body_of;
 use crate::source::Place;
 use crate::template::syntax::delimiters::Syntax;
 use crate::template::syntax::rewrite::{
-    BEGIN_GAPS, ENCLOSED, END_GAPS, FORGET, HAS_GAPS, KEEP_GAPS, OPEN, TOLD, UNKNOWN,
+    BEGIN_GAPS, ENCLOSED, END_GAPS, FORGET, HAS_GAPS, KEEP_GAPS, LAST_KNOWN, OPEN, UNKNOWN,
 };
 use crate::template::syntax::{is_template, template_name};
 use crate::template::values::convert::printed;
@@ -37,7 +37,7 @@ pub(crate) fn add(environment: &mut Environment<'static>) {
     environment.add_function(HAS_GAPS, check);
     environment.add_function(ENCLOSED, enclosed);
     environment.add_function(OPEN, is_open);
-    environment.add_function(TOLD, || LAST_KNOWN_VALUE.replace(JinjaValue::UNDEFINED));
+    environment.add_function(LAST_KNOWN, || LAST_KNOWN_VALUE.replace(JinjaValue::UNDEFINED));
     environment.add_global(UNKNOWN, JinjaValue::from_object(Gap { secret: false }));
     environment.add_function(FORGET, || -> Result<bool, Error> {
         Err(refuse("what is unknown changes a list, or leaves a loop"))
@@ -104,7 +104,7 @@ fn check(value: JinjaValue) -> JinjaValue {
 }
 
 /// Ends an `if` condition or a loop's iterable. Returns true if it depends on an unknown value or a
-/// secret; otherwise stores the value for `TOLD`.
+/// secret; otherwise stores the value for `LAST_KNOWN`.
 fn is_open(_: bool, value: JinjaValue) -> bool {
     let is_open = !matches!(touched(), Touched::Nothing);
     LAST_KNOWN_VALUE.set(if is_open { JinjaValue::UNDEFINED } else { value });

@@ -140,7 +140,7 @@ pub(crate) fn run(
         .collect::<Result<Vec<_>, Error>>()?;
     taint::known_only(&format!("the {} `{name}`", plugin.kind.word()))?;
     let frame = Frame::running();
-    frame::in_time(frame.as_deref())?;
+    frame::require_task_started(frame.as_deref())?;
     let mut answers = |question| match &frame {
         Some(frame) => answer(question, frame)
             .map_err(|e| diagnose(&e, &Place::nowhere("a plugin"), None, frame).words().to_owned()),
@@ -223,7 +223,7 @@ fn call_through_template(
 ) -> Result<Value, Error> {
     let is_name = |text: &str| text.chars().all(|c| c.is_alphanumeric() || matches!(c, '_' | '.'));
     if !is_name(name) || !named.iter().all(|(name, _)| is_name(name)) {
-        return Err(refuse(format!("`{name}` is no name of a {}", kind.word())));
+        return Err(refuse(format!("`{name}` is not a valid name for a {}", kind.word())));
     }
     let by_position = (1..args.len()).map(|i| format!("_arg{i}"));
     let by_name = named.iter().map(|(name, _)| format!("{name}=_arg_{name}"));

@@ -31,7 +31,7 @@ struct Walk {
     /// The number of enclosing conditionals.
     conditions: usize,
     /// Variables that are read unconditionally.
-    surely: BTreeSet<String>,
+    always_used: BTreeSet<String>,
 }
 
 impl Walk {
@@ -52,13 +52,13 @@ pub(crate) fn names(source: &str, syntax: &SyntaxConfig) -> Result<Names, Error>
     let template = parse(&source, "template", syntax.clone())?;
     let mut walk = Walk::default();
     walk.stmt(&template);
-    let Walk { mut names, bound, surely, .. } = walk;
+    let Walk { mut names, bound, always_used, .. } = walk;
     names.read.retain(|(name, ..)| !bound.contains(name));
     names.conditional = names
         .read
         .iter()
         .map(|(name, ..)| name)
-        .filter(|name| !surely.contains(*name))
+        .filter(|name| !always_used.contains(*name))
         .cloned()
         .collect();
     Ok(names)
@@ -122,7 +122,7 @@ impl Visit for Walk {
                     u32::from(span.start_col) + 1,
                 ));
                 if self.conditions == 0 {
-                    self.surely.insert(v.id.to_owned());
+                    self.always_used.insert(v.id.to_owned());
                 }
                 None
             }

@@ -5,7 +5,7 @@ use minijinja::machinery::{Token, tokenize};
 use minijinja::syntax::SyntaxConfig;
 
 /// Maximum nesting depth of operators and brackets, and maximum number of `elif` branches.
-pub(crate) const DEEPEST: usize = 1000;
+pub(crate) const MAX_EXPRESSION_DEPTH: usize = 1000;
 
 /// Returns a template's tokens with their start and end offsets, stopping at the first invalid
 /// token.
@@ -119,7 +119,7 @@ fn parenthesize_tuple(
 /// Returns true if parsing the template could overflow the stack. MiniJinja recurses for every
 /// operator and enclosing bracket in an expression. Comma-separated siblings do not add depth.
 pub(crate) fn is_too_deep(source: &str, syntax: &SyntaxConfig) -> bool {
-    if source.len() < DEEPEST {
+    if source.len() < MAX_EXPRESSION_DEPTH {
         return false;
     }
     // The depth at each open bracket, and the current depth.
@@ -146,7 +146,7 @@ pub(crate) fn is_too_deep(source: &str, syntax: &SyntaxConfig) -> bool {
             | Token::TemplateData(_) => {}
             _ => depth += 1,
         }
-        if depth > DEEPEST || branches > DEEPEST {
+        if depth > MAX_EXPRESSION_DEPTH || branches > MAX_EXPRESSION_DEPTH {
             return true;
         }
     }

@@ -96,7 +96,10 @@ pub(crate) fn rewrite(
     if repair::is_too_deep(source, syntax) {
         return Err(Error::new(
             ErrorKind::SyntaxError,
-            format!("an expression has more than {} operators inside one another", repair::DEEPEST),
+            format!(
+                "an expression has more than {} operators inside one another",
+                repair::MAX_EXPRESSION_DEPTH
+            ),
         ));
     }
     let source = &*parsable(source, syntax)?;

@@ -57,11 +57,11 @@ impl List {
         if slot.is_resolved() {
             return Some(slot.value());
         }
-        let settled = slot.resolve(None);
+        let resolved = slot.resolve(None);
         if let Some(place) = lock(&self.0).get_mut(index) {
-            *place = settled.clone();
+            *place = resolved.clone();
         }
-        Some(settled.value())
+        Some(resolved.value())
     }
     /// Returns an item as `item` does, but undefined instead of an error if its own template is
     /// undefined.
@@ -232,11 +232,11 @@ impl Dict {
             return Some(slot.value());
         }
         let name = self.name.as_ref().map(|n| format!("{n}.{key}"));
-        let settled = slot.resolve(name.as_deref());
+        let resolved = slot.resolve(name.as_deref());
         if let Some(place) = lock(&self.entries).get_mut(key) {
-            *place = settled.clone();
+            *place = resolved.clone();
         }
-        Some(settled.value())
+        Some(resolved.value())
     }
     /// Returns the error of an entry whose own template turned out to be undefined.
     fn undefined(&self, key: &JinjaValue) -> Option<Arc<Diagnostic>> {

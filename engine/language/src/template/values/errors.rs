@@ -266,10 +266,10 @@ fn undefined(error: &Error, frame: &Frame) -> Diagnostic {
         let latest = m.iter().rev().find(|m| last.is_empty() || m.key == last)?;
         // MiniJinja looks the name up again while building its message, so prefer the miss that has
         // a cause.
-        let told = m.iter().rev().find(|m| {
+        let matching = m.iter().rev().find(|m| {
             m.key == latest.key && m.owner.is_none() && latest.owner.is_none() && m.cause.is_some()
         });
-        told.or(Some(latest)).cloned()
+        matching.or(Some(latest)).cloned()
     });
     let Some(miss) = miss else {
         let name = if expression.is_empty() { "a value in this template" } else { expression };

@@ -203,15 +203,15 @@ impl Frame {
             }
         };
         if !slot.is_resolved() {
-            let settled = match with_recursion_check(name, || slot.resolve(Some(name))) {
-                Ok(settled) => self.mark_if_secret(name, settled),
+            let resolved = match with_recursion_check(name, || slot.resolve(Some(name))) {
+                Ok(resolved) => self.mark_if_secret(name, resolved),
                 Err(looping) => return Some(JinjaValue::from(from_diagnostic(*looping))),
             };
             self.cache
                 .lock()
                 .unwrap_or_else(PoisonError::into_inner)
-                .insert(name.to_owned(), settled.clone());
-            return value_or_miss(&settled, name);
+                .insert(name.to_owned(), resolved.clone());
+            return value_or_miss(&resolved, name);
         }
         value_or_miss(&slot, name)
     }
@@ -418,7 +418,7 @@ pub(crate) fn use_volatile(what: &str) {
 
 /// Fails if anything before the rendered task has not finished, so that external state is not read
 /// or changed too early. Also prevents caching of the current render.
-pub(crate) fn in_time(frame: Option<&Frame>) -> std::result::Result<(), Error> {
+pub(crate) fn require_task_started(frame: Option<&Frame>) -> std::result::Result<(), Error> {
     cache::do_not_store();
     if frame.is_none_or(Frame::is_over) {
         Ok(())

@@ -27,7 +27,7 @@ pub(crate) const STEPS: u64 = 200_000_000;
 pub(crate) fn text(bytes: usize) -> Result<(), Error> {
     match bytes > TEXT {
         true => Err(refuse(format!(
-            "the text would be longer than {} MiB, the most that a template may make",
+            "the text would be longer than {} MiB, the limit for a template",
             TEXT >> 20
         ))),
         false => Ok(()),
@@ -41,7 +41,7 @@ pub(crate) fn text(bytes: usize) -> Result<(), Error> {
 pub(crate) fn items(count: usize) -> Result<(), Error> {
     match count > ITEMS {
         true => Err(refuse(format!(
-            "the list would have more than {ITEMS} items, the most that a template may make"
+            "the list would have more than {ITEMS} items, the limit for a template"
         ))),
         false => Ok(()),
     }
@@ -54,7 +54,7 @@ pub(crate) fn items(count: usize) -> Result<(), Error> {
 pub(crate) fn containers(count: usize) -> Result<(), Error> {
     match count > CONTAINERS {
         true => Err(refuse(format!(
-            "the value would have more than {CONTAINERS} lists and dictionaries in it, the most that a template may make"
+            "the value would have more than {CONTAINERS} lists and dictionaries in it, the limit for a template"
         ))),
         false => Ok(()),
     }

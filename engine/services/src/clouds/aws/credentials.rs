@@ -152,7 +152,7 @@ impl<'a> Chain<'a> {
         let get = |key: &str| self.profiles.get(profile, key);
         if depth == 0 {
             return Err(Box::new(Failure::new(format!(
-                "the profile `{profile}` takes on roles in a circle"
+                "the profile `{profile}` has a circular chain of assumed roles"
             ))));
         }
         if let Some(role) = get("role_arn") {
@@ -173,10 +173,8 @@ impl<'a> Chain<'a> {
             .flatten()
             .collect();
             if get("mfa_serial").is_some() {
-                let failure = Failure::new(format!(
-                    "the profile `{profile}` asks for a code of a second device"
-                ));
-                return Err(Box::new(failure.hint("take the role on before, and set what it gives as AWS_ACCESS_KEY_ID and its kin")));
+                let failure = Failure::new(format!("the profile `{profile}` requires an MFA code"));
+                return Err(Box::new(failure.hint("assume the role first, and export its credentials as AWS_ACCESS_KEY_ID and the related variables")));
             }
             return self.assume_role(first, role, &more, profile).map(Some);
         }
@@ -201,7 +199,7 @@ impl<'a> Chain<'a> {
     fn source_credentials(&self, profile: &str, depth: usize) -> Result<Credentials> {
         let none = |place: &str| {
             Box::new(Failure::new(format!(
-                "{place} has no credentials to take on the role of the profile `{profile}`"
+                "{place} has no credentials to assume the role of the profile `{profile}`"
             )))
         };
         if let Some(source) = self.profiles.get(profile, "source_profile") {
@@ -232,8 +230,10 @@ impl<'a> Chain<'a> {
                 instance_metadata::of_instance(self.around)?.ok_or_else(|| none("the instance"))
             }
             _ => Err(Box::new(
-                Failure::new(format!("the profile `{profile}` does not say who takes on its role"))
-                    .hint("add `source_profile` or `credential_source` to it"),
+                Failure::new(format!(
+                    "the profile `{profile}` has no source credentials for its role"
+                ))
+                .hint("add `source_profile` or `credential_source` to it"),
             )),
         }
     }
@@ -243,7 +243,7 @@ impl<'a> Chain<'a> {
         let failed = |why: String| {
             Box::new(
                 Failure::new(format!(
-                    "the `credential_process` of the profile `{profile}` gives nothing"
+                    "the `credential_process` of the profile `{profile}` returned no credentials"
                 ))
                 .note(why),
             )
@@ -326,12 +326,14 @@ impl<'a> Chain<'a> {
     /// Sends an STS query that assumes a role, and returns the temporary credentials in its
     /// response.
     fn role(&self, client: &Client<'_>, query: Query, role: &str) -> Result<Credentials> {
-        let answer = client.ask(&query).map_err(|failure| {
-            Box::new(failure.note(format!("while taking on the role {role}")))
-        })?;
+        let answer = client
+            .ask(&query)
+            .map_err(|failure| Box::new(failure.note(format!("while assuming the role {role}"))))?;
         let text = |name: &str| answer.text(&[&query.result(), "Credentials", name]);
         let lacking = || {
-            Box::new(Failure::new(format!("the answer about the role {role} holds no credentials")))
+            Box::new(Failure::new(format!(
+                "the response for the role {role} contains no credentials"
+            )))
         };
         Ok(Credentials {
             access_key: text("AccessKeyId").ok_or_else(lacking)?,

@@ -74,7 +74,7 @@ pub(super) fn of_instance(around: &Environment) -> Result<Option<Credentials>> {
     }) else {
         return Ok(None);
     };
-    let lacking = || Failure::new(format!("this instance's role `{role}` gives no credentials"));
+    let lacking = || Failure::new(format!("this instance's role `{role}` returned no credentials"));
     let answer = ask(&role).ok_or_else(|| Box::new(lacking()))?;
     let json = crate::json(&answer)?;
     let found = of_json(&json, CREDENTIAL_FIELDS, &format!("this instance's role `{role}`"));
@@ -97,8 +97,9 @@ pub(super) fn of_container(around: &Environment) -> Result<Option<Credentials>> 
     {
         request.headers.push(("Authorization".into(), token.trim().to_owned()));
     }
-    let failed =
-        || Failure::new("this container's role gives no credentials").note(format!("asked {url}"));
+    let failed = || {
+        Failure::new("this container's role returned no credentials").note(format!("asked {url}"))
+    };
     let answer =
         http::ask(&request).map_err(|trouble| Box::new(failed().note(trouble.to_string())))?;
     if answer.status != Some(200) {

@@ -70,7 +70,7 @@ impl Client<'_> {
                 failure
                     .note(format!("{status} {}", answer.reason))
                     .note(why)
-                    .note(format!("the answer starts with {start:?}")),
+                    .note(format!("the response starts with {start:?}")),
             )
         })?;
         if status < 300 {
@@ -113,7 +113,7 @@ impl Client<'_> {
                 None => return Ok(()),
                 Some(after) if next.as_ref() == Some(&after) => {
                     return Err(Box::new(Failure::new(format!(
-                        "{} answers the same page again and again",
+                        "{} keeps returning the same page",
                         self.shown()
                     ))));
                 }

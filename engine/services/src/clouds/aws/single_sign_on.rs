@@ -40,9 +40,9 @@ pub(super) fn credentials(
     };
     let name = digest::hex("sha1", session.unwrap_or(start).as_bytes()).unwrap_or_default();
     let text = std::fs::read_to_string(around.path(&format!("~/.aws/sso/cache/{name}.json")))
-        .map_err(|_| again("nobody is signed in with the single sign-on"))?;
+        .map_err(|_| again("you are not signed in with the single sign-on"))?;
     let known: serde_json::Value =
-        serde_json::from_str(&text).map_err(|_| again("the file of the login is damaged"))?;
+        serde_json::from_str(&text).map_err(|_| again("the cached token is damaged"))?;
     let field =
         |name: &str| known.get(name).and_then(serde_json::Value::as_str).unwrap_or_default();
     // Timestamps such as `2026-11-21T04:54:01Z` can be compared as strings.
@@ -68,7 +68,7 @@ pub(super) fn credentials(
         Some(401) => return Err(again("the login has expired")),
         status => {
             let failure = Failure::new(format!(
-                "the single sign-on gives no credentials for the role `{role}` in the account {account}"
+                "the single sign-on returned no credentials for the role `{role}` in the account {account}"
             ));
             return Err(Box::new(failure.note(format!(
                 "{} {}",
@@ -85,5 +85,7 @@ pub(super) fn credentials(
             &format!("the single sign-on of the profile `{profile}`"),
         )
     });
-    found.ok_or_else(|| Box::new(Failure::new("the single sign-on's answer holds no credentials")))
+    found.ok_or_else(|| {
+        Box::new(Failure::new("the single sign-on response contains no credentials"))
+    })
 }

@@ -33,7 +33,7 @@ fn map_of<'v>(value: &'v Value, filter: &str) -> Result<&'v Map, Error> {
 fn of_pairs(value: &Value, _: &Call) -> Result<Value, Error> {
     let pair = |item: Value| match item.as_list() {
         Some([key, value]) => Ok((key.clone(), value.clone())),
-        _ => Err(refuse(format!("a dictionary is made of pairs, this is none: {item}"))),
+        _ => Err(refuse(format!("a dictionary is made of pairs, but this is not a pair: {item}"))),
     };
     Ok(Value::from(list_of(value)?.into_iter().map(pair).collect::<Result<Map, _>>()?))
 }
@@ -66,7 +66,7 @@ fn combine(value: &Value, call: &Call) -> Result<Value, Error> {
     if !["replace", "keep", "append", "prepend", "append_rp", "prepend_rp"]
         .contains(&lists.as_str())
     {
-        return Err(refuse(format!("`{lists}` is no way to merge lists")));
+        return Err(refuse(format!("`{lists}` is not a valid list merge mode")));
     }
     let terms = std::iter::once(value.clone()).chain(call.all()?);
     let one_level = terms.flat_map(|term| match term {

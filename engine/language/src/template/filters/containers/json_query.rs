@@ -292,7 +292,7 @@ fn call(name: &str, args: &[Query], value: &Value) -> Result<Value, Error> {
             }
             Value::from(map)
         }
-        other => return Err(refuse(format!("json_query knows no function `{other}`"))),
+        other => return Err(refuse(format!("json_query has no function `{other}`"))),
     })
 }
 

@@ -81,7 +81,7 @@ impl KeyMatcher {
         let how = call.text(1, "matching_parameter")?.unwrap_or_else(|| "equality".into());
         if !["equality", "equal", "starts_with", "ends_with", "regex"].contains(&how.as_str()) {
             return Err(refuse(format!(
-                "`{how}` is no way to match keys (equality, starts_with, ends_with, regex)"
+                "`{how}` is not a valid key matching mode (equality, starts_with, ends_with, regex)"
             )));
         }
         Ok(KeyMatcher { targets, how })

@@ -142,7 +142,9 @@ fn attribute_or(
             _ if owner.kind() == ValueKind::Map
                 && key.as_str().is_some_and(|key| DICT_METHODS.contains(&key)) =>
             {
-                JinjaValue::from_function(|| Err::<(), _>(refuse("a method is no value")))
+                JinjaValue::from_function(|| {
+                    Err::<(), _>(refuse("a method cannot be used as a value"))
+                })
             }
             Some(default) => default.clone(),
             None => found,

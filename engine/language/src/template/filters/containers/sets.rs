@@ -60,7 +60,7 @@ fn unique(call: &Call) -> Result<JinjaValue, Error> {
     let must_be_exact = path.is_none() && !items.iter().all(is_hashable);
     if must_be_exact && matches!(call.data(0, "case_sensitive")?, Some(Value::Bool(false))) {
         return Err(refuse(
-            "lists and dictionaries are no texts or numbers: unique cannot fall back to comparing them with these arguments",
+            "lists and dictionaries are not strings or numbers: unique cannot fall back to comparing them with these arguments",
         ));
     }
     let case_sensitive = must_be_exact || call.flag(0, "case_sensitive")?;

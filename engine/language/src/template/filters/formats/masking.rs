@@ -44,7 +44,7 @@ fn register_secret(value: &Value, call: &Call) -> Result<Value, Error> {
 fn mask_secrets(value: &Value, call: &Call) -> Result<Value, Error> {
     let frame = running_frame()?;
     // Earlier tasks may register more secrets.
-    frame::in_time(Some(&frame))?;
+    frame::require_task_started(Some(&frame))?;
     let placeholder = call.text(0, "mask_placeholder")?.unwrap_or_else(|| "$REDACTED$".into());
     match value {
         Value::Null => Ok(Value::Null),

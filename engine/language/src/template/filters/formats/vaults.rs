@@ -16,14 +16,18 @@ use protocol::value::{Map, Value};
 /// The default vault ID for these filters.
 const DEFAULT_FILTER_VAULT_ID: &str = "filter_default";
 
-pub(crate) const FILTERS: &[(&str, DataFilter)] = &[("vault", sealed), ("unvault", opened)];
+pub(crate) const FILTERS: &[(&str, DataFilter)] =
+    &[("vault", vault_filter), ("unvault", unvault_filter)];
 
 /// The valid values of `vault_behavior`.
 const BEHAVIOURS: [&str; 4] = ["decrypt", "keep_encrypted", "redact", "fail"];
 
 /// Prepares a value for `to_yaml` according to `vault_behavior`: secrets are decrypted (the
 /// default), kept encrypted, redacted, or cause an error.
-pub(crate) fn as_wanted(value: &JinjaValue, behaviour: Option<&str>) -> Result<Value, Error> {
+pub(crate) fn with_vault_behaviour(
+    value: &JinjaValue,
+    behaviour: Option<&str>,
+) -> Result<Value, Error> {
     let behaviour = behaviour.unwrap_or(BEHAVIOURS[0]);
     if !BEHAVIOURS.contains(&behaviour) {
         return Err(refuse(format!(
@@ -83,7 +87,7 @@ fn apply_vault_behaviour(value: &Value, behaviour: &str, secret: bool) -> Result
         _ => {
             let text =
                 Frame::running().and_then(|frame| frame.engine().vault().sealed(value.as_str()?));
-            let why = "a secret cannot stay encrypted: it is no encrypted text of its own (`engine vault encrypt-string` makes one)";
+            let why = "a secret cannot stay encrypted: it is not a separately encrypted string (`engine vault encrypt-string` makes one)";
             text.map(|text| value.clone().into_sealed(text)).ok_or_else(|| refuse(why))
         }
     }
@@ -91,7 +95,7 @@ fn apply_vault_behaviour(value: &Value, behaviour: &str, secret: bool) -> Result
 
 /// Implements the `vault` filter: encrypts a string with the given password. With `wrap_object`,
 /// returns the plaintext marked as secret.
-fn sealed(value: &Value, call: &Call) -> Result<Value, Error> {
+fn vault_filter(value: &Value, call: &Call) -> Result<Value, Error> {
     let secret = secret(call, [2, 4])?;
     let Value::Str(plain) = value else {
         return Err(refuse(format!(
@@ -110,14 +114,14 @@ fn sealed(value: &Value, call: &Call) -> Result<Value, Error> {
     if salt.is_none() {
         use_volatile("a random salt");
     }
-    let sealed =
+    let encrypted =
         vault::seal_with(&byte_text::restored(plain), &secret, salt.as_deref().map(str::as_bytes));
-    sealed.map(Value::from).map_err(|e| refuse(format!("Unable to encrypt: {}", e.summary)))
+    encrypted.map(Value::from).map_err(|e| refuse(format!("Unable to encrypt: {}", e.summary)))
 }
 
 /// Implements the `unvault` filter: decrypts a string with the given password and marks it secret.
 /// An unencrypted string is returned unchanged.
-fn opened(value: &Value, call: &Call) -> Result<Value, Error> {
+fn unvault_filter(value: &Value, call: &Call) -> Result<Value, Error> {
     let secret = secret(call, [1, 2])?;
     let Value::Str(text) = value else {
         return Err(refuse(format!(

@@ -1,7 +1,7 @@
 //! Filters that parse and serialise YAML.
 
 use super::json::{excerpt, flag};
-use super::vaults::as_wanted;
+use super::vaults::with_vault_behaviour;
 use super::yaml_aliases;
 use crate::source::Source;
 use crate::template::values::call_arguments::{Call, DataFilter, ValueFilter};
@@ -58,7 +58,8 @@ fn yaml_text(call: &Call, indent: i64, flow_style: Option<bool>) -> Result<Jinja
             "there is no argument '{name}': got an unexpected keyword argument"
         )));
     }
-    let mut value = as_wanted(&call.value, call.text(usize::MAX, "vault_behavior")?.as_deref())?;
+    let mut value =
+        with_vault_behaviour(&call.value, call.text(usize::MAX, "vault_behavior")?.as_deref())?;
     let layout = writer::Layout {
         indent: call.int(usize::MAX, "indent")?.unwrap_or(indent).try_into().unwrap_or(2),
         width: call.int(usize::MAX, "width")?.unwrap_or(80).try_into().unwrap_or(-1),

@@ -61,7 +61,9 @@ pub(crate) fn ipv6form(value: &Value, call: &Call) -> Result<Value, Error> {
         Some("x509") => groups.map(|g| format!("{g:x}")).collect::<Vec<_>>().join(":"),
         Some("compress") | None => a.host(),
         Some(other) => {
-            return Err(refuse(format!("ipv6form knows compress, expand and x509, not {other}")));
+            return Err(refuse(format!(
+                "ipv6form supports compress, expand and x509, not {other}"
+            )));
         }
     }))
 }

@@ -64,7 +64,7 @@ pub(crate) fn slaac(value: &Value, call: &Call) -> Result<Value, Error> {
     let Some(network) = parsed(value).filter(|a| a.is_v6) else { return Ok(Value::Bool(false)) };
     let given = call.needs(0, "query")?.to_string();
     let [a, b, c, d, e, f] =
-        bytes(&given).ok_or_else(|| refuse(format!("{given} is no hardware address")))?;
+        bytes(&given).ok_or_else(|| refuse(format!("{given} is not a hardware address")))?;
     let host = u64::from_be_bytes([a ^ 2, b, c, 0xff, 0xfe, d, e, f]);
     let sum = Address { value: network.first(), ..network }.moved(host.into());
     Ok(Value::from(sum.map_or(needed(value)?.host(), |s| s.host())))

@@ -115,7 +115,7 @@ fn index_or_network_query(a: &Address, original: &str, query: &str) -> Result<Va
         }));
     }
     let network = Address::parse(query)
-        .ok_or_else(|| refuse(format!("ipaddr has no query `{query}`, and it is no network")))?;
+        .ok_or_else(|| refuse(format!("ipaddr has no query `{query}`, and it is not a network")))?;
     Ok(if network.holds(&Address { prefix: a.prefix, ..*a }) {
         Value::str(original)
     } else {

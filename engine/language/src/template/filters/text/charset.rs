@@ -230,7 +230,7 @@ pub(crate) fn decode(mut bytes: &[u8], name: &str, on_error: OnError) -> Result<
             (None, OnError::BackslashReplace) => {
                 out.extend(taken.iter().map(|byte| unicode::escape(char::from(*byte))))
             }
-            (None, _) => return Err(refuse(format!("these bytes are no text in {name}"))),
+            (None, _) => return Err(refuse(format!("these bytes are not valid text in {name}"))),
         }
         bytes = rest;
     }

@@ -160,7 +160,7 @@ fn commonpath(value: &Value, _: &Call) -> Result<Value, Error> {
 /// Call this before reading controller files. It disables caching of the current render, and fails
 /// if earlier tasks have not finished.
 fn before_file_access() -> Result<(), Error> {
-    frame::in_time(frame::Frame::running().as_deref())
+    frame::require_task_started(frame::Frame::running().as_deref())
 }
 
 fn home(user: &str) -> Option<String> {

@@ -117,7 +117,7 @@ fn split_whitespace(text: &str, count: usize, from_right: bool) -> Vec<&str> {
 
 fn indent(value: &Value, call: &Call) -> Result<Value, Error> {
     if *value == Value::Null {
-        return Err(refuse("there is no text to indent, but None"));
+        return Err(refuse("cannot indent None: a string is required"));
     }
     let pad = match call.data(0, "width")? {
         Some(Value::Str(s)) => s.to_string(),
@@ -250,7 +250,7 @@ fn format(value: &Value, call: &Call) -> Result<Value, Error> {
 
 fn file_size(value: &Value, binary: bool) -> Result<String, Error> {
     let bytes = call_arguments::float(value)
-        .ok_or_else(|| refuse(format!("{value} is no number of bytes")))?;
+        .ok_or_else(|| refuse(format!("{value} is not a number of bytes")))?;
     let base = if binary { 1024.0 } else { 1000.0 };
     if bytes == 1.0 {
         return Ok("1 Byte".into());

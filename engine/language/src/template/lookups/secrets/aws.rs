@@ -42,7 +42,7 @@ impl<'a> Store<'a> {
         let chain = Chain::new(&settings.around, "");
         let of_profile = || chain.profiles.get(chain.profile(&chosen), "region").map(str::to_owned);
         let region = text(&["region", "aws_region"], &["AWS_REGION", "AWS_DEFAULT_REGION"])?.or_else(of_profile).ok_or_else(|| {
-            let failure = Failure::new("the region of AWS is not known").hint("set the option `region`, or AWS_REGION");
+            let failure = Failure::new("the AWS region is not set").hint("set the option `region`, or AWS_REGION");
             let words = "plugin requires a region and none was found in configuration, environment variables or module parameters";
             failed(failure, Some(format!("The lookup {words}")))
         })?;
@@ -85,7 +85,11 @@ impl<'a> Store<'a> {
 
     /// Applies `on_missing`, `on_denied` and `on_deleted` to a response. Returns `None` for a
     /// failure whose option is `skip` or `warn`; otherwise returns the value or an error.
-    fn settled(&self, answer: super::Answer, what: &str) -> Result<Option<Value>, Error> {
+    fn apply_error_options(
+        &self,
+        answer: super::Answer,
+        what: &str,
+    ) -> Result<Option<Value>, Error> {
         let failure = match answer {
             Ok(value) => return Ok(Some(value)),
             Err(failure) => failure,
@@ -167,7 +171,11 @@ pub(super) fn parameters(request: &Request<'_>) -> Result<Vec<Value>, Error> {
                 )?;
                 Ok(Value::from(text(&said["Parameter"], "Value")))
             })?;
-            out.push(store.settled(answer, &format!("SSM parameter {term}"))?.unwrap_or_default());
+            out.push(
+                store
+                    .apply_error_options(answer, &format!("SSM parameter {term}"))?
+                    .unwrap_or_default(),
+            );
             continue;
         }
         let answer = store.ask(&format!("{term} {decrypt} below {recursive}"), |client| {
@@ -184,7 +192,9 @@ pub(super) fn parameters(request: &Request<'_>) -> Result<Vec<Value>, Error> {
                 found.iter().map(|one| (text(one, "Name"), Value::from(text(one, "Value")))),
             ))
         })?;
-        let Some(found) = store.settled(answer, &format!("SSM parameter path {term}"))? else {
+        let Some(found) =
+            store.apply_error_options(answer, &format!("SSM parameter path {term}"))?
+        else {
             out.push(Value::Null);
             continue;
         };
@@ -225,7 +235,7 @@ pub(super) fn secrets(request: &Request<'_>) -> Result<Vec<Value>, Error> {
                 })?;
                 Ok(Value::map(names.into_iter().zip(found)))
             })?;
-            out.extend(store.settled(answer, &format!("secret path {term}"))?);
+            out.extend(store.apply_error_options(answer, &format!("secret path {term}"))?);
             continue;
         }
         let (name, way) = if nested {
@@ -240,13 +250,15 @@ pub(super) fn secrets(request: &Request<'_>) -> Result<Vec<Value>, Error> {
             }
         }
         let answer = store.ask(&body.to_string(), |client| get_secret_value(client, &body))?;
-        let Some(found) = store.settled(answer, &format!("secret {term}"))? else { continue };
+        let Some(found) = store.apply_error_options(answer, &format!("secret {term}"))? else {
+            continue;
+        };
         if way.is_empty() {
             out.push(found);
             continue;
         }
         let inside = Value::parse_json(&found.to_string())
-            .map_err(|_| refuse(format!("the secret {name} holds no JSON")))?;
+            .map_err(|_| refuse(format!("the secret {name} does not contain JSON")))?;
         let value = way.split('.').try_fold(inside, |at, key| at.get(key).cloned());
         out.push(value.ok_or_else(|| {
             refuse(format!(

@@ -41,7 +41,7 @@ pub(super) fn secrets(request: &Request<'_>) -> Result<Vec<Value>, Error> {
                 let said = Account::find(&chosen, &settings.around)?.vault(&url)?.get(&path)?;
                 let value = said.get("value").and_then(serde_json::Value::as_str);
                 let value = value.ok_or_else(|| {
-                    Failure::new(format!("the key vault says nothing of `{term}`"))
+                    Failure::new(format!("the key vault returned no value for `{term}`"))
                 })?;
                 Ok((Value::str(value), None))
             })?;

@@ -49,7 +49,7 @@ pub(super) fn secrets(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     let project = text(&["project"], &["GCP_PROJECT"])?;
     let project = project.ok_or_else(|| {
         failed(
-            Failure::new("the project of Google Cloud is not known")
+            Failure::new("the Google Cloud project is not set")
                 .hint("set `project`, or GCP_PROJECT"),
             None,
         )
@@ -107,7 +107,7 @@ pub(super) fn secrets(request: &Request<'_>) -> Result<Vec<Value>, Error> {
                 .and_then(serde_json::Value::as_str)
                 .unwrap_or_default();
             let bytes = BASE64.decode(data.as_bytes()).map_err(|e| {
-                Failure::new(format!("the secret `{name}` is no Base64")).note(e.to_string())
+                Failure::new(format!("the secret `{name}` is not valid Base64")).note(e.to_string())
             })?;
             Ok((Value::from(byte_text::lossless(&bytes)), None))
         })?;
@@ -140,5 +140,5 @@ fn newest(api: &Api<'_>, latest: &str) -> Asked<String> {
     let newest: Option<u64> = numbers.max();
     newest
         .map(|number| format!("{root}/{number}:access"))
-        .ok_or_else(|| Box::new(Failure::new("all versions of the secret are switched off")))
+        .ok_or_else(|| Box::new(Failure::new("all versions of the secret are disabled")))
 }

@@ -106,7 +106,7 @@ impl<'a> VaultClient<'a> {
         let own = |name: &str| option(&self.settings, &[name], &[]);
         let needed = |name: &str| {
             own(name)?
-                .ok_or_else(|| refuse(format!("the login `{method}` of the vault needs `{name}`")))
+                .ok_or_else(|| refuse(format!("the Vault auth method `{method}` needs `{name}`")))
         };
         let mut fields: Vec<(&str, String)> = Vec::new();
         let mut user = None;
@@ -141,7 +141,7 @@ impl<'a> VaultClient<'a> {
             _ => {
                 let known = "token, userpass, ldap, approle, jwt, cert or none";
                 return Err(refuse(format!(
-                    "the login `{method}` of the vault is not supported; there is {known}"
+                    "the Vault auth method `{method}` is not supported; use {known}"
                 )));
             }
         }
@@ -154,8 +154,8 @@ impl<'a> VaultClient<'a> {
         let answer = once(self.settings.request, &format!("login {}", self.who), || {
             let session =
                 Session { server: &self.server, token: None, around: &self.settings.around };
-            let (token, lasts) = session.log_in(&path.join("/"), &fields)?;
-            Ok((Value::from(token), lasts))
+            let (token, time_to_live) = session.log_in(&path.join("/"), &fields)?;
+            Ok((Value::from(token), time_to_live))
         })?;
         answer.map(|token| Some(token.to_string())).map_err(|failure| failed(failure, None))
     }
@@ -186,10 +186,10 @@ impl<'a> VaultClient<'a> {
             let lease = said
                 .as_ref()
                 .filter(|said| said["lease_id"].as_str().is_some_and(|id| !id.is_empty()));
-            let lasts = lease
+            let time_to_live = lease
                 .and_then(|said| said["lease_duration"].as_u64())
                 .map(|seconds| Duration::from_secs(seconds * 9 / 10));
-            Ok((said.map_or(Value::Null, |said| Value::from_json(&said)), lasts))
+            Ok((said.map_or(Value::Null, |said| Value::from_json(&said)), time_to_live))
         })?;
         match answer {
             Ok(Value::Null) => Ok(None),
@@ -206,7 +206,12 @@ impl<'a> VaultClient<'a> {
 /// Returns the error for a path that does not exist in Vault. `said` is Ansible's wording of it.
 fn missing(path: &str, said: String) -> Error {
     let failure = Failure::new(format!("the vault has nothing at `{path}`"));
-    failed(failure.hint("paths of version 2 of KV hold `data` after the engine's name, as in `secret/data/hello`"), Some(said))
+    failed(
+        failure.hint(
+            "KV version 2 paths have `data` after the engine's name, as in `secret/data/hello`",
+        ),
+        Some(said),
+    )
 }
 
 /// Implements the `hashi_vault` lookup, whose terms look like `secret/data/hello:field token=…`.

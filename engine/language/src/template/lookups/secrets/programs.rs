@@ -81,7 +81,7 @@ pub(super) fn pass(request: &Request<'_>) -> Result<Vec<Value>, Error> {
             program,
             &args,
             &folder,
-            "install it, or ask another store",
+            "install it, or use another secret store",
         )? {
             Ok(said) => said.to_string(),
             Err(failure)

@@ -33,7 +33,7 @@ pub(super) fn files(request: &Request<'_>) -> Result<Vec<Value>, Error> {
         settings
             .text(&[name], &[], &[])?
             .map(|name| {
-                Format::named(&name).ok_or_else(|| refuse(format!("SOPS knows no format {name}")))
+                Format::named(&name).ok_or_else(|| refuse(format!("SOPS has no format {name}")))
             })
             .transpose()
     };

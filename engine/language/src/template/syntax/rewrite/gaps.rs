@@ -8,8 +8,8 @@
 //! unknown.
 
 use super::{
-    BEGIN_GAPS, Block, ENCLOSED, END_GAPS, Edit, FORGET, HAS_GAPS, KEEP_GAPS, OPEN, Rewriter, TOLD,
-    UNKNOWN, end, start,
+    BEGIN_GAPS, Block, ENCLOSED, END_GAPS, Edit, FORGET, HAS_GAPS, KEEP_GAPS, LAST_KNOWN, OPEN,
+    Rewriter, UNKNOWN, end, start,
 };
 use crate::template::syntax::walk::{Visit, in_expr, in_stmt};
 use minijinja::machinery::Token;
@@ -365,7 +365,7 @@ impl<'s> Rewriter<'s> {
             self.skipped_body(tag, c.true_body.iter().chain(&c.false_body), source);
         self.begin_gaps(OPEN, self.tokens[tag.0 + 1].2);
         let at = self.tokens[tag.1].1;
-        self.insert(at, 1, i64::MIN, format!(") {close}{text}{open} elif {TOLD}() "));
+        self.insert(at, 1, i64::MIN, format!(") {close}{text}{open} elif {LAST_KNOWN}() "));
     }
 
     /// Rewrites a `for` so that it prints a placeholder instead of looping if its iterable is
@@ -395,7 +395,7 @@ impl<'s> Rewriter<'s> {
             at,
             0,
             i64::MAX,
-            format!(") {close}{text}{open} else {close}{open} {header} {TOLD}()"),
+            format!(") {close}{text}{open} else {close}{open} {header} {LAST_KNOWN}()"),
         );
         let ((_, from, to), (_, start, end)) = (&self.tokens[first], &self.tokens[last]);
         self.blocks.push(Block {

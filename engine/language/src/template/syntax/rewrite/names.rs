@@ -81,7 +81,7 @@ pub(crate) const HAS_GAPS: &str = "_checked";
 /// Ends a condition or a loop's iterable, and returns true if it is unknown.
 pub(crate) const OPEN: &str = "_open";
 /// Returns the value of that condition or iterable, if it is known.
-pub(crate) const TOLD: &str = "_told";
+pub(crate) const LAST_KNOWN: &str = "_told";
 /// The placeholder for an unknown value.
 pub(crate) const UNKNOWN: &str = "_unknown";
 /// Ends a macro definition, whose captured variables may be unknown.
@@ -133,7 +133,7 @@ const INTERNAL_NAMES: &[&str] = &[
     KEEP_GAPS,
     HAS_GAPS,
     OPEN,
-    TOLD,
+    LAST_KNOWN,
     UNKNOWN,
     ENCLOSED,
     FORGET,

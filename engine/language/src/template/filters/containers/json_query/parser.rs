@@ -97,7 +97,7 @@ impl Parser {
         found
     }
     fn expect(&mut self, mark: &str) -> Result<(), Error> {
-        if self.take(mark) { Ok(()) } else { Err(refuse(format!("json_query misses `{mark}`"))) }
+        if self.take(mark) { Ok(()) } else { Err(refuse(format!("json_query expected `{mark}`"))) }
     }
     fn number(&mut self) -> Option<i64> {
         match self.tokens.get(self.at) {
@@ -199,7 +199,7 @@ impl Parser {
         let mut pairs = Vec::new();
         while !self.take("}") {
             let Some(Token::Name(name)) = self.tokens.get(self.at).cloned() else {
-                return Err(refuse("json_query misses a name in {…}"));
+                return Err(refuse("json_query expected a name in {…}"));
             };
             self.at += 1;
             self.expect(":")?;
