@@ -209,7 +209,7 @@ fn reusable_public_key(
         return match args.regenerate {
             Regenerate::Full => Ok(None),
             _ => Err(Failure::new(message)
-                .hint("`regenerate: full_idempotence` makes it anew")
+                .hint("`regenerate: full_idempotence` regenerates the key")
                 .into()),
         };
     };
@@ -224,7 +224,7 @@ fn reusable_public_key(
             let failure = Failure::new(format!(
                 "Key has wrong type and/or size. Will not proceed. It is {kind} with {bits} bits"
             ));
-            Err(failure.hint("`regenerate: partial_idempotence` makes it anew").into())
+            Err(failure.hint("`regenerate: partial_idempotence` regenerates the key").into())
         }
         _ => Ok(None),
     }
@@ -315,7 +315,7 @@ fn generate(args: &Args, size: i64, host: &mut Host) -> Result<(Vec<u8>, String)
         let stdin = Some(format!("{passphrase}\n{passphrase}\n").into_bytes());
         host.perform(&Command { stdin, ..Command::new(argv) })?
             .unwrap_or_default()
-            .require("ssh-keygen cannot make the key")?;
+            .require("ssh-keygen cannot generate the key")?;
         let public = host.files().read(&file.with_extension("pub"))?.unwrap_or_default();
         Ok((
             host.files().read(&file)?.unwrap_or_default(),

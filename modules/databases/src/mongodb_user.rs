@@ -112,7 +112,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return Ok(outcome);
     }
     let title = format!("{}.{}", args.database, args.name);
-    let there = match host.remembered(KIND, &title) {
+    let existing = match host.remembered(KIND, &title) {
         Some(Value::Null) => None,
         Some(planned) => Some(User {
             roles: planned.as_list().unwrap_or_default().iter().map(ToString::to_string).collect(),
@@ -122,7 +122,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     };
     let user = json!(args.name);
     if args.state == State::Absent {
-        if there.is_some() {
+        if existing.is_some() {
             let change =
                 Change::new(Action::Delete, KIND, title).field("state", "present", Value::Null);
             host.make_so(change, Value::Null, |host| {
@@ -139,7 +139,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         .map(|(role, db)| json!({"role": role, "db": db}))
         .collect();
     let secret = |password: &str| Value::str(password).into_secret();
-    let (change, script) = match &there {
+    let (change, script) = match &existing {
         None => {
             let mut account = json!({"user": args.name, "roles": named});
             let mut change = Change::new(Action::Create, KIND, title.as_str()).field(
@@ -181,7 +181,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             (change, format!("target.updateUser({user}, {update});"))
         }
     };
-    let becomes = roles.or_else(|| there.map(|now| now.roles)).unwrap_or_default();
+    let becomes = roles.or_else(|| existing.map(|now| now.roles)).unwrap_or_default();
     host.make_so(change, roles_value(Some(&becomes)), |host| run_script(args, &script, host))?;
     if let Some(file) = exception {
         use host::files::{Content, Desired, Entry};
@@ -243,7 +243,7 @@ fn address(args: &Args) -> Result<String, ModuleError> {
     ] {
         if given.as_ref().is_some_and(|text| !text.is_empty()) {
             return Err(Failure::new(format!("`{name}` is not supported"))
-                .hint("`ssl_certfile` may hold the key as well, not encrypted")
+                .hint("`ssl_certfile` can also contain the unencrypted key")
                 .into());
         }
     }
@@ -319,7 +319,7 @@ fn read_user(args: &Args, host: &mut Host) -> Result<Option<User>, ModuleError> 
     }
     let answer = text.lines().find_map(|line| line.trim().strip_prefix("engine "));
     let json: Json = serde_json::from_str(answer.unwrap_or_default()).map_err(|_| {
-        ModuleError::failed(format!("the shell of MongoDB answers: {}", error_line(&text)))
+        ModuleError::failed(format!("the MongoDB shell reports: {}", error_line(&text)))
     })?;
     if json["user"].is_null() {
         return Ok(None);

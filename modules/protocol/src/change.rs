@@ -81,7 +81,9 @@ impl std::str::FromStr for Named {
     fn from_str(text: &str) -> Result<Named, String> {
         match text.trim().split_once(char::is_whitespace) {
             Some((kind, name)) => Ok(Named { kind: kind.to_owned(), name: name.trim().to_owned() }),
-            None => Err(format!("`{text}` is no `KIND NAME`, such as `file /etc/motd`")),
+            None => {
+                Err(format!("`{text}` is not of the form `KIND NAME`, such as `file /etc/motd`"))
+            }
         }
     }
 }

@@ -158,7 +158,7 @@ impl<'a> Iterator for Entries<'a> {
         if read.is_none() {
             self.left = "";
         }
-        Some(read.ok_or("the listing of a copied folder is damaged"))
+        Some(read.ok_or("the listing of a copied directory is corrupt"))
     }
 }
 

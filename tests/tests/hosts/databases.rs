@@ -95,7 +95,7 @@ fn postgresql_restores_all_or_nothing() {
         .engine(&["apply", "--yes"], &restore("target_opts: '--set=ON_ERROR_STOP=0'"))
         .expect(0);
     assert!(
-        format!("{}{}", run.out, run.err).contains("went on after errors"),
+        format!("{}{}", run.out, run.err).contains("continued after errors"),
         "{}{}",
         run.out,
         run.err

@@ -114,10 +114,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let outcome = sources(args).with("filename", shown);
     let planned = host.is_to_be_made(&path);
     let fresh = if planned { None } else { candidate(args, own, host)? };
-    let there = host.files().read(&path)?;
-    let same = match (&there, &fresh) {
+    let existing = host.files().read(&path)?;
+    let same = match (&existing, &fresh) {
         _ if planned => true,
-        (Some(there), Some(fresh)) => says_the_same(args, there, fresh, host)?,
+        (Some(existing), Some(fresh)) => is_equivalent(args, existing, fresh, host)?,
         _ => false,
     };
     let make = |_: &mut Host| Ok(fresh.unwrap_or_default());
@@ -128,7 +128,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     } else {
         outcome
     };
-    Ok(told(&host.files().read(&path)?.unwrap_or_default(), outcome))
+    Ok(with_certificate_details(&host.files().read(&path)?.unwrap_or_default(), outcome))
 }
 
 /// Validates the arguments, and returns true if the certificate is to be self-signed.
@@ -140,7 +140,7 @@ pub(super) fn check(args: &Args) -> Result<bool, ModuleError> {
     };
     if provider == Provider::Acme {
         return Err(Failure::new("the provider acme is not supported")
-            .hint("run an ACME client of the host, e.g. certbot")
+            .hint("run an ACME client on the host, e.g. certbot")
             .into());
     }
     for (path, content, names) in [
@@ -167,19 +167,19 @@ pub(super) fn check(args: &Args) -> Result<bool, ModuleError> {
 
 /// Returns true if the existing certificate has the same content as the new one and, with `ownca`,
 /// is signed by the same CA.
-pub(super) fn says_the_same(
+pub(super) fn is_equivalent(
     args: &Args,
-    there: &[u8],
+    existing: &[u8],
     fresh: &[u8],
     host: &mut Host,
 ) -> Result<bool, ModuleError> {
     let (is, wanted) = (
-        text(there.to_vec(), args.ignore_timestamps, host)?,
+        text(existing.to_vec(), args.ignore_timestamps, host)?,
         text(fresh.to_vec(), args.ignore_timestamps, host)?,
     );
     Ok(is.is_some()
         && is == wanted
-        && (args.provider == Some(Provider::SelfSigned) || is_signed_by(args, there, host)?))
+        && (args.provider == Some(Provider::SelfSigned) || is_signed_by(args, existing, host)?))
 }
 
 /// Returns an outcome with the paths of the CSR, the private key and, for `ownca`, the CA's
@@ -199,7 +199,7 @@ pub(super) fn sources(args: &Args) -> Outcome {
 
 /// Adds a certificate's `notBefore`, `notAfter` and `serial_number` to the return values; unknown
 /// if it cannot be parsed, as in a plan.
-pub(super) fn told(certificate: &[u8], outcome: Outcome) -> Outcome {
+pub(super) fn with_certificate_details(certificate: &[u8], outcome: Outcome) -> Outcome {
     let names = [
         ("not_before", "notBefore"),
         ("not_after", "notAfter"),
@@ -302,11 +302,11 @@ pub(super) fn candidate(
             let run = |host: &mut Host, more: &[&str]| {
                 let words: Vec<&str> = words.iter().chain(more).copied().collect();
                 let output = host.query(&openssl(&words, key.passphrase, Some(request.clone())))?;
-                let certificate = output.require("openssl cannot make the certificate")?.stdout;
+                let certificate = output.require("openssl cannot create the certificate")?.stdout;
                 match certificate.is_empty() {
                     // `openssl ca -selfsign` silently skips a CSR that belongs to another key.
-                    true => Err(Failure::new("the request is not one of this private key")
-                        .hint("make it with the same `privatekey_path`")
+                    true => Err(Failure::new("the CSR does not match this private key")
+                        .hint("create the CSR with the same `privatekey_path`")
                         .into()),
                     false => Ok(certificate),
                 }
@@ -375,7 +375,7 @@ fn request(args: &Args, own: bool, key: &Key<'_>, host: &mut Host) -> Result<Vec
                     .collect();
             Ok(host
                 .query(&openssl(&words, key.passphrase, None))?
-                .require("openssl cannot make the request")?
+                .require("openssl cannot create the CSR")?
                 .stdout)
         })
     })

@@ -161,7 +161,7 @@ fn revocations(point: &Map) -> Result<Vec<u8>, ModuleError> {
             "reasons" => element(0x81, &reasons(&all)?),
             "crl_issuer" => general_names(0xa2, &all)?,
             other => {
-                let hint = "known are full_name, relative_name, crl_issuer, reasons";
+                let hint = "valid keys: full_name, relative_name, crl_issuer, reasons";
                 return Err(Failure::new(format!(
                     "crl_distribution_points: {other:?} is not known"
                 ))
@@ -181,7 +181,7 @@ fn parts(name: &[(String, String)]) -> Result<Vec<String>, ModuleError> {
         let part = if part == "E" { "emailAddress" } else { part.as_str() };
         match part.contains(['=', '\n', ' ', '[']) {
             true => {
-                Err(ModuleError::failed(format!("subject: {part:?} is not the name of a part")))
+                Err(ModuleError::failed(format!("subject: {part:?} is not a known subject field")))
             }
             false => Ok(format!("{n}.{part}={}", value(text))),
         }
@@ -221,7 +221,7 @@ fn reasons(words: &[String]) -> Result<Vec<u8>, ModuleError> {
         let at =
             WORDS.iter().position(|known| known == word && !word.is_empty()).ok_or_else(|| {
                 Failure::new(format!("reasons: {word:?} is not known"))
-                    .hint(format!("known are {}", WORDS[1..].join(", ")))
+                    .hint(format!("valid values: {}", WORDS[1..].join(", ")))
             })?;
         bits |= 0x8000 >> at;
     }

@@ -72,9 +72,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
         key => Some(convert_key(args, &key?, host)?),
     };
-    let there = host.files().read(&path)?;
-    let same = match (&there, &fresh) {
-        (Some(there), Some((form, key, _))) => contains_key(there, form, key, host)?,
+    let existing = host.files().read(&path)?;
+    let same = match (&existing, &fresh) {
+        (Some(existing), Some((form, key, _))) => contains_key(existing, form, key, host)?,
         _ => host.is_to_be_made(&path),
     };
     let make = |_: &mut Host| Ok(fresh.map(|(.., written)| written).unwrap_or_default());
@@ -105,16 +105,16 @@ fn convert_key<'a>(
 
 /// Returns true if the existing file holds `key` in this form and with this passphrase.
 fn contains_key(
-    there: &[u8],
+    existing: &[u8],
     form: &Form<'_>,
     key: &[u8],
     host: &mut Host,
 ) -> Result<bool, ModuleError> {
-    let is_locked = String::from_utf8_lossy(there).contains("ENCRYPTED");
-    if !form.fits(there) || is_locked != form.passphrase.is_some() {
+    let is_locked = String::from_utf8_lossy(existing).contains("ENCRYPTED");
+    if !form.fits(existing) || is_locked != form.passphrase.is_some() {
         return Ok(false);
     }
-    Ok(plain(form.kind, there, form.passphrase, host).is_ok_and(|own| own == key))
+    Ok(plain(form.kind, existing, form.passphrase, host).is_ok_and(|own| own == key))
 }
 
 #[cfg(test)]

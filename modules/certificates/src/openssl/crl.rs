@@ -141,7 +141,7 @@ module! {
 /// A CRL entry, both parsed and as DER.
 #[derive(Debug, Clone, PartialEq)]
 struct Entry {
-    said: Value,
+    description: Value,
     der: Vec<u8>,
 }
 
@@ -169,18 +169,20 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         public => Some(public?),
     };
     let planned = host.is_to_be_made(&path);
-    let there = if planned { None } else { host.files().read(&path)? };
-    let old = there
+    let existing = if planned { None } else { host.files().read(&path)? };
+    let old = existing
         .as_deref()
-        .and_then(|there| decoded(there, &["X509 CRL"]))
+        .and_then(|existing| decoded(existing, &["X509 CRL"]))
         .filter(|der| describe(der, false).is_ok());
-    if there.is_some() && old.is_none() && args.crl_mode == CrlMode::Update && !args.force {
+    if existing.is_some() && old.is_none() && args.crl_mode == CrlMode::Update && !args.force {
         let failure = Failure::new(format!(
             "The list {} cannot be read: its revocations would be lost",
             path.display()
         ));
         return Err(failure
-            .hint("put it back from a copy; with `crl_mode: generate` or `force` it is made anew")
+            .hint(
+                "restore it from a backup, or set `crl_mode: generate` or `force` to regenerate it",
+            )
             .into());
     }
     let Some(public) = public else {
@@ -201,7 +203,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let form = |der: Vec<u8>| {
         if args.format == Format::Pem { pem("X509 CRL", &der).into_bytes() } else { der }
     };
-    let is_text = there.as_deref().is_some_and(|there| there.starts_with(b"-----BEGIN"));
+    let is_text = existing.as_deref().is_some_and(|existing| existing.starts_with(b"-----BEGIN"));
     let make = |host: &mut Host| match old.filter(|_| stays) {
         Some(old) => Ok(form(old)),
         None => {
@@ -217,8 +219,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return Ok(with_unknown_crl(args, outcome));
     }
     let content = host.files().read(&path)?.unwrap_or_default();
-    let said = describe(&content, true)?;
-    let outcome = said.into_iter().fold(outcome, |outcome, (name, value)| {
+    let description = describe(&content, true)?;
+    let outcome = description.into_iter().fold(outcome, |outcome, (name, value)| {
         outcome.with(name, args.name_encoding.apply(value))
     });
     Ok(match (args.return_content, args.format) {
@@ -298,7 +300,7 @@ fn build_unsigned(
         .map(entries)
         .unwrap_or_default()
         .into_iter()
-        .map(|(said, der)| Entry { said, der })
+        .map(|(description, der)| Entry { description, der })
         .collect();
     let mut listed = if args.crl_mode == CrlMode::Update { old.clone() } else { Vec::new() };
     for (at, revoked) in args.revoked_certificates.iter().flatten().enumerate() {
@@ -306,12 +308,14 @@ fn build_unsigned(
         if args.ignore_timestamps {
             // Keep the original revocation date.
             let same = old.iter().find(|own| {
-                without_revocation_date(&own.said) == without_revocation_date(&entry.said)
+                without_revocation_date(&own.description)
+                    == without_revocation_date(&entry.description)
             });
             entry = same.cloned().unwrap_or(entry);
         }
-        let whose =
-            |entry: &Entry| ["serial_number", "issuer"].map(|name| entry.said.get(name).cloned());
+        let whose = |entry: &Entry| {
+            ["serial_number", "issuer"].map(|name| entry.description.get(name).cloned())
+        };
         match listed.iter_mut().find(|own| whose(own) == whose(&entry)) {
             Some(own) => *own = entry,
             None => listed.push(entry),
@@ -333,8 +337,8 @@ fn build_unsigned(
 }
 
 /// Returns the fields of a CRL entry without `revocation_date`.
-fn without_revocation_date(said: &Value) -> Vec<(String, Value)> {
-    let all = said
+fn without_revocation_date(description: &Value) -> Vec<(String, Value)> {
+    let all = description
         .as_map()
         .into_iter()
         .flatten()
@@ -398,9 +402,9 @@ fn entry(
     ];
     parts.extend((!extensions.is_empty()).then(|| holding(SEQUENCE, extensions)));
     let der = holding(SEQUENCE, parts);
-    let said =
+    let description =
         Row(&der).next().and_then(|entry| crate::x509::crl::revocation(&entry)).unwrap_or_default();
-    Ok(Entry { said, der })
+    Ok(Entry { description, der })
 }
 
 /// Returns the serial number of a revoked certificate as bytes, from its `path`, `content` or
@@ -413,8 +417,8 @@ fn serial(
 ) -> Result<Vec<u8>, ModuleError> {
     let wrong = |what: &str| ModuleError::failed(format!("revoked_certificates[{at}]: {what}"));
     let of_certificate = |content: &[u8]| -> Result<Value, ModuleError> {
-        let said = certificate::describe(content)?;
-        Ok(said
+        let description = certificate::describe(content)?;
+        Ok(description
             .into_iter()
             .find(|(name, _)| *name == "serial_number")
             .map(|(_, number)| number)
@@ -437,7 +441,7 @@ fn serial(
     let written = if is_hex { Some(text.clone()) } else { serials::written(&text) };
     written
         .and_then(|text| hex(&text).ok())
-        .ok_or_else(|| wrong(&format!("serial_number: {text:?} is no number")))
+        .ok_or_else(|| wrong(&format!("serial_number: {text:?} is not a number")))
 }
 
 /// Returns true if the existing CRL has the same content as the new one.
@@ -620,12 +624,12 @@ mod tests {
                 json!({"revoked_certificates": [{"reason": "superseded"}]}),
                 "revoked_certificates[0]: one of",
             ),
-            (json!({"revoked_certificates": [{"serial_number": "01:02"}]}), "is no number"),
+            (json!({"revoked_certificates": [{"serial_number": "01:02"}]}), "is not a number"),
             (json!({"revoked_certificates": [{"number": 1}]}), "has no option `number`"),
             (json!({"revoked_certificates": [{"path": "/scratch/ca.key"}]}), "not a certificate"),
         ] {
-            let said = bench.failure(&MODULE, list(more.clone()));
-            assert!(said.contains(why), "{more}: {said}");
+            let error = bench.failure(&MODULE, list(more.clone()));
+            assert!(error.contains(why), "{more}: {error}");
         }
         bench.law(
             &MODULE,

@@ -132,11 +132,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let shown = path.display().to_string();
     let outcome = described(args)?.with("filename", shown);
     let fresh = fresh(args, host)?;
-    let there = host.files().read(&path)?;
+    let existing = host.files().read(&path)?;
     let planned = host.is_to_be_made(&path);
-    let same = match (&there, &fresh) {
+    let same = match (&existing, &fresh) {
         _ if planned => true,
-        (Some(there), Some(fresh)) => says_the_same(args, there, fresh, host)?,
+        (Some(existing), Some(fresh)) => is_equivalent(args, existing, fresh, host)?,
         _ => false,
     };
     let make = |_: &mut Host| Ok(fresh.unwrap_or_default());
@@ -208,7 +208,7 @@ pub(super) fn fresh(args: &Args, host: &mut Host) -> Result<Option<Vec<u8>>, Mod
                 .collect();
             Ok(host
                 .query(&openssl(&words, args.privatekey_passphrase.as_deref(), None))?
-                .require("openssl cannot make the request")?
+                .require("openssl cannot create the CSR")?
                 .stdout)
         })
     });
@@ -230,15 +230,15 @@ fn digest_option(digest: &str) -> Option<&str> {
 }
 
 /// Returns true if the existing CSR has the same content as the new one and its signature verifies.
-pub(super) fn says_the_same(
+pub(super) fn is_equivalent(
     args: &Args,
-    there: &[u8],
+    existing: &[u8],
     fresh: &[u8],
     host: &mut Host,
 ) -> Result<bool, ModuleError> {
-    let Ok(is) = describe(there) else { return Ok(false) };
+    let Ok(is) = describe(existing) else { return Ok(false) };
     let wanted = describe(fresh)?;
-    Ok(normalize(args, is) == normalize(args, wanted) && text(there.to_vec(), host)?.is_some())
+    Ok(normalize(args, is) == normalize(args, wanted) && text(existing.to_vec(), host)?.is_some())
 }
 
 /// Extensions that a description fully represents in fields of their own.
@@ -255,7 +255,7 @@ const PARSED_EXTENSIONS: [&str; 8] = [
 
 /// Normalises a CSR's description for comparing: the order of names, purposes and extensions is
 /// ignored, as is that of the subject unless the task gives `subject_ordered`.
-fn normalize(args: &Args, said: Description) -> Vec<(&'static str, Value)> {
+fn normalize(args: &Args, description: Description) -> Vec<(&'static str, Value)> {
     let sorted = |value: &Value| {
         let all: BTreeSet<String> =
             value.as_list().unwrap_or_default().iter().map(ToString::to_string).collect();
@@ -278,7 +278,7 @@ fn normalize(args: &Args, said: Description) -> Vec<(&'static str, Value)> {
         };
         Some((name, value))
     };
-    said.into_iter().filter_map(counts).collect()
+    description.into_iter().filter_map(counts).collect()
 }
 
 /// Returns the output of `openssl req -text` for a CSR; `None` if it cannot be parsed or its
@@ -303,7 +303,7 @@ fn subject(args: &Args) -> Result<Vec<(String, String)>, ModuleError> {
     if args.subject_ordered.is_some()
         && (args.subject.is_some() || single.iter().any(|(_, given)| given.is_some()))
     {
-        let hint = "`subject_ordered` names all parts: neither `subject` nor arguments such as `common_name` go with it";
+        let hint = "`subject_ordered` sets the whole subject and cannot be combined with `subject` or arguments such as `common_name`";
         return Err(Failure::new(
             "parameters are mutually exclusive: subject_ordered and other parts of the subject",
         )

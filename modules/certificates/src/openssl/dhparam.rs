@@ -58,7 +58,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         Ok(host
             .perform(&openssl(&["dhparam", &size], None, None))?
             .unwrap_or_default()
-            .require("openssl cannot make them")?
+            .require("openssl cannot generate the DH parameters")?
             .stdout)
     };
     let outcome =

@@ -81,7 +81,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if args.state == State::Absent {
         return gone(
             &path,
-            told(args),
+            base_outcome(args),
             args.return_content.then_some("privatekey"),
             args.backup,
             host,
@@ -92,12 +92,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let shown = path.display().to_string();
     if host.is_to_be_made(&path) {
         host.files().converge(&path, &desired)?;
-        return Ok(told(args).with("filename", shown).with_unknown("fingerprint"));
+        return Ok(base_outcome(args).with("filename", shown).with_unknown("fingerprint"));
     }
-    let there = host.files().read(&path)?;
-    let step = step(args, there.as_deref(), host)?;
-    let (stays, old) = (matches!(step, Step::Stay), there.unwrap_or_default());
-    let outcome = told(args).with("filename", shown);
+    let existing = host.files().read(&path)?;
+    let step = step(args, existing.as_deref(), host)?;
+    let (stays, old) = (matches!(step, Step::Stay), existing.unwrap_or_default());
+    let outcome = base_outcome(args).with("filename", shown);
     let mut outcome = settle(&path, desired, stays, args.backup, outcome, host, |host| {
         step.key(args, &old, host)
     })?;
@@ -134,7 +134,7 @@ impl Args {
 }
 
 /// Returns an outcome with the task's `type`, `size` and, for ECC, `curve`.
-pub(super) fn told(args: &Args) -> Outcome {
+pub(super) fn base_outcome(args: &Args) -> Outcome {
     let outcome = Outcome::new().with("type", args.kind.word()).with("size", args.size);
     match args.curve.filter(|_| args.kind == Kind::Ecc) {
         Some(curve) => outcome.with("curve", curve.word()),
@@ -167,14 +167,14 @@ impl Step {
     }
 }
 
-/// Decides whether the existing key `there` is kept, converted or regenerated. Fails if it is
+/// Decides whether the existing key `existing` is kept, converted or regenerated. Fails if it is
 /// unreadable or does not match and `regenerate` forbids replacing it.
 pub(super) fn step(
     args: &Args,
-    there: Option<&[u8]>,
+    existing: Option<&[u8]>,
     host: &mut Host,
 ) -> Result<Step, ModuleError> {
-    let Some(content) = there else { return Ok(Step::Make) };
+    let Some(content) = existing else { return Ok(Step::Make) };
     if args.force || args.regenerate == Regenerate::Always {
         return Ok(Step::Make);
     }
@@ -186,7 +186,7 @@ pub(super) fn step(
         return match args.regenerate {
             Regenerate::Full => Ok(Step::Make),
             _ => Err(Failure::new(message)
-                .hint("`regenerate: full_idempotence` makes it anew")
+                .hint("`regenerate: full_idempotence` regenerates the key")
                 .into()),
         };
     };
@@ -203,9 +203,9 @@ pub(super) fn step(
         return match args.regenerate {
             Regenerate::Fail => {
                 let failure = Failure::new(format!(
-                    "Key has wrong type and/or size. Will not proceed. Its {wrong} is another one."
+                    "Key has wrong type and/or size. Will not proceed. Its {wrong} differs."
                 ));
-                Err(failure.hint("`regenerate: partial_idempotence` makes it anew").into())
+                Err(failure.hint("`regenerate: partial_idempotence` regenerates the key").into())
             }
             _ => Ok(Step::Make),
         };
@@ -258,7 +258,7 @@ fn generate_key(args: &Args, host: &mut Host) -> Result<Vec<u8>, ModuleError> {
         Kind::Dsa => openssl(&["dsaparam", "-genkey", "-noout", &size], None, None),
         other => openssl(&["genpkey", "-algorithm", &other.word().to_uppercase()], None, None),
     };
-    Ok(host.query(&command)?.require("openssl cannot make the key")?.stdout)
+    Ok(host.query(&command)?.require("openssl cannot generate the key")?.stdout)
 }
 
 /// Returns the fingerprints of the public key, by hash algorithm.

@@ -112,7 +112,7 @@ impl Key<'_> {
                 match host.query(&openssl(&words, passphrase, Some(key.to_vec())))?.success() {
                     true => Ok(()),
                     false => {
-                        Err(ModuleError::failed("the passphrase does not open the private key"))
+                        Err(ModuleError::failed("the passphrase does not decrypt the private key"))
                     }
                 }
             }

@@ -108,14 +108,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         Err(ModuleError::Unknown(_)) if sources(args).any(|path| host.is_to_be_made(path)) => None,
         wanted => Some(wanted?),
     };
-    let there = host.files().read(&path)?;
-    let same = match (&there, &wanted) {
-        (Some(there), Some(wanted)) if args.action == Action::Parse => {
-            *there == wanted.text().into_bytes()
+    let existing = host.files().read(&path)?;
+    let same = match (&existing, &wanted) {
+        (Some(existing), Some(wanted)) if args.action == Action::Parse => {
+            *existing == wanted.text().into_bytes()
         }
-        (Some(there), Some(wanted)) => {
-            unpack(there, args.passphrase.as_deref(), host)?.is_some_and(|own| own.is_same(wanted))
-        }
+        (Some(existing), Some(wanted)) => unpack(existing, args.passphrase.as_deref(), host)?
+            .is_some_and(|own| own.is_same(wanted)),
         _ => host.is_to_be_made(&path),
     };
     let desired = with_mode(args.desired(), 0o400);
@@ -164,7 +163,7 @@ fn wanted_contents(args: &Args, host: &mut Host) -> Result<Packed, ModuleError> 
         let packed = unpack(&content(source, "file", host)?, args.passphrase.as_deref(), host)?;
         let mut packed = packed.ok_or_else(|| {
             Failure::new("Invalid password or PKCS12 data")
-                .hint("`passphrase` has to be the file's")
+                .hint("`passphrase` must be the passphrase of that file")
         })?;
         if let Some(key) = packed.key.take() {
             // Use the same format as `openssl_privatekey`.

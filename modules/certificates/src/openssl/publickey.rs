@@ -62,10 +62,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
         other => Some(other?),
     };
-    let there = host.files().read(&path)?;
-    let same = public
-        .as_ref()
-        .is_some_and(|(_, public)| there.is_some_and(|there| is_same(args.format, &there, public)));
+    let existing = host.files().read(&path)?;
+    let same = public.as_ref().is_some_and(|(_, public)| {
+        existing.is_some_and(|existing| is_same(args.format, &existing, public))
+    });
     let make =
         |_: &mut Host| Ok(public.as_ref().map(|(_, public)| public.clone()).unwrap_or_default());
     let outcome =
@@ -124,10 +124,10 @@ fn ed25519_to_openssh(pem: &[u8]) -> Option<String> {
 
 /// Returns true if the existing file holds the key. In OpenSSH format, a trailing comment is
 /// ignored.
-fn is_same(format: Format, there: &[u8], public: &[u8]) -> bool {
+fn is_same(format: Format, existing: &[u8], public: &[u8]) -> bool {
     match format {
-        Format::Pem => there == public,
-        Format::OpenSsh => there
+        Format::Pem => existing == public,
+        Format::OpenSsh => existing
             .split(u8::is_ascii_whitespace)
             .take(2)
             .eq(public.split(u8::is_ascii_whitespace).take(2)),

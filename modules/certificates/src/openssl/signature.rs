@@ -49,8 +49,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 
 /// Returns the type of a public key, such as `RSA`.
 pub(super) fn kind(public: &[u8]) -> Result<String, ModuleError> {
-    let said = describe(public)?;
-    Ok(said
+    let description = describe(public)?;
+    Ok(description
         .into_iter()
         .find(|(name, _)| *name == "type")
         .map(|(_, kind)| kind.to_string())
@@ -58,7 +58,7 @@ pub(super) fn kind(public: &[u8]) -> Result<String, ModuleError> {
 }
 
 /// Returns true for EdDSA key types, which sign the message itself rather than a digest of it.
-pub(super) fn signs_itself(kind: &str) -> bool {
+pub(super) fn hashes_internally(kind: &str) -> bool {
     kind.starts_with("Ed")
 }
 
@@ -72,14 +72,14 @@ pub(super) fn sign(
     let kind = kind(&key.public(host)?)?;
     let (digest, file) = (format!("-{digest}"), file.display().to_string());
     key.with(host, |host, key_file, pass| {
-        let words = match signs_itself(&kind) {
+        let words = match hashes_internally(&kind) {
             true => vec!["pkeyutl", "-sign", "-rawin", "-inkey", key_file, "-in", &file],
             false => vec!["dgst", &digest, "-sign", key_file],
         };
         let words: Vec<&str> = words
             .into_iter()
             .chain(pass.iter().copied())
-            .chain((!signs_itself(&kind)).then_some(&*file))
+            .chain((!hashes_internally(&kind)).then_some(&*file))
             .collect();
         Ok(host
             .query(&openssl(&words, key.passphrase, None))?
@@ -102,7 +102,7 @@ pub(super) fn has_signed(
         host.with_private_file("signature", signature, |host, signature| {
             let (public, signature) =
                 (public.display().to_string(), signature.display().to_string());
-            let words: &[&str] = match signs_itself(&kind) {
+            let words: &[&str] = match hashes_internally(&kind) {
                 true => &[
                     "pkeyutl", "-verify", "-rawin", "-pubin", "-inkey", &public, "-sigfile",
                     &signature, "-in", &file,

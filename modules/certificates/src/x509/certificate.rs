@@ -41,9 +41,10 @@ module! {
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let bytes = given(args.path.as_deref(), args.content.as_deref(), host)?;
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs() as i64;
-    let said = describe(&bytes)?;
+    let description = describe(&bytes)?;
     let end = |name: &str| {
-        said.iter()
+        description
+            .iter()
             .find(|(key, _)| *key == name)
             .and_then(|(_, time)| time.as_str())
             .unwrap_or_default()
@@ -54,7 +55,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         let moment = moment(&when.to_string(), now)?;
         valid.push((name.to_string(), Value::Bool(from <= moment && moment <= to)));
     }
-    let outcome = said.into_iter().fold(Outcome::new(), |outcome, (name, value)| {
+    let outcome = description.into_iter().fold(Outcome::new(), |outcome, (name, value)| {
         outcome.with(name, args.name_encoding.apply(value))
     });
     Ok(outcome.with("expired", to < format_timestamp(now)).with("valid_at", Value::map(valid)))

@@ -53,7 +53,7 @@ fn describe(args: &Args, key: Vec<u8>, host: &mut Host) -> Result<Description, M
     let public = ask(&["-pubout"])?;
     if !public.success() {
         let failure = Failure::new(format!(
-            "the private key cannot be read, or its passphrase is another one: {}",
+            "the private key cannot be read, or the passphrase is wrong: {}",
             public.errors().trim()
         ));
         return Err(failure.with("can_load_key", true).with("can_parse_key", false).into());
@@ -74,7 +74,7 @@ fn describe(args: &Args, key: Vec<u8>, host: &mut Host) -> Result<Description, M
     if args.check_consistency {
         let fits = ask(&["-noout", "-check"])?.success();
         if !fits {
-            let failure = Failure::new("the parts of the private key do not fit each other");
+            let failure = Failure::new("the private key's components are inconsistent");
             return Err(said
                 .into_iter()
                 .fold(failure, |failure, (name, value)| failure.with(name, value))

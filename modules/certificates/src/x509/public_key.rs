@@ -27,8 +27,10 @@ module! {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let said = describe(&given(args.path.as_deref(), args.content.as_deref(), host)?)?;
-    Ok(said.into_iter().fold(Outcome::new(), |outcome, (name, value)| outcome.with(name, value)))
+    let description = describe(&given(args.path.as_deref(), args.content.as_deref(), host)?)?;
+    Ok(description
+        .into_iter()
+        .fold(Outcome::new(), |outcome, (name, value)| outcome.with(name, value)))
 }
 
 /// Parses a public key in PEM or DER into the return values `type`, `public_data` and

@@ -37,8 +37,8 @@ impl Shape {
     }
 }
 
-/// Returns true if the actual value `there` satisfies `wanted`.
-pub fn satisfies(shape: Shape, strictness: Strictness, wanted: &Json, there: &Json) -> bool {
+/// Returns true if the actual value `existing` satisfies `wanted`.
+pub fn satisfies(shape: Shape, strictness: Strictness, wanted: &Json, existing: &Json) -> bool {
     let strict = match strictness {
         Strictness::Ignore => return true,
         Strictness::Strict => true,
@@ -47,27 +47,28 @@ pub fn satisfies(shape: Shape, strictness: Strictness, wanted: &Json, there: &Js
     let none = Vec::new();
     let list = |json: &Json| json.as_array().unwrap_or(&none).clone();
     match shape {
-        Shape::Value => same(wanted, there),
-        Shape::List if strict => list(wanted) == list(there),
+        Shape::Value => same(wanted, existing),
+        Shape::List if strict => list(wanted) == list(existing),
         Shape::List => {
-            let there = list(there);
-            let mut rest = there.iter();
+            let existing = list(existing);
+            let mut rest = existing.iter();
             list(wanted).iter().all(|item| rest.any(|other| other == item))
         }
         Shape::Set => {
-            let (wanted, there) = (list(wanted), list(there));
-            let all = wanted.iter().all(|item| there.iter().any(|other| item_matches(item, other)));
+            let (wanted, existing) = (list(wanted), list(existing));
+            let all =
+                wanted.iter().all(|item| existing.iter().any(|other| item_matches(item, other)));
             all && (!strict
-                || there.iter().all(|other| wanted.iter().any(|item| item_matches(item, other))))
+                || existing.iter().all(|other| wanted.iter().any(|item| item_matches(item, other))))
         }
         Shape::Dict => {
             let empty = serde_json::Map::new();
-            let (wanted, there) =
-                (wanted.as_object().unwrap_or(&empty), there.as_object().unwrap_or(&empty));
+            let (wanted, existing) =
+                (wanted.as_object().unwrap_or(&empty), existing.as_object().unwrap_or(&empty));
             let all = wanted
                 .iter()
-                .all(|(key, value)| there.get(key).is_some_and(|other| same(value, other)));
-            all && (!strict || there.keys().all(|key| wanted.contains_key(key)))
+                .all(|(key, value)| existing.get(key).is_some_and(|other| same(value, other)));
+            all && (!strict || existing.keys().all(|key| wanted.contains_key(key)))
         }
     }
 }
@@ -77,7 +78,7 @@ pub fn satisfies(shape: Shape, strictness: Strictness, wanted: &Json, there: &Js
 fn item_matches(item: &Json, other: &Json) -> bool {
     match (item, other) {
         (Json::Object(item), Json::Object(other)) => item.iter().all(|(key, value)| {
-            other.get(key).map_or(is_zero_value(value), |there| item_matches(value, there))
+            other.get(key).map_or(is_zero_value(value), |existing| item_matches(value, existing))
         }),
         _ => same(item, other),
     }
@@ -109,7 +110,7 @@ mod tests {
     fn strictly_or_with_more() {
         use Shape::*;
         use Strictness::*;
-        for (shape, wanted, there, strictly, loosely) in [
+        for (shape, wanted, existing, strictly, loosely) in [
             (Value, json!(1), json!(1), true, true),
             (Value, json!(false), json!(null), true, true),
             (Value, json!("a"), json!("b"), false, false),
@@ -125,16 +126,16 @@ mod tests {
             (Dict, json!({}), json!(null), true, true),
         ] {
             assert_eq!(
-                satisfies(shape, Strict, &wanted, &there),
+                satisfies(shape, Strict, &wanted, &existing),
                 strictly,
-                "{shape:?} {wanted} {there}"
+                "{shape:?} {wanted} {existing}"
             );
             assert_eq!(
-                satisfies(shape, AllowMorePresent, &wanted, &there),
+                satisfies(shape, AllowMorePresent, &wanted, &existing),
                 loosely,
-                "{shape:?} {wanted} {there}"
+                "{shape:?} {wanted} {existing}"
             );
-            assert!(satisfies(shape, Ignore, &wanted, &there));
+            assert!(satisfies(shape, Ignore, &wanted, &existing));
         }
     }
 }

@@ -223,11 +223,11 @@ fn obtain(
     host: &mut Host,
     work: impl FnOnce(&mut Host) -> Result<(), ModuleError>,
 ) -> Result<Option<Json>, ModuleError> {
-    let there = find(name, engine, host)?;
-    if let Some(image) = there.as_ref().filter(|image| !again || image.is_null()) {
+    let existing = find(name, engine, host)?;
+    if let Some(image) = existing.as_ref().filter(|image| !again || image.is_null()) {
         return Ok(Some(image.clone()).filter(|image| !image.is_null()));
     }
-    let before = there.map(|image| image["Id"].clone()).unwrap_or_default();
+    let before = existing.map(|image| image["Id"].clone()).unwrap_or_default();
     if !before.is_null() && host.is_settled("image", name) {
         // A rebuild or reload may produce the same image.
         if host.attempt(work)? {
@@ -469,16 +469,16 @@ fn tag_as(
     engine: &Engine,
     host: &mut Host,
 ) -> Result<(), ModuleError> {
-    let there = find(other, engine, host)?;
-    let same = match (&there, image) {
-        (Some(there), Some(image)) => there["Id"] == image["Id"],
-        (Some(there), None) => there.is_null(),
+    let existing = find(other, engine, host)?;
+    let same = match (&existing, image) {
+        (Some(existing), Some(image)) => existing["Id"] == image["Id"],
+        (Some(existing), None) => existing.is_null(),
         (None, _) => false,
     };
-    if same || there.is_some() && !force {
+    if same || existing.is_some() && !force {
         return Ok(());
     }
-    let before = there.map(|t| t["Id"].clone()).unwrap_or_default();
+    let before = existing.map(|t| t["Id"].clone()).unwrap_or_default();
     let after =
         image.map_or_else(|| Value::unknown(format!("the image {name}")), |i| value(&i["Id"]));
     let becomes = image.map_or_else(|| after.clone(), value);

@@ -213,10 +213,10 @@ pub(crate) fn value(json: &Json) -> Value {
 
 /// Converts JSON to a value, marking the fields with these names as secret in nested objects too
 /// (not within arrays).
-pub(crate) fn veiled(json: &Json, names: &[&str]) -> Value {
+pub(crate) fn with_secret_fields(json: &Json, names: &[&str]) -> Value {
     match json {
         Json::Object(map) => Value::map(map.iter().map(|(key, inner)| {
-            let shown = veiled(inner, names);
+            let shown = with_secret_fields(inner, names);
             (
                 key,
                 if names.contains(&key.as_str()) && !inner.is_null() {

@@ -90,11 +90,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let engine = args.engine(host)?;
     let path = format!("/networks/{}", escaped(&args.name));
     host.declare("network", args.name.as_str(), args.state == State::Absent);
-    let there = match host.remembered("network", &args.name) {
+    let existing = match host.remembered("network", &args.name) {
         Some(known) => known.to_json(),
         None => host.ask_engine(&engine, &path)?.unwrap_or_default(),
     };
-    let old = running_containers(&there);
+    let old = running_containers(&existing);
     let is = |(id, name): &(String, String), wanted: &str| {
         name == wanted || id == wanted || wanted.len() >= 12 && id.starts_with(wanted)
     };
@@ -110,10 +110,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             .map(|_| ())
     };
     if args.state == State::Absent {
-        if !there.is_null() {
+        if !existing.is_null() {
             let change = Change::new(Action::Delete, "network", args.name.as_str()).field(
                 "driver",
-                value(&there["Driver"]),
+                value(&existing["Driver"]),
                 Value::Null,
             );
             host.make_so(change, Value::Null, remove)?;
@@ -122,9 +122,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let mut body = body(args)?;
     args.enable_ipv4.map(|_| require_ipv4_option(&engine, host)).transpose()?;
-    let differing = if there.is_null() { Vec::new() } else { differing(args, &body, &there) };
-    let anew = !there.is_null() && (args.force || !differing.is_empty());
-    let members = if anew { members(&there, &engine, host)? } else { Vec::new() };
+    let differing = if existing.is_null() { Vec::new() } else { differing(args, &body, &existing) };
+    let anew = !existing.is_null() && (args.force || !differing.is_empty());
+    let members = if anew { members(&existing, &engine, host)? } else { Vec::new() };
     // Include stopped containers, which could no longer start after the network is recreated.
     let old: Vec<(String, String)> = if anew {
         members.iter().map(|m| (m.id.clone(), m.name.clone())).collect()
@@ -132,10 +132,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         old.clone()
     };
     if anew {
-        keep(args, &mut body, &there);
+        keep(args, &mut body, &existing);
     }
     let staying: Vec<&(String, String)> =
-        if anew || there.is_null() { Vec::new() } else { old.iter().collect() };
+        if anew || existing.is_null() { Vec::new() } else { old.iter().collect() };
     let mut joining = Vec::new();
     for name in args.connected.iter().filter(|name| !staying.iter().any(|m| is(m, name))) {
         if container_exists(name, &engine, host)? {
@@ -165,11 +165,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         .map(|(_, name)| name)
         .collect();
     let mut change = Change::new(
-        if there.is_null() { Action::Create } else { Action::Update },
+        if existing.is_null() { Action::Create } else { Action::Update },
         "network",
         args.name.as_str(),
     );
-    if there.is_null() {
+    if existing.is_null() {
         change = change.field("driver", Value::Null, args.driver.as_str());
         for (name, given) in [("driver_options", &args.driver_options), ("labels", &args.labels)] {
             if !given.is_empty() {
@@ -183,7 +183,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     for (option, before, after) in &differing {
         change = change.field(option, value(before), value(after));
     }
-    let moved: Vec<String> = members.iter().flat_map(|member| member.misfits(&body)).collect();
+    let moved: Vec<String> =
+        members.iter().flat_map(|member| member.addresses_outside_subnets(&body)).collect();
     if !moved.is_empty() {
         change = change.field("addresses", moved, Value::Null);
     }
@@ -201,7 +202,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         change = change.field("connected", names, after);
     }
     if !change.fields.is_empty() {
-        let planned = planned(&body, &there, &joining, &leaving, anew);
+        let planned = planned(&body, &existing, &joining, &leaving, anew);
         host.make_so(change, Value::from_json(&planned), |host| {
             if anew {
                 let joining: Vec<(&str, Json)> = joining
@@ -212,13 +213,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                             .find(|member| is(&(member.id.clone(), member.name.clone()), name));
                         (
                             name.as_str(),
-                            member.map_or_else(|| json!({}), |member| member.fitting(&body)),
+                            member.map_or_else(|| json!({}), |member| member.endpoint_for(&body)),
                         )
                     })
                     .collect();
-                return replace(&there, &members, &body, &joining, &engine, host);
+                return replace(&existing, &members, &body, &joining, &engine, host);
             }
-            if there.is_null() {
+            if existing.is_null() {
                 make(&body, &engine, host)?;
             }
             for name in leaving.iter().chain(&[]) {
@@ -331,10 +332,10 @@ fn is_cidr(text: &str) -> bool {
 
 /// Returns the options in which the network differs from the task, as tuples of name, current and
 /// wanted value.
-fn differing(args: &Args, body: &Json, there: &Json) -> Vec<(&'static str, Json, Json)> {
+fn differing(args: &Args, body: &Json, existing: &Json) -> Vec<(&'static str, Json, Json)> {
     let mut out = Vec::new();
     let mut look = |option, path: &str, shape| {
-        let (wanted, is) = (at(body, path), at(there, path));
+        let (wanted, is) = (at(body, path), at(existing, path));
         if !wanted.is_null() && !satisfies(shape, shape_strictness(shape), wanted, is) {
             out.push((option, is.clone(), wanted.clone()));
         }
@@ -368,12 +369,12 @@ fn shape_strictness(shape: Shape) -> Strictness {
 /// true if it is recreated.
 fn planned(
     body: &Json,
-    there: &Json,
+    existing: &Json,
     joining: &[&String],
     leaving: &[&String],
     anew: bool,
 ) -> Json {
-    let mut planned = if there.is_null() || anew { body.clone() } else { there.clone() };
+    let mut planned = if existing.is_null() || anew { body.clone() } else { existing.clone() };
     let mut members = if anew {
         serde_json::Map::new()
     } else {
@@ -398,11 +399,14 @@ mod tests {
 
     #[test]
     fn what_differs() {
-        let there = json!({"Driver": "bridge", "Options": {"a": "1", "b": "2"}, "Internal": false, "EnableIPv6": false, "Labels": {},
+        let existing = json!({"Driver": "bridge", "Options": {"a": "1", "b": "2"}, "Internal": false, "EnableIPv6": false, "Labels": {},
             "IPAM": {"Driver": "default", "Config": [{"Subnet": "10.0.0.0/24", "Gateway": "10.0.0.1"}]}});
         let of = |json: Json| {
             let args = args(json);
-            differing(&args, &body(&args).unwrap(), &there).iter().map(|d| d.0).collect::<Vec<_>>()
+            differing(&args, &body(&args).unwrap(), &existing)
+                .iter()
+                .map(|d| d.0)
+                .collect::<Vec<_>>()
         };
         assert_eq!(of(json!({"name": "n"})), [""; 0]);
         assert_eq!(of(json!({"name": "n", "driver_options": {"a": 1}})), [""; 0]);

@@ -15,7 +15,7 @@ use protocol::outcome::{ModuleError, Outcome};
 use protocol::value::{Map, Value};
 use serde_json::Value as Json;
 use std::time::Duration;
-use unused::{Containers, Sizes, Spare};
+use unused::{Containers, Sizes, Unused};
 
 arguments! {
     pub struct Args {
@@ -123,7 +123,7 @@ impl Removed {
 /// object that has since come into use is skipped with a warning.
 fn remove(
     kind: &'static str,
-    spare: Vec<Spare>,
+    spare: Vec<Unused>,
     engine: &Engine,
     host: &mut Host,
 ) -> Result<Removed, ModuleError> {

@@ -43,7 +43,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let engine = args.engine(host)?;
     let name = args.volume_name.as_str();
     let path = format!("/volumes/{}", escaped(name));
-    let there = match host.remembered("volume", name) {
+    let existing = match host.remembered("volume", name) {
         Some(known) => known.to_json(),
         None => host.ask_engine(&engine, &path)?.unwrap_or_default(),
     };
@@ -55,10 +55,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             .map(|_| ())
     };
     if args.state == State::Absent {
-        if !there.is_null() {
+        if !existing.is_null() {
             let change = Change::new(Action::Delete, "volume", name).field(
                 "driver",
-                value(&there["Driver"]),
+                value(&existing["Driver"]),
                 Value::Null,
             );
             host.make_so(change, Value::Null, remove)?;
@@ -70,17 +70,20 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if let Some(labels) = &args.labels {
         body["Labels"] = texts(labels);
     }
-    let differing = if there.is_null() { Vec::new() } else { differing(&body, &there) };
-    let anew = !there.is_null()
+    let differing = if existing.is_null() { Vec::new() } else { differing(&body, &existing) };
+    let must_recreate = !existing.is_null()
         && match args.recreate {
             Recreate::Never => false,
             Recreate::Always => true,
             Recreate::OptionsChanged => !differing.is_empty(),
         };
-    if there.is_null() || anew {
-        let mut change =
-            Change::new(if anew { Action::Update } else { Action::Create }, "volume", name);
-        if anew {
+    if existing.is_null() || must_recreate {
+        let mut change = Change::new(
+            if must_recreate { Action::Update } else { Action::Create },
+            "volume",
+            name,
+        );
+        if must_recreate {
             for (option, before, after) in &differing {
                 change = change.field(option, value(before), value(after));
             }
@@ -92,7 +95,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             change,
             Value::from_json(&json!({"Driver": args.driver, "Options": body["DriverOpts"], "Labels": body["Labels"]})),
             |host| {
-                if !anew {
+                if !must_recreate {
                     return create_volume(&body, &engine, host);
                 }
                 // Names are unique, so the old volume must be deleted first. Before that, create a
@@ -110,16 +113,16 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                     gone.map(|a| a.require(&format!("cannot remove the volume {trial}"))).transpose()?;
                 } else if args.driver == "local" || answer.status == 404 {
                     host.take_back();
-                    return answer.require(&format!("cannot make such a volume, and {name} stays as it is")).map(|_| ());
+                    return answer.require(&format!("cannot create a volume with these settings, so {name} is unchanged")).map(|_| ());
                 }
                 remove(host)?;
                 create_volume(&body, &engine, host).map_err(|why| {
-                    let old = json!({"Name": name, "Driver": there["Driver"], "DriverOpts": there["Options"], "Labels": there["Labels"]});
+                    let old = json!({"Name": name, "Driver": existing["Driver"], "DriverOpts": existing["Options"], "Labels": existing["Labels"]});
                     // Restore the old definition: drivers that store data externally will find it
                     // again.
                     match (why, create_volume(&old, &engine, host)) {
                         (ModuleError::Failed(mut failure), Ok(())) => {
-                            failure.message += &format!("; there is a volume {name} with its old settings, without what only it held");
+                            failure.message += &format!("; the volume {name} was recreated with its old settings, but data stored only in it is lost");
                             ModuleError::Failed(failure)
                         }
                         (why, _) => why,
@@ -133,10 +136,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let volume = host.ask_engine(&engine, &path)?.unwrap_or_default();
     let mut outcome = Outcome::new().with("volume", value(&volume));
-    if !differing.is_empty() && !anew {
+    if !differing.is_empty() && !must_recreate {
         let names: Vec<&str> = differing.iter().map(|d| d.0).collect();
         outcome = outcome.warn(format!(
-            "the volume {name} stays as it is, though it differs in {}: see `recreate`",
+            "the volume {name} is left unchanged, although it differs in {}: see `recreate`",
             names.join(", ")
         ));
     }
@@ -149,7 +152,7 @@ fn create_volume(body: &Json, engine: &Engine, host: &mut Host) -> Result<(), Mo
     answer
         .map(|a| {
             a.require(&format!(
-                "cannot make the volume {}",
+                "cannot create the volume {}",
                 body["Name"].as_str().unwrap_or_default()
             ))
         })
@@ -166,7 +169,7 @@ fn with_name(body: &Json, name: &str) -> Json {
 
 /// Returns the options in which the volume differs from the task, as tuples of name, current and
 /// wanted value.
-fn differing(body: &Json, there: &Json) -> Vec<(&'static str, Json, Json)> {
+fn differing(body: &Json, existing: &Json) -> Vec<(&'static str, Json, Json)> {
     let looks = [
         ("driver", "Driver", "Driver", Shape::Value),
         ("driver_options", "DriverOpts", "Options", Shape::Dict),
@@ -175,9 +178,10 @@ fn differing(body: &Json, there: &Json) -> Vec<(&'static str, Json, Json)> {
     let all = looks.into_iter().filter(|(_, key, other, shape)| {
         let strictness =
             if *shape == Shape::Value { Strictness::Strict } else { Strictness::AllowMorePresent };
-        !body[*key].is_null() && !satisfies(*shape, strictness, &body[*key], &there[*other])
+        !body[*key].is_null() && !satisfies(*shape, strictness, &body[*key], &existing[*other])
     });
-    all.map(|(option, key, other, _)| (option, there[other].clone(), body[key].clone())).collect()
+    all.map(|(option, key, other, _)| (option, existing[other].clone(), body[key].clone()))
+        .collect()
 }
 
 #[cfg(test)]
@@ -186,8 +190,9 @@ mod tests {
 
     #[test]
     fn what_differs() {
-        let there = json!({"Driver": "local", "Options": {"type": "tmpfs"}, "Labels": null});
-        let names = |body: Json| differing(&body, &there).iter().map(|d| d.0).collect::<Vec<_>>();
+        let existing = json!({"Driver": "local", "Options": {"type": "tmpfs"}, "Labels": null});
+        let names =
+            |body: Json| differing(&body, &existing).iter().map(|d| d.0).collect::<Vec<_>>();
         assert_eq!(names(json!({"Driver": "local", "DriverOpts": {}})), [""; 0]);
         assert_eq!(
             names(json!({"Driver": "nfs", "DriverOpts": {"type": "nfs"}, "Labels": {"a": "1"}})),
@@ -203,7 +208,7 @@ mod tests {
         ]);
         let mut bench = contract::test_support::Bench::new();
         let said = bench.failure(&MODULE, json!({"name": "keep", "driver": "far", "recreate": "always", "docker_host": server.url}));
-        assert!(said.contains("keep stays as it is") && said.contains("not found"), "{said}");
+        assert!(said.contains("keep is unchanged") && said.contains("not found"), "{said}");
         assert!(server.seen().iter().all(|request| !request.starts_with("DELETE ")));
     }
 }

@@ -23,7 +23,7 @@ impl Helm {
     pub(crate) fn new(host: &mut Host, program: Option<&PathBuf>) -> Result<Helm, ModuleError> {
         if program.is_none() && !host.has_program("helm") {
             return Err(
-                host.missing_program("helm", "install Helm, or say with `binary_path` where it is")
+                host.missing_program("helm", "install Helm, or set `binary_path` to its location")
             );
         }
         Ok(Helm {
@@ -153,7 +153,11 @@ pub(crate) fn make(
 }
 
 /// Adds the return values `command`, `stdout` and `stderr`; the last two are empty if nothing ran.
-pub(crate) fn told(outcome: Outcome, command: &Command, output: Option<Output>) -> Outcome {
+pub(crate) fn with_command_output(
+    outcome: Outcome,
+    command: &Command,
+    output: Option<Output>,
+) -> Outcome {
     let output = output.unwrap_or_default();
     outcome
         .with("command", command.line())

@@ -1,6 +1,6 @@
 //! The `helm` module: manages Helm releases on a Kubernetes cluster.
 
-use super::{Helm, make, told};
+use super::{Helm, make, with_command_output};
 use crate::arguments;
 use crate::kubernetes::config::Given;
 use contract::module;
@@ -156,7 +156,7 @@ fn converge_release(args: &Args, host: &mut Host, helm: &Helm) -> Result<Outcome
     let same = |field: &str| before.get(field) == after.get(field);
     if same("chart") && same("values") && before.get("status") == Some(&Value::str("deployed")) {
         let status = status(args, host, helm)?;
-        return Ok(told(Outcome::new().with("status", status), &command, None));
+        return Ok(with_command_output(Outcome::new().with("status", status), &command, None));
     }
     let action = if matches!(before, Value::Null) { Action::Create } else { Action::Update };
     let mut change = Change::new(action, KIND, name);
@@ -183,7 +183,7 @@ fn converge_release(args: &Args, host: &mut Host, helm: &Helm) -> Result<Outcome
         Some(_) => outcome.with("status", status(args, host, helm)?),
         None => outcome.with_unknown("status"),
     };
-    Ok(told(outcome, &command, output))
+    Ok(with_command_output(outcome, &command, output))
 }
 
 fn uninstall(
@@ -212,7 +212,7 @@ fn uninstall(
     let mut change = Change::new(Action::Delete, KIND, name);
     change = change.field("chart", before.get("chart").cloned().unwrap_or_default(), Value::Null);
     let output = make(host, change, Value::Null, &command, "`helm` cannot remove the release")?;
-    Ok(told(Outcome::new(), &command, output))
+    Ok(with_command_output(Outcome::new(), &command, output))
 }
 
 /// Returns the release's entry in `helm list`, or `None` if there is none.
@@ -290,7 +290,9 @@ fn wanted(args: &Args, host: &mut Host, helm: &Helm, before: &Value) -> Result<V
     let output = output.require("`helm` cannot read the chart")?;
     let text = output.text();
     let json: serde_json::Value = serde_json::from_str(&text[text.find('{').unwrap_or(0)..])
-        .map_err(|e| ModuleError::failed(format!("Helm's dry run is no JSON: {e}")))?;
+        .map_err(|e| {
+            ModuleError::failed(format!("the output of Helm's dry run is not JSON: {e}"))
+        })?;
     let of = &json["chart"]["metadata"];
     let label = format!(
         "{}-{}",

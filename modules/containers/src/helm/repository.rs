@@ -1,6 +1,6 @@
 //! The `helm_repository` module: manages Helm chart repositories.
 
-use super::{Helm, make, told};
+use super::{Helm, make, with_command_output};
 use crate::arguments;
 use contract::module;
 use host::{Command, Host};
@@ -96,7 +96,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
     };
     let output = make(host, change, after, &command, "`helm repo` failed")?;
-    Ok(told(Outcome::new(), &command, output))
+    Ok(with_command_output(Outcome::new(), &command, output))
 }
 
 /// Returns the URL of the Helm repository with this name, or null. A failed listing counts as

@@ -143,7 +143,7 @@ impl Api {
     /// status.
     pub(crate) fn ask(&self, path: &str, host: &mut Host) -> Result<Json, ModuleError> {
         let answer = host.question(&self.request("GET", path))?;
-        require(answer, &format!("the API server does not answer to {path}"))
+        require(answer, &format!("the API server does not serve {path}"))
     }
 
     /// Looks up a kind by name. Returns `None` if the server does not have it.
@@ -157,10 +157,7 @@ impl Api {
             let answer = host.question(&self.request("GET", &root(api_version)))?;
             let list = match answer.status {
                 Some(404) => Json::Null,
-                _ => require(
-                    answer,
-                    &format!("the API server does not tell the kinds of {api_version}"),
-                )?,
+                _ => require(answer, &format!("cannot list the resource kinds of {api_version}"))?,
             };
             let kinds = list["resources"].as_array().into_iter().flatten().filter_map(|resource| {
                 let plural = resource["name"].as_str().filter(|name| !name.contains('/'))?;
@@ -332,7 +329,7 @@ impl Api {
         let said = format!("Pod {name}: {why}");
         Some(match is_stuck {
             true => format!(
-                "{said}. It is of an earlier version, and stays until `kubectl delete pod -n {} {name}`",
+                "{said}. It belongs to an earlier revision and remains until you run `kubectl delete pod -n {} {name}`",
                 object.namespace
             ),
             false => said,
@@ -410,7 +407,7 @@ impl Api {
             failure
         });
         said.map_err(|failure| match failure.returns.get("status").and_then(protocol::value::Value::as_int) {
-            Some(409) => failure.hint("somebody else manages these fields: `server_side_apply: {force_conflicts: true}` takes them over"),
+            Some(409) => failure.hint("another field manager owns these fields: `server_side_apply: {force_conflicts: true}` takes them over"),
             _ => failure,
         })
     }
@@ -514,7 +511,9 @@ fn check_response(answer: Response, doing: &str) -> Result<Json, Failure> {
         .with("status", i64::from(status))
         .with("reason", reason);
     Err(match status {
-        401 => failure.hint("the login is not valid: look at the kubeconfig's user, or `api_key`"),
+        401 => {
+            failure.hint("the credentials are not valid: check the kubeconfig's user or `api_key`")
+        }
         403 => failure.hint("this user's roles do not allow it"),
         _ => failure,
     })

@@ -53,7 +53,7 @@ pub(super) fn declared(args: &Args, host: &mut Host) -> Result<Vec<Json>, Module
             let (Some(kind), Some(_)) =
                 (&args.kind, args.name.as_ref().or(args.generate_name.as_ref()))
             else {
-                return Err(Failure::new("k8s: nothing is declared")
+                return Err(Failure::new("k8s: no object is defined")
                     .hint("give `definition`, `src`, or `kind` and `name`")
                     .into());
             };
@@ -132,8 +132,8 @@ pub(super) fn encode(kind: &str, title: &str, body: &mut Json) -> Result<(), Mod
     for (key, value) in plain.as_object().into_iter().flatten() {
         let Some(text) = value.as_str() else {
             let failure =
-                Failure::new(format!("Secret {title}: `stringData.{key}` has to be a text"));
-            return Err(failure.hint("put it between quotes").into());
+                Failure::new(format!("Secret {title}: `stringData.{key}` must be a string"));
+            return Err(failure.hint("quote the value").into());
         };
         if !body["data"].is_object() {
             body["data"] = json!({});

@@ -124,7 +124,7 @@ fn state(family: &Family<'_>, host: &mut Host, name: &str) -> Result<String, Mod
         return Ok("shutdown".into());
     }
     let text =
-        family.ask(host, "domstate", &[name])?.require(&format!("cannot look at {name}"))?.text();
+        family.ask(host, "domstate", &[name])?.require(&format!("cannot inspect {name}"))?.text();
     Ok(match text.trim() {
         "shut off" => "shutdown".into(),
         "idle" | "in shutdown" => "running".into(),
@@ -196,7 +196,7 @@ fn run_command(
         }
         Verb::FreeMemory => {
             let text =
-                family.ask(host, "freecell", &[])?.require("cannot ask for free memory")?.text();
+                family.ask(host, "freecell", &[])?.require("cannot query free memory")?.text();
             Value::Int(
                 text.split_whitespace().find_map(|word| word.parse::<i64>().ok()).unwrap_or(0)
                     * 1024,
@@ -205,7 +205,7 @@ fn run_command(
         Verb::NodeInfo => return node_info(family, host),
         Verb::VirtType => {
             let text =
-                family.ask(host, "version", &[])?.require("cannot ask for the version")?.text();
+                family.ask(host, "version", &[])?.require("cannot query the version")?.text();
             let line = text
                 .lines()
                 .find_map(|line| line.strip_prefix("Running hypervisor: "))
@@ -257,7 +257,7 @@ fn run_command(
 fn info(family: &Family<'_>, host: &mut Host, name: &str) -> Result<Value, ModuleError> {
     let (state, known) = (state(family, host, name)?, family.info(host, name)?);
     let text =
-        family.ask(host, "domstats", &[name])?.require(&format!("cannot look at {name}"))?.text();
+        family.ask(host, "domstats", &[name])?.require(&format!("cannot inspect {name}"))?.text();
     let stat = |key: &str| {
         text.lines()
             .find_map(|line| line.trim().strip_prefix(key)?.strip_prefix('='))
@@ -277,7 +277,7 @@ fn info(family: &Family<'_>, host: &mut Host, name: &str) -> Result<Value, Modul
 /// Returns the hypervisor host's CPU and memory details from `virsh nodeinfo`.
 fn node_info(family: &Family<'_>, host: &mut Host) -> Result<Map, ModuleError> {
     let text =
-        family.ask(host, "nodeinfo", &[])?.require("cannot ask for what the host has")?.text();
+        family.ask(host, "nodeinfo", &[])?.require("cannot query the host's hardware")?.text();
     let line = |name: &str| {
         text.lines()
             .find_map(|line| line.strip_prefix(name)?.strip_prefix(':'))

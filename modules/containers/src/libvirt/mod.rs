@@ -81,7 +81,7 @@ impl Family<'_> {
     pub(crate) fn names(&self, host: &mut Host) -> Result<Vec<String>, ModuleError> {
         let output = self
             .ask(host, "list", &["--all", "--name"])?
-            .require(&format!("cannot list each {}", self.noun))?;
+            .require(&format!("cannot list {}s", self.noun))?;
         Ok(output
             .text()
             .lines()
@@ -104,7 +104,7 @@ impl Family<'_> {
         let options: &[&str] = if self.prefix == "pool" { &["--bytes", name] } else { &[name] };
         let text = self
             .ask(host, "info", options)?
-            .require(&format!("cannot look at the {} {name}", self.noun))?
+            .require(&format!("cannot inspect the {} {name}", self.noun))?
             .text();
         Ok(text
             .lines()
@@ -180,7 +180,7 @@ impl Family<'_> {
         let inner = elements(&named, "name").first().map(|id| named.string(*id).trim().to_string());
         if inner.as_deref().is_some_and(|inner| inner != name) {
             return Err(ModuleError::failed(format!(
-                "the XML is of `{}`, not of `{name}`",
+                "the XML defines `{}`, not `{name}`",
                 inner.unwrap_or_default()
             )));
         }

@@ -464,11 +464,11 @@ fn inspect(args: &Args, name: &str, host: &mut Host) -> Result<Option<Json>, Mod
         return if gone {
             Ok(None)
         } else {
-            output.require("Podman cannot look at the container").map(|_| None)
+            output.require("Podman cannot inspect the container").map(|_| None)
         };
     }
     let json: Json = serde_json::from_slice(&output.stdout)
-        .map_err(|e| ModuleError::failed(format!("Podman's answer is no JSON: {e}")))?;
+        .map_err(|e| ModuleError::failed(format!("Podman's output is not JSON: {e}")))?;
     Ok(Some(json[0].clone()))
 }
 

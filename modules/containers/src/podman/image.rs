@@ -114,7 +114,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let exists =
         |name: &str, host: &mut Host| match host.query(&podman(args, ["image", "exists", name]))? {
             output if output.code <= 1 => Ok(output.success()),
-            output => output.require("Podman cannot look for the image").map(|_| false),
+            output => output.require("Podman cannot check whether the image exists").map(|_| false),
         };
     let there = match host.remembered(KIND, &name) {
         Some(planned) => planned != Value::Null,
@@ -158,7 +158,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if !there || other || args.force {
         if !builds && !args.pull {
             return Err(Failure::new(format!(
-                "the image {name} is not there, and `pull` is false"
+                "the image {name} does not exist locally, and `pull` is false"
             ))
             .into());
         }
@@ -211,9 +211,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let output = host
         .query(&podman(args, ["image", "inspect", &name]))?
-        .require("Podman cannot look at the image")?;
+        .require("Podman cannot inspect the image")?;
     let json: Json = serde_json::from_slice(&output.stdout)
-        .map_err(|e| ModuleError::failed(format!("Podman's answer is no JSON: {e}")))?;
+        .map_err(|e| ModuleError::failed(format!("Podman's output is not JSON: {e}")))?;
     Ok(outcome.with("image", Value::from_json(&json)))
 }
 
@@ -509,7 +509,7 @@ esac
         std::fs::remove_file(bench.path("image")).unwrap();
         assert_eq!(
             bench.failure(&MODULE, missing),
-            "the image other:latest is not there, and `pull` is false"
+            "the image other:latest does not exist locally, and `pull` is false"
         );
     }
 

@@ -198,10 +198,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         Some(planned) => planned,
         None => observe(args, host)?,
     };
-    let there = before != Value::Null;
+    let exists = before != Value::Null;
     let mut actions = Vec::new();
     if own.state == State::Absent {
-        if there {
+        if exists {
             let change = Change::new(Action::Delete, KIND, name).field(
                 "state",
                 before.get("state").cloned().unwrap_or_default(),
@@ -232,13 +232,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
         _ => Vec::new(),
     };
-    let make = !there || own.recreate || !differing.is_empty();
+    let make = !exists || own.recreate || !differing.is_empty();
     let mut steps = Vec::new();
     if make {
-        steps.extend(there.then(|| pod(args, ["rm", "--force", name])));
+        steps.extend(exists.then(|| pod(args, ["rm", "--force", name])));
         steps.push(create);
         actions
-            .push(Value::from(format!("{} {name}", if there { "recreated" } else { "created" })));
+            .push(Value::from(format!("{} {name}", if exists { "recreated" } else { "created" })));
     }
     let state = before
         .get("state")
@@ -253,7 +253,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if !steps.is_empty() {
         let after = step.map_or(state.as_str(), |(_, after)| after);
         let mut change =
-            Change::new(if there { Action::Update } else { Action::Create }, KIND, name);
+            Change::new(if exists { Action::Update } else { Action::Create }, KIND, name);
         for (option, old, new) in differing {
             change = change.field(&option, old, new);
         }
@@ -303,11 +303,11 @@ fn inspect(args: &Args, host: &mut Host) -> Result<Option<Json>, ModuleError> {
         return if gone {
             Ok(None)
         } else {
-            output.require("Podman cannot look at the pod").map(|_| None)
+            output.require("Podman cannot inspect the pod").map(|_| None)
         };
     }
     let json: Json = serde_json::from_slice(&output.stdout)
-        .map_err(|e| Failure::new(format!("Podman's answer is no JSON: {e}")))?;
+        .map_err(|e| Failure::new(format!("Podman's output is not JSON: {e}")))?;
     // Podman 5 returns a list.
     Ok(Some(if json.is_array() { json[0].clone() } else { json }))
 }

@@ -155,8 +155,8 @@ pub(super) fn write(place: &Place<'_>, text: &str, host: &mut Host) -> Result<()
         None => host.expand_home("~/.config/containers/systemd"),
     };
     let file = folder.join(format!("{}.container", place.name));
-    let there = host.files().stat(&file)?.is_some();
-    let usual = (!there).then_some(Mode::Bits(0o640));
+    let exists = host.files().stat(&file)?.is_some();
+    let usual = (!exists).then_some(Mode::Bits(0o640));
     let entry = Some(Entry::File(Content::of(text.as_bytes().to_vec())));
     host.files()
         .converge(&folder, &Desired { entry: Some(Entry::Directory), ..Desired::default() })?;

@@ -79,7 +79,7 @@ impl Replacement<'_> {
             Err(ModuleError::Failed(other)) => {
                 let aside = name_of_old(self.name());
                 failure.message += &format!(
-                    "; the old container, now called {aside}, could not be put back: {}",
+                    "; the old container, now called {aside}, could not be restored: {}",
                     other.message
                 );
             }
@@ -111,7 +111,7 @@ impl Replacement<'_> {
                 let said = host.query(&podman(self.args, ["logs", "--tail=10", self.name()]))?;
                 let said = format!("{}{}", said.text(), said.errors());
                 let message = format!(
-                    "the new container {} ends at once, with status {status}: {}",
+                    "the new container {} exited immediately with status {status}: {}",
                     self.name(),
                     said.trim()
                 );

@@ -69,7 +69,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             args.state.word()
         )));
     }
-    let there = match host.remembered("consul key", &args.key) {
+    let existing = match host.remembered("consul key", &args.key) {
         Some(Value::Null) => Vec::new(),
         Some(known) => vec![
             serde_json::json!({"Key": args.key, "Value": STANDARD.encode(byte_text::restored(&known.to_string()))}),
@@ -79,12 +79,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let outcome = Outcome::new().with("key", args.key.as_str());
     match args.state {
         State::Absent => {
-            if !there.is_empty() {
+            if !existing.is_empty() {
                 let change = Change::new(Action::Delete, "consul key", args.key.as_str());
                 let before = if args.recurse {
-                    Value::Int(there.len() as i64)
+                    Value::Int(existing.len() as i64)
                 } else {
-                    text(&there[0]).into()
+                    text(&existing[0]).into()
                 };
                 let change =
                     change.field(if args.recurse { "keys" } else { "value" }, before, Value::Null);
@@ -93,28 +93,28 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             Ok(outcome)
         }
         State::Present | State::Acquire | State::Release => {
-            converge_key(args, &there, host, outcome)
+            converge_key(args, &existing, host, outcome)
         }
     }
 }
 
-/// Writes the key's value, flags and lock where they differ from the entries `there`, and adds the
+/// Writes the key's value, flags and lock where they differ from the entries `existing`, and adds the
 /// return value `data`. Only reads if there is neither a value nor a lock to set.
 fn converge_key(
     args: &Args,
-    there: &[Json],
+    existing: &[Json],
     host: &mut Host,
     outcome: Outcome,
 ) -> Result<Outcome, ModuleError> {
-    let now = there.iter().find(|one| one["Key"] == *args.key);
+    let now = existing.iter().find(|one| one["Key"] == *args.key);
     // Acquiring or releasing a lock keeps the current value.
     let kept = || (args.state != State::Present).then(|| now.map(text).unwrap_or_default());
     let Some(wanted) = &args.value.clone().or_else(kept) else {
         host.declare_nothing();
         let data = if args.recurse {
-            Value::list(there.iter().map(told))
+            Value::list(existing.iter().map(entry_value))
         } else {
-            there.first().map_or(Value::Null, told)
+            existing.first().map_or(Value::Null, entry_value)
         };
         return Ok(outcome.with("data", data));
     };
@@ -147,7 +147,7 @@ fn converge_key(
         return Ok(if args.retrieve { outcome.with_unknown("data") } else { outcome });
     }
     let data = read(args, host)?;
-    Ok(outcome.with("data", data.first().map_or(Value::Null, told)))
+    Ok(outcome.with("data", data.first().map_or(Value::Null, entry_value)))
 }
 
 /// Returns an entry's `Value`, decoded from Base64.
@@ -158,7 +158,7 @@ fn text(one: &Json) -> String {
 }
 
 /// Converts an entry to a return value, with its `Value` decoded from Base64.
-fn told(one: &Json) -> Value {
+fn entry_value(one: &Json) -> Value {
     let mut map = Value::from_json(one).as_map().cloned().unwrap_or_default();
     map.insert(Value::str("Value"), text(one).into());
     map.into()
@@ -195,7 +195,7 @@ fn response_failure(answer: &Response, doing: &str, key: &str) -> Failure {
         answer.status.unwrap_or(0)
     ));
     if answer.status == Some(403) {
-        failure.hint("give `token`, of somebody who may")
+        failure.hint("set `token` to an ACL token that permits this")
     } else {
         failure
     }
@@ -318,11 +318,11 @@ mod tests {
 
     #[test]
     fn locks_flags_and_encrypted_connections() {
-        let there = ONE
+        let existing = ONE
             .replace("\"Flags\":0", "\"Flags\":7")
             .replace("\"Key\"", "\"Session\":\"s1\",\"Key\"");
         let server = Server::start(&[
-            ("/v1/kv/web/port", "200 OK", &there),
+            ("/v1/kv/web/port", "200 OK", &existing),
             ("/v1/kv/web/port?flags=7&release=s1", "200 OK", "true"),
             ("/v1/kv/web/port?flags=7&acquire=s2", "200 OK", "false"),
         ]);

@@ -61,22 +61,22 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         ));
     }
     let token = login(args, host)?;
-    let there = match host.remembered("etcd key", &args.key) {
+    let existing = match host.remembered("etcd key", &args.key) {
         Some(known) => known.as_str().map(str::to_string),
         None => read(args, token.as_deref(), host)?,
     };
-    let outcome = Outcome::new().with("key", args.key.as_str()).with("old_value", there.clone());
+    let outcome = Outcome::new().with("key", args.key.as_str()).with("old_value", existing.clone());
     let wanted = (args.state == State::Present).then(|| args.value.clone());
-    if there == wanted {
+    if existing == wanted {
         return Ok(outcome);
     }
-    let action = match (&there, &wanted) {
+    let action = match (&existing, &wanted) {
         (None, _) => Action::Create,
         (_, None) => Action::Delete,
         _ => Action::Update,
     };
     let change =
-        Change::new(action, "etcd key", args.key.as_str()).field("value", there, wanted.clone());
+        Change::new(action, "etcd key", args.key.as_str()).field("value", existing, wanted.clone());
     host.make_so(change, wanted.clone().into(), |host| {
         let key = STANDARD.encode(&args.key);
         let request = match &wanted {
@@ -125,7 +125,7 @@ fn parse_response(answer: &Response, doing: &str) -> Result<Json, Failure> {
     match answer.status {
         Some(200) => Ok(json),
         Some(404) => Err(Failure::new(format!("{doing}: it has no gateway at /v3"))
-            .hint("etcd has it from version 3.4 on")),
+            .hint("the gateway requires etcd 3.4 or later")),
         status => {
             let words = ["message", "error"]
                 .iter()

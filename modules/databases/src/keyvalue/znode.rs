@@ -69,7 +69,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let path = if args.name == "/" { "/" } else { args.name.trim_end_matches('/') };
     if !path.starts_with('/') || path.contains("//") {
         return Err(ModuleError::failed(format!(
-            "znode: {:?} is not the path of a node: it begins with /",
+            "znode: {:?} is not a node path: it must begin with /",
             args.name
         )));
     }
@@ -231,7 +231,7 @@ mod tests {
                 json!({"hosts": "a:1", "name": "/a", "op": "get", "state": "present"}),
                 "mutually exclusive",
             ),
-            (json!({"hosts": "a:1", "name": "a", "op": "get"}), "is not the path of a node"),
+            (json!({"hosts": "a:1", "name": "a", "op": "get"}), "is not a node path"),
             (
                 json!({"hosts": "a:1", "name": "/a", "op": "get", "use_tls": true}),
                 "neither TLS nor SASL",

@@ -87,7 +87,7 @@ impl Account {
 
     /// Sets the authentication methods from pairs of plugin and stored credential, the primary one
     /// first.
-    pub(super) fn set_ways(&mut self, ways: Vec<(String, Option<String>)>) {
+    pub(super) fn set_auth_methods(&mut self, ways: Vec<(String, Option<String>)>) {
         let mut ways = ways.into_iter();
         (self.plugin, self.secret) =
             ways.next().map_or((None, None), |(plugin, secret)| (Some(plugin), secret));
@@ -223,7 +223,7 @@ pub(super) fn merge_columns(privileges: &BTreeSet<String>) -> BTreeSet<String> {
 
 /// Returns true if the privileges are all that exist for the database or table `on`. The server
 /// lists those as `ALL PRIVILEGES`.
-pub(super) fn amount_to_all(
+pub(super) fn covers_all_privileges(
     on: &str,
     privileges: &BTreeSet<String>,
     client: &super::Client,

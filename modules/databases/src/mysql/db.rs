@@ -165,7 +165,7 @@ fn create(args: &Args, name: &str) -> String {
 
 /// Returns the commands that compress and decompress a file with this extension, or `None` if it is
 /// not a compressed one.
-fn packer(target: &Path) -> Option<(&'static str, &'static str)> {
+fn compression_commands(target: &Path) -> Option<(&'static str, &'static str)> {
     match target.extension().and_then(|e| e.to_str()) {
         Some("gz") => Some(("gzip -c", "gzip -dc")),
         Some("bz2") => Some(("bzip2 -c", "bzip2 -dc")),
@@ -208,7 +208,7 @@ fn import(
             host.make_so(change, Value::str("present"), |host| {
                 client
                     .tell(&format!("{sql};"), None, host)?
-                    .map(|o| o.require("cannot make the database"))
+                    .map(|o| o.require("cannot create the database"))
                     .transpose()
                     .map(|_| ())
             })?;
@@ -217,7 +217,7 @@ fn import(
         program.extend(["--one-database".to_string(), name.to_string()]);
     }
     // Standard input is the file or a decompressor's output. The pipe needs a shell.
-    let script = match packer(target) {
+    let script = match compression_commands(target) {
         Some((_, unpack)) => format!("{unpack} -- \"$0\" | \"$@\""),
         None => "exec \"$@\" <\"$0\"".to_string(),
     };
@@ -265,7 +265,7 @@ fn dump(
             program.extend(args.name.iter().cloned());
         }
     }
-    let script = into_file(packer(target).map_or("cat", |(pack, _)| pack));
+    let script = into_file(compression_commands(target).map_or("cat", |(pack, _)| pack));
     run_dump_or_import(args, "dump", &script, target, &program, client, host, executed)
 }
 
@@ -289,7 +289,7 @@ fn run_dump_or_import(
     let place = if host.is_live() { host.resolve(&place)? } else { place };
     if host.is_live() && args.state == State::Import {
         // The server would not roll back the statements that ran before a truncated dump ends.
-        host.require_whole_dump(&place, packer(target).map(|(_, unpack)| unpack))?;
+        host.require_whole_dump(&place, compression_commands(target).map(|(_, unpack)| unpack))?;
     }
     let done = client.with(host, |host, file| {
         let mut argv =
@@ -304,7 +304,7 @@ fn run_dump_or_import(
     let mut errors = said.lines().filter(|line| line.starts_with("ERROR "));
     if let Some(first) = errors.next().filter(|_| args.force) {
         host.warn(format!(
-            "the {word} went on after {} errors, the first of them: {first}",
+            "the {word} continued after {} errors, the first of them: {first}",
             errors.count() + 1
         ));
     }
@@ -332,7 +332,7 @@ mod tests {
             create(&args, "a`b"),
             "CREATE DATABASE `a``b` CHARACTER SET 'utf8mb4' COLLATE 'utf8mb4_bin'"
         );
-        assert_eq!(packer(Path::new("/x/a.sql.gz")).unwrap().1, "gzip -dc");
-        assert!(packer(Path::new("/x/a.sql")).is_none());
+        assert_eq!(compression_commands(Path::new("/x/a.sql.gz")).unwrap().1, "gzip -dc");
+        assert!(compression_commands(Path::new("/x/a.sql")).is_none());
     }
 }

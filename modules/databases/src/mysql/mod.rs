@@ -57,7 +57,7 @@ pub(crate) struct Client {
     /// The server's version string, e.g. `10.11.18-MariaDB`.
     pub(crate) version: String,
     /// True if the plan assumes a server that does not exist yet and is therefore empty.
-    is_awaited: bool,
+    is_pending: bool,
 }
 
 impl Login {
@@ -87,7 +87,7 @@ impl Login {
                 options,
                 first: String::new(),
                 version: String::new(),
-                is_awaited: false,
+                is_pending: false,
             };
             let answer = match client.options.contains(GAP) {
                 true => Err(ModuleError::Unknown("the password of the login".into())),
@@ -101,7 +101,7 @@ impl Login {
             };
             if !output.success() && host.supposes() {
                 host.suppose_blank();
-                return Ok(Client { is_awaited: true, ..client });
+                return Ok(Client { is_pending: true, ..client });
             }
             if output.success() {
                 client.first = self.first.clone();
@@ -186,7 +186,7 @@ impl Client {
         database: Option<&str>,
         host: &mut Host,
     ) -> Result<Output, ModuleError> {
-        if self.is_awaited {
+        if self.is_pending {
             return Ok(Output::default());
         }
         host.with_private_file("client.cnf", self.options.as_bytes(), |host, file| {
@@ -197,7 +197,7 @@ impl Client {
     /// Runs read-only statements and returns their result tables. Fails if the server reports an
     /// error.
     pub(crate) fn read(&self, sql: &str, host: &mut Host) -> Result<Vec<Table>, ModuleError> {
-        let output = self.ask(sql, None, host)?.require("the server refuses a question")?;
+        let output = self.ask(sql, None, host)?.require("the server rejected a query")?;
         Ok(tables(&output.text()))
     }
 

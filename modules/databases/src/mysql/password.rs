@@ -31,15 +31,15 @@ struct DesiredAuth {
 pub(super) fn password(
     args: &Args,
     who: &str,
-    there: Option<&Account>,
+    existing: Option<&Account>,
     client: &Client,
     host: &mut Host,
     steps: &mut Steps,
 ) -> Result<(), ModuleError> {
-    if there.is_some() && args.update_password != UpdatePassword::Always {
+    if existing.is_some() && args.update_password != UpdatePassword::Always {
         return Ok(());
     }
-    let now: Vec<AuthMethod> = there.map(Account::ways).unwrap_or_default();
+    let now: Vec<AuthMethod> = existing.map(Account::ways).unwrap_or_default();
     let wanted = match (&args.plugin, &args.password) {
         (Some(plugin), _) => Some(plugin_auth(args, plugin, client)),
         (None, Some(password)) if client.is_mariadb() => {
@@ -51,14 +51,14 @@ pub(super) fn password(
     let secret = |way: Option<&AuthMethod>| {
         Value::from(way.and_then(|(_, kept)| kept.clone())).into_secret()
     };
-    if there.is_none() {
+    if existing.is_none() {
         let clause = wanted.as_ref().map_or("", |wanted| &wanted.clause);
         steps.sql += &format!("CREATE USER {who}{clause};\n");
         steps.fields.push(("state", Value::Null, "present".into()));
         steps.account.expires = "default".into();
     }
     let Some(wanted) = wanted else { return Ok(()) };
-    if there.is_none() {
+    if existing.is_none() {
         steps.fields.push(("password", Value::Null, secret(wanted.ways.first())));
     } else {
         if is_up_to_date(args, &now, &wanted) {
@@ -78,7 +78,7 @@ pub(super) fn password(
             ));
         }
     }
-    steps.account.set_ways(wanted.ways);
+    steps.account.set_auth_methods(wanted.ways);
     Ok(())
 }
 

@@ -168,7 +168,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                     output.stderr =
                         output.errors().replace(&literal(password), "'********'").into_bytes();
                 }
-                output.require("the server refuses it").map(drop)
+                output.require("the server rejected the statement").map(drop)
             })
         };
     let replica = words.replica;
@@ -298,7 +298,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             ));
             client
                 .tell(&format!("{sql};"), None, host)?
-                .map(|output| output.require("the server refuses it"))
+                .map(|output| output.require("the server rejected the statement"))
                 .transpose()?;
             Ok(Outcome::new().with("msg", done).with("queries", vec![sql]))
         }

@@ -1,6 +1,6 @@
 //! Computes the SQL statements and the diff that bring a MySQL account to its desired state.
 
-use super::account::{Account, Grants, amount_to_all, asked, merge_columns, quoted_object};
+use super::account::{Account, Grants, asked, covers_all_privileges, merge_columns, quoted_object};
 use super::user::{Args, Expire};
 use super::{Client, identifier, literal};
 use host::Host;
@@ -16,25 +16,25 @@ pub(super) struct Steps {
     pub(super) account: Account,
 }
 
-/// Works out, without running it, the SQL that turns the account `there` into what the task wants,
+/// Works out, without running it, the SQL that turns the account `existing` into what the task wants,
 /// with the fields that differ and the resulting account. `who` is the quoted `'user'@'host'`.
 pub(super) fn steps(
     args: &Args,
     who: &str,
-    there: Option<&Account>,
+    existing: Option<&Account>,
     client: &Client,
     host: &mut Host,
 ) -> Result<Steps, ModuleError> {
     let mut steps = Steps {
         sql: String::new(),
         fields: Vec::new(),
-        account: there.cloned().unwrap_or_default(),
+        account: existing.cloned().unwrap_or_default(),
     };
-    super::password::password(args, who, there, client, host, &mut steps)?;
+    super::password::password(args, who, existing, client, host, &mut steps)?;
     if let Some(given) = &args.tls_requires {
         let wanted: BTreeMap<String, String> =
             given.iter().map(|(k, v)| tls_requirement(&k.to_string(), v)).collect();
-        if there.map(|t| &t.require) != Some(&wanted) {
+        if existing.map(|t| &t.require) != Some(&wanted) {
             let clause = |(name, value): (&String, &String)| {
                 if value.is_empty() { name.clone() } else { format!("{name} {}", literal(value)) }
             };
@@ -45,26 +45,26 @@ pub(super) fn steps(
             );
             steps.fields.push((
                 "tls_requires",
-                map_value(there.map(|t| &t.require)),
+                map_value(existing.map(|t| &t.require)),
                 map_value(Some(&wanted)),
             ));
             steps.account.require = wanted;
         }
     }
-    limits(args, who, there, &mut steps)?;
+    limits(args, who, existing, &mut steps)?;
     if let Some(locked) = args.locked
-        && there.map_or(locked, |t| t.locked != locked)
+        && existing.map_or(locked, |t| t.locked != locked)
     {
         steps.sql +=
             &format!("ALTER USER {who} ACCOUNT {};\n", if locked { "LOCK" } else { "UNLOCK" });
-        steps.fields.push(("locked", there.map(|t| t.locked).into(), locked.into()));
+        steps.fields.push(("locked", existing.map(|t| t.locked).into(), locked.into()));
         steps.account.locked = locked;
     }
     if let Some(expire) = args.password_expire {
         let days = args.password_expire_interval.unwrap_or(0).to_string();
         let wanted =
             if expire == Expire::Interval { days.clone() } else { expire.word().to_string() };
-        let now = there.map_or("default", |t| t.expires.as_str());
+        let now = existing.map_or("default", |t| t.expires.as_str());
         if now != wanted {
             let clause = match expire {
                 Expire::Now => String::new(),
@@ -75,14 +75,14 @@ pub(super) fn steps(
             steps.sql += &format!("ALTER USER {who} PASSWORD EXPIRE{clause};\n");
             steps.fields.push((
                 "password_expire",
-                there.map(|t| t.expires.clone()).into(),
+                existing.map(|t| t.expires.clone()).into(),
                 wanted.as_str().into(),
             ));
             steps.account.expires = wanted;
         }
     }
     if let Some(given) = &args.r#priv {
-        grants(args, given, who, there, client, &mut steps)?;
+        grants(args, given, who, existing, client, &mut steps)?;
     }
     if let Some(attributes) = &args.attributes {
         add_attributes(args, attributes, who, client, host, &mut steps)?;
@@ -111,7 +111,7 @@ fn map_value(map: Option<&BTreeMap<String, String>>) -> Value {
 fn limits(
     args: &Args,
     who: &str,
-    there: Option<&Account>,
+    existing: Option<&Account>,
     steps: &mut Steps,
 ) -> Result<(), ModuleError> {
     let mut clauses = Vec::new();
@@ -126,12 +126,12 @@ fn limits(
         ];
         if !known.contains(&name.as_str()) {
             return Err(Failure::new(format!("Unsupported resource limit: {name}"))
-                .hint(format!("known are {}", known.join(", ")))
+                .hint(format!("valid values: {}", known.join(", ")))
                 .into());
         }
         let wanted = i64::from_value(value)
             .map_err(|why| ModuleError::failed(format!("resource_limits: {name} {why}")))?;
-        let now = there.and_then(|t| t.limits.get(&name)).copied().unwrap_or(0);
+        let now = existing.and_then(|t| t.limits.get(&name)).copied().unwrap_or(0);
         if now != wanted {
             clauses.push(format!("{name} {wanted}"));
             steps.fields.push((
@@ -154,14 +154,14 @@ fn grants(
     args: &Args,
     given: &Value,
     who: &str,
-    there: Option<&Account>,
+    existing: Option<&Account>,
     client: &Client,
     steps: &mut Steps,
 ) -> Result<(), ModuleError> {
     let asked = asked(given, args.column_case_sensitive == Some(true))?;
     let empty = BTreeSet::new();
     let nothing = Grants::new();
-    let now = there.map_or(&nothing, |t| &t.grants);
+    let now = existing.map_or(&nothing, |t| &t.grants);
     let mut after = now.clone();
     for (on, wanted) in &asked {
         let is = now.get(on).unwrap_or(&empty);
@@ -177,7 +177,7 @@ fn grants(
             *set = wanted.clone();
         }
         *set = merge_columns(set);
-        if is.contains("ALL") && amount_to_all(on, set, client) {
+        if is.contains("ALL") && covers_all_privileges(on, set, client) {
             set.retain(|p| p == "GRANT");
             set.insert("ALL".into());
         }
@@ -301,17 +301,17 @@ mod tests {
     use protocol::arguments::Arguments;
     use serde_json::json;
 
-    fn sql(json: serde_json::Value, there: Option<&Account>, version: &str) -> String {
+    fn sql(json: serde_json::Value, existing: Option<&Account>, version: &str) -> String {
         let args = Args::parse("mysql_user", Value::from_json(&json).as_map().unwrap()).unwrap();
         let client = Client {
             program: "mysql",
             options: String::new(),
             first: String::new(),
             version: version.into(),
-            is_awaited: false,
+            is_pending: false,
         };
         let mut bench = contract::test_support::Bench::new();
-        steps(&args, "'u'@'h'", there, &client, &mut bench.host).unwrap().sql
+        steps(&args, "'u'@'h'", existing, &client, &mut bench.host).unwrap().sql
     }
 
     #[test]
@@ -327,17 +327,17 @@ mod tests {
             sql(given.clone(), None, "8.0"),
             format!("CREATE USER 'u'@'h' IDENTIFIED WITH mysql_native_password AS '{hash}';\n")
         );
-        let there = Account {
+        let existing = Account {
             plugin: Some("mysql_native_password".into()),
             secret: Some(hash.into()),
             ..Account::default()
         };
-        assert_eq!(sql(given.clone(), Some(&there), "8.0"), "");
-        assert_ne!(sql(json!({"name": "u", "password": "q"}), Some(&there), "8.0"), "");
+        assert_eq!(sql(given.clone(), Some(&existing), "8.0"), "");
+        assert_ne!(sql(json!({"name": "u", "password": "q"}), Some(&existing), "8.0"), "");
         assert_eq!(
             sql(
                 json!({"name": "u", "password": "q", "update_password": "on_create"}),
-                Some(&there),
+                Some(&existing),
                 "8.0"
             ),
             ""
@@ -370,8 +370,8 @@ mod tests {
             ),
             ("IDENTIFIED VIA ed25519 USING 'x'", format!("BY PASSWORD '{hash}'")),
         ] {
-            let there = Account::parse(&format!("CREATE USER `u`@`h` {created}"), &[], false);
-            let told = sql(given.clone(), Some(&there), "10.11.6-MariaDB");
+            let existing = Account::parse(&format!("CREATE USER `u`@`h` {created}"), &[], false);
+            let told = sql(given.clone(), Some(&existing), "10.11.6-MariaDB");
             assert_eq!(told, format!("ALTER USER 'u'@'h' IDENTIFIED {clause};\n"));
             let then =
                 Account::parse(&told.replace("ALTER", "CREATE").replace(";", ""), &[], false);
@@ -381,13 +381,13 @@ mod tests {
 
     #[test]
     fn privileges() {
-        let there = |text: &str| Account {
+        let existing = |text: &str| Account {
             grants: asked(&Value::str(text), false).unwrap(),
             ..Account::default()
         };
         let of = |wanted: &str, is: &str, more: serde_json::Value| {
             let given = merged(json!({"name": "u", "priv": wanted}), &more);
-            sql(given, Some(&there(is)), "10-MariaDB")
+            sql(given, Some(&existing(is)), "10-MariaDB")
         };
         assert_eq!(of("a.*:ALL", "a.*:ALL", json!({})), "");
         assert_eq!(
@@ -440,16 +440,16 @@ mod tests {
 
     #[test]
     fn what_connections_need_and_may_use() {
-        let there = Account::default();
+        let existing = Account::default();
         assert_eq!(
-            sql(json!({"name": "u", "tls_requires": {"SSL": null}}), Some(&there), "8"),
+            sql(json!({"name": "u", "tls_requires": {"SSL": null}}), Some(&existing), "8"),
             "ALTER USER 'u'@'h' REQUIRE SSL;\n"
         );
-        assert_eq!(sql(json!({"name": "u", "tls_requires": {}}), Some(&there), "8"), "");
+        assert_eq!(sql(json!({"name": "u", "tls_requires": {}}), Some(&existing), "8"), "");
         assert_eq!(
             sql(
                 json!({"name": "u", "resource_limits": {"MAX_USER_CONNECTIONS": 3}, "locked": true}),
-                Some(&there),
+                Some(&existing),
                 "8"
             ),
             "ALTER USER 'u'@'h' WITH MAX_USER_CONNECTIONS 3;\nALTER USER 'u'@'h' ACCOUNT LOCK;\n"

@@ -93,7 +93,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     if args.salt.is_some() {
         return Err(ModuleError::failed(
-            "the argument `salt` is not supported: give `plugin_hash_string`, which compares as well",
+            "the argument `salt` is not supported: use `plugin_hash_string`, which is also idempotent",
         ));
     }
     if args.password_expire == Some(Expire::Interval)
@@ -209,14 +209,14 @@ fn converge_account(
     host: &mut Host,
 ) -> Result<(), ModuleError> {
     let name = format!("{}@{from}", args.name);
-    let there = match host.remembered("database user", &name) {
+    let existing = match host.remembered("database user", &name) {
         Some(known) => serde_json::from_value(known.to_json()).ok(),
         None => read_account(args, from, client, host)?,
     };
     let who = who(&args.name, from);
     if args.state == State::Absent {
-        if let Some(there) = &there {
-            require_administrator(args, from, there, None, client, host)?;
+        if let Some(existing) = &existing {
+            require_administrator(args, from, existing, None, client, host)?;
             let change = Change::new(Action::Delete, "database user", name.as_str()).field(
                 "state",
                 "present",
@@ -227,22 +227,22 @@ fn converge_account(
         }
         return Ok(());
     }
-    let elsewhere = match there {
+    let elsewhere = match existing {
         None if args.update_password == UpdatePassword::OnNewUsername => {
             args_with_shared_credentials(args, client, host)?
         }
         _ => None,
     };
     let args = elsewhere.as_ref().unwrap_or(args);
-    let steps = steps(args, &who, there.as_ref(), client, host)?;
+    let steps = steps(args, &who, existing.as_ref(), client, host)?;
     if steps.sql.is_empty() {
         return Ok(());
     }
-    if let Some(there) = &there {
-        require_administrator(args, from, there, Some(&steps.account), client, host)?;
+    if let Some(existing) = &existing {
+        require_administrator(args, from, existing, Some(&steps.account), client, host)?;
     }
     let mut change = Change::new(
-        if there.is_some() { Action::Update } else { Action::Create },
+        if existing.is_some() { Action::Update } else { Action::Create },
         "database user",
         name.as_str(),
     );
@@ -259,7 +259,7 @@ fn converge_account(
             match client.tell(&format!("{}{}", steps.sql, show(&who, client)), None, host)? {
                 Some(output) => Some(parse_account(
                     args,
-                    &super::tables(&output.require("the server refuses it")?.text()),
+                    &super::tables(&output.require("the server rejected the statement")?.text()),
                 )),
                 None => None,
             };
@@ -282,12 +282,12 @@ fn converge_account(
 fn require_administrator(
     args: &Args,
     from: &str,
-    there: &Account,
+    existing: &Account,
     after: Option<&Account>,
     client: &Client,
     host: &mut Host,
 ) -> Result<(), ModuleError> {
-    if !there.administers() || after.is_some_and(Account::administers) {
+    if !existing.administers() || after.is_some_and(Account::administers) {
         return Ok(());
     }
     let others = format!(
@@ -306,7 +306,7 @@ fn require_administrator(
         let failure = Failure::new(format!(
             "{name} is the last account that may manage others: nobody could do so any more"
         ));
-        return Err(host.premature(failure.hint("make another administrator first")));
+        return Err(host.premature(failure.hint("create another administrator first")));
     }
     if own == name {
         host.warn(format!("{name}, with which this task logs in, may not manage accounts any more: later tasks need another login"));
@@ -318,7 +318,7 @@ fn require_administrator(
 fn tell(client: &Client, sql: &str, host: &mut Host) -> Result<(), ModuleError> {
     client
         .tell(sql, None, host)?
-        .map(|o| o.require("the server refuses it"))
+        .map(|o| o.require("the server rejected the statement"))
         .transpose()
         .map(|_| ())
 }

@@ -84,7 +84,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     host.make_so(change, Value::str(wanted), |host| {
         client
             .tell(&format!("{sql};"), None, host)?
-            .map(|o| o.require("the server refuses it"))
+            .map(|o| o.require("the server rejected the statement"))
             .transpose()
             .map(|_| ())
     })?;

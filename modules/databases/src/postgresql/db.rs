@@ -121,13 +121,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         Some(known) => Ok(Some(known.to_json())),
         None => read_database(name, &client, host),
     };
-    let there = find(&args.name, host)?;
+    let existing = find(&args.name, host)?;
     let name = identifier(&args.name);
     let mut outcome = Outcome::new();
     let mut sql = Vec::new();
     match args.state {
         State::Absent => {
-            if there.is_some() {
+            if existing.is_some() {
                 let force = args.force && client.version >= 130_000;
                 if args.force && !force {
                     sql.push(format!(
@@ -144,12 +144,14 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                     "present",
                     Value::Null,
                 );
-                host.make_so(change, Value::Null, |host| client.tell_alone(&sql, host))?;
+                host.make_so(change, Value::Null, |host| {
+                    client.execute_without_transaction(&sql, host)
+                })?;
             }
         }
         State::Rename => {
             let other = find(&args.target, host)?;
-            match (&there, other) {
+            match (&existing, other) {
                 (None, Some(_)) => {}
                 (None, None) => {
                     return Err(host.premature(Failure::new(
@@ -171,12 +173,14 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                         args.name.as_str(),
                         args.target.as_str(),
                     );
-                    host.make_so(change, Value::Null, |host| client.tell_alone(&sql, host))?;
+                    host.make_so(change, Value::Null, |host| {
+                        client.execute_without_transaction(&sql, host)
+                    })?;
                     host.foresee("database", &args.target, Value::from_json(old));
                 }
             }
         }
-        State::Present => converge_present(args, there, &client, host, &mut sql)?,
+        State::Present => converge_present(args, existing, &client, host, &mut sql)?,
         State::Dump | State::Restore => {
             if args.target.is_empty() {
                 return Err(ModuleError::failed(format!(
@@ -184,7 +188,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                     args.state.word()
                 )));
             }
-            if there.is_none() {
+            if existing.is_none() {
                 return Err(host.premature(Failure::new(format!(
                     "the database {} does not exist",
                     args.name
@@ -200,7 +204,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 /// Fails if the encoding or locale would have to change.
 fn converge_present(
     args: &Args,
-    there: Option<Json>,
+    existing: Option<Json>,
     client: &Client,
     host: &mut Host,
     sql: &mut Vec<String>,
@@ -214,17 +218,17 @@ fn converge_present(
         ),
     };
     let mut change = Change::new(
-        if there.is_some() { Action::Update } else { Action::Create },
+        if existing.is_some() { Action::Update } else { Action::Create },
         "database",
         args.name.as_str(),
     );
-    let mut becomes = there.clone().unwrap_or_else(|| json!({}));
+    let mut becomes = existing.clone().unwrap_or_else(|| json!({}));
     let made = [
         ("encoding", &args.encoding, "ENCODING"),
         ("lc_collate", &args.lc_collate, "LC_COLLATE"),
         ("lc_ctype", &args.lc_ctype, "LC_CTYPE"),
     ];
-    match &there {
+    match &existing {
         None => {
             let mut text = format!("CREATE DATABASE {name}");
             if !args.owner.is_empty() {
@@ -267,7 +271,9 @@ fn converge_present(
                     let message = format!(
                         "Changing {field} is not supported. Current {field}: {is}, wanted: {value}"
                     );
-                    return Err(Failure::new(message).hint("make the database anew").into());
+                    return Err(Failure::new(message)
+                        .hint("drop and recreate the database")
+                        .into());
                 }
             }
             if !args.owner.is_empty() && now["owner"] != json!(args.owner) {
@@ -294,7 +300,7 @@ fn converge_present(
     }
     for (key, value) in [("owner", &args.owner), ("tablespace", &args.tablespace)] {
         if !value.is_empty() {
-            if there.is_none() {
+            if existing.is_none() {
                 change = change.field(key, Value::Null, value.as_str());
             }
             becomes[key] = json!(value);
@@ -313,7 +319,9 @@ fn converge_present(
     if sql.is_empty() {
         return Ok(());
     }
-    host.make_so(change, Value::from_json(&becomes), |host| client.tell_alone(sql, host))
+    host.make_so(change, Value::from_json(&becomes), |host| {
+        client.execute_without_transaction(sql, host)
+    })
 }
 
 /// Returns the extra options that make a restore stop at the first error and run in one
@@ -443,7 +451,7 @@ fn dump_or_restore(
         output.require(&format!("{} of the database {} failed", args.state.word(), args.name))?;
     if let Some(errors) = summarize_errors(&output.errors()).filter(|_| !dump) {
         host.warn(format!(
-            "the restoration of the database {} went on after errors: {errors}",
+            "the restoration of the database {} continued after errors: {errors}",
             args.name
         ));
     }

@@ -44,7 +44,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     args.refuse_suspicious(&[&args.name])?;
     let client = args.login().open(&args.login_db, host)?;
     let key = format!("{} {}", args.login_db, args.name);
-    let there = match host.remembered("database extension", &key) {
+    let existing = match host.remembered("database extension", &key) {
         Some(Value::Null) => None,
         Some(known) => Some(known.to_json()),
         None => {
@@ -60,10 +60,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let outcome = Outcome::new().with("ext", args.name.as_str()).with("db", args.login_db.as_str());
     let cascade = if args.cascade { " CASCADE" } else { "" };
     let previous =
-        there.as_ref().and_then(|t| t["version"].as_str()).unwrap_or_default().to_string();
+        existing.as_ref().and_then(|t| t["version"].as_str()).unwrap_or_default().to_string();
     let mut sql = Vec::new();
     if args.state == State::Absent {
-        if there.is_some() {
+        if existing.is_some() {
             sql.push(format!("DROP EXTENSION {name}{cascade}"));
             let change = Change::new(Action::Delete, "database extension", key.as_str()).field(
                 "version",
@@ -80,7 +80,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     );
     let Some(available) = client.row(&known, host)? else {
         let failure = Failure::new(format!("Extension {} is not available", args.name))
-            .hint("install the package that brings it");
+            .hint("install the package that provides it");
         return Err(host.premature(failure));
     };
     let newest = available["version"].as_str().unwrap_or_default().to_string();
@@ -89,13 +89,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         other => other.map(str::to_string),
     };
     let mut becomes =
-        there.clone().unwrap_or_else(|| json!({"version": newest, "schema": args.schema}));
+        existing.clone().unwrap_or_else(|| json!({"version": newest, "schema": args.schema}));
     let mut change = Change::new(
-        if there.is_some() { Action::Update } else { Action::Create },
+        if existing.is_some() { Action::Update } else { Action::Create },
         "database extension",
         key.as_str(),
     );
-    if there.is_none() {
+    if existing.is_none() {
         let schema = args
             .schema
             .as_ref()

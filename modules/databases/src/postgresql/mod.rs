@@ -57,7 +57,7 @@ pub(crate) struct Client {
     /// The version as one number, e.g. `150018`.
     pub(crate) version: i64,
     /// True if the plan assumes a server that does not exist yet and is therefore empty.
-    is_awaited: bool,
+    is_pending: bool,
 }
 
 impl Login {
@@ -79,7 +79,7 @@ impl Login {
             )));
         }
         let mut client = self.client(database);
-        client.heed_environment(host);
+        client.apply_environment(host);
         let answer = match self.password.contains(GAP) {
             true => Err(ModuleError::Unknown("the password of the login".into())),
             false => client.query("SHOW server_version_num;", host),
@@ -92,7 +92,7 @@ impl Login {
         };
         if !output.success() && host.supposes() {
             host.suppose_blank();
-            client.is_awaited = true;
+            client.is_pending = true;
             return Ok(client);
         }
         if !output.success() {
@@ -150,7 +150,7 @@ impl Login {
             };
             set(&variable, &value.to_string());
         }
-        Client { environment, first: String::new(), version: 0, is_awaited: false }
+        Client { environment, first: String::new(), version: 0, is_pending: false }
     }
 }
 
@@ -173,7 +173,7 @@ pub(crate) fn is_suspicious(text: &str) -> bool {
 impl Client {
     /// Takes `PGUSER` and `PGPORT` from the task's environment if the arguments have their
     /// defaults, as PostgreSQL's own programs do, and appends its `PGOPTIONS`.
-    fn heed_environment(&mut self, host: &Host) {
+    fn apply_environment(&mut self, host: &Host) {
         for (name, value) in &mut self.environment {
             let usual = [("PGUSER", "postgres"), ("PGPORT", "5432")]
                 .contains(&(name.as_str(), value.as_str()));
@@ -212,7 +212,7 @@ impl Client {
     /// Runs a read-only query, in plans too, and returns its rows as JSON objects. Returns no rows
     /// if the plan assumes a server that does not exist yet.
     pub(crate) fn rows(&self, question: &str, host: &mut Host) -> Result<Vec<Json>, ModuleError> {
-        if self.is_awaited {
+        if self.is_pending {
             return Ok(Vec::new());
         }
         let output = self.query(&as_json(question), host)?;
@@ -239,7 +239,7 @@ impl Client {
 
     /// Runs statements in one transaction, then returns the first row of the query `question`. Uses
     /// one connection, as the statements may change the login.
-    pub(crate) fn tell_and_ask(
+    pub(crate) fn execute_and_query(
         &self,
         statements: &[String],
         question: &str,
@@ -253,7 +253,7 @@ impl Client {
 
     /// Runs statements outside a transaction, as `CREATE DATABASE` requires. Does nothing in a
     /// plan.
-    pub(crate) fn tell_alone(
+    pub(crate) fn execute_without_transaction(
         &self,
         statements: &[String],
         host: &mut Host,
@@ -271,7 +271,7 @@ impl Client {
                 let error = said.lines().find_map(|line| {
                     line.split_once("ERROR:").map(|(_, error)| error.trim().to_string())
                 });
-                Err(Failure::new(format!("the server refuses it: {said}"))
+                Err(Failure::new(format!("the server rejected the statement: {said}"))
                     .with("msg", error.unwrap_or(said))
                     .into())
             }

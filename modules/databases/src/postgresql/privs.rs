@@ -371,7 +371,7 @@ impl Job<'_> {
     fn objects(&self, host: &mut Host) -> Result<Vec<String>, ModuleError> {
         let kind = self.args.kind;
         let whole = self.objects.iter().any(|name| name == "ALL_IN_SCHEMA");
-        let (names, words, there) = self.look(host)?;
+        let (names, words, existing) = self.look(host)?;
         let fold = |name: &String| name.replace(' ', "");
         if let Some(lost) =
             self.objects.iter().find(|o| !whole && !names.iter().any(|n| fold(n) == fold(o)))
@@ -382,7 +382,7 @@ impl Job<'_> {
         }
         let privileges = self.privileges(kind);
         let keys = if kind == Kind::Group { &names } else { &words };
-        let (mut todo, shown) = self.missing(&privileges, keys, &there);
+        let (mut todo, shown) = self.missing(&privileges, keys, &existing);
         // Return the statement even if nothing has to change.
         todo.0 |= shown.is_empty();
         let roles: Vec<String> = self.roles.iter().map(|name| role(name)).collect();
@@ -394,21 +394,21 @@ impl Job<'_> {
         };
         if !shown.is_empty() {
             self.apply_and_verify(statements.clone(), &shown, host, |job, host| {
-                let (_, _, there) = job.look(host)?;
-                Ok(job.missing(&privileges, keys, &there).1)
+                let (_, _, existing) = job.look(host)?;
+                Ok(job.missing(&privileges, keys, &existing).1)
             })?;
         }
         Ok(statements)
     }
 
-    /// Compares the ACL entries `there` with the task, for the objects `keys`. Returns whether a
+    /// Compares the ACL entries `existing` with the task, for the objects `keys`. Returns whether a
     /// grant (for `state: absent`, a revoke) is needed, whether the grant option has to be revoked,
     /// and a description of each difference.
     fn missing(
         &self,
         privileges: &[String],
         keys: &[String],
-        there: &BTreeSet<AclEntry>,
+        existing: &BTreeSet<AclEntry>,
     ) -> ((bool, bool), Vec<String>) {
         let (mut grant, mut keep_from_passing, mut shown) = (false, false, Vec::new());
         for key in keys {
@@ -416,7 +416,7 @@ impl Job<'_> {
                 for privilege in privileges {
                     let who = self.role_name(name);
                     let has = |passes: bool| {
-                        there.contains(&(key.clone(), who.clone(), privilege.clone(), passes))
+                        existing.contains(&(key.clone(), who.clone(), privilege.clone(), passes))
                     };
                     let (any, passes) = (has(true) || has(false), has(true));
                     let differs = match (self.args.state, self.args.grant_option) {
@@ -494,7 +494,7 @@ impl Job<'_> {
                 "SCHEMAS" => (Kind::Schema, 'n', "SCHEMAS"),
                 other => {
                     return Err(ModuleError::failed(format!(
-                        "objs: {other} has no default privileges; known are TABLES, SEQUENCES, FUNCTIONS, TYPES, SCHEMAS"
+                        "objs: {other} has no default privileges; valid values: TABLES, SEQUENCES, FUNCTIONS, TYPES, SCHEMAS"
                     )));
                 }
             };
@@ -534,8 +534,8 @@ impl Job<'_> {
             literal(target)
         );
         let keys = [plural.to_string()];
-        let there = entries_of(&self.client.rows(&question, host)?);
-        let ((grant, stop), shown) = self.missing(privileges, &keys, &there);
+        let existing = entries_of(&self.client.rows(&question, host)?);
+        let ((grant, stop), shown) = self.missing(privileges, &keys, &existing);
         if shown.is_empty() {
             return Ok(Vec::new());
         }
@@ -557,8 +557,8 @@ impl Job<'_> {
             }));
         }
         self.apply_and_verify(sql.clone(), &shown, host, |job, host| {
-            let there = entries_of(&job.client.rows(&question, host)?);
-            Ok(job.missing(privileges, &keys, &there).1)
+            let existing = entries_of(&job.client.rows(&question, host)?);
+            Ok(job.missing(privileges, &keys, &existing).1)
         })?;
         Ok(sql)
     }

@@ -58,7 +58,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         refuse_commands(query)?;
     }
     let client = args.login().open(&args.login_db, host)?;
-    let mut reads = queries.iter().all(|query| only_asks(query));
+    let mut reads = queries.iter().all(|query| is_read_only(query));
     let started = Instant::now();
     let change = || Change::new(Action::Run, "query", given.join("; "));
     let mut output = None;
@@ -135,7 +135,7 @@ fn script(args: &Args, queries: &[String], reads: bool) -> String {
         // returns text, and whose Pgpool variants cannot be described.
         out += &format!("\\echo {MARK}\n");
         let upper = query.trim_start().to_uppercase();
-        if !upper.starts_with("SHOW") && (only_asks(query) || upper.contains("RETURNING")) {
+        if !upper.starts_with("SHOW") && (is_read_only(query) || upper.contains("RETURNING")) {
             out += &format!("{query}\n\\gdesc\n");
         }
         out += &format!("\\echo {MARK}\n{query}\n;\n");
@@ -161,7 +161,7 @@ impl Answer {
         let pairs = body.chunks(2).filter(|pair| pair.len() == 2);
         pairs
             .zip(queries)
-            .map(|(pair, query)| Answer::read(pair[0], pair[1], only_asks(query)))
+            .map(|(pair, query)| Answer::read(pair[0], pair[1], is_read_only(query)))
             .collect()
     }
 
@@ -422,7 +422,7 @@ const SIDE_EFFECT_KEYWORDS: &[&str] = &[
 ];
 
 /// Returns true if the statement's text shows it to be read-only.
-fn only_asks(query: &str) -> bool {
+fn is_read_only(query: &str) -> bool {
     let (upper, words) =
         (query.trim_start_matches(['(', ' ', '\n', '\t']).to_uppercase(), spaced_words(query));
     let word = upper.split(|c: char| !c.is_ascii_alphabetic()).next().unwrap_or_default();
@@ -444,7 +444,7 @@ fn refuse_commands(query: &str) -> Result<(), ModuleError> {
         n = match chars[n] {
             '\\' => {
                 return Err(Failure::new("a statement cannot hold a backslash outside quotes")
-                    .hint("psql's own commands are not taken")
+                    .hint("psql meta-commands are not supported")
                     .into());
             }
             quote @ ('\'' | '"') => {
@@ -536,7 +536,7 @@ fn quoted(value: &Value) -> String {
 impl Client {
     #[cfg(test)]
     fn none() -> Client {
-        Client { environment: Vec::new(), first: String::new(), version: 0, is_awaited: false }
+        Client { environment: Vec::new(), first: String::new(), version: 0, is_pending: false }
     }
 }
 

@@ -45,7 +45,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let args = &Args { name: bare(&args.name), ..args.clone() };
     let client = args.login().open(&args.login_db, host)?;
     let key = format!("{} {}", args.login_db, args.name);
-    let there = match host.remembered("database schema", &key) {
+    let existing = match host.remembered("database schema", &key) {
         Some(Value::Null) => None,
         Some(known) => Some(known.to_json()),
         None => {
@@ -60,13 +60,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let name = identifier(&args.name);
     let mut sql = Vec::new();
     let mut change = Change::new(
-        if there.is_some() { Action::Update } else { Action::Create },
+        if existing.is_some() { Action::Update } else { Action::Create },
         "database schema",
         key.as_str(),
     );
-    let mut becomes = there.clone().unwrap_or_else(|| json!({}));
+    let mut becomes = existing.clone().unwrap_or_else(|| json!({}));
     if args.state == State::Absent {
-        if there.is_some() {
+        if existing.is_some() {
             sql.push(format!(
                 "DROP SCHEMA {name}{}",
                 if args.cascade_drop { " CASCADE" } else { "" }
@@ -81,7 +81,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return Ok(Outcome::new().with("schema", args.name.as_str()).with("queries", sql));
     }
     let owner = becomes["owner"].clone();
-    if there.is_none() {
+    if existing.is_none() {
         let clause = if args.owner.is_empty() {
             String::new()
         } else {

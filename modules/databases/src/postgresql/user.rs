@@ -89,7 +89,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let client = args
         .login()
         .open(if args.login_db.is_empty() { "postgres" } else { &args.login_db }, host)?;
-    let there = match host.remembered("database role", &args.name) {
+    let existing = match host.remembered("database role", &args.name) {
         Some(Value::Null) => None,
         Some(known) => Some(known.to_json()),
         None => read_role(args, &client, host)?,
@@ -97,9 +97,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let mut queries = Vec::new();
     let outcome = Outcome::new().with("user", args.name.as_str());
     if args.state == State::Absent {
-        let is_there = there.is_some();
+        let is_there = existing.is_some();
         if is_there && args.fail_on_user {
-            require_administrator(args, there.as_ref(), None, &client, host)?;
+            require_administrator(args, existing.as_ref(), None, &client, host)?;
         }
         if is_there {
             let sql = format!("DROP USER {}", identifier(&args.name));
@@ -129,11 +129,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
         return Ok(outcome.with("queries", queries).with("user_removed", is_there));
     }
-    let steps = steps(args, &flags, there.as_ref());
+    let steps = steps(args, &flags, existing.as_ref());
     if !steps.sql.is_empty() {
-        require_administrator(args, there.as_ref(), Some(&steps.becomes), &client, host)?;
+        require_administrator(args, existing.as_ref(), Some(&steps.becomes), &client, host)?;
         let mut change = Change::new(
-            if there.is_some() { Action::Update } else { Action::Create },
+            if existing.is_some() { Action::Update } else { Action::Create },
             "database role",
             args.name.as_str(),
         );
@@ -142,7 +142,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
         let question = question(args, &client, host)?;
         host.make_so(change, Value::from_json(&steps.becomes), |host| {
-            let after = client.tell_and_ask(&steps.sql, &question, host)?;
+            let after = client.execute_and_query(&steps.sql, &question, host)?;
             let is_hidden = |field: &str| {
                 field == "password"
                     && after.as_ref().is_some_and(|after| after["hidden"] == json!(true))
@@ -173,14 +173,14 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 /// another. Like the server, also refuses to drop the role that the task logs in with.
 fn require_administrator(
     args: &Args,
-    there: Option<&Json>,
+    existing: Option<&Json>,
     after: Option<&Json>,
     client: &Client,
     host: &mut Host,
 ) -> Result<(), ModuleError> {
     let administers =
         |role: &Json| role["rolsuper"] == json!(true) && role["rolcanlogin"] == json!(true);
-    if !there.is_some_and(administers) || after.is_some_and(administers) {
+    if !existing.is_some_and(administers) || after.is_some_and(administers) {
         return Ok(());
     }
     let name = literal(&args.name);
@@ -202,7 +202,7 @@ fn require_administrator(
     } else {
         return Ok(());
     };
-    Err(host.premature(failure.hint("make another superuser first, and log in with that")))
+    Err(host.premature(failure.hint("create another superuser first, and log in as that user")))
 }
 
 /// Parses `role_attr_flags` into tuples of keyword, its column in `pg_roles`, and whether it is on.
@@ -219,7 +219,7 @@ fn flags(text: &str) -> Result<Vec<(&'static str, &'static str, bool)>, ModuleEr
             let known = FLAGS.iter().map(|(flag, _)| *flag).collect::<Vec<_>>().join(", ");
             all.ok_or_else(|| {
                 Failure::new(format!("Invalid role_attr_flags specified: {word}"))
-                    .hint(format!("known are {known}, and each with NO"))
+                    .hint(format!("valid flags: {known}, each optionally prefixed with NO"))
                     .into()
             })
         })
@@ -261,21 +261,21 @@ struct Steps {
     becomes: Json,
 }
 
-/// Works out, without running it, the SQL that turns the role `there` into what the task wants,
+/// Works out, without running it, the SQL that turns the role `existing` into what the task wants,
 /// with the fields that differ and the resulting role.
-fn steps(args: &Args, flags: &[(&str, &str, bool)], there: Option<&Json>) -> Steps {
+fn steps(args: &Args, flags: &[(&str, &str, bool)], existing: Option<&Json>) -> Steps {
     let name = identifier(&args.name);
     let mut steps = Steps {
         sql: Vec::new(),
         fields: Vec::new(),
-        becomes: there.cloned().unwrap_or_else(
+        becomes: existing.cloned().unwrap_or_else(
             || json!({"rolcanlogin": true, "rolinherit": true, "rolconnlimit": -1}),
         ),
     };
     let mut clauses = Vec::new();
     let empty = json!({});
-    let now = there.unwrap_or(&empty);
-    if there.is_none() {
+    let now = existing.unwrap_or(&empty);
+    if existing.is_none() {
         steps.fields.push(("state".into(), Value::Null, "present".into()));
     }
     for (flag, column, on) in flags {
@@ -308,7 +308,7 @@ fn steps(args: &Args, flags: &[(&str, &str, bool)], there: Option<&Json>) -> Ste
         steps.becomes["expires_so"] = json!(true);
     }
     if let Some(password) = &args.password
-        && (there.is_none()
+        && (existing.is_none()
             || !args.no_password_changes
                 && !password_matches(
                     &args.name,
@@ -327,7 +327,7 @@ fn steps(args: &Args, flags: &[(&str, &str, bool)], there: Option<&Json>) -> Ste
     }
     let with =
         if clauses.is_empty() { String::new() } else { format!(" WITH {}", clauses.join(" ")) };
-    match there {
+    match existing {
         None => steps.sql.push(format!("CREATE USER {name}{with}")),
         Some(_) if !clauses.is_empty() => steps.sql.push(format!("ALTER USER {name}{with}")),
         Some(_) => {}
@@ -473,10 +473,10 @@ mod tests {
     use super::*;
     use protocol::arguments::Arguments;
 
-    fn sql(given: Json, there: Option<Json>) -> Vec<String> {
+    fn sql(given: Json, existing: Option<Json>) -> Vec<String> {
         let args =
             Args::parse("postgresql_user", Value::from_json(&given).as_map().unwrap()).unwrap();
-        steps(&args, &flags(&args.role_attr_flags).unwrap(), there.as_ref()).sql
+        steps(&args, &flags(&args.role_attr_flags).unwrap(), existing.as_ref()).sql
     }
 
     #[test]
@@ -487,24 +487,24 @@ mod tests {
             sql(given.clone(), None),
             [r#"CREATE USER "a" WITH CREATEDB NOLOGIN CONNECTION LIMIT 3 PASSWORD 'it''s'"#]
         );
-        let there = json!({"rolcreatedb": true, "rolcanlogin": false, "rolconnlimit": 3, "password": md5_of("a", "it's")});
-        assert_eq!(sql(given.clone(), Some(there.clone())), [""; 0]);
+        let existing = json!({"rolcreatedb": true, "rolcanlogin": false, "rolconnlimit": 3, "password": md5_of("a", "it's")});
+        assert_eq!(sql(given.clone(), Some(existing.clone())), [""; 0]);
         let given =
             json!({"name": "a", "password": "other", "no_password_changes": true, "comment": "x"});
-        assert_eq!(sql(given, Some(there)), [r#"COMMENT ON ROLE "a" IS 'x'"#]);
+        assert_eq!(sql(given, Some(existing)), [r#"COMMENT ON ROLE "a" IS 'x'"#]);
         assert!(flags("CREATEBD").is_err());
     }
 
     #[test]
     fn parameters() {
-        let there = json!({"config": ["search_path=a, b", "work_mem=4MB"]});
+        let existing = json!({"config": ["search_path=a, b", "work_mem=4MB"]});
         let given = json!({"name": "a", "configuration": {"search_path": "a,b", "work_mem": null, "x.y": true}});
         assert_eq!(
-            sql(given, Some(there.clone())),
+            sql(given, Some(existing.clone())),
             [r#"ALTER USER "a" RESET "work_mem""#, r#"ALTER USER "a" SET "x"."y" TO 'on'"#]
         );
         let given = json!({"name": "a", "configuration": {"work_mem": "4MB"}, "reset_unspecified_configuration": true});
-        assert_eq!(sql(given, Some(there)), [r#"ALTER USER "a" RESET "search_path""#]);
+        assert_eq!(sql(given, Some(existing)), [r#"ALTER USER "a" RESET "search_path""#]);
     }
 
     #[test]

@@ -257,7 +257,7 @@ impl Order<'_> {
             Order::SetPolicy { vhost, name, pattern, apply_to, priority, definition } => {
                 let priority: i64 = priority
                     .parse()
-                    .map_err(|_| Failure::new(format!("priority: {priority:?} is no number")))?;
+                    .map_err(|_| Failure::new(format!("priority: {priority:?} is not a number")))?;
                 let body = json!({"pattern": pattern, "apply-to": apply_to, "priority": priority, "definition": definition});
                 put(&["policies", vhost, name], body)
             }
@@ -493,6 +493,6 @@ mod tests {
         assert!(seen.len() > put + 1, "it is looked at afterwards");
         // A login cannot remove its own administrator tag.
         let said = bench.failure(&super::super::user::MODULE, merged(args, &json!({"tags": []})));
-        assert!(said.contains("would be no administrator any more"), "{said}");
+        assert!(said.contains("would no longer be an administrator"), "{said}");
     }
 }

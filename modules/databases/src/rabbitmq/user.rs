@@ -95,13 +95,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let name = args.user.as_str();
     let shown_name = broker.named(name);
     let outcome = Outcome::new().with("user", name).with("state", args.state.word());
-    let there = match host.remembered(KIND, &shown_name) {
+    let existing = match host.remembered(KIND, &shown_name) {
         Some(known) => serde_json::from_value(known.to_json()).ok(),
         None => read_account(broker, name, host)?,
     };
     host.declare(KIND, &shown_name, args.state == State::Absent);
     if args.state == State::Absent {
-        if there.is_some() {
+        if existing.is_some() {
             let change = Change::new(Action::Delete, KIND, shown_name).field(
                 "state",
                 "present",
@@ -114,11 +114,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return Ok(outcome);
     }
     let mut orders = Vec::new();
-    let (action, before) = match there {
+    let (action, before) = match existing {
         Some(account) if !args.force => (Action::Update, Some(account)),
         // Deleting the login user would make it impossible to create that user again.
         Some(account) if broker.is_login(name) => {
-            host.warn(format!("{name} logs in here, and is changed without being removed first"));
+            host.warn(format!(
+                "{name} is this task's login user, so it is updated instead of recreated"
+            ));
             (Action::Update, Some(account))
         }
         Some(_) => {
@@ -152,7 +154,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let rules = |account: &Account| account.tags.contains("administrator");
     if broker.is_login(name) && rules(&before) && !rules(&wanted) {
         let message = format!(
-            "{name}, who logs in here, would be no administrator any more, and nothing more could be done in that name"
+            "{name} is this task's login user and would no longer be an administrator, so further requests as that user would fail"
         );
         return Err(Failure::new(message)
             .hint("add `administrator` to `tags`, or log in as somebody else")
@@ -240,7 +242,7 @@ fn wanted(args: &Args, before: &Account) -> Result<Account, ModuleError> {
             let vhost = given(map, "vhost", "/");
             if wanted.permissions.contains_key(&vhost) {
                 return Err(ModuleError::failed(format!(
-                    "permissions: the vhost {vhost} is there twice"
+                    "permissions: the vhost {vhost} is listed twice"
                 )));
             }
             wanted.permissions.insert(

@@ -1,6 +1,8 @@
 //! The `x509_certificate_pipe` module: returns a certificate instead of writing a file.
 
-use super::super::certificate::{self, candidate, check, says_the_same, sources, told};
+use super::super::certificate::{
+    self, candidate, check, is_equivalent, sources, with_certificate_details,
+};
 use super::piped;
 use contract::{arguments, module};
 use host::Host;
@@ -36,10 +38,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let own = check(&args.made)?;
     let fresh = candidate(&args.made, own, host)?;
     let answer = |certificate: &str| {
-        told(certificate.as_bytes(), sources(&args.made)).with("certificate", certificate)
+        with_certificate_details(certificate.as_bytes(), sources(&args.made))
+            .with("certificate", certificate)
     };
     if let (Some(content), Some(fresh), false) = (&args.own.content, &fresh, args.own.force)
-        && says_the_same(&args.made, content.as_bytes(), fresh, host)?
+        && is_equivalent(&args.made, content.as_bytes(), fresh, host)?
     {
         return Ok(answer(content));
     }

@@ -1,6 +1,6 @@
 //! The `openssl_csr_pipe` module: returns a certificate signing request instead of writing a file.
 
-use super::super::csr::{self, described, fresh, says_the_same};
+use super::super::csr::{self, described, fresh, is_equivalent};
 use super::piped;
 use contract::{arguments, module};
 use host::Host;
@@ -27,7 +27,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let outcome = described(&args.made)?;
     let fresh = fresh(&args.made, host)?;
     if let (Some(content), Some(fresh)) = (&args.own.content, &fresh)
-        && says_the_same(&args.made, content.as_bytes(), fresh, host)?
+        && is_equivalent(&args.made, content.as_bytes(), fresh, host)?
     {
         return Ok(outcome.with("csr", content.as_str()));
     }

@@ -98,11 +98,11 @@ impl<'a> Form<'a> {
                 Failure::new("format: the raw form of a key cannot be encrypted")
             }
             Format::Pkcs1 if !has_traditional_format(self.kind) => {
-                Failure::new(format!("format: a key of {kind} has no form of pkcs1"))
+                Failure::new(format!("format: a key of {kind} cannot be written as pkcs1"))
             }
             _ => return Ok(()),
         };
-        Err(failure.hint("pkcs8 holds every kind of key, also encrypted").into())
+        Err(failure.hint("pkcs8 supports every key type, with or without encryption").into())
     }
 
     /// Returns true if a key is in this format; its encryption is not checked.

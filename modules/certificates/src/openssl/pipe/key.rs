@@ -1,6 +1,6 @@
 //! The `openssl_privatekey_pipe` module: returns a private key instead of writing a file.
 
-use super::super::key::{self, Step, check, fingerprints, step, told};
+use super::super::key::{self, Step, base_outcome, check, fingerprints, step};
 use super::piped;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -38,7 +38,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let made = &args.made;
     check(made)?;
-    let there = match &args.own.content {
+    let existing = match &args.own.content {
         Some(text) if args.own.content_base64 => {
             Some(STANDARD.decode(text.trim()).map_err(|why| {
                 ModuleError::failed(format!("content: this is not Base64: {why}"))
@@ -46,17 +46,17 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
         text => text.as_ref().map(|text| text.as_bytes().to_vec()),
     };
-    let step = step(made, there.as_deref(), host)?;
+    let step = step(made, existing.as_deref(), host)?;
     let stays = matches!(step, Step::Stay);
     if !stays {
-        let action = if there.is_some() { Action::Update } else { Action::Create };
+        let action = if existing.is_some() { Action::Update } else { Action::Create };
         host.record(Change::new(action, "private key", made.kind.word()));
         if !host.is_live() {
-            return Ok(told(made).with_unknown("privatekey").with_unknown("fingerprint"));
+            return Ok(base_outcome(made).with_unknown("privatekey").with_unknown("fingerprint"));
         }
     }
-    let key = step.key(made, &there.unwrap_or_default(), host)?;
-    let outcome = told(made).with("fingerprint", fingerprints(made, key.clone(), host)?);
+    let key = step.key(made, &existing.unwrap_or_default(), host)?;
+    let outcome = base_outcome(made).with("fingerprint", fingerprints(made, key.clone(), host)?);
     if stays && !args.own.return_current_key {
         return Ok(outcome);
     }

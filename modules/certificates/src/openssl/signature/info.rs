@@ -49,8 +49,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         (Some(path), None) => content(path, "certificate", host)?,
         (None, Some(content)) => content.as_bytes().to_vec(),
     };
-    let said = describe(&certificate)?;
-    let public = said
+    let description = describe(&certificate)?;
+    let public = description
         .into_iter()
         .find(|(name, _)| *name == "public_key")
         .map(|(_, key)| key.to_string())

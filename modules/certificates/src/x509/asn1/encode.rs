@@ -121,7 +121,7 @@ pub(crate) fn general(name: &str) -> Result<Vec<u8>, ModuleError> {
         "IP" => element(
             0x87,
             &network(text)
-                .ok_or_else(|| ModuleError::failed(format!("{text:?} is no address of IP")))?,
+                .ok_or_else(|| ModuleError::failed(format!("{text:?} is not an IP address")))?,
         ),
         "RID" => {
             let mut oid = identifier(text).ok_or_else(|| {
@@ -150,7 +150,7 @@ fn punycode_domain(text: &str) -> Result<String, ModuleError> {
     let labels: Result<Vec<String>, ()> = text.split('.').map(label).collect();
     labels
         .map(|labels| labels.join("."))
-        .map_err(|()| ModuleError::failed(format!("{text:?} cannot be the name of a domain")))
+        .map_err(|()| ModuleError::failed(format!("{text:?} is not a valid domain name")))
 }
 
 /// Parses an IP address into its bytes, or a network (`10.0.0.0/8` or `10.0.0.0/255.0.0.0`) into
@@ -199,7 +199,7 @@ fn other_name(text: &str) -> Result<Vec<u8>, ModuleError> {
     read().ok_or_else(|| {
         failure()
             .hint(
-                "give a text, as in 1.2.3;UTF8:text, or an element in hex, as in 1.2.3;0c:02:68:69",
+                "give a string, as in 1.2.3;UTF8:text, or an element in hex, as in 1.2.3;0c:02:68:69",
             )
             .into()
     })
@@ -231,7 +231,7 @@ pub(crate) fn hex(text: &str) -> Result<Vec<u8>, ModuleError> {
         .then(|| digits.as_bytes().chunks(2).map(byte).collect::<Option<Vec<u8>>>())
         .flatten();
     bytes.ok_or_else(|| {
-        Failure::new(format!("{text:?} is no row of bytes"))
+        Failure::new(format!("{text:?} is not a sequence of bytes"))
             .hint("write them in hex, such as 00:11:22")
             .into()
     })

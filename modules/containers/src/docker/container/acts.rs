@@ -4,7 +4,7 @@ use super::super::compare::{Shape, Strictness};
 use super::super::{api_minor, at, is_image_id, value};
 use super::kept::Kept;
 use super::networks::Steps;
-use super::options::Wish;
+use super::options::Setting;
 use super::put;
 use super::run::{Job, full_name};
 use super::status::Status;
@@ -23,8 +23,8 @@ const API_MINOR_ENDPOINT_MAC: u32 = 44;
 const API_MINOR_MAC_ON_CONNECT: u32 = 54;
 
 /// The inputs for creating a container.
-pub(super) struct Making<'a> {
-    pub(super) wishes: &'a [Wish],
+pub(super) struct Creation<'a> {
+    pub(super) desired: &'a [Setting],
     pub(super) kept: &'a Kept,
     /// `network_mode`, resolved.
     pub(super) mode: Option<&'a str>,
@@ -39,23 +39,23 @@ impl Job<'_> {
     pub(super) fn create(
         &self,
         called: &str,
-        making: &Making<'_>,
+        creation: &Creation<'_>,
         host: &mut Host,
     ) -> Result<String, ModuleError> {
         let args = self.args;
         let mut body = json!({"HostConfig": {}});
-        for wish in making.wishes {
-            put(&mut body, wish.path, wish.sent.clone());
+        for setting in creation.desired {
+            put(&mut body, setting.path, setting.sent.clone());
         }
-        making.kept.mount_in(&mut body);
+        creation.kept.mount_in(&mut body);
         let name = match &args.image {
             Some(name) if is_image_id(name) => {
-                making.image.and_then(|i| i["Id"].as_str()).unwrap_or(name).to_string()
+                creation.image.and_then(|i| i["Id"].as_str()).unwrap_or(name).to_string()
             }
             Some(name) => full_name(name),
-            None => at(making.old, "Config.Image")
+            None => at(creation.old, "Config.Image")
                 .as_str()
-                .or(making.old["Image"].as_str())
+                .or(creation.old["Image"].as_str())
                 .unwrap_or_default()
                 .to_string(),
         };
@@ -68,11 +68,11 @@ impl Job<'_> {
                 body["StdinOnce"] = json!(true);
             }
         }
-        if let Some(mode) = &making.kept.mode {
+        if let Some(mode) = &creation.kept.mode {
             body["HostConfig"]["NetworkMode"] = json!(mode);
         }
-        let mode = making.mode.or(making.kept.mode.as_deref());
-        let networks = &making.kept.networks;
+        let mode = creation.mode.or(creation.kept.mode.as_deref());
+        let networks = &creation.kept.networks;
         let minor = api_minor(&self.engine, host)?;
         // Older Docker versions accept only one network when creating a container.
         let mut endpoints = serde_json::Map::new();
@@ -132,13 +132,13 @@ impl Job<'_> {
     pub(super) fn update(
         &self,
         id: &str,
-        differing: &[&Wish],
+        differing: &[&Setting],
         container: &Json,
         host: &mut Host,
     ) -> Result<(), ModuleError> {
         let mut body = json!({});
-        for wish in differing {
-            put(&mut body, wish.path.trim_start_matches("HostConfig."), wish.sent.clone());
+        for setting in differing {
+            put(&mut body, setting.path.trim_start_matches("HostConfig."), setting.sent.clone());
         }
         if differing.is_empty() {
             return Ok(());
@@ -291,7 +291,7 @@ impl Job<'_> {
 
     /// Carries out `state: absent`: records the deletion and removes the container and any
     /// leftovers of an interrupted replacement. Does nothing if `container` is null.
-    pub(super) fn remove_for_good(
+    pub(super) fn remove_with_leftovers(
         &self,
         container: &Json,
         host: &mut Host,
@@ -307,7 +307,7 @@ impl Job<'_> {
         );
         host.make_so(change, Value::Null, |host| {
             self.remove(container, host)?;
-            self.clear_up(host)
+            self.remove_leftovers(host)
         })
     }
 

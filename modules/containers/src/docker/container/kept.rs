@@ -97,13 +97,13 @@ impl Kept {
     /// Carries over the old container's networks, aliases and static addresses, by which others
     /// find it, unless `strict`. The task's settings win.
     fn join(&mut self, old: &Json, mode: Option<&str>, strict: bool) {
-        let Some(there) = at(old, "NetworkSettings.Networks").as_object().filter(|_| !strict)
+        let Some(existing) = at(old, "NetworkSettings.Networks").as_object().filter(|_| !strict)
         else {
             return;
         };
         let id = old["Id"].as_str().unwrap_or_default();
         for network in &mut self.networks {
-            if let Some(endpoint) = there.get(&network.name) {
+            if let Some(endpoint) = existing.get(&network.name) {
                 let given = network.endpoint.as_object().cloned().unwrap_or_default();
                 let mut merged = settings(endpoint, id);
                 if let Some(merged) = merged.as_object_mut() {
@@ -120,10 +120,10 @@ impl Kept {
             at(old, "HostConfig.NetworkMode").as_str().filter(|mode| own(mode)).unwrap_or_default();
         let is_first = |name: &str| {
             name == first
-                || there[name]["NetworkID"] == first
+                || existing[name]["NetworkID"] == first
                 || name == "bridge" && matches!(first, "default" | "")
         };
-        let others: Vec<_> = there
+        let others: Vec<_> = existing
             .iter()
             .filter(|(name, _)| !self.networks.iter().any(|known| known.name == **name))
             .collect();

@@ -89,12 +89,12 @@ impl Steps {
         let mut steps = Steps::default();
         // A container that shares the network stack of another container or the host has no
         // networks of its own.
-        let there =
+        let existing =
             at(container, "NetworkSettings.Networks").as_object().cloned().unwrap_or_default();
-        steps.shown.0 = there.keys().cloned().collect();
+        steps.shown.0 = existing.keys().cloned().collect();
         steps.shown.1 = steps.shown.0.clone();
         for network in wanted {
-            match there.get(&network.name) {
+            match existing.get(&network.name) {
                 Some(endpoint) if endpoint_matches(&network.endpoint, endpoint) => {}
                 Some(_) => {
                     steps.leave.push(network.name.clone());
@@ -108,7 +108,7 @@ impl Steps {
         }
         if only {
             let others =
-                there.keys().filter(|name| !wanted.iter().any(|w| w.name == **name)).cloned();
+                existing.keys().filter(|name| !wanted.iter().any(|w| w.name == **name)).cloned();
             steps.leave.extend(others);
             steps.shown.1.retain(|name| wanted.iter().any(|w| w.name == *name));
         }
@@ -134,12 +134,12 @@ impl Steps {
 
 /// Returns true if the endpoint has the requested settings. Settings that the task omits are
 /// ignored.
-fn endpoint_matches(wanted: &Json, there: &Json) -> bool {
+fn endpoint_matches(wanted: &Json, existing: &Json) -> bool {
     let address = |path: &str, actual: &str| match at(wanted, path).as_str() {
         None => true,
         Some(text) => {
             let same = |other: &Json| other.as_str().is_some_and(|other| same_address(text, other));
-            same(at(there, path)) || same(at(there, actual))
+            same(at(existing, path)) || same(at(existing, actual))
         }
     };
     let names = |json: &Json| {
@@ -151,14 +151,14 @@ fn endpoint_matches(wanted: &Json, there: &Json) -> bool {
             .collect::<Vec<_>>()
     };
     let holds =
-        |key: &str| names(&wanted[key]).iter().all(|name| names(&there[key]).contains(name));
+        |key: &str| names(&wanted[key]).iter().all(|name| names(&existing[key]).contains(name));
     let mac =
         |json: &Json| json["MacAddress"].as_str().map(|mac| mac.to_lowercase().replace('-', ":"));
     address("IPAMConfig.IPv4Address", "IPAddress")
         && address("IPAMConfig.IPv6Address", "GlobalIPv6Address")
         && holds("Aliases")
         && holds("Links")
-        && (wanted["MacAddress"].is_null() || mac(wanted) == mac(there))
+        && (wanted["MacAddress"].is_null() || mac(wanted) == mac(existing))
 }
 
 fn same_address(a: &str, b: &str) -> bool {
@@ -249,7 +249,7 @@ mod tests {
 
     #[test]
     fn connections_that_are_as_wanted() {
-        let there = json!({"IPAMConfig": {"IPv4Address": "10.0.0.2"}, "Aliases": ["web", "abc"], "Links": null, "GlobalIPv6Address": "fd00::1"});
+        let existing = json!({"IPAMConfig": {"IPv4Address": "10.0.0.2"}, "Aliases": ["web", "abc"], "Links": null, "GlobalIPv6Address": "fd00::1"});
         for (wanted, met) in [
             (json!({}), true),
             (json!({"IPAMConfig": {"IPv4Address": "10.0.0.2"}}), true),
@@ -260,7 +260,7 @@ mod tests {
             (json!({"Links": ["db:db"]}), false),
             (json!({"Links": []}), true),
         ] {
-            assert_eq!(endpoint_matches(&wanted, &there), met, "{wanted}");
+            assert_eq!(endpoint_matches(&wanted, &existing), met, "{wanted}");
         }
     }
 }

@@ -15,7 +15,7 @@ use serde_json::{Value as Json, json};
 
 /// One container option that the task sets.
 #[derive(Debug, Clone)]
-pub(super) struct Wish {
+pub(super) struct Setting {
     /// The name of the module argument.
     pub(super) option: &'static str,
     /// The path of the field in a create request, such as `HostConfig.Memory`.
@@ -25,7 +25,7 @@ pub(super) struct Wish {
     /// The value that a matching container reports, including what it inherits from the image.
     pub(super) wanted: Json,
     /// The value that the container currently reports.
-    pub(super) there: Json,
+    pub(super) existing: Json,
     /// The data shape, which determines how the option is compared.
     pub(super) shape: Shape,
     /// True if Docker can update the option on a running container.
@@ -34,14 +34,14 @@ pub(super) struct Wish {
     pub(super) to_come: Option<String>,
 }
 
-impl Wish {
+impl Setting {
     pub(super) fn is_met(&self, comparisons: &Comparisons) -> bool {
-        satisfies(self.shape, comparisons.of(self.option, self.shape), &self.wanted, &self.there)
+        satisfies(self.shape, comparisons.of(self.option, self.shape), &self.wanted, &self.existing)
     }
 }
 
 /// The current state that the options are compared against.
-pub(super) struct Ground<'a> {
+pub(super) struct Context<'a> {
     /// The existing container, or null if there is none.
     pub(super) container: &'a Json,
     /// The image whose settings the container inherits, or null if it is unknown.
@@ -58,14 +58,14 @@ pub(super) struct Ground<'a> {
     pub(super) pid_mode: Option<Namespace>,
 }
 
-struct Wishes<'a> {
+struct SettingsBuilder<'a> {
     container: &'a Json,
-    all: Vec<Wish>,
+    all: Vec<Setting>,
 }
 
-impl Wishes<'_> {
+impl SettingsBuilder<'_> {
     /// Returns the container's current value for this path of a create request.
-    fn there(&self, path: &str) -> Json {
+    fn existing(&self, path: &str) -> Json {
         let path = if path.starts_with("HostConfig.") {
             path.to_string()
         } else {
@@ -76,13 +76,13 @@ impl Wishes<'_> {
 
     /// Adds an option to compare, with its wanted value and the container's current one.
     fn add(&mut self, option: &'static str, path: &'static str, shape: Shape, wanted: Json) {
-        let there = self.there(path);
-        self.all.push(Wish {
+        let existing = self.existing(path);
+        self.all.push(Setting {
             option,
             path,
             sent: wanted.clone(),
             wanted,
-            there,
+            existing,
             shape,
             in_place: false,
             to_come: None,
@@ -131,47 +131,47 @@ impl Wishes<'_> {
     fn shared(&mut self, option: &'static str, path: &'static str, namespace: Option<&Namespace>) {
         let Some(namespace) = namespace else { return };
         self.add(option, path, Shape::Value, json!(namespace.mode));
-        self.last(|wish| {
-            wish.to_come = namespace.to_come.clone();
-            if wish.there.as_str().is_some_and(|shown| namespace.is(shown)) {
-                wish.there = wish.wanted.clone();
+        self.last(|setting| {
+            setting.to_come = namespace.to_come.clone();
+            if setting.existing.as_str().is_some_and(|shown| namespace.is(shown)) {
+                setting.existing = setting.wanted.clone();
             }
         });
     }
 
     /// Applies `change` to the option added last.
-    fn last(&mut self, change: impl FnOnce(&mut Wish)) {
+    fn last(&mut self, change: impl FnOnce(&mut Setting)) {
         self.all.last_mut().map(change);
     }
 }
 
 /// Returns every option that the task sets, with wanted and current value, except image, networks
 /// and state.
-pub(super) fn wishes(
+pub(super) fn desired(
     args: &Args,
-    ground: &Ground<'_>,
+    context: &Context<'_>,
     host: &mut Host,
-) -> Result<Vec<Wish>, ModuleError> {
-    let mut wishes = Wishes { container: ground.container, all: Vec::new() };
-    add_process_options(args, &mut wishes)?;
-    limits(args, &mut wishes)?;
-    add_isolation_options(args, &mut wishes, ground);
-    devices(args, &mut wishes)?;
-    add_inherited_options(args, &mut wishes, ground, host)?;
-    add_storage_options(args, &mut wishes, ground, host)?;
+) -> Result<Vec<Setting>, ModuleError> {
+    let mut desired = SettingsBuilder { container: context.container, all: Vec::new() };
+    add_process_options(args, &mut desired)?;
+    limits(args, &mut desired)?;
+    add_isolation_options(args, &mut desired, context);
+    devices(args, &mut desired)?;
+    add_inherited_options(args, &mut desired, context, host)?;
+    add_storage_options(args, &mut desired, context, host)?;
     // If an earlier task in the plan changed the container, compare with the planned values.
-    for wish in &mut wishes.all {
+    for setting in &mut desired.all {
         if let Some(planned) =
-            ground.container.get("Planned").and_then(|planned| planned.get(wish.path))
+            context.container.get("Planned").and_then(|planned| planned.get(setting.path))
         {
-            wish.there = planned.clone();
+            setting.existing = planned.clone();
         }
     }
-    Ok(wishes.all)
+    Ok(desired.all)
 }
 
 /// Adds the options for the container's process: command, user, health check and so on.
-fn add_process_options(args: &Args, wishes: &mut Wishes<'_>) -> Result<(), ModuleError> {
+fn add_process_options(args: &Args, desired: &mut SettingsBuilder<'_>) -> Result<(), ModuleError> {
     let handled = |words: Vec<String>| match args.command_handling {
         // Docker treats an empty list as a request for the image's default.
         _ if words.is_empty() => Ok(None),
@@ -188,20 +188,20 @@ fn add_process_options(args: &Args, wishes: &mut Wishes<'_>) -> Result<(), Modul
                 .map_err(|why| ModuleError::failed(format!("command: {why}")))?,
         ),
     };
-    wishes.list("command", "Cmd", Shape::List, command.as_ref());
+    desired.list("command", "Cmd", Shape::List, command.as_ref());
     let entrypoint = args.entrypoint.clone().map(handled).transpose()?.flatten();
-    wishes.list("entrypoint", "Entrypoint", Shape::List, entrypoint.as_ref());
-    wishes.value("user", "User", args.user.clone());
-    wishes.value("working_dir", "WorkingDir", args.working_dir.clone());
-    wishes.value("hostname", "Hostname", args.hostname.clone());
-    wishes.value("domainname", "Domainname", args.domainname.clone());
-    wishes.value("interactive", "OpenStdin", args.interactive);
-    wishes.value("tty", "Tty", args.tty);
-    wishes.value("stop_signal", "StopSignal", args.stop_signal.clone());
-    wishes.value("stop_timeout", "StopTimeout", args.stop_timeout);
-    wishes.value("mac_address", "MacAddress", args.mac_address.clone());
+    desired.list("entrypoint", "Entrypoint", Shape::List, entrypoint.as_ref());
+    desired.value("user", "User", args.user.clone());
+    desired.value("working_dir", "WorkingDir", args.working_dir.clone());
+    desired.value("hostname", "Hostname", args.hostname.clone());
+    desired.value("domainname", "Domainname", args.domainname.clone());
+    desired.value("interactive", "OpenStdin", args.interactive);
+    desired.value("tty", "Tty", args.tty);
+    desired.value("stop_signal", "StopSignal", args.stop_signal.clone());
+    desired.value("stop_timeout", "StopTimeout", args.stop_timeout);
+    desired.value("mac_address", "MacAddress", args.mac_address.clone());
     if let Some(check) = &args.healthcheck {
-        wishes.add("healthcheck", "Healthcheck", Shape::Dict, healthcheck(check)?);
+        desired.add("healthcheck", "Healthcheck", Shape::Dict, healthcheck(check)?);
     }
     Ok(())
 }
@@ -249,24 +249,24 @@ fn healthcheck(given: &Map) -> Result<Json, ModuleError> {
 }
 
 /// Adds the resource limits and the restart policy.
-fn limits(args: &Args, wishes: &mut Wishes<'_>) -> Result<(), ModuleError> {
+fn limits(args: &Args, desired: &mut SettingsBuilder<'_>) -> Result<(), ModuleError> {
     let size = |option: &'static str, given: &Option<String>| {
         given.as_deref().map(|text| bytes(option, text)).transpose()
     };
-    wishes.limit("blkio_weight", "HostConfig.BlkioWeight", args.blkio_weight);
-    wishes.limit("cpu_period", "HostConfig.CpuPeriod", args.cpu_period);
-    wishes.limit("cpu_quota", "HostConfig.CpuQuota", args.cpu_quota);
-    wishes.limit("cpu_shares", "HostConfig.CpuShares", args.cpu_shares);
-    wishes.limit("cpus", "HostConfig.NanoCpus", args.cpus.map(|cpus| (cpus * 1e9).round() as i64));
-    wishes.limit("cpuset_cpus", "HostConfig.CpusetCpus", args.cpuset_cpus.clone());
-    wishes.limit("cpuset_mems", "HostConfig.CpusetMems", args.cpuset_mems.clone());
-    wishes.limit(
+    desired.limit("blkio_weight", "HostConfig.BlkioWeight", args.blkio_weight);
+    desired.limit("cpu_period", "HostConfig.CpuPeriod", args.cpu_period);
+    desired.limit("cpu_quota", "HostConfig.CpuQuota", args.cpu_quota);
+    desired.limit("cpu_shares", "HostConfig.CpuShares", args.cpu_shares);
+    desired.limit("cpus", "HostConfig.NanoCpus", args.cpus.map(|cpus| (cpus * 1e9).round() as i64));
+    desired.limit("cpuset_cpus", "HostConfig.CpusetCpus", args.cpuset_cpus.clone());
+    desired.limit("cpuset_mems", "HostConfig.CpusetMems", args.cpuset_mems.clone());
+    desired.limit(
         "kernel_memory",
         "HostConfig.KernelMemory",
         size("kernel_memory", &args.kernel_memory)?,
     );
-    wishes.limit("memory", "HostConfig.Memory", size("memory", &args.memory)?);
-    wishes.limit(
+    desired.limit("memory", "HostConfig.Memory", size("memory", &args.memory)?);
+    desired.limit(
         "memory_reservation",
         "HostConfig.MemoryReservation",
         size("memory_reservation", &args.memory_reservation)?,
@@ -275,32 +275,33 @@ fn limits(args: &Args, wishes: &mut Wishes<'_>) -> Result<(), ModuleError> {
         Some("unlimited" | "-1") => Some(-1),
         _ => size("memory_swap", &args.memory_swap)?,
     };
-    wishes.limit("memory_swap", "HostConfig.MemorySwap", swap);
-    wishes.limit("pids_limit", "HostConfig.PidsLimit", args.pids_limit);
+    desired.limit("memory_swap", "HostConfig.MemorySwap", swap);
+    desired.limit("pids_limit", "HostConfig.PidsLimit", args.pids_limit);
     if let Some(policy) = args.restart_policy {
         let mut wanted = json!({"Name": policy.word()});
         if let Some(retries) = args.restart_retries {
             wanted["MaximumRetryCount"] = json!(retries);
         }
-        wishes.add("restart_policy", "HostConfig.RestartPolicy", Shape::Value, wanted);
-        wishes.last(|wish| {
-            wish.in_place = true;
+        desired.add("restart_policy", "HostConfig.RestartPolicy", Shape::Value, wanted);
+        desired.last(|setting| {
+            setting.in_place = true;
             // Compare only the keys that the task sets.
-            let keys = wish.wanted.as_object().cloned().unwrap_or_default();
-            let there: serde_json::Map<String, Json> = keys
+            let keys = setting.wanted.as_object().cloned().unwrap_or_default();
+            let existing: serde_json::Map<String, Json> = keys
                 .keys()
-                .filter_map(|key| Some((key.clone(), wish.there.get(key)?.clone())))
+                .filter_map(|key| Some((key.clone(), setting.existing.get(key)?.clone())))
                 .collect();
-            wish.there = if wish.there.is_null() { Json::Null } else { Json::Object(there) };
+            setting.existing =
+                if setting.existing.is_null() { Json::Null } else { Json::Object(existing) };
         });
     }
-    wishes.value("memory_swappiness", "HostConfig.MemorySwappiness", args.memory_swappiness);
-    wishes.value("oom_killer", "HostConfig.OomKillDisable", args.oom_killer);
-    wishes.value("oom_score_adj", "HostConfig.OomScoreAdj", args.oom_score_adj);
-    wishes.value("shm_size", "HostConfig.ShmSize", size("shm_size", &args.shm_size)?);
+    desired.value("memory_swappiness", "HostConfig.MemorySwappiness", args.memory_swappiness);
+    desired.value("oom_killer", "HostConfig.OomKillDisable", args.oom_killer);
+    desired.value("oom_score_adj", "HostConfig.OomScoreAdj", args.oom_score_adj);
+    desired.value("shm_size", "HostConfig.ShmSize", size("shm_size", &args.shm_size)?);
     if let Some(limits) = &args.ulimits {
         let wanted = limits.iter().map(|text| ulimit(text)).collect::<Result<Vec<_>, _>>()?;
-        wishes.add("ulimits", "HostConfig.Ulimits", Shape::Set, Json::Array(wanted));
+        desired.add("ulimits", "HostConfig.Ulimits", Shape::Set, Json::Array(wanted));
     }
     Ok(())
 }
@@ -316,70 +317,79 @@ fn ulimit(text: &str) -> Result<Json, ModuleError> {
 }
 
 /// Adds the options for namespaces, security, DNS, links and logging.
-fn add_isolation_options(args: &Args, wishes: &mut Wishes<'_>, ground: &Ground<'_>) {
-    wishes.value("auto_remove", "HostConfig.AutoRemove", args.auto_remove);
-    wishes.list("capabilities", "HostConfig.CapAdd", Shape::Set, args.capabilities.as_ref());
-    wishes.list("cap_drop", "HostConfig.CapDrop", Shape::Set, args.cap_drop.as_ref());
+fn add_isolation_options(args: &Args, desired: &mut SettingsBuilder<'_>, context: &Context<'_>) {
+    desired.value("auto_remove", "HostConfig.AutoRemove", args.auto_remove);
+    desired.list("capabilities", "HostConfig.CapAdd", Shape::Set, args.capabilities.as_ref());
+    desired.list("cap_drop", "HostConfig.CapDrop", Shape::Set, args.cap_drop.as_ref());
     // Whether Docker reports the `CAP_` prefix depends on its version.
-    for wish in
-        wishes.all.iter_mut().filter(|wish| matches!(wish.option, "capabilities" | "cap_drop"))
+    for setting in desired
+        .all
+        .iter_mut()
+        .filter(|setting| matches!(setting.option, "capabilities" | "cap_drop"))
     {
-        wish.wanted = plain_capabilities(&wish.wanted);
-        wish.there = plain_capabilities(&wish.there);
+        setting.wanted = plain_capabilities(&setting.wanted);
+        setting.existing = plain_capabilities(&setting.existing);
     }
-    wishes.value("cgroup_parent", "HostConfig.CgroupParent", args.cgroup_parent.clone());
-    wishes.value(
+    desired.value("cgroup_parent", "HostConfig.CgroupParent", args.cgroup_parent.clone());
+    desired.value(
         "cgroupns_mode",
         "HostConfig.CgroupnsMode",
         args.cgroupns_mode.map(|mode| mode.word()),
     );
-    wishes.list("dns_opts", "HostConfig.DnsOptions", Shape::Set, args.dns_opts.as_ref());
-    wishes.list(
+    desired.list("dns_opts", "HostConfig.DnsOptions", Shape::Set, args.dns_opts.as_ref());
+    desired.list(
         "dns_search_domains",
         "HostConfig.DnsSearch",
         Shape::List,
         args.dns_search_domains.as_ref(),
     );
-    wishes.list("dns_servers", "HostConfig.Dns", Shape::List, args.dns_servers.as_ref());
+    desired.list("dns_servers", "HostConfig.Dns", Shape::List, args.dns_servers.as_ref());
     let hosts = args
         .etc_hosts
         .as_ref()
         .map(|map| map.iter().map(|(name, ip)| format!("{name}:{}", text(ip))).collect());
-    wishes.list("etc_hosts", "HostConfig.ExtraHosts", Shape::Set, hosts.as_ref());
-    wishes.list("groups", "HostConfig.GroupAdd", Shape::Set, args.groups.as_ref());
-    wishes.value("init", "HostConfig.Init", args.init);
-    wishes.shared("ipc_mode", "HostConfig.IpcMode", ground.ipc_mode.as_ref());
+    desired.list("etc_hosts", "HostConfig.ExtraHosts", Shape::Set, hosts.as_ref());
+    desired.list("groups", "HostConfig.GroupAdd", Shape::Set, args.groups.as_ref());
+    desired.value("init", "HostConfig.Init", args.init);
+    desired.shared("ipc_mode", "HostConfig.IpcMode", context.ipc_mode.as_ref());
     let links: Option<Vec<String>> =
         args.links.as_ref().map(|links| links.iter().map(|link| link_with_alias(link)).collect());
-    wishes.list("links", "HostConfig.Links", Shape::Set, links.as_ref());
+    desired.list("links", "HostConfig.Links", Shape::Set, links.as_ref());
     if links.is_some() {
-        wishes.last(|wish| {
-            let shown = wish.there.as_array().cloned().unwrap_or_default();
-            wish.there = shown.iter().filter_map(|link| Some(shown_link(link.as_str()?))).collect();
+        desired.last(|setting| {
+            let shown = setting.existing.as_array().cloned().unwrap_or_default();
+            setting.existing =
+                shown.iter().filter_map(|link| Some(shown_link(link.as_str()?))).collect();
         });
     }
     if args.log_driver.is_some() {
-        wishes.value("log_driver", "HostConfig.LogConfig.Type", args.log_driver.clone());
-        wishes.dict("log_options", "HostConfig.LogConfig.Config", args.log_options.as_ref());
+        desired.value("log_driver", "HostConfig.LogConfig.Type", args.log_driver.clone());
+        desired.dict("log_options", "HostConfig.LogConfig.Config", args.log_options.as_ref());
     }
-    wishes.shared("network_mode", "HostConfig.NetworkMode", ground.network_mode.as_ref());
-    if ground.network_mode.is_some() {
-        wishes.last(|wish| {
+    desired.shared("network_mode", "HostConfig.NetworkMode", context.network_mode.as_ref());
+    if context.network_mode.is_some() {
+        desired.last(|setting| {
             let default =
                 |json: &Json| if json == "default" { json!("bridge") } else { json.clone() };
-            (wish.wanted, wish.there) = (default(&wish.wanted), default(&wish.there));
+            (setting.wanted, setting.existing) =
+                (default(&setting.wanted), default(&setting.existing));
         });
     }
-    wishes.shared("pid_mode", "HostConfig.PidMode", ground.pid_mode.as_ref());
-    wishes.value("privileged", "HostConfig.Privileged", args.privileged);
-    wishes.value("publish_all_ports", "HostConfig.PublishAllPorts", args.publish_all_ports);
-    wishes.value("read_only", "HostConfig.ReadonlyRootfs", args.read_only);
-    wishes.value("runtime", "HostConfig.Runtime", args.runtime.clone());
-    wishes.list("security_opts", "HostConfig.SecurityOpt", Shape::Set, args.security_opts.as_ref());
-    wishes.dict("storage_opts", "HostConfig.StorageOpt", args.storage_opts.as_ref());
-    wishes.dict("sysctls", "HostConfig.Sysctls", args.sysctls.as_ref());
-    wishes.value("userns_mode", "HostConfig.UsernsMode", args.userns_mode.clone());
-    wishes.value("uts", "HostConfig.UTSMode", args.uts.clone());
+    desired.shared("pid_mode", "HostConfig.PidMode", context.pid_mode.as_ref());
+    desired.value("privileged", "HostConfig.Privileged", args.privileged);
+    desired.value("publish_all_ports", "HostConfig.PublishAllPorts", args.publish_all_ports);
+    desired.value("read_only", "HostConfig.ReadonlyRootfs", args.read_only);
+    desired.value("runtime", "HostConfig.Runtime", args.runtime.clone());
+    desired.list(
+        "security_opts",
+        "HostConfig.SecurityOpt",
+        Shape::Set,
+        args.security_opts.as_ref(),
+    );
+    desired.dict("storage_opts", "HostConfig.StorageOpt", args.storage_opts.as_ref());
+    desired.dict("sysctls", "HostConfig.Sysctls", args.sysctls.as_ref());
+    desired.value("userns_mode", "HostConfig.UsernsMode", args.userns_mode.clone());
+    desired.value("uts", "HostConfig.UTSMode", args.uts.clone());
 }
 
 /// Normalises capability names to upper case without `CAP_`.
@@ -399,7 +409,7 @@ fn shown_link(link: &str) -> String {
     format!("{}:{}", other.trim_start_matches('/'), alias.rsplit('/').next().unwrap_or(alias))
 }
 
-fn devices(args: &Args, wishes: &mut Wishes<'_>) -> Result<(), ModuleError> {
+fn devices(args: &Args, desired: &mut SettingsBuilder<'_>) -> Result<(), ModuleError> {
     if let Some(devices) = &args.devices {
         let wanted = devices.iter().map(|text| {
             let mut parts = text.split(':');
@@ -407,9 +417,9 @@ fn devices(args: &Args, wishes: &mut Wishes<'_>) -> Result<(), ModuleError> {
             let inside = parts.next().unwrap_or(outside);
             json!({"PathOnHost": outside, "PathInContainer": inside, "CgroupPermissions": parts.next().unwrap_or("rwm")})
         });
-        wishes.add("devices", "HostConfig.Devices", Shape::Set, wanted.collect());
+        desired.add("devices", "HostConfig.Devices", Shape::Set, wanted.collect());
     }
-    wishes.list(
+    desired.list(
         "device_cgroup_rules",
         "HostConfig.DeviceCgroupRules",
         Shape::List,
@@ -424,11 +434,16 @@ fn devices(args: &Args, wishes: &mut Wishes<'_>) -> Result<(), ModuleError> {
         let Some(given) = given else { continue };
         let wanted =
             given.iter().map(|map| rate(option, map, sizes)).collect::<Result<Vec<_>, _>>()?;
-        wishes.add(option, path, Shape::Set, Json::Array(wanted));
+        desired.add(option, path, Shape::Set, Json::Array(wanted));
     }
     if let Some(requests) = &args.device_requests {
         let wanted = requests.iter().map(device_request).collect::<Result<Vec<_>, _>>()?;
-        wishes.add("device_requests", "HostConfig.DeviceRequests", Shape::Set, Json::Array(wanted));
+        desired.add(
+            "device_requests",
+            "HostConfig.DeviceRequests",
+            Shape::Set,
+            Json::Array(wanted),
+        );
     }
     Ok(())
 }
@@ -466,11 +481,11 @@ fn device_request(map: &Map) -> Result<Json, ModuleError> {
 /// Adds the options that the image contributes to: environment, labels and ports.
 fn add_inherited_options(
     args: &Args,
-    wishes: &mut Wishes<'_>,
-    ground: &Ground<'_>,
+    desired: &mut SettingsBuilder<'_>,
+    context: &Context<'_>,
     host: &mut Host,
 ) -> Result<(), ModuleError> {
-    let config = at(ground.image, "Config");
+    let config = at(context.image, "Config");
     let mut environment: Vec<(String, String)> = Vec::new();
     if let Some(file) = &args.env_file {
         let content = host.files().read(file)?.ok_or_else(|| {
@@ -503,23 +518,23 @@ fn add_inherited_options(
             })
             .map(str::to_string);
         let wanted: Vec<String> = kept.chain(sent.iter().cloned()).collect();
-        wishes.list("env", "Env", Shape::Set, Some(&wanted));
-        wishes.last(|wish| wish.sent = json!(sent));
+        desired.list("env", "Env", Shape::Set, Some(&wanted));
+        desired.last(|setting| setting.sent = json!(sent));
     }
     if let Some(labels) = &args.labels {
-        wishes.dict("labels", "Labels", Some(labels));
-        wishes.last(|wish| {
+        desired.dict("labels", "Labels", Some(labels));
+        desired.last(|setting| {
             let mut all = at(config, "Labels").as_object().cloned().unwrap_or_default();
-            all.extend(wish.sent.as_object().cloned().unwrap_or_default());
-            wish.wanted = Json::Object(all);
+            all.extend(setting.sent.as_object().cloned().unwrap_or_default());
+            setting.wanted = Json::Object(all);
         });
     }
     let mut open = ports::exposed(args.exposed_ports.as_deref().unwrap_or_default())?;
     if let Some(published) = &args.published_ports {
-        let wanted = ports::bindings(published, &ground.default_ip)?;
+        let wanted = ports::bindings(published, &context.default_ip)?;
         open.extend(wanted.as_object().into_iter().flatten().map(|(port, _)| port.clone()));
-        wishes.add("published_ports", "HostConfig.PortBindings", Shape::Dict, wanted);
-        wishes.last(|wish| wish.there = ports::ordered(&wish.there));
+        desired.add("published_ports", "HostConfig.PortBindings", Shape::Dict, wanted);
+        desired.last(|setting| setting.existing = ports::ordered(&setting.existing));
     }
     if args.exposed_ports.is_some() || args.published_ports.is_some() {
         let names = |json: &Json| {
@@ -529,25 +544,27 @@ fn add_inherited_options(
         open.dedup();
         let sent: serde_json::Map<String, Json> =
             open.iter().map(|port| (port.clone(), json!({}))).collect();
-        wishes.add("exposed_ports", "ExposedPorts", Shape::Set, Json::Object(sent));
+        desired.add("exposed_ports", "ExposedPorts", Shape::Set, Json::Object(sent));
         open.extend(names(at(config, "ExposedPorts")));
-        wishes.last(|wish| (wish.wanted, wish.there) = (json!(open), json!(names(&wish.there))));
+        desired.last(|setting| {
+            (setting.wanted, setting.existing) = (json!(open), json!(names(&setting.existing)))
+        });
     }
     Ok(())
 }
 
 fn add_storage_options(
     args: &Args,
-    wishes: &mut Wishes<'_>,
-    ground: &Ground<'_>,
+    desired: &mut SettingsBuilder<'_>,
+    context: &Context<'_>,
     host: &mut Host,
 ) -> Result<(), ModuleError> {
     if let Some(volumes) = &args.volumes {
         let (binds, anonymous): (Vec<&String>, Vec<&String>) =
             volumes.iter().partition(|volume| volume.contains(':'));
         let binds: Vec<String> = binds.into_iter().map(|bind| expand_bind(bind, host)).collect();
-        wishes.list("volumes", "HostConfig.Binds", Shape::Set, Some(&binds));
-        wishes.last(|wish| {
+        desired.list("volumes", "HostConfig.Binds", Shape::Set, Some(&binds));
+        desired.last(|setting| {
             let plain = |json: &Json| {
                 json.as_array()
                     .into_iter()
@@ -556,39 +573,40 @@ fn add_storage_options(
                     .map(comparable)
                     .collect::<Json>()
             };
-            (wish.wanted, wish.there) = (plain(&wish.wanted), plain(&wish.there));
+            (setting.wanted, setting.existing) = (plain(&setting.wanted), plain(&setting.existing));
         });
         let sent: serde_json::Map<String, Json> =
             anonymous.into_iter().map(|path| (path.clone(), json!({}))).collect();
-        let mut all = at(ground.image, "Config.Volumes").as_object().cloned().unwrap_or_default();
+        let mut all = at(context.image, "Config.Volumes").as_object().cloned().unwrap_or_default();
         all.extend(sent.clone());
-        wishes.add("volumes", "Volumes", Shape::Dict, Json::Object(sent));
-        wishes.last(|wish| wish.wanted = Json::Object(all));
+        desired.add("volumes", "Volumes", Shape::Dict, Json::Object(sent));
+        desired.last(|setting| setting.wanted = Json::Object(all));
     }
-    wishes.list("volumes_from", "HostConfig.VolumesFrom", Shape::Set, args.volumes_from.as_ref());
-    for name in args.volumes_from.iter().flatten().filter(|_| !ground.container.is_null()) {
+    desired.list("volumes_from", "HostConfig.VolumesFrom", Shape::Set, args.volumes_from.as_ref());
+    for name in args.volumes_from.iter().flatten().filter(|_| !context.container.is_null()) {
         // The other container may have been recreated with different volumes.
-        let other = others::find(name.split(':').next().unwrap_or_default(), ground.engine, host)?;
+        let other = others::find(name.split(':').next().unwrap_or_default(), context.engine, host)?;
         if let Other::There(other) | Other::ToCome(other) = other
-            && !others::shares(ground.container, &other)
+            && !others::shares(context.container, &other)
         {
-            wishes.last(|wish| wish.there = Json::Null);
+            desired.last(|setting| setting.existing = Json::Null);
         }
     }
-    wishes.value("volume_driver", "HostConfig.VolumeDriver", args.volume_driver.clone());
+    desired.value("volume_driver", "HostConfig.VolumeDriver", args.volume_driver.clone());
     if let Some(tmpfs) = &args.tmpfs {
         let wanted = tmpfs.iter().map(|text| text.split_once(':').unwrap_or((text, "")));
         let wanted = wanted.map(|(path, options)| (path.to_string(), json!(options))).collect();
-        wishes.add("tmpfs", "HostConfig.Tmpfs", Shape::Dict, Json::Object(wanted));
+        desired.add("tmpfs", "HostConfig.Tmpfs", Shape::Dict, Json::Object(wanted));
     }
     if let Some(mounts) = &args.mounts {
         let wanted = mounts.iter().map(super::mounts::mount).collect::<Result<Vec<_>, _>>()?;
-        wishes.add("mounts", "HostConfig.Mounts", Shape::Set, Json::Array(wanted));
-        wishes.last(|wish| {
+        desired.add("mounts", "HostConfig.Mounts", Shape::Set, Json::Array(wanted));
+        desired.last(|setting| {
             // Ignore anonymous volumes carried over from a previous container, since a task cannot
             // name them.
             let told = |mount: &Json| {
-                wish.wanted
+                setting
+                    .wanted
                     .as_array()
                     .into_iter()
                     .flatten()
@@ -596,7 +614,8 @@ fn add_storage_options(
             };
             let own =
                 |mount: &&Json| told(mount) || !mount["Source"].as_str().is_some_and(is_unnamed);
-            wish.there = wish.there.as_array().into_iter().flatten().filter(own).cloned().collect();
+            setting.existing =
+                setting.existing.as_array().into_iter().flatten().filter(own).cloned().collect();
         });
     }
     Ok(())

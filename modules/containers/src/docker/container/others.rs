@@ -31,11 +31,11 @@ pub(super) fn find(name: &str, engine: &Engine, host: &mut Host) -> Result<Other
     if let Some(other) = foreseen(host, name) {
         return Ok(other);
     }
-    let Some(there) = host.ask_engine(engine, &format!("/containers/{}/json", escaped(name)))?
+    let Some(existing) = host.ask_engine(engine, &format!("/containers/{}/json", escaped(name)))?
     else {
         return Ok(Other::Missing);
     };
-    Ok(foreseen(host, own_name(&there)).unwrap_or(Other::There(there)))
+    Ok(foreseen(host, own_name(&existing)).unwrap_or(Other::There(existing)))
 }
 
 /// Returns an inspected container's name without the leading `/`.
@@ -65,11 +65,11 @@ impl Namespace {
         let plain = Namespace { mode: mode.to_string(), ..Namespace::default() };
         let Some(name) = mode.strip_prefix("container:") else { return Ok(plain) };
         Ok(match find(name, engine, host)? {
-            Other::There(there) => {
-                let id = there["Id"].as_str().unwrap_or(name);
+            Other::There(existing) => {
+                let id = existing["Id"].as_str().unwrap_or(name);
                 // If another client created the container, Docker reports the name that the client
                 // used.
-                let same = vec![mode.to_string(), format!("container:{}", own_name(&there))];
+                let same = vec![mode.to_string(), format!("container:{}", own_name(&existing))];
                 Namespace { mode: format!("container:{id}"), same, to_come: None }
             }
             Other::ToCome(_) => Namespace { to_come: Some(name.to_string()), ..plain },

@@ -2,7 +2,7 @@
 //! is running, and is restored if the new one cannot be created or started.
 
 use super::super::at;
-use super::acts::Making;
+use super::acts::Creation;
 use super::kept::{Kept, is_unnamed, settings};
 use super::others::own_name;
 use super::run::Job;
@@ -34,14 +34,14 @@ impl Job<'_> {
     pub(super) fn replace(
         &self,
         old: &Json,
-        making: &Making<'_>,
+        creation: &Creation<'_>,
         after: Status,
         host: &mut Host,
     ) -> Result<(String, bool), ModuleError> {
         let new = name_of_new(&self.args.name);
         self.clear(&new, host)?;
         // Create the new container first, so that the old one keeps running if creation fails.
-        let done = self.create(&new, making, host).and_then(|id| {
+        let done = self.create(&new, creation, host).and_then(|id| {
             let started = self.take_over(old, &id, after, host)?;
             Ok((id, started))
         });
@@ -98,7 +98,7 @@ impl Job<'_> {
     }
 
     /// Restores the old container's name after a run was interrupted before the new one started.
-    pub(super) fn call_back(&self, id: &str, host: &mut Host) -> Result<(), ModuleError> {
+    pub(super) fn restore_old_name(&self, id: &str, host: &mut Host) -> Result<(), ModuleError> {
         self.clear(&self.args.name, host)?;
         self.rename(id, &self.args.name, host)
     }
@@ -119,7 +119,7 @@ impl Job<'_> {
             if again || state["Running"] != true && status != 0 {
                 let said = self.output(&container, "&tail=10", host).unwrap_or_default();
                 let message = format!(
-                    "the new container {} ends at once, with status {status}: {}",
+                    "the new container {} exited immediately with status {status}: {}",
                     self.args.name,
                     said.trim()
                 );
@@ -136,25 +136,25 @@ impl Job<'_> {
     /// Removes the container with exactly this name, if any, as a leftover of a killed run. Fails
     /// if it is running.
     pub(super) fn clear(&self, name: &str, host: &mut Host) -> Result<(), ModuleError> {
-        let Some(there) =
+        let Some(existing) =
             host.ask_engine(&self.engine, &format!("/containers/{}/json", escaped(name)))?
         else {
             return Ok(());
         };
-        if own_name(&there) != name {
+        if own_name(&existing) != name {
             return Ok(());
         }
-        if Status::of(&there).runs() {
+        if Status::of(&existing).runs() {
             return Err(ModuleError::failed(format!(
-                "a container called {name} runs, whose name is needed while {} is replaced",
+                "a container named {name} is running, but that name is needed to replace {}",
                 self.args.name
             )));
         }
-        self.discard(there["Id"].as_str().unwrap_or_default(), false, host)
+        self.discard(existing["Id"].as_str().unwrap_or_default(), false, host)
     }
 
     /// Removes any containers that an interrupted replacement left behind.
-    pub(super) fn clear_up(&self, host: &mut Host) -> Result<(), ModuleError> {
+    pub(super) fn remove_leftovers(&self, host: &mut Host) -> Result<(), ModuleError> {
         let name = self.args.name.as_str();
         [name, &name_of_old(name), &name_of_new(name)]
             .into_iter()
@@ -183,7 +183,7 @@ impl Job<'_> {
         if let Err(ModuleError::Failed(why)) = self.remove(&stopped, host) {
             let aside = name_of_old(&self.args.name);
             host.warn(format!(
-                "the old container cannot be removed and stays as {aside}: {}",
+                "cannot remove the old container, which remains as {aside}: {}",
                 why.message
             ));
         }
@@ -206,7 +206,7 @@ impl Job<'_> {
                     String::new()
                 };
                 failure.message += &format!(
-                    "; the old container, now called {}, could not be put back: {other}",
+                    "; the old container, now called {}, could not be restored: {other}",
                     name_of_old(name)
                 );
             }
@@ -255,8 +255,8 @@ impl Job<'_> {
             mounts.map(|m| json!({"Type": "volume", "Source": m["Name"], "Target": m["Destination"], "ReadOnly": m["RW"] == false}));
         Kept { mounts: mounts.collect(), ..Kept::default() }.mount_in(&mut body);
         let mode = at(old, "HostConfig.NetworkMode").as_str().unwrap_or_default();
-        let there = at(old, "NetworkSettings.Networks").as_object().cloned().unwrap_or_default();
-        let mut networks: Vec<networks::Wanted> = there
+        let existing = at(old, "NetworkSettings.Networks").as_object().cloned().unwrap_or_default();
+        let mut networks: Vec<networks::Wanted> = existing
             .iter()
             .map(|(name, endpoint)| networks::Wanted {
                 name: name.clone(),

@@ -2,11 +2,11 @@
 
 use super::super::compare::{Shape, Strictness};
 use super::super::{at, image_name, image_parts, is_image_id, short_id, value};
-use super::acts::Making;
+use super::acts::Creation;
 use super::comparisons::Comparisons;
 use super::kept::Kept;
 use super::networks::{self, Steps};
-use super::options::{Ground, Wish, wishes};
+use super::options::{Context, Setting, desired};
 use super::others::{self, Namespace, Other, own_name};
 use super::replace::name_of_old;
 use super::status::Status;
@@ -48,10 +48,7 @@ pub(super) fn converge(given: &Args, host: &mut Host) -> Result<Outcome, ModuleE
         args.memory.get_or_insert("0".into());
     }
     if args.name.is_empty() || args.name.starts_with(['-', '/', '.']) {
-        return Err(ModuleError::failed(format!(
-            "`{}` cannot be the name of a container",
-            args.name
-        )));
+        return Err(ModuleError::failed(format!("`{}` is not a valid container name", args.name)));
     }
     if args.restart_retries.is_some() && args.restart_policy.is_none() {
         return Err(ModuleError::failed("Use of restart_retries requires restart_policy"));
@@ -66,7 +63,7 @@ pub(super) fn converge(given: &Args, host: &mut Host) -> Result<Outcome, ModuleE
     job.args = &named;
     host.declare("container", named.name.as_str(), args.state == State::Absent);
     if args.state == State::Absent {
-        job.remove_for_good(&container, host)?;
+        job.remove_with_leftovers(&container, host)?;
         return Ok(Outcome::new().with("container", Value::Null));
     }
     job.present(container, host)
@@ -77,21 +74,21 @@ impl Job<'_> {
     /// if there is none. Also finds one that a killed replacement left renamed.
     pub(super) fn inspect(&self, host: &mut Host) -> Result<Json, ModuleError> {
         let name = &self.args.name;
-        let there = match others::find(name, &self.engine, host)? {
-            Other::There(there) | Other::ToCome(there) => there,
+        let existing = match others::find(name, &self.engine, host)? {
+            Other::There(existing) | Other::ToCome(existing) => existing,
             Other::Missing => Json::Null,
         };
         if host.remembered("container", name).is_none()
-            && matches!(Status::of(&there), Status::Missing | Status::Made)
+            && matches!(Status::of(&existing), Status::Missing | Status::Made)
         {
             // An interrupted replacement leaves the old container under another name.
             let aside = host.ask_engine(
                 &self.engine,
                 &format!("/containers/{}/json", escaped(&name_of_old(name))),
             )?;
-            return Ok(aside.unwrap_or(there));
+            return Ok(aside.unwrap_or(existing));
         }
-        Ok(there)
+        Ok(existing)
     }
 
     /// Handles every state but `absent`: creates, recreates or updates the container as needed, and
@@ -101,8 +98,8 @@ impl Job<'_> {
         let image = self.image(&container, host)?;
         let wanted = networks::wanted(args)?;
         let inherited = match (args.image_comparison, &container) {
-            (ImageComparison::Current, there) if !there.is_null() => {
-                pull::find(there["Image"].as_str().unwrap_or_default(), &self.engine, host)?
+            (ImageComparison::Current, existing) if !existing.is_null() => {
+                pull::find(existing["Image"].as_str().unwrap_or_default(), &self.engine, host)?
                     .unwrap_or_default()
             }
             _ => image.clone().unwrap_or_default(),
@@ -110,7 +107,7 @@ impl Job<'_> {
         let shared = |mode: &Option<String>, host: &mut Host| {
             mode.as_ref().map(|mode| Namespace::find(mode, &self.engine, host)).transpose()
         };
-        let ground = Ground {
+        let context = Context {
             container: &container,
             image: &inherited,
             engine: &self.engine,
@@ -120,16 +117,16 @@ impl Job<'_> {
             pid_mode: shared(&args.pid_mode, host)?,
         };
         self.refuse_labels(&inherited)?;
-        let wishes = wishes(args, &ground, host)?;
-        let differing: Vec<&Wish> =
-            wishes.iter().filter(|wish| !wish.is_met(&self.comparisons)).collect();
+        let desired = desired(args, &context, host)?;
+        let differing: Vec<&Setting> =
+            desired.iter().filter(|setting| !setting.is_met(&self.comparisons)).collect();
         let other_image = self.other_image(&container, image.as_ref(), host)?;
         let new = container.is_null();
-        let anew = !new
+        let must_recreate = !new
             && (args.recreate
                 || other_image.is_some()
-                || differing.iter().any(|wish| !wish.in_place));
-        let basis = if new || anew { Json::Null } else { container.clone() };
+                || differing.iter().any(|setting| !setting.in_place));
+        let basis = if new || must_recreate { Json::Null } else { container.clone() };
         let steps = if basis.is_null() {
             Steps::default()
         } else {
@@ -137,8 +134,8 @@ impl Job<'_> {
         };
         let status = Status::of(&container);
         let after = self.status_after(&basis, status);
-        let mode = ground.network_mode.as_ref().map(|mode| mode.mode.as_str());
-        let old = if anew { &container } else { &Json::Null };
+        let mode = context.network_mode.as_ref().map(|mode| mode.mode.as_str());
+        let old = if must_recreate { &container } else { &Json::Null };
         let kept = Kept::of(args, old, &wanted, mode, &self.comparisons, &self.engine, host)?;
         let mut change = Change::new(
             if new { Action::Create } else { Action::Update },
@@ -150,19 +147,22 @@ impl Job<'_> {
         } else if let Some((before, after)) = other_image {
             change = change.field("image", before, after);
         }
-        for wish in &differing {
+        for setting in &differing {
             // For a new container, omit values inherited from the image from the diff.
-            let told = if new && matches!(wish.option, "env" | "labels") {
-                &wish.sent
+            let told = if new && matches!(setting.option, "env" | "labels") {
+                &setting.sent
             } else {
-                &wish.wanted
+                &setting.wanted
             };
-            let told = wish.to_come.as_ref().map_or_else(
+            let told = setting.to_come.as_ref().map_or_else(
                 || value(told),
                 |name| Value::unknown(format!("the container {name}")),
             );
-            change =
-                change.field(wish.option, if new { Value::Null } else { value(&wish.there) }, told);
+            change = change.field(
+                setting.option,
+                if new { Value::Null } else { value(&setting.existing) },
+                told,
+            );
         }
         if !kept.left.is_empty() {
             // The data is not deleted, but the new container cannot access it.
@@ -190,7 +190,7 @@ impl Job<'_> {
                 after.word(),
             );
         }
-        if anew {
+        if must_recreate {
             change = change.field("recreated", false, true);
         }
         let restart = args.restart && !new && change.fields.is_empty() && status.runs();
@@ -199,25 +199,25 @@ impl Job<'_> {
         }
         let mut ended = None;
         if !change.fields.is_empty() {
-            let making = Making {
-                wishes: &wishes,
+            let creation = Creation {
+                desired: &desired,
                 kept: &kept,
                 mode,
                 image: image.as_ref(),
                 old: &container,
             };
-            let planned = foresee(&basis, &making, &ground, self, after);
+            let planned = foresee(&basis, &creation, &context, self, after);
             host.make_so(change, Value::from_json(&planned), |host| {
                 let (id, started) = if new {
-                    let id = self.create(&args.name, &making, host)?;
+                    let id = self.create(&args.name, &creation, host)?;
                     let started = self.run(&id, status, after, false, host)?;
                     (id, started)
-                } else if anew {
-                    self.replace(&container, &making, after, host)?
+                } else if must_recreate {
+                    self.replace(&container, &creation, after, host)?
                 } else {
                     let id = container["Id"].as_str().unwrap_or_default().to_string();
                     if misnamed {
-                        self.call_back(&id, host)?;
+                        self.restore_old_name(&id, host)?;
                     }
                     self.update(&id, &differing, &container, host)?;
                     steps.take(&id, &self.engine, host)?;
@@ -312,9 +312,9 @@ impl Job<'_> {
         if self.comparisons.of("image", Shape::Value) == Strictness::Ignore {
             return Ok(None);
         }
-        let there = at(container, "Config.Image").as_str().unwrap_or_default();
+        let existing = at(container, "Config.Image").as_str().unwrap_or_default();
         let full = full_name(name);
-        let same_name = there == full || full_name(there) == full;
+        let same_name = existing == full || full_name(existing) == full;
         let Some(image) = image else {
             // The image would be pulled. Treat it as different, unless this plan already created
             // the container from it.
@@ -323,7 +323,7 @@ impl Job<'_> {
             } else {
                 Value::from(full)
             };
-            return Ok(container.get("Planned").is_none().then(|| (Value::str(there), to_come)));
+            return Ok(container.get("Planned").is_none().then(|| (Value::str(existing), to_come)));
         };
         let is_same = uses_image(container, image);
         if is_same
@@ -335,7 +335,8 @@ impl Job<'_> {
         }
         // Show images by name, and add their IDs if the names are the same.
         let old_id = container["Image"].as_str().unwrap_or_default();
-        let old = if is_image_id(there) { self.name_of(old_id, host)? } else { there.to_string() };
+        let old =
+            if is_image_id(existing) { self.name_of(old_id, host)? } else { existing.to_string() };
         let new = if is_image_id(name) { tag_of(image).unwrap_or(name).to_string() } else { full };
         if is_same || full_name(&old) != full_name(&new) {
             return Ok(Some((Value::from(old), Value::from(new))));
@@ -425,34 +426,35 @@ pub(super) fn full_name(name: &str) -> String {
 /// container has no ID yet.
 fn foresee(
     basis: &Json,
-    making: &Making<'_>,
-    ground: &Ground<'_>,
+    creation: &Creation<'_>,
+    context: &Context<'_>,
     job: &Job<'_>,
     after: Status,
 ) -> Json {
     let mut container = if basis.is_null() { json!({}) } else { basis.clone() };
     let mut planned = container["Planned"].take();
-    for wish in making.wishes {
+    for setting in creation.desired {
         if !planned.is_object() {
             planned = json!({});
         }
-        let kept = wish.is_met(&job.comparisons) && !basis.is_null();
-        planned[wish.path] = if kept { wish.there.clone() } else { wish.wanted.clone() };
+        let kept = setting.is_met(&job.comparisons) && !basis.is_null();
+        planned[setting.path] =
+            if kept { setting.existing.clone() } else { setting.wanted.clone() };
     }
     container["Planned"] = if planned.is_null() { json!({}) } else { planned };
-    if let Some(image) = making.image {
+    if let Some(image) = creation.image {
         container["Image"] = image["Id"].clone();
     }
     if let Some(name) = &job.args.image {
         put(&mut container, "Config.Image", json!(name));
     }
     if basis.is_null() {
-        container["Mounts"] = predict_mounts(making, ground.image);
+        container["Mounts"] = predict_mounts(creation, context.image);
     } else if own_name(basis) != job.args.name {
         container["Name"] = json!(format!("/{}", job.args.name));
     }
-    let mode = making.mode.or(making.kept.mode.as_deref());
-    let wanted = &making.kept.networks;
+    let mode = creation.mode.or(creation.kept.mode.as_deref());
+    let wanted = &creation.kept.networks;
     let mut networks =
         networks::foreseen(wanted, mode.filter(|_| !wanted.is_empty() || mode.is_some())).to_json();
     if let (Json::Object(own), Json::Object(all)) =
@@ -473,15 +475,16 @@ fn foresee(
 
 /// Predicts the `Mounts` of a container yet to be created, for those that share its volumes. New
 /// volumes have no name yet.
-fn predict_mounts(making: &Making<'_>, image: &Json) -> Json {
-    let kept = making
+fn predict_mounts(creation: &Creation<'_>, image: &Json) -> Json {
+    let kept = creation
         .kept
         .mounts
         .iter()
         .map(|m| json!({"Type": m["Type"], "Name": m["Source"], "Destination": m["Target"]}));
     let of_image =
         at(image, "Config.Volumes").as_object().into_iter().flatten().map(|(place, _)| place);
-    let fresh = of_image.filter(|place| !making.kept.mounts.iter().any(|m| m["Target"] == **place));
+    let fresh =
+        of_image.filter(|place| !creation.kept.mounts.iter().any(|m| m["Target"] == **place));
     kept.chain(fresh.map(|place| json!({"Type": "volume", "Name": null, "Destination": place})))
         .collect()
 }

@@ -80,8 +80,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         .into());
     }
     if args.platform.as_ref().is_some_and(|all| all.len() > 1) {
-        return Err(Failure::new("the engine builds for one platform at a time")
-            .hint("one task for each `platform`")
+        return Err(Failure::new("Docker builds for one platform at a time")
+            .hint("use one task for each `platform`")
             .into());
     }
     if is_image_id(&args.name) {

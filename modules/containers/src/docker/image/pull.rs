@@ -101,20 +101,20 @@ pub(crate) fn ensure(
     engine: &Engine,
     host: &mut Host,
 ) -> Result<Option<Json>, ModuleError> {
-    let there = find(name, engine, host)?;
+    let existing = find(name, engine, host)?;
     let never = policy == Policy::Never || is_image_id(name);
     let missing = || {
         Failure::new(format!(
-            "Cannot find image with name {name}, and `pull` does not let it be pulled"
+            "Cannot find image with name {name}, and `pull` does not allow pulling it"
         ))
     };
-    match &there {
+    match &existing {
         Some(image)
             if image.is_null()
                 || never
                 || policy == Policy::Missing && matches_platform(image, platform) =>
         {
-            return Ok(there.filter(|i| !i.is_null()));
+            return Ok(existing.filter(|i| !i.is_null()));
         }
         None if never => {
             return Err(match host.may_still_come(HostObject::Other) {
@@ -124,15 +124,15 @@ pub(crate) fn ensure(
         }
         _ => {}
     }
-    let before = there.as_ref().map(|image| image["Id"].clone()).unwrap_or_default();
-    if let (Some(image), Policy::Always { foresee }) = (&there, policy) {
+    let before = existing.as_ref().map(|image| image["Id"].clone()).unwrap_or_default();
+    if let (Some(image), Policy::Always { foresee }) = (&existing, policy) {
         match remote_digest(name, engine, host)? {
             // The local image is up to date.
             Some(digest) if has_digest(image, &digest) && matches_platform(image, platform) => {
-                return Ok(there);
+                return Ok(existing);
             }
             Some(_) => {}
-            None if !foresee && !host.is_live() => return Ok(there),
+            None if !foresee && !host.is_live() => return Ok(existing),
             None if host.is_live() => {
                 // Without a remote digest, only pulling reveals whether the image changed.
                 let pulled = fetch(name, platform, engine, host)?;
@@ -148,7 +148,7 @@ pub(crate) fn ensure(
             None => {}
         }
     }
-    let action = if there.is_some() { Action::Update } else { Action::Create };
+    let action = if existing.is_some() { Action::Update } else { Action::Create };
     let change = Change::new(action, "image", name).field(
         "id",
         value(&before),
@@ -174,7 +174,7 @@ fn matches_platform(image: &Json, platform: Option<&str>) -> bool {
     let mut parts = platform.split('/');
     let (first, second) = (parts.next().unwrap_or_default(), parts.next());
     let is = |key: &str, wanted: &str| {
-        image[key].as_str().is_none_or(|there| there.is_empty() || there == wanted)
+        image[key].as_str().is_none_or(|existing| existing.is_empty() || existing == wanted)
     };
     match second {
         Some(arch) => {
@@ -240,8 +240,9 @@ fn fetch(
         .unwrap_or_default();
     let doing = format!("Error pulling image {name}");
     said(&answer.require(&doing)?.body, &doing)?;
-    find(name, engine, host)?
-        .ok_or_else(|| ModuleError::failed(format!("{doing}: it was pulled and is not there")))
+    find(name, engine, host)?.ok_or_else(|| {
+        ModuleError::failed(format!("{doing}: the image is still missing after the pull"))
+    })
 }
 
 /// Parses Docker's progress stream of one JSON object per line. Fails, prefixing the message with

@@ -23,7 +23,7 @@ const ADDRESSES: [&str; 2] = ["IPv4Address", "IPv6Address"];
 impl Member {
     /// Returns the container's static addresses outside all subnets of the new network `body`, each
     /// as `NAME ADDRESS`.
-    pub(super) fn misfits(&self, body: &Json) -> Vec<String> {
+    pub(super) fn addresses_outside_subnets(&self, body: &Json) -> Vec<String> {
         let given = ADDRESSES
             .iter()
             .filter_map(|key| self.endpoint["IPAMConfig"][key].as_str())
@@ -36,7 +36,7 @@ impl Member {
 
     /// Returns the container's endpoint settings without static addresses outside the subnets of
     /// the new network `body`.
-    pub(super) fn fitting(&self, body: &Json) -> Json {
+    pub(super) fn endpoint_for(&self, body: &Json) -> Json {
         let mut endpoint = self.endpoint.clone();
         if let Some(addresses) = endpoint["IPAMConfig"].as_object_mut() {
             addresses.retain(|_, ip| ip.as_str().is_none_or(|ip| has_subnet_for(body, ip)));
@@ -143,7 +143,8 @@ pub(super) fn keep(args: &Args, body: &mut Json, old: &Json) {
 pub(super) fn make(body: &Json, engine: &Engine, host: &mut Host) -> Result<(), ModuleError> {
     let answer = host.tell_engine(engine, &Call::post("/networks/create", body))?;
     let name = body["Name"].as_str().unwrap_or_default();
-    let made = answer.map(|a| a.require(&format!("cannot make the network {name}"))).transpose()?;
+    let made =
+        answer.map(|a| a.require(&format!("cannot create the network {name}"))).transpose()?;
     if let Some(warning) = made
         .and_then(|a| a.json()["Warning"].as_str().map(str::to_string))
         .filter(|w| !w.is_empty())
@@ -230,7 +231,7 @@ pub(super) fn replace(
         }
         Err(ModuleError::Failed(other)) => {
             failure.message +=
-                &format!("; the old network could not be put back: {}", other.message)
+                &format!("; the old network could not be restored: {}", other.message)
         }
         Err(other) => return Err(other),
     }
@@ -304,13 +305,16 @@ mod tests {
         let endpoint = json!({"IPAMConfig": {"IPv4Address": "10.0.0.9"}, "Aliases": ["db"]});
         let member = Member { id: "1".into(), name: "store".into(), endpoint: endpoint.clone() };
         assert_eq!(
-            (member.fitting(&body("10.0.0.0/8")), member.misfits(&body("10.0.0.0/8"))),
+            (
+                member.endpoint_for(&body("10.0.0.0/8")),
+                member.addresses_outside_subnets(&body("10.0.0.0/8"))
+            ),
             (endpoint, vec![])
         );
         assert_eq!(
-            member.fitting(&body("10.1.0.0/16")),
+            member.endpoint_for(&body("10.1.0.0/16")),
             json!({"IPAMConfig": {}, "Aliases": ["db"]})
         );
-        assert_eq!(member.misfits(&body("10.1.0.0/16")), ["store 10.0.0.9"]);
+        assert_eq!(member.addresses_outside_subnets(&body("10.1.0.0/16")), ["store 10.0.0.9"]);
     }
 }

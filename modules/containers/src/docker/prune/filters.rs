@@ -37,7 +37,7 @@ impl Filters {
             );
             let wrong = |text: &str| {
                 ModuleError::from(Failure::new(format!(
-                    "{option}: `{text}` is no value for the filter {name}"
+                    "{option}: `{text}` is not a valid value for the filter {name}"
                 )))
             };
             let truth = |text: &str| match text.to_lowercase().as_str() {
@@ -47,7 +47,7 @@ impl Filters {
             };
             if !known.contains(&name.as_str()) {
                 return Err(Failure::new(format!("{option}: invalid filter '{name}'"))
-                    .hint(format!("the engine knows {}", known.join(", ")))
+                    .hint(format!("Docker supports these filters: {}", known.join(", ")))
                     .into());
             }
             for text in &texts {

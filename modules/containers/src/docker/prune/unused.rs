@@ -12,7 +12,7 @@ use std::time::Duration;
 
 /// An object to prune.
 #[derive(Debug, Clone, PartialEq)]
-pub(super) struct Spare {
+pub(super) struct Unused {
     /// The name to display.
     pub(super) name: String,
     /// The API paths to delete, in order. An image has one for each tag.
@@ -49,14 +49,14 @@ impl Containers {
     }
 
     /// Returns the containers to prune: those that are not running and pass the filters.
-    pub(super) fn spare(&self, filters: &Filters, sizes: &Sizes) -> Vec<Spare> {
+    pub(super) fn spare(&self, filters: &Filters, sizes: &Sizes) -> Vec<Unused> {
         let ended = |c: &&Json| {
             matches!(c["State"].as_str(), Some("created" | "exited" | "dead"))
                 && filters.admit(&c["Created"], &c["Labels"])
         };
         let spare = |c: &Json| {
             let id = c["Id"].as_str()?;
-            Some(Spare {
+            Some(Unused {
                 name: name_of(c).to_string(),
                 paths: vec![format!("/containers/{id}")],
                 shown: vec![json!(id)],
@@ -171,7 +171,7 @@ pub(super) fn images(
     sizes: &Sizes,
     engine: &Engine,
     host: &mut Host,
-) -> Result<Vec<Spare>, ModuleError> {
+) -> Result<Vec<Unused>, ModuleError> {
     let listed = host.ask_engine(engine, "/images/json")?.unwrap_or_default();
     let foreseen = host.foreseen("image");
     let gone = |name: &str| {
@@ -198,7 +198,7 @@ pub(super) fn images(
         }
         let names = if tags.is_empty() { vec![id] } else { tags.clone() };
         let untagged = tags.iter().map(|tag| json!({"Untagged": tag}));
-        out.push(Spare {
+        out.push(Unused {
             name: tags.first().map_or_else(|| short_id(id).to_string(), ToString::to_string),
             paths: names
                 .iter()
@@ -218,7 +218,7 @@ pub(super) fn networks(
     filters: &Filters,
     engine: &Engine,
     host: &mut Host,
-) -> Result<Vec<Spare>, ModuleError> {
+) -> Result<Vec<Unused>, ModuleError> {
     let listed = host.ask_engine(engine, "/networks")?.unwrap_or_default();
     let foreseen = host.foreseen("network");
     // Only swarm managers can list services.
@@ -251,7 +251,7 @@ pub(super) fn networks(
         let strangers =
             details["Containers"].as_object().into_iter().flatten().any(|(id, _)| id.len() != 64);
         if !used && !strangers {
-            out.push(Spare {
+            out.push(Unused {
                 name: name.into(),
                 paths: vec![format!("/networks/{id}")],
                 shown: vec![json!(name)],
@@ -271,7 +271,7 @@ pub(super) fn volumes(
     minor: u32,
     engine: &Engine,
     host: &mut Host,
-) -> Result<Vec<Spare>, ModuleError> {
+) -> Result<Vec<Unused>, ModuleError> {
     let listed = host.ask_engine(engine, "/volumes")?.unwrap_or_default();
     let foreseen = host.foreseen("volume");
     let named = |volume: &Json| volume["Labels"].get("com.docker.volume.anonymous").is_none();
@@ -287,7 +287,7 @@ pub(super) fn volumes(
             continue;
         }
         let path = format!("/volumes/{}", host::clients::docker::escaped(name));
-        out.push(Spare {
+        out.push(Unused {
             name: name.into(),
             paths: vec![path],
             shown: vec![json!(name)],

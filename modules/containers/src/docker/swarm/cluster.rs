@@ -1,7 +1,7 @@
 //! The `docker_swarm` module: manages a node's swarm membership and the swarm's settings.
 
 use crate::arguments;
-use crate::docker::{at, texts, veiled};
+use crate::docker::{at, texts, with_secret_fields};
 use contract::module;
 use host::Host;
 use host::clients::docker::{Call, Engine, escaped};
@@ -235,21 +235,23 @@ fn present(
     if host.remembered("swarm", "swarm").is_some() {
         return ended(Outcome::new(), host);
     }
-    let Some(there) = swarm(engine, host)? else {
+    let Some(existing) = swarm(engine, host)? else {
         // A worker cannot read the swarm's settings.
         return ended(Outcome::new(), host);
     };
-    let differing: Vec<_> =
-        settings.iter().filter(|(_, path, value)| current_setting(&there, path) != value).collect();
+    let differing: Vec<_> = settings
+        .iter()
+        .filter(|(_, path, value)| current_setting(&existing, path) != value)
+        .collect();
     if differing.is_empty() && !args.rotate_manager_token && !args.rotate_worker_token {
         return ended(Outcome::new().with("actions", vec!["No modification".to_string()]), host);
     }
-    let mut after = there["Spec"].clone();
+    let mut after = existing["Spec"].clone();
     let mut change = Change::new(Action::Update, "swarm", "swarm");
     for (option, path, value) in differing {
         change = change.field(
             option,
-            crate::docker::value(current_setting(&there, path)),
+            crate::docker::value(current_setting(&existing, path)),
             crate::docker::value(value),
         );
         set(args, &mut after, path, value);
@@ -264,7 +266,7 @@ fn present(
     }
     let path = format!(
         "/swarm/update?version={}&rotateWorkerToken={}&rotateManagerToken={}",
-        at(&there, "Version.Index"),
+        at(&existing, "Version.Index"),
         args.rotate_worker_token,
         args.rotate_manager_token
     );
@@ -286,10 +288,7 @@ fn await_ca_rotation(engine: &Engine, host: &mut Host) -> Result<(), ModuleError
         }
         host.pause(Duration::from_secs(1))?;
     }
-    host.warn(
-        "nodes that cannot be reached still have certificates of the swarm's last authority"
-            .to_string(),
-    );
+    host.warn("unreachable nodes still have certificates from the swarm's previous CA".to_string());
     Ok(())
 }
 
@@ -305,14 +304,14 @@ fn facts(outcome: Outcome, engine: &Engine, host: &mut Host) -> Result<Outcome, 
     if host.remembered("swarm", "swarm").is_some() {
         return Ok(outcome.with_unknown("swarm_facts"));
     }
-    let there = swarm(engine, host)?.unwrap_or_default();
-    let mut facts = there.clone();
+    let existing = swarm(engine, host)?.unwrap_or_default();
+    let mut facts = existing.clone();
     facts["UnlockKey"] = Json::Null;
-    if at(&there, "Spec.EncryptionConfig.AutoLockManagers") == &json!(true) {
+    if at(&existing, "Spec.EncryptionConfig.AutoLockManagers") == &json!(true) {
         let key = host.question_engine(engine, &Call::new("GET", "/swarm/unlockkey"))?.json();
         facts["UnlockKey"] = key["UnlockKey"].clone();
     }
-    Ok(outcome.with("swarm_facts", veiled(&facts, &SECRETS)))
+    Ok(outcome.with("swarm_facts", with_secret_fields(&facts, &SECRETS)))
 }
 
 fn join(
@@ -394,11 +393,11 @@ fn remove(args: &Args, engine: &Engine, host: &mut Host) -> Result<Outcome, Modu
         ));
     };
     let path = format!("/nodes/{}", escaped(id));
-    let there = match host.remembered("swarm node", id) {
+    let existing = match host.remembered("swarm node", id) {
         Some(known) => Some(known.to_json()).filter(|node| !node.is_null()),
         None => host.ask_engine(engine, &path)?,
     };
-    if there.is_none() {
+    if existing.is_none() {
         return Ok(Outcome::new().with("actions", Value::list([])));
     }
     let change = Change::new(Action::Delete, "swarm node", id.as_str()).field(

@@ -45,7 +45,7 @@ pub mod nodes {
 use super::cluster::SECRETS;
 use crate::arguments;
 use crate::docker::prune::filtered;
-use crate::docker::{at, value, veiled};
+use crate::docker::{at, value, with_secret_fields};
 use contract::module;
 use host::Host;
 use host::clients::docker::{Call, escaped};
@@ -105,7 +105,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let mut outcome = told
         .iter()
         .fold(Outcome::new(), |outcome, (name, truth)| outcome.with(name, *truth))
-        .with("swarm_facts", veiled(&swarm, &SECRETS));
+        .with("swarm_facts", with_secret_fields(&swarm, &SECRETS));
     for (what, wanted, filters) in [
         ("nodes", args.nodes, &args.nodes_filters),
         ("services", args.services, &args.services_filters),

@@ -72,7 +72,7 @@ pub(super) fn converge(
             Outcome::new()
         });
     }
-    let mut there = list(wanted, engine, host)?;
+    let mut existing = list(wanted, engine, host)?;
     let remove = |one: &Existing, host: &mut Host| {
         let answer = host
             .tell_engine(engine, &Call::new("DELETE", format!("/{kind}s/{}", escaped(&one.id))))?;
@@ -82,11 +82,11 @@ pub(super) fn converge(
             .map(|_| ())
     };
     if !wanted.present {
-        if !there.is_empty() {
+        if !existing.is_empty() {
             let change =
                 Change::new(Action::Delete, &memory, *name).field("state", "present", Value::Null);
             host.make_so(change, Value::Null, |host| {
-                there.iter().try_for_each(|one| remove(one, host))
+                existing.iter().try_for_each(|one| remove(one, host))
             })?;
         }
         return Ok(Outcome::new());
@@ -98,7 +98,7 @@ pub(super) fn converge(
     };
     let digest = digest(&content);
     let given = wanted.labels.map(texts).and_then(|l| l.as_object().cloned()).unwrap_or_default();
-    let newest = there.last();
+    let newest = existing.last();
     let same = newest.is_some_and(|one| {
         let labelled = one.labels.get(DIGEST_LABEL).and_then(Json::as_str);
         labelled.is_none_or(|known| known == digest)
@@ -112,12 +112,12 @@ pub(super) fn converge(
         if !one.labels.contains_key(DIGEST_LABEL) && one.data != Some(STANDARD.encode(&content)) {
             let name = &one.name;
             host.warn(format!(
-                "the {kind} {name} was not made by this module: it stays, though its content may be another one; `force` replaces it"
+                "the {kind} {name} was not created by this module and is kept, although its content may differ; set `force` to replace it"
             ));
         }
         return Ok(outcome(&one.id, &one.name));
     }
-    let version = there.iter().map(|one| one.version).max().unwrap_or(0) + 1;
+    let version = existing.iter().map(|one| one.version).max().unwrap_or(0) + 1;
     let full = if wanted.rolling { format!("{name}_v{version}") } else { name.to_string() };
     let mut labels = given;
     labels.insert(DIGEST_LABEL.into(), json!(digest));
@@ -134,7 +134,7 @@ pub(super) fn converge(
             .field("sha224", before, digest.as_str());
     let mut id = String::new();
     host.make_so(change, Value::str(&digest), |host| {
-        let old = if wanted.rolling { Vec::new() } else { std::mem::take(&mut there) };
+        let old = if wanted.rolling { Vec::new() } else { std::mem::take(&mut existing) };
         if !old.is_empty() {
             // The old object must be deleted to free its name, and a secret cannot be restored. So
             // first check under a temporary name that the new one can be created.
@@ -150,9 +150,9 @@ pub(super) fn converge(
             .map_err(|why| restore_old(why, kind, &old, engine, host))?;
         // Versions that a service still uses cannot be deleted and are kept.
         let spare =
-            there.len().saturating_sub(usize::try_from(wanted.keep.max(1) - 1).unwrap_or(0));
+            existing.len().saturating_sub(usize::try_from(wanted.keep.max(1) - 1).unwrap_or(0));
         if wanted.rolling && wanted.keep >= 0 {
-            for one in there.iter().take(spare) {
+            for one in existing.iter().take(spare) {
                 host.tell_engine(
                     engine,
                     &Call::new("DELETE", format!("/{kind}s/{}", escaped(&one.id))),

@@ -4,7 +4,7 @@ use super::spec::{self, Part};
 use crate::arguments;
 use crate::docker::compare::satisfies;
 use crate::docker::image::pull::credentials;
-use crate::docker::swarm::service_info::{spare, told};
+use crate::docker::swarm::service_info::{describe_service, omitted_options};
 use crate::docker::{at, image_parts, value};
 use contract::module;
 use host::Host;
@@ -265,7 +265,7 @@ module! {
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let engine = args.engine(host)?;
     let key = args.name.as_str();
-    let there = match host.remembered("swarm service", key) {
+    let existing = match host.remembered("swarm service", key) {
         Some(known) => known.to_json(),
         None => find_service(key, &engine, host)?,
     };
@@ -275,7 +275,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             .with("rebuilt", rebuilt)
             .with("swarm_service", service)
     };
-    let id = there["ID"].as_str().unwrap_or_default().to_string();
+    let id = existing["ID"].as_str().unwrap_or_default().to_string();
     let remove = |host: &mut Host| {
         let call = Call::new("DELETE", format!("/services/{}", escaped(&id)));
         host.tell_engine(&engine, &call)?
@@ -284,7 +284,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             .map(|_| ())
     };
     if args.state == State::Absent {
-        if there.is_null() {
+        if existing.is_null() {
             return Ok(answer(Vec::new(), false, Value::map::<&str>([])));
         }
         let change = Change::new(Action::Delete, "swarm service", key).field(
@@ -301,53 +301,53 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         ));
     }
     let parts = spec::parts(args, &engine, host)?;
-    let now = &there["Spec"];
-    let planned = &there["Planned"];
+    let now = &existing["Spec"];
+    let planned = &existing["Planned"];
     let shown = |part: &Part| planned.get(part.path).cloned().unwrap_or_else(|| part.read(now));
     let differing = parts.iter().filter(|part| {
-        there.is_null() || !satisfies(part.shape, part.strictness(), &part.wanted, &shown(part))
+        existing.is_null() || !satisfies(part.shape, part.strictness(), &part.wanted, &shown(part))
     });
     let mode = mode_of(now);
-    let anew = !there.is_null() && mode != args.mode.word();
+    let must_recreate = !existing.is_null() && mode != args.mode.word();
     let mut change = Change::new(
-        if there.is_null() { Action::Create } else { Action::Update },
+        if existing.is_null() { Action::Create } else { Action::Update },
         "swarm service",
         key,
     );
     for part in differing {
-        let before = if there.is_null() { Value::Null } else { value(&shown(part)) };
+        let before = if existing.is_null() { Value::Null } else { value(&shown(part)) };
         change = change.field(part.name, before, value(&part.wanted));
     }
-    if anew {
+    if must_recreate {
         change = change.field("mode", mode, args.mode.word());
     }
-    let changes: Vec<String> = if there.is_null() {
+    let changes: Vec<String> = if existing.is_null() {
         Vec::new()
     } else {
         change.fields.iter().map(|f| f.name.clone()).collect()
     };
-    if args.force_update && !there.is_null() {
+    if args.force_update && !existing.is_null() {
         change = change.field("force_update", false, true);
     }
     let replicas = match at(now, "Mode.Replicated.Replicas") {
-        there if args.replicas < 0 && !there.is_null() && !anew => there.clone(),
+        existing if args.replicas < 0 && !existing.is_null() && !must_recreate => existing.clone(),
         _ if args.mode == Mode::Global => Json::Null,
         _ => json!(if args.replicas < 0 { 1 } else { args.replicas }),
     };
-    let service = value(&told(&parts, args.mode.word(), &replicas));
+    let service = value(&describe_service(&parts, args.mode.word(), &replicas));
     if change.fields.is_empty() {
         return Ok(answer(changes, false, service));
     }
     // An update resets the options that the task omits to their defaults.
-    for (name, is) in spare(&parts, now) {
+    for (name, is) in omitted_options(&parts, now) {
         change = change.field(name, value(&is), Value::Null);
     }
-    if anew {
+    if must_recreate {
         change = change.field("recreated", false, true);
     }
     let mut wanted = json!({"Name": key, "TaskTemplate": {"ContainerSpec": {}}});
     wanted["Mode"] = match args.mode {
-        _ if !there.is_null() && !anew => now["Mode"].clone(),
+        _ if !existing.is_null() && !must_recreate => now["Mode"].clone(),
         Mode::Replicated => json!({"Replicated": {"Replicas": replicas}}),
         Mode::Global => json!({"Global": {}}),
         Mode::ReplicatedJob => {
@@ -362,13 +362,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     spec::put(&mut wanted, "TaskTemplate.ForceUpdate", json!(count));
     let becomes = json!({"ID": "", "Spec": wanted, "Planned": parts.iter().map(|p| (p.path.to_string(), p.wanted.clone())).collect::<serde_json::Map<_, _>>()});
     host.make_so(change, Value::from_json(&becomes), |host| {
-        let path = if there.is_null() || anew {
-            if anew {
+        let path = if existing.is_null() || must_recreate {
+            if must_recreate {
                 remove(host)?;
             }
             "/services/create".to_string()
         } else {
-            format!("/services/{}/update?version={}", escaped(&id), at(&there, "Version.Index"))
+            format!("/services/{}/update?version={}", escaped(&id), at(&existing, "Version.Index"))
         };
         // The nodes pull the image with the credentials in this request.
         let repository =
@@ -378,10 +378,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             .into_iter()
             .collect();
         let answer = host.tell_engine(&engine, &Call { headers, ..Call::post(path, &wanted) })?;
-        let answer =
-            answer.map(|a| a.require(&format!("cannot make the service {key} so"))).transpose();
+        let answer = answer
+            .map(|a| a.require(&format!("cannot create or update the service {key}")))
+            .transpose();
         let answer = match answer {
-            Err(ModuleError::Failed(mut failure)) if anew => {
+            Err(ModuleError::Failed(mut failure)) if must_recreate => {
                 // The old service was deleted because its mode is immutable and names are unique.
                 // Try to restore it.
                 let back = host.tell_engine(&engine, &Call::post("/services/create", now))?;
@@ -412,7 +413,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             None => Ok(()),
         }
     })?;
-    Ok(answer(changes, anew, service))
+    Ok(answer(changes, must_recreate, service))
 }
 
 /// Returns the service with this name, or null if there is none.
@@ -425,7 +426,7 @@ fn find_service(name: &str, engine: &Engine, host: &mut Host) -> Result<Json, Mo
     if answer.status == 503 {
         return Err(host.premature(
             Failure::new(answer.message())
-                .hint("services are made on a manager of a swarm: see `docker_swarm`"),
+                .hint("services can only be managed on a swarm manager: see `docker_swarm`"),
         ));
     }
     let found = answer.require("cannot list services")?.json();

@@ -81,7 +81,7 @@ pub(super) fn place(name: &str) -> (&'static str, Shape) {
 
 /// Returns the non-default options that the service has but the task omits, with their values: an
 /// update drops them.
-pub(super) fn spare(given: &[Part], spec: &Json) -> Vec<(&'static str, Json)> {
+pub(super) fn omitted_options(given: &[Part], spec: &Json) -> Vec<(&'static str, Json)> {
     let others = PARTS
         .iter()
         .filter(|(name, ..)| *name != "replicas" && given.iter().all(|part| part.name != *name));
@@ -108,7 +108,7 @@ fn default_value(name: &str) -> Json {
 
 /// Builds the return value `swarm_service`: every option as the task wants it, null where not
 /// given.
-pub(super) fn told(parts: &[Part], mode: &str, replicas: &Json) -> Json {
+pub(super) fn describe_service(parts: &[Part], mode: &str, replicas: &Json) -> Json {
     let wanted = |name: &str| parts.iter().find(|part| part.name == name).map(|part| &part.wanted);
     let mut out: serde_json::Map<String, Json> = PARTS
         .iter()
@@ -236,7 +236,7 @@ mod tests {
             part("publish", json!([{"TargetPort": 80, "Protocol": "tcp", "PublishMode": "host"}])),
             part("healthcheck", json!({"Test": ["CMD", "true"], "Retries": 3})),
         ];
-        let told = told(&parts, "replicated", &json!(2));
+        let describe_service = describe_service(&parts, "replicated", &json!(2));
         for (name, wanted) in [
             ("image", json!("web:1")),
             ("limit_cpu", json!(0.5)),
@@ -250,7 +250,7 @@ mod tests {
             ("replicas", json!(2)),
             ("user", Json::Null),
         ] {
-            assert_eq!(told[name], wanted, "{name}");
+            assert_eq!(describe_service[name], wanted, "{name}");
         }
     }
 
@@ -259,6 +259,6 @@ mod tests {
         let spec = json!({"Labels": {}, "EndpointSpec": {"Mode": "vip"}, "TaskTemplate": {"RestartPolicy": {"Condition": "any"},
             "ContainerSpec": {"Image": "web:1", "User": "5", "Env": ["A=1"], "StopGracePeriod": 10_000_000_000i64}}});
         let given = [part("image", json!("web:2")), part("env", json!(["A=1"]))];
-        assert_eq!(spare(&given, &spec), [("user", json!("5"))]);
+        assert_eq!(omitted_options(&given, &spec), [("user", json!("5"))]);
     }
 }

@@ -27,13 +27,13 @@ impl Part {
     /// Returns this option's current value in a service's spec. The image's digest is dropped
     /// unless the wanted image has one.
     pub(super) fn read(&self, spec: &Json) -> Json {
-        let there = at(spec, self.path);
-        match (self.name, there.as_str()) {
+        let existing = at(spec, self.path);
+        match (self.name, existing.as_str()) {
             // Docker appends the resolved digest to the image name.
             ("image", Some(name)) if !self.wanted.as_str().unwrap_or_default().contains('@') => {
                 json!(name.split('@').next())
             }
-            _ => there.clone(),
+            _ => existing.clone(),
         }
     }
     /// Returns how this option is compared: strictly, except that `healthcheck` and
@@ -339,8 +339,8 @@ fn network(given: &Value, engine: &Engine, host: &mut Host) -> Result<Json, Modu
         ),
         None => (text(given), None),
     };
-    let there = host.ask_engine(engine, &format!("/networks/{}", escaped(&name)))?;
-    let id = match there.as_ref().and_then(|n| n["Id"].as_str()) {
+    let existing = host.ask_engine(engine, &format!("/networks/{}", escaped(&name)))?;
+    let id = match existing.as_ref().and_then(|n| n["Id"].as_str()) {
         Some(id) => id.to_string(),
         None if host.remembered("network", &name).is_some() => name,
         None => {

@@ -2,7 +2,7 @@
 
 use super::difference::Stack;
 use crate::arguments;
-use crate::docker::{at, veiled};
+use crate::docker::{at, with_secret_fields};
 use contract::module;
 use host::clients::docker::rehearsal::Wish;
 use host::clients::docker::{Call, Engine, escaped};
@@ -109,7 +109,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let differing = after
         .iter()
         .filter(|service| !before.contains(service))
-        .map(|(name, spec)| (name, veiled(spec, &["Env"])));
+        .map(|(name, spec)| (name, with_secret_fields(spec, &["Env"])));
     Ok(Outcome::new()
         .with("stack_spec_diff", Value::map(differing))
         .with("stdout", output.text())
@@ -273,11 +273,11 @@ fn remove(
     engine: &Engine,
     host: &mut Host,
 ) -> Result<Outcome, ModuleError> {
-    let there = match host.remembered("stack", &args.name) {
+    let existing = match host.remembered("stack", &args.name) {
         Some(known) => known.truthy(),
         None => !inspect_stack(&args.name, engine, host)?.is_empty(&args.name),
     };
-    if !there {
+    if !existing {
         return Ok(Outcome::new());
     }
     let change = Change::new(Action::Delete, "stack", args.name.as_str()).field(
@@ -307,7 +307,7 @@ fn remove(
         match args.absent_retries {
             0 => Ok(()),
             tries => Err(Failure::new(format!(
-                "the stack {} is not gone after {tries} looks",
+                "the stack {} still exists after {tries} checks",
                 args.name
             ))
             .into()),
@@ -363,9 +363,9 @@ mod tests {
             format!("/secrets{filter}"),
             format!("/configs{filter}"),
         );
-        let there = r#"[{"ID": "1", "Spec": {"Name": "app_web"}}]"#;
+        let existing = r#"[{"ID": "1", "Spec": {"Name": "app_web"}}]"#;
         let server = Server::start(&[
-            (&services, "200 OK", there),
+            (&services, "200 OK", existing),
             (&secrets, "200 OK", "[]"),
             (&configs, "200 OK", "[]"),
             ("/networks", "200 OK", "[]"),
@@ -380,7 +380,7 @@ mod tests {
             json!({"name": "app", "state": "absent", "docker_cli": "/scratch/docker", "cli_context": "far", "absent_retries": 3,
                 "absent_retries_interval": 0}),
         );
-        assert_eq!(said, "the stack app is not gone after 3 looks");
+        assert_eq!(said, "the stack app still exists after 3 checks");
         assert!(
             began.elapsed() < Duration::from_secs(3),
             "three pauses of a second are not asked for"

@@ -105,7 +105,9 @@ pub(super) fn still_there(args: &Args, object: &Object) -> ModuleError {
         object.title(),
         args.wait_timeout
     );
-    Failure::new(why).hint("a finalizer may hold it: look at metadata.finalizers").into()
+    Failure::new(why)
+        .hint("a finalizer may be blocking the deletion: check metadata.finalizers")
+        .into()
 }
 
 /// Deletes previously applied objects that the task no longer declares.

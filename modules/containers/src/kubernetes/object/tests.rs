@@ -173,7 +173,7 @@ fn pruning_takes_only_its_own() {
 fn wrong_input() {
     let (server, mut bench) = (Server::start(), Bench::new());
     for (args, said) in [
-        (json!({"host": server.url}), "nothing is declared"),
+        (json!({"host": server.url}), "no object is defined"),
         (
             json!({"host": server.url, "kind": "Nonsense", "name": "a"}),
             "Failed to find exact match for v1.Nonsense",
@@ -486,7 +486,7 @@ fn what_a_secret_no_longer_declares_goes() {
         json!({"a": "MQ=="})
     );
     let said = bench.failure(&MODULE, secret(json!({"a": 98_765_432_101_u64})));
-    assert!(said.contains("`stringData.a` has to be a text") && !said.contains("987"), "{said}");
+    assert!(said.contains("`stringData.a` must be a string") && !said.contains("987"), "{said}");
     let number = json!({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "sd"}, "data": {"a": 98_765_432_101_u64}});
     let said = bench
         .failure(&MODULE, json!({"host": server.url, "namespace": "shop", "definition": number}));

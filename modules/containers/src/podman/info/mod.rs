@@ -24,8 +24,7 @@ fn inspected(
         Some(names) => names.to_vec(),
         None => {
             let list = Command::new([program, kind, "ls", "--all", "--quiet"]);
-            let text =
-                host.query(&list)?.require(&format!("Podman cannot list each {kind}"))?.text();
+            let text = host.query(&list)?.require(&format!("Podman cannot list {kind}s"))?.text();
             let mut ids: Vec<String> = text.lines().map(str::to_string).collect();
             // An image is listed once for each of its names.
             ids.sort();
@@ -41,9 +40,9 @@ fn inspected(
         if !output.success() && ["no such", "not known"].iter().any(|words| said.contains(words)) {
             continue;
         }
-        let output = output.require(&format!("Podman cannot look at the {kind} {name}"))?;
+        let output = output.require(&format!("Podman cannot inspect the {kind} {name}"))?;
         let json: Json = serde_json::from_slice(&output.stdout)
-            .map_err(|e| ModuleError::failed(format!("Podman's answer is no JSON: {e}")))?;
+            .map_err(|e| ModuleError::failed(format!("Podman's output is not JSON: {e}")))?;
         found.extend(json.as_array().into_iter().flatten().map(Value::from_json));
     }
     Ok(Outcome::new().with(returns, found))

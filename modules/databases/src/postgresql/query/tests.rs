@@ -85,7 +85,7 @@ fn statements() {
         ("SELECT 1; DROP TABLE x", false),
         ("SELECT 1\nINTO\tx", false),
     ] {
-        assert_eq!(only_asks(query), asks, "{query}");
+        assert_eq!(is_read_only(query), asks, "{query}");
     }
     let typed = |query: &str| {
         let stdin = Client::none().command(&script(&given, &[query.into()], true)).stdin;
