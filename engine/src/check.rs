@@ -93,7 +93,7 @@ pub fn check(
             Diagnostic::input(format!("the variable `{name}` is not defined anywhere")).at(&place);
         let mut found = found.nearest(&name, survey.names.defined());
         if found.hints.is_empty() {
-            found = found.hint("if a run gets it by `-e`, give it here, too");
+            found = found.hint("if you set it with `-e` when applying, pass the same `-e` here");
         }
         match conditional {
             true => survey.warning(found.note("it is used only under conditions")),

@@ -393,7 +393,7 @@ impl AnsibleOutput {
             }
             // A condition could not be evaluated, so the module's own message is unrelated.
             false if judged => result.message.clone().unwrap_or_default(),
-            true => "what it said is hidden, since `no_log` holds".to_owned(),
+            true => "the message is hidden because `no_log` is set".to_owned(),
             false => {
                 let message =
                     result.value.get("msg").map(|message| lines(&message.to_string()).into_owned());

@@ -16,7 +16,7 @@ use std::fmt::Write;
 use std::io::IsTerminal;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
-use tally::{Tally, Told};
+use tally::{ResultLine, Tally};
 use terminal::legible::{self, json, lines};
 use terminal::output::tell;
 use terminal::paint::Paint;
@@ -79,19 +79,19 @@ impl Live {
     }
 
     /// Prints a line to stderr, above the progress bars if there are any.
-    fn say(&self, text: &str) {
+    fn print_line(&self, text: &str) {
         match &self.bars {
             // Clear the bars, print the line, and redraw them below it.
             Some(bars) => bars.suspend(|| tell(&format!("{text}\n"))),
             None => {
-                lock(&self.state).progress.spoke();
+                lock(&self.state).progress.reset_silence_timer();
                 tell(&format!("{text}\n"));
             }
         }
     }
 
-    fn say_all(&self, lines: Vec<String>) {
-        lines.iter().for_each(|line| self.say(line));
+    fn print_lines(&self, lines: Vec<String>) {
+        lines.iter().for_each(|line| self.print_line(line));
     }
 
     /// Starts tracking a new play's hosts, and prints the lines still pending from the previous
@@ -101,7 +101,7 @@ impl Live {
         let left = state.tally.begin(hosts);
         state.progress.expect(hosts.len());
         drop(state);
-        self.say_all(left);
+        self.print_lines(left);
     }
 
     /// Shows in the progress display that a host has started a task.
@@ -128,7 +128,7 @@ impl Live {
         lines.extend(own.map(|told| told.line(host)));
         progress.end(host, tally);
         drop(state);
-        self.say_all(lines);
+        self.print_lines(lines);
     }
 
     /// Prints the line of one loop item, with `-v` or for `debug`. Skipped items are not printed.
@@ -145,12 +145,12 @@ impl Live {
         if speaks {
             let _ = write!(line, "\n{}", debug_message(&result.value));
         }
-        self.say(&line);
+        self.print_line(&line);
     }
 
     /// Builds the result line of a task on a host, or `None` if the verbosity or quiet mode hides
     /// it.
-    fn told(&self, task: &TaskName, result: &TaskResult) -> Option<Told> {
+    fn told(&self, task: &TaskName, result: &TaskResult) -> Option<ResultLine> {
         let p = self.paint;
         let failed = matches!(result.status, Status::Failed | Status::Unreachable);
         // A loop's messages were already printed per item.
@@ -203,8 +203,8 @@ impl Live {
         }
         // Pad before colouring, since colour codes would count towards the width.
         let mark = colour(p, &format!("{mark:>11}"));
-        Some(Told {
-            troubled: failed,
+        Some(ResultLine {
+            is_failure: failed,
             mark,
             task: format!("{}{delegate}", task.name),
             text: line,
@@ -238,7 +238,7 @@ impl Live {
         if !state.warnings.contains(&text) {
             state.warnings.push(text.clone());
             drop(state);
-            self.say(&text);
+            self.print_line(&text);
         }
     }
 
@@ -266,7 +266,7 @@ impl Live {
         let left = state.tally.end();
         state.progress.finish();
         drop(state);
-        self.say_all(left);
+        self.print_lines(left);
     }
 
     /// Prints pending result lines, then returns the report of all failures with their causes and
@@ -351,7 +351,7 @@ impl Observer for Live {
                     .as_ref()
                     .map(|wave| format!(", wave {} of {}", wave.number, wave.of))
                     .unwrap_or_default();
-                self.say(&format!(
+                self.print_line(&format!(
                     "{} {}",
                     self.paint.bold(play),
                     self.paint.dim(&format!("on {hosts}{wave}"))
@@ -360,13 +360,13 @@ impl Observer for Live {
             Event::PruneStarted { hosts } if !self.quiet => {
                 self.begin_play(hosts);
                 lock(&self.state).prunes = true;
-                self.say(&self.paint.bold("no longer declared"));
+                self.print_line(&self.paint.bold("no longer declared"));
             }
             Event::TaskStarted { task, host } => self.begin(host, task),
             Event::TaskDone { task, host, result } => self.done(task, host, result),
             Event::ItemDone { task, host, result } => self.item(task, host, result),
             Event::Retry { task, host, left } if !self.quiet => {
-                self.say(&format!(
+                self.print_line(&format!(
                     "      again  {host}  {}  {left} {} left",
                     task.name,
                     if *left == 1 { "try" } else { "tries" }
@@ -377,7 +377,9 @@ impl Observer for Live {
                 self.warn_once(problem.render_warning(self.paint.colour).trim_end().to_string())
             }
             Event::Warning { text, .. } => self.warn(text),
-            Event::Message { host, text } => self.say(&format!("             {host}: {text}")),
+            Event::Message { host, text } => {
+                self.print_line(&format!("             {host}: {text}"))
+            }
             _ => {}
         }
     }

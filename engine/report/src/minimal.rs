@@ -37,7 +37,7 @@ impl Minimal {
     fn print_result(&self, task: &TaskName, host: &str, result: &TaskResult) {
         let p = self.paint;
         if self.diff && !result.hidden {
-            diff::of_result(result, p, self.diff_context).iter().for_each(|d| say(d));
+            diff::of_result(result, p, self.diff_context).iter().for_each(|d| print_line(d));
         }
         let mut map = result.value.as_map().cloned().unwrap_or_default();
         if let Some(message) = result
@@ -50,9 +50,9 @@ impl Minimal {
         let word = match result.status {
             Status::Failed => "FAILED",
             Status::Unreachable => "UNREACHABLE",
-            Status::Skipped => return say(&p.cyan(&format!("{host} | SKIPPED"))),
+            Status::Skipped => return print_line(&p.cyan(&format!("{host} | SKIPPED"))),
             _ if matches!(map.get("rc"), Some(Value::Unknown(_))) => {
-                return say(&p.yellow(&format!(
+                return print_line(&p.yellow(&format!(
                     "{host} | would run, and what comes of it is not known before"
                 )));
             }
@@ -73,7 +73,7 @@ impl Minimal {
             }
             _ => self.whole(host, word, short_name(&task.module), map),
         };
-        say(&match word {
+        print_line(&match word {
             "FAILED" | "UNREACHABLE" => p.red(&text),
             "CHANGED" => p.yellow(&text),
             _ => p.green(&text),
@@ -117,7 +117,7 @@ impl Minimal {
 }
 
 /// Prints a line to stdout.
-fn say(text: &str) {
+fn print_line(text: &str) {
     print(&format!("{text}\n"));
 }
 
@@ -146,7 +146,7 @@ impl Observer for Minimal {
             Event::Warning { text, .. } => {
                 tell(&format!("{}\n", self.paint.yellow(&format!("[WARNING]: {text}"))))
             }
-            Event::Message { text, .. } => say(text),
+            Event::Message { text, .. } => print_line(text),
             _ => {}
         }
     }

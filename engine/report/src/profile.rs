@@ -17,7 +17,7 @@ use terminal::legible::line;
 use terminal::paint::Paint;
 
 /// The maximum number of hosts, tasks and critical path steps listed.
-const MOST: usize = 10;
+const MAX_ROWS: usize = 10;
 
 /// An observer that records task durations.
 pub struct Profiler {
@@ -182,7 +182,7 @@ impl Profile {
             shares.executing += task.length().saturating_sub(connecting);
             (*first, *last) = ((*first).min(task.began), (*last).max(task.ended));
         }
-        for connection in self.ways() {
+        for connection in self.standalone_connections() {
             let entry = all.entry(&connection.host).or_insert((
                 TimeBreakdown::default(),
                 connection.began,
@@ -205,7 +205,7 @@ impl Profile {
     }
 
     /// Returns the connection spans that overlap no task of their host.
-    fn ways(&self) -> impl Iterator<Item = &Span> {
+    fn standalone_connections(&self) -> impl Iterator<Item = &Span> {
         let tasks = by_host(&self.tasks);
         let within = move |c: &Span| {
             tasks.get(&*c.host).into_iter().flatten().any(|task| !task.overlap(c).is_zero())
@@ -248,13 +248,14 @@ impl Profile {
     fn write_hosts(&self, out: &mut String, paint: Paint) {
         let mut shares: Vec<_> = self.shares().into_iter().collect();
         shares.sort_by_key(|(_, s)| std::cmp::Reverse(s.connecting + s.executing));
-        let width = shares.iter().take(MOST).map(|(host, _)| host.len()).max().unwrap_or(0).max(16);
+        let width =
+            shares.iter().take(MAX_ROWS).map(|(host, _)| host.len()).max().unwrap_or(0).max(16);
         let heading = format!(
             "  {:width$}  connecting  executing  waiting",
             list_heading("hosts", shares.len())
         );
         let _ = writeln!(out, "{}", paint.dim(&heading));
-        for (host, s) in shares.iter().take(MOST) {
+        for (host, s) in shares.iter().take(MAX_ROWS) {
             let _ = writeln!(
                 out,
                 "  {:width$}  {:>10}  {:>9}  {:>7}",
@@ -273,7 +274,7 @@ impl Profile {
             "{}",
             paint.dim(&format!("  longest     mean  {}", list_heading("tasks", slowest.len())))
         );
-        for (span, sum, count) in slowest.iter().take(MOST) {
+        for (span, sum, count) in slowest.iter().take(MAX_ROWS) {
             let mean = *sum / u32::try_from(*count).unwrap_or(u32::MAX).max(1);
             let _ = writeln!(
                 out,
@@ -297,7 +298,7 @@ impl Profile {
         let _ = writeln!(out, "{}", paint.dim(&heading));
         let mut longest: Vec<usize> = (0..path.len()).collect();
         longest.sort_by_key(|&i| std::cmp::Reverse(path[i].length()));
-        longest.truncate(MOST);
+        longest.truncate(MAX_ROWS);
         longest.sort_unstable();
         for span in longest.iter().map(|&i| &path[i]) {
             let _ = writeln!(
@@ -317,9 +318,13 @@ fn by_host(spans: &[Span]) -> HashMap<&str, Vec<&Span>> {
     all
 }
 
-/// Returns the heading `what`, with a remark if only the longest `MOST` of `count` rows are shown.
+/// Returns the heading `what`, with a remark if only the longest `MAX_ROWS` of `count` rows are shown.
 fn list_heading(what: &str, count: usize) -> String {
-    if count > MOST { format!("{what} (the longest {MOST} of {count})") } else { what.to_owned() }
+    if count > MAX_ROWS {
+        format!("{what} (the longest {MAX_ROWS} of {count})")
+    } else {
+        what.to_owned()
+    }
 }
 
 /// Formats a duration as `0.052s` if it is under a second, else as `1.39s`.

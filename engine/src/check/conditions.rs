@@ -100,7 +100,7 @@ impl Conditions {
             Some(Finding {
                 weight,
                 diagnostic: error
-                    .note("ansible-core refuses it since 2.19, when it comes to the task"),
+                    .note("ansible-core 2.19 and later fail when they reach this task"),
             })
         });
         found.collect()

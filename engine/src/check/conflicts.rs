@@ -61,8 +61,7 @@ impl Walk<'_> {
                     "this and {} undo each other: {path} changes at every apply",
                     written.task
                 ));
-                let hint =
-                    "let one task write the whole file: put into its text what this one adds";
+                let hint = "write the whole file in one task: move the text that this task adds into that task's content";
                 self.warning(warning.at(&task.place).hint(hint));
             }
             _ => {}

@@ -20,7 +20,7 @@ struct RoleFiles<'n> {
 
 impl Walk<'_> {
     /// Checks a standalone role directory as if a play used it.
-    pub(super) fn lone_role(&mut self, path: &Path) {
+    pub(super) fn standalone_role(&mut self, path: &Path) {
         let whole = std::path::absolute(path).unwrap_or_else(|_| path.to_path_buf());
         let around = folder(&whole);
         // Playbooks are usually next to the `roles` directory.
@@ -144,7 +144,7 @@ impl Walk<'_> {
             Resolved { names: vec![text], is_complete: true }
         };
         if !resolved.is_complete {
-            self.not_looked_at("role", name);
+            self.warn_not_checked("role", name);
         }
         let near = ground.role.as_ref().map(|role| folder(&role.path));
         let mut roles = Vec::new();
@@ -256,7 +256,7 @@ impl Walk<'_> {
                     let error = error.at(value.place());
                     self.error(
                         error.note(format!(
-                            "role `{}` asks for it in its argument specs",
+                            "role `{}` requires it in its argument specs",
                             role.name
                         )),
                     );

@@ -210,7 +210,7 @@ impl Walk<'_> {
                 if found.is_empty() {
                     stage.open = true;
                     if !self.resolve(file, Some(task), ground, stage).is_complete {
-                        self.not_looked_at("file of tasks", file);
+                        self.warn_not_checked("task file", file);
                     }
                 }
                 for file in found.iter().filter(|file| file.is_file()) {
@@ -284,7 +284,7 @@ impl Walk<'_> {
             .or(task.action.free_form.as_ref())
             .or_else(|| argument(task, "dir"));
         let Some(written) = written else { return };
-        let what = if argument(task, "dir").is_some() { "directory" } else { "file of variables" };
+        let what = if argument(task, "dir").is_some() { "directory" } else { "variables file" };
         let known = self.find_files(
             &FileUse { what, kind: "vars", written, task: Some(task) },
             ground,
@@ -362,21 +362,21 @@ fn ignored_argument_warning(task: &Task) -> Option<Diagnostic> {
     let given = |names: &[&str]| {
         names.iter().find_map(|name| argument(task, name)).map(|node| node.place())
     };
-    let told =
+    let warning_with_hint =
         |place: &Place, problem: &str, hint: &str| Diagnostic::input(problem).at(place).hint(hint);
     match short_name(&task.action.module) {
         "raw" => given(&["creates", "removes"]).map(|place| {
-            told(
+            warning_with_hint(
                 place,
-                "`raw` always runs, whatever is there",
-                "`command` and `shell` heed `creates` and `removes`",
+                "`raw` always runs, whether or not the file exists",
+                "`command` and `shell` support `creates` and `removes`",
             )
         }),
         "fetch" => given(&["mode"]).map(|place| {
-            told(
+            warning_with_hint(
                 place,
-                "`fetch` takes `mode` without effect",
-                "set it by `file` with `delegate_to: localhost` and `become: false`",
+                "`fetch` accepts `mode` but ignores it",
+                "set the mode in a `file` task with `delegate_to: localhost` and `become: false`",
             )
         }),
         _ => None,

@@ -160,9 +160,9 @@ impl<'a> Walk<'a> {
 
     /// Warns that a role or file with a templated name was not checked, so that the user does not
     /// assume it passed.
-    pub(super) fn not_looked_at(&mut self, what: &str, name: &Node) {
+    pub(super) fn warn_not_checked(&mut self, what: &str, name: &Node) {
         let text = format!(
-            "the {what} `{}` was not checked: its name is known only in a run",
+            "the {what} `{}` was not checked: its name is only known at run time",
             name.as_str().unwrap_or_default()
         );
         self.warning(Diagnostic::input(text).at(name.place()));
@@ -171,7 +171,7 @@ impl<'a> Walk<'a> {
     /// Checks a playbook, task file or role directory.
     pub(super) fn path(&mut self, path: &Path) {
         if is_role(path) {
-            return self.lone_role(path);
+            return self.standalone_role(path);
         }
         if path.is_dir() {
             let inside = ["site.yml", "site.yaml"]
@@ -182,10 +182,10 @@ impl<'a> Walk<'a> {
                 Some(site) => self.playbook(&site),
                 None => self.error(
                     Diagnostic::input(format!(
-                        "`{}` is a folder, but no role and without `site.yml`",
+                        "`{}` is a directory, but is not a role and has no `site.yml`",
                         path.display()
                     ))
-                    .hint("name playbooks, files of tasks, or folders of roles"),
+                    .hint("pass playbooks, task files or role directories"),
                 ),
             }
             return;
@@ -232,7 +232,7 @@ impl<'a> Walk<'a> {
                     self.set_at_run_time
                         .extend(import.keywords.vars.iter().map(|(name, _)| name.clone()));
                     if file.contains("{{") {
-                        self.not_looked_at("playbook", &import.file);
+                        self.warn_not_checked("playbook", &import.file);
                         continue;
                     }
                     let file = playbook_file(&file, &folder(path));
@@ -369,11 +369,9 @@ impl<'a> Walk<'a> {
                         .at(place);
                 let found = found.nearest(name, stage.handlers.iter().map(String::as_str));
                 match stage.lone {
-                    true => {
-                        self.warning(found.note(
-                            "unless a play or another role that comes with this one brings it",
-                        ))
-                    }
+                    true => self.warning(
+                        found.note("unless the play or another role in it defines the handler"),
+                    ),
                     false => self.error(found),
                 }
             }
@@ -416,7 +414,7 @@ impl<'a> Walk<'a> {
         for choice in &choices {
             self.names.read_node(choice, self.templates);
             let used =
-                FileUse { what: "file of variables", kind: "vars", written: choice, task: None };
+                FileUse { what: "variables file", kind: "vars", written: choice, task: None };
             let known = if choices.len() == 1 && has_template(choice) {
                 self.find_files(&used, ground, stage)
             } else {
@@ -442,7 +440,7 @@ impl<'a> Walk<'a> {
             }
         }
         if let Some(first) = choices.first().filter(|_| !found) {
-            self.error(missing("file of variables", first, &folders(ground, stage, "vars")));
+            self.error(missing("variables file", first, &folders(ground, stage, "vars")));
         }
     }
 

@@ -133,7 +133,7 @@ impl Apply {
             Some(path) => self.apply_saved_plan(path),
             None => self.apply_playbooks(),
         };
-        done.or_else(saved::told_that_it_is_done)
+        done.or_else(saved::succeed_if_already_applied)
     }
 
     /// Applies playbooks directly, without a saved plan.
@@ -183,7 +183,7 @@ impl Apply {
                 EXIT_UNREACHABLE => "Apply these changes to the hosts that can be reached?",
                 _ => {
                     tell(
-                        "\nNothing was changed, since the plan failed. With `--yes` all is done that comes before the failure.\n",
+                        "\nNothing was changed, since the plan failed. To run the tasks before the failure anyway, use `--yes`.\n",
                     );
                     return Ok(code);
                 }
@@ -203,12 +203,12 @@ impl Apply {
         // same worker is lost twice, because a task may be killing it.
         let mut lost = BTreeSet::new();
         while matches!(done, Ok(EXIT_UNREACHABLE)) && self.target.target.is_empty() {
-            let gone = session.take_gone_workers();
+            let gone = session.take_lost_workers();
             if gone.is_empty() || !gone.iter().all(|worker| lost.insert(worker.clone())) {
                 break;
             }
             tell(&format!(
-                "\nConnections were lost with {}. The run goes on where others can take over.\n\n",
+                "\nConnections were lost with {}. The run continues on hosts that other workers can reach.\n\n",
                 gone.join(", ")
             ));
             session.resume();
@@ -230,7 +230,9 @@ impl Apply {
     /// Prints a notice if confirmation is skipped because there is no terminal.
     fn warn_if_no_terminal(&self) {
         if !self.yes && Terminal::open().is_none() {
-            tell("There is no terminal to ask on: changes begin at once, as with `--yes`.\n");
+            tell(
+                "There is no terminal to ask on: applying without confirmation, as with `--yes`.\n",
+            );
         }
     }
 
@@ -263,20 +265,22 @@ impl Apply {
             if given {
                 let error =
                     Diagnostic::input(format!("`{option}` cannot be given with a saved plan"));
-                return Err(vec![
-                    error.hint(format!("the plan holds it: `engine plan {option} … --out FILE`")),
-                ]);
+                return Err(vec![error.hint(format!(
+                    "set it when saving the plan: `engine plan {option} … --out FILE`"
+                ))]);
             }
         }
         if let Some(doubt) = doubt(path)
             && !confirmed(&format!(
-                "{doubt}: it decides what is done. Take it for what was reviewed?"
+                "{doubt}, and it determines which changes are made. Trust it as the reviewed plan?"
             ))
         {
-            let error = Diagnostic::input(format!("{doubt}, and decides what would be done"))
-                .note("nothing was changed");
+            let error = Diagnostic::input(format!(
+                "{doubt}, and it determines which changes would be made"
+            ))
+            .note("nothing was changed");
             return Err(vec![error.hint(
-                "look at it with `engine show`, then apply a copy of your own: `cp` makes one",
+                "review it with `engine show`, then copy it with `cp` and apply your copy",
             )]);
         }
         let ReviewedPlan { saved, extras, plan, mut session, stale } = saved::review(
@@ -436,7 +440,7 @@ fn report_deviations(guard: &Guard) {
         .into_iter()
         .for_each(|deviation| by_host.entry(deviation.host.clone()).or_default().push(deviation));
     for (host, deviations) in by_host {
-        saved::tell_deviations(
+        saved::print_deviations(
             &host,
             &deviations,
             "was stopped before a change that is not in the plan",
@@ -516,7 +520,7 @@ async fn wait_for_second_ctrl_c(run: &Arc<Run>, interrupted: &AtomicBool) {
     let stopped = run.clone();
     tokio::spawn(async move { stopped.forget_on_bus().await });
     tell(
-        "Interrupted: what runs comes to its end, nothing further starts. Again to end at once.\n",
+        "Interrupted: waiting for running tasks; no new tasks will start. Interrupt again to exit immediately.\n",
     );
     if tokio::signal::ctrl_c().await.is_err() {
         std::future::pending().await
@@ -541,9 +545,9 @@ fn summary(run: &Run, live: &Live) -> String {
     let way = match counts.iter().any(|(_, counts)| counts.failed > 0) {
         _ if undone.is_empty() => "",
         true => {
-            "The same command with `--resume` tries again what failed, and goes on from there.\n"
+            "The same command with `--resume` retries the failed tasks and continues from there.\n"
         }
-        false => "The same command with `--resume` goes on from there.\n",
+        false => "The same command with `--resume` continues from there.\n",
     };
     let left = report::plan::leftovers::told(&run.left())
         .map(|left| format!("{}\n", terminal::legible::line(&left)))

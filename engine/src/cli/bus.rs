@@ -95,11 +95,11 @@ impl Bus {
                 let name = name.unwrap_or_else(own_name);
                 print(&format!("{} {key}\n", checked_name(&name).map_err(|error| vec![*error])?));
                 tell(
-                    "This line belongs into the file `workers` of each controller, if this is a worker, and into `controllers` of each worker, if it is a controller.\n",
+                    "If this machine is a worker, add this line to the `workers` file on each controller. If it is a controller, add it to the `controllers` file on each worker.\n",
                 );
                 let [workers, controllers] =
                     ["workers", "controllers"].map(|file| folder.file(file).display().to_string());
-                tell(&format!("Here, these files are {workers} and {controllers}.\n"));
+                tell(&format!("On this machine, these files are {workers} and {controllers}.\n"));
             }
             What::Permissions => print(permissions()),
         }

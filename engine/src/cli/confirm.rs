@@ -36,11 +36,9 @@ pub(super) fn agreed(
 ) -> Result<bool, Vec<Diagnostic>> {
     print(&unreported::text(unreported, plan.hosts().len(), Paint::stdout()));
     if let Some(why) = lost() {
-        let error = Diagnostic::new(
-            Kind::System,
-            "the plan cannot be shown, so that nobody can agree to it",
-        )
-        .note(why);
+        let error =
+            Diagnostic::new(Kind::System, "the plan cannot be shown, so it cannot be confirmed")
+                .note(why);
         return Err(vec![error.note("nothing was changed")]);
     }
     let summary = if std::io::stdout().is_terminal() {

@@ -18,7 +18,7 @@ pub(super) fn unprinted() -> Option<Diagnostic> {
     Some(
         Diagnostic::new(
             Kind::System,
-            "standard output cannot be written: what was asked for is not all there",
+            "standard output cannot be written: the output is incomplete",
         )
         .note(why),
     )

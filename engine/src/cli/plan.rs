@@ -164,7 +164,7 @@ impl Plan {
             self.prune.save(&mut command);
             command.target.clone_from(&self.target.target);
             if self.out.is_some() {
-                saved::tell_outside(&command);
+                saved::warn_about_external_files(&command);
             }
             let saved = saved::of(plan, command, &key);
             self.show.print(&saved, &extras, session.verbosity > 0 || self.diff, || {

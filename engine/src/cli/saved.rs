@@ -171,7 +171,7 @@ pub(super) fn command(
 }
 
 /// Warns if a plan refers to files outside the project, which other clones will not have.
-pub(super) fn tell_outside(command: &Command) {
+pub(super) fn warn_about_external_files(command: &Command) {
     let extra = command.extra_vars.iter().filter_map(|extra| match extra {
         Extra::File { file } => file.strip_prefix('@').map(PathBuf::from),
         Extra::Sealed { .. } => None,
@@ -185,11 +185,11 @@ pub(super) fn tell_outside(command: &Command) {
     let outside: Vec<PathBuf> = all.filter(|path| path.is_absolute()).collect();
     if !outside.is_empty() {
         let summary = format!(
-            "the plan can only be applied where there is {}, too",
+            "the plan can only be applied on a machine that also has {}",
             language::files::listed(&outside)
         );
         let warning = Diagnostic::input(summary)
-            .note("what lies outside of the project comes along with none of its clones");
+            .note("files outside the project are not included in its clones");
         tell(&warning.render_warning(Paint::stderr().colour));
     }
 }
@@ -282,7 +282,7 @@ pub(super) fn review(
     if !new.is_empty() {
         let error = new
             .into_iter()
-            .fold(stale("no longer fits: there are further inputs"), Diagnostic::note);
+            .fold(stale("no longer fits: it now has additional inputs"), Diagnostic::note);
         return Err(vec![error.hint("plan again, and have it reviewed")]);
     }
     // If more variables are redacted now than in the saved plan, the texts cannot be compared. The
@@ -309,11 +309,13 @@ pub(super) fn review(
     for (host, found) in deviating {
         match staleness::reason(&planned, &plan, host, session.lists(host)) {
             Some(reason) => {
-                tell_deviations(host, &[], &format!("{reason}; nothing is changed there"))
+                print_deviations(host, &[], &format!("{reason}; nothing is changed there"))
             }
-            None => {
-                tell_deviations(host, &found, "is not as the plan saw it; nothing is changed there")
-            }
+            None => print_deviations(
+                host,
+                &found,
+                "no longer matches the plan; nothing is changed there",
+            ),
         }
         left_out.push(host.to_string());
     }
@@ -323,7 +325,7 @@ pub(super) fn review(
 
 /// If the only error is that the plan was already applied, prints "Nothing to do" and returns exit
 /// code 0. Other errors pass through.
-pub(super) fn told_that_it_is_done(errors: Vec<Diagnostic>) -> Done {
+pub(super) fn succeed_if_already_applied(errors: Vec<Diagnostic>) -> Done {
     match errors.as_slice() {
         [only] if only.kind == Kind::Applied => {
             tell(&format!("Nothing to do: {}.\n", only.summary));
@@ -355,16 +357,16 @@ fn enter_plan_directory(path: &Path, command: &Command) {
 }
 
 /// Prints a host's deviations from the plan to stderr.
-pub(super) fn tell_deviations(host: &str, found: &[Deviation], summary: &str) {
+pub(super) fn print_deviations(host: &str, found: &[Deviation], summary: &str) {
     let mut error = Diagnostic::new(Kind::Stale, format!("{host} {summary}"));
     for deviation in found {
         let Deviation { task, what, expected, found, .. } = deviation;
-        let told = match found.split_once('\n') {
+        let note_text = match found.split_once('\n') {
             // Print a multi-line diff below the summary.
             Some((first, lines)) => format!("{what}: {first}  # {task}\n{lines}"),
             None => format!("{what}: expected {expected}, found {found}  # {task}"),
         };
-        error = error.note(told);
+        error = error.note(note_text);
     }
     let error = error.hint("plan again, and have it reviewed");
     tell(&language::diagnostic::render_all(&[error], Paint::stderr().colour));
@@ -390,7 +392,8 @@ fn options(
     if let Some((option, _)) = given.iter().find(|(_, given)| *given) {
         let error = Diagnostic::input(format!("`{option}` cannot be given with a saved plan"));
         return Err(vec![
-            error.hint("the plan holds what it was made with; plan again to change it"),
+            error
+                .hint("a saved plan keeps the options it was made with; plan again to change them"),
         ]);
     }
     check_extra_vars(command, &playbook.extra_vars, sealer)?;
@@ -464,7 +467,9 @@ fn check_extra_vars(
             }
             None => {
                 let error = Diagnostic::input(format!("the plan was made with `-e` for {names}"));
-                let error = error.note("what is written on a command line is not kept in plans, since it may be secret");
+                let error = error.note(
+                    "plans do not store variables from the command line, since they may be secret",
+                );
                 return Err(vec![error.hint("give the same `-e` again")]);
             }
         }

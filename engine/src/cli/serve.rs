@@ -6,7 +6,7 @@ mod takeover;
 
 use super::exit::Done;
 use super::setup::session::runtime;
-use figures::Figures;
+use figures::Metrics;
 use jobs::{Job, Work};
 use language::diagnostic::{Diagnostic, EXIT_DONE, EXIT_INPUT, EXIT_STALE, EXIT_UNREACHABLE, Kind};
 use serde_json::Value as Json;
@@ -55,7 +55,7 @@ struct Server {
     folder: PathBuf,
     program: PathBuf,
     bus: Option<BusAddress>,
-    figures: Mutex<Figures>,
+    figures: Mutex<Metrics>,
     /// True once shutdown has been requested.
     ending: watch::Receiver<bool>,
 }
@@ -103,7 +103,7 @@ impl Serve {
                     .await
                     .map_err(|e| failed(&format!("cannot listen at {}", self.listen), &e))?;
                 let address = listener.local_addr().map_err(|e| failed("cannot listen", &e))?;
-                tell(&format!("figures are at http://{address}/metrics\n"));
+                tell(&format!("metrics are at http://{address}/metrics\n"));
                 tokio::spawn(serve_metrics(listener, server.clone()));
             }
             let mut wished = [SignalKind::terminate(), SignalKind::interrupt()].map(signal);
@@ -158,7 +158,7 @@ async fn run_on_schedule(server: Arc<Server>, job: Job) {
 }
 
 impl Server {
-    fn figures(&self) -> MutexGuard<'_, Figures> {
+    fn figures(&self) -> MutexGuard<'_, Metrics> {
         self.figures.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -226,14 +226,14 @@ impl Server {
         {
             Ok(child) => child,
             Err(error) => {
-                tell(&format!("{job}: cannot begin: {error}\n"));
+                tell(&format!("{job}: cannot start: {error}\n"));
                 return (language::diagnostic::EXIT_FAILED, None);
             }
         };
         let (out, err) = (child.stdout.take(), child.stderr.take());
         let (printed, _, status) = tokio::join!(
-            lines(out, |line| said(job, line, !counts)),
-            lines(err, |line| said(job, line, true)),
+            lines(out, |line| print_job_line(job, line, !counts)),
+            lines(err, |line| print_job_line(job, line, true)),
             child.wait()
         );
         let code = status
@@ -300,7 +300,7 @@ impl Server {
 }
 
 /// Prints a line of a job's output to stderr, prefixed with the job's name, if `shown` is true.
-fn said(job: &str, line: &str, shown: bool) {
+fn print_job_line(job: &str, line: &str, shown: bool) {
     if shown {
         tell(&format!("{job}: {line}\n"));
     }

@@ -72,10 +72,10 @@ impl Test {
     fn run_steps(&self, session: Session, hosts: Vec<String>) -> Done {
         let mut trial = Trial { test: self, connection: self.connection.clone(), session, hosts };
         let steps: [(&str, Step<'_>); 4] = [
-            ("an apply ends well", Trial::applies),
+            ("an apply succeeds", Trial::applies),
             ("a plan has nothing more to do", Trial::is_settled),
-            ("drift names what was disturbed, and an apply mends it", Trial::is_mended),
-            ("what was made can be removed", Trial::is_removed),
+            ("drift detects deliberate changes, and an apply repairs them", Trial::is_mended),
+            ("created resources can be removed", Trial::is_removed),
         ];
         let paint = Paint::stdout();
         for (promise, step) in steps.into_iter().take(if self.keep { 3 } else { 4 }) {
@@ -102,12 +102,12 @@ impl Test {
             format!("{} hosts ({}, …)", hosts.len(), hosts[0])
         };
         let warning = format!(
-            "this disturbs {count}: what these playbooks manage there is changed and stopped, and removed at the end"
+            "this test is destructive on {count}: it changes, stops and finally removes the resources that these playbooks manage"
         );
         if Terminal::open().is_none() {
             return Err(vec![
                 Diagnostic::input(warning)
-                    .hint("`--yes` if that is meant: only for hosts that nobody needs"),
+                    .hint("to continue, pass `--yes`; use only disposable hosts"),
             ]);
         }
         tell(&Diagnostic::input(warning).render_warning(Paint::stderr().colour));
@@ -158,7 +158,7 @@ impl Trial<'_> {
         let drift = self.drift()?;
         let missed: Vec<String> = disturbed.iter().flat_map(|of| missed(of, &drift)).collect();
         if !missed.is_empty() {
-            return Ok(Err(format!("drift does not name:\n  {}", missed.join("\n  "))));
+            return Ok(Err(format!("drift did not detect:\n  {}", missed.join("\n  "))));
         }
         let (_, run, failures) = apply_quietly(&self.new_session()?)?;
         if code(&run) != EXIT_DONE {

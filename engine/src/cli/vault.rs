@@ -95,7 +95,7 @@ fn chosen<'a>(vault: &'a Secrets, id: Option<&str>) -> Result<&'a Secret> {
         let known = ids().map(|id| format!("`{id}`")).collect::<Vec<_>>().join(", ");
         let error = Diagnostic::new(Kind::Usage, "there are several passwords to encrypt with")
             .note(format!("their vault ids are {known}"));
-        return Err(Box::new(error.hint("say which: `--encrypt-vault-id ID`")));
+        return Err(Box::new(error.hint("choose one with `--encrypt-vault-id ID`")));
     };
     let missing = || {
         Box::new(
@@ -181,7 +181,7 @@ fn replace(path: &Path, bytes: &[u8]) -> std::io::Result<()> {
     // Preserve a symlink and replace its target.
     let path = std::fs::canonicalize(path).unwrap_or_else(|_| path.to_owned());
     // Devices and pipes (`/dev/null`, `/dev/stdout`) are written to, never replaced.
-    if std::fs::metadata(&path).is_ok_and(|there| !there.is_file()) {
+    if std::fs::metadata(&path).is_ok_and(|existing| !existing.is_file()) {
         return std::fs::OpenOptions::new().write(true).open(&path)?.write_all(bytes);
     }
     let folder = path.parent().filter(|p| !p.as_os_str().is_empty()).unwrap_or(Path::new("."));

@@ -10,7 +10,7 @@ use std::borrow::Cow;
 /// Replaces control and invisible characters with visible escapes, as the last step before writing
 /// to a terminal or a human-readable file. With `colours`, this program's own colour codes are
 /// kept.
-pub(super) fn screened(text: &str, colours: bool) -> Cow<'_, str> {
+pub(super) fn escape_controls(text: &str, colours: bool) -> Cow<'_, str> {
     if text.bytes().all(|b| matches!(b, b' '..=b'~' | b'\n' | b'\t')) {
         return Cow::Borrowed(text);
     }
@@ -38,9 +38,9 @@ mod tests {
         let paint = crate::paint::Paint { colour: true };
         let text = format!("{}\u{1b}[8mhidden\u{1b}]0;title\u{7}", paint.red("x"));
         assert_eq!(
-            screened(&text, true),
+            escape_controls(&text, true),
             format!("{}\\u{{1b}}[8mhidden\\u{{1b}}]0;title\\u{{7}}", paint.red("x"))
         );
-        assert!(!screened(&text, false).contains('\u{1b}'));
+        assert!(!escape_controls(&text, false).contains('\u{1b}'));
     }
 }

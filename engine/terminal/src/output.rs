@@ -1,7 +1,7 @@
 //! The only path to stdout and stderr. Text is escaped by [`super::legible`], and a write error
 //! never aborts the current operation. Callers that print a result check [`lost`] at the end.
 
-use super::legible::{json, screened};
+use super::legible::{escape_controls, json};
 use super::paint::Paint;
 use std::io::{ErrorKind, IsTerminal, Write};
 use std::os::fd::BorrowedFd;
@@ -49,7 +49,7 @@ pub fn print_yaml(text: &str) {
 /// Prints text to stdout with control characters escaped. With `colours`, this program's colour
 /// codes are kept, even without a terminal.
 pub fn print_painted(text: &str, colours: bool) {
-    print_bytes(screened(text, colours).as_bytes());
+    print_bytes(escape_controls(text, colours).as_bytes());
 }
 
 /// Prints bytes unchanged, for external content such as a decrypted file.
@@ -75,7 +75,7 @@ pub fn tell(text: &str) {
 /// Prints text to stderr with control characters escaped. With `colours`, this program's colour
 /// codes are kept, even without a terminal.
 pub fn tell_painted(text: &str, colours: bool) {
-    let text = screened(text, colours);
+    let text = escape_controls(text, colours);
     let mut err = std::io::stderr().lock();
     // There is nowhere left to report this error.
     let _ = err.write_all(text.as_bytes()).and_then(|()| err.flush());

@@ -1,6 +1,6 @@
 //! Prompts on the user's terminal, even if output is redirected.
 
-use super::legible::screened;
+use super::legible::escape_controls;
 use indicatif::TermLike;
 use language::locks::lock;
 use rustix::termios::tcgetwinsize;
@@ -35,7 +35,7 @@ impl Terminal {
 
     /// Writes text to the terminal, with control characters escaped.
     pub(crate) fn say(&self, text: &str) -> Result<()> {
-        (&self.0).write_all(screened(text, true).as_bytes())
+        (&self.0).write_all(escape_controls(text, true).as_bytes())
     }
 
     /// Prints a question and returns the line typed in answer, without its line end. Returns an

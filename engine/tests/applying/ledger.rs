@@ -74,7 +74,7 @@ fn what_differs_from_what_was_declared_is_told() {
     let site = Site::new();
     let said = site.engine(0, &["drift"]);
     assert!(
-        said.contains("nothing is known of web: nothing was applied there")
+        said.contains("no recorded state for web: nothing was applied there")
             && said.contains("Drift: not known of 1 host."),
         "{said}"
     );

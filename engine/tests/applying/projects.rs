@@ -150,7 +150,7 @@ fn hosts_are_told_of_new_names() {
     assert!(site.engine(0, &["plan", "job-2/site.yaml"]).contains("/made/page"));
     assert!(site.engine(0, &["project", "forget", "job-2/site.yaml"]).contains("forgotten"));
     let said = site.engine(1, &["project", "forget", "job-2/site.yaml"]);
-    assert!(said.contains("no host knows a project job-2/site.yaml"), "{said}");
+    assert!(said.contains("no host has a record of the project job-2/site.yaml"), "{said}");
     assert_eq!(site.made(), ["page", "settings"]);
 }
 

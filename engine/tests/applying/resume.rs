@@ -118,7 +118,7 @@ fn after_a_failure_the_rest_is_done_and_nothing_twice() {
     site.engine(1, &["apply", "--yes", "--resume"]);
     let said = site.engine(3, &["apply", "--yes"]);
     assert!(said.contains("Not done:\n  a  `Build`; the handler `Reload`\n"), "{said}");
-    assert!(said.contains("`--resume` tries again what failed"), "{said}");
+    assert!(said.contains("`--resume` retries the failed tasks"), "{said}");
     let settings = site.read("out/a.conf");
     let plan = site.engine(0, &["apply", "--resume", "-C"]);
     assert!(
@@ -241,7 +241,7 @@ fn a_second_interruption_ends_at_once_and_a_killed_run_is_resumed() {
     interrupt();
     let output = run.wait_with_output().unwrap();
     assert_eq!(output.status.code(), Some(130));
-    assert!(String::from_utf8_lossy(&output.stderr).contains("`--resume` goes on"), "{output:?}");
+    assert!(String::from_utf8_lossy(&output.stderr).contains("`--resume` continues"), "{output:?}");
 
     std::fs::remove_file(site.path("out/waits")).unwrap();
     let mut run = site.command(&["apply", "--yes", "--resume"]).spawn().unwrap();

@@ -38,7 +38,10 @@ fn promises_are_tried() {
     let nobody = engine(1, &["test", "--limit", "all:!all"]);
     assert!(nobody.contains("no host"), "{nobody}");
     let refused = engine(1, &["test"]);
-    assert!(refused.contains("this disturbs 2 hosts") && refused.contains("`--yes`"), "{refused}");
+    assert!(
+        refused.contains("this test is destructive on 2 hosts") && refused.contains("`--yes`"),
+        "{refused}"
+    );
     assert!(!path("out/a/conf").exists());
 
     let said = engine(0, &["test", "--yes", "--keep"]);

@@ -200,7 +200,7 @@ fn the_end_of_a_run_is_told() {
     let (_, errors, code) = play(&place, &[("ENGINE_NOTIFY_WEBHOOK", "http://127.0.0.1:1/secret")]);
     assert!(
         code == 2
-            && errors.contains("the webhook could not be told of the run")
+            && errors.contains("the webhook notification could not be sent")
             && !errors.contains("secret"),
         "{errors}"
     );

@@ -190,7 +190,7 @@ fn a_host_that_is_not_as_reviewed_is_left_alone() {
     assert_eq!(site.read("out/b/settings"), "one \n", "the other host is as it was");
     assert_snapshot!(said.split("all on").next().unwrap(), @r"
     exit 5
-    error: a is not as the plan saw it; nothing is changed there
+    error: a no longer matches the plan; nothing is changed there
     note: directory [site]/out/a: expected to create, found no such change is needed  # Make the folder (site.yaml:7)
     note: file [site]/out/a/settings: expected to create, found to change (content)  # Write the settings (site.yaml:9)
     hint: plan again, and have it reviewed
@@ -247,7 +247,7 @@ fn changed_inputs_are_refused_before_anything() {
     site.write("group_vars/all.yaml", "unused: 1\n");
     assert_snapshot!(site.engine(&["apply", "plan.json"]), @r"
     exit 5
-    error: the plan `plan.json` no longer fits: there are further inputs
+    error: the plan `plan.json` no longer fits: it now has additional inputs
     note: `group_vars/all.yaml` was not there
     hint: plan again, and have it reviewed
     ");
@@ -283,7 +283,7 @@ fn what_stands_on_the_command_line_is_not_kept() {
     assert_snapshot!(site.engine(&["apply", "plan.json"]), @r"
     exit 1
     error: the plan was made with `-e` for secret
-    note: what is written on a command line is not kept in plans, since it may be secret
+    note: plans do not store variables from the command line, since they may be secret
     hint: give the same `-e` again
     ");
     assert_snapshot!(site.engine(&["apply", "plan.json", "-e", "secret=other"]), @r"
@@ -297,7 +297,7 @@ fn what_stands_on_the_command_line_is_not_kept() {
     assert_snapshot!(site.engine(&["apply", "plan.json", "--limit", "a"]), @r"
     exit 1
     error: `--limit` cannot be given with a saved plan
-    hint: the plan holds what it was made with; plan again to change it
+    hint: a saved plan keeps the options it was made with; plan again to change them
     ");
     let applied = site.engine(&["apply", "plan.json", "-e", "secret=tr0ub4dor"]);
     assert!(applied.starts_with("exit 0\n"), "{applied}");

@@ -80,7 +80,7 @@ fn only_what_is_asked_for_is_planned_and_done() {
         engine(0, &["plan", "--target", &target("etc/nothing")]).contains("no task of a is for it")
     );
     assert!(engine(1, &["plan", "--target", "c"]).contains("matches no host"));
-    assert!(engine(1, &["plan", "--target", "a", "--prune"]).contains("needs the whole"));
+    assert!(engine(1, &["plan", "--target", "a", "--prune"]).contains("needs a run of the whole"));
     engine(0, &["apply", "--yes", "--target", "b"]);
     assert!(path("out/b/srv/data").exists() && !path("out/a/srv").exists());
 }

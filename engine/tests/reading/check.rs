@@ -118,7 +118,7 @@ fn names_that_nothing_defines_are_errors_only_where_the_inventory_is_known() {
     let folder = folder(&files[..2]);
     assert_snapshot!(check(folder.path(), &[]), @r"
     exit 0
-    not defined here, so to be given by whoever uses this: colour, port
+    not defined here, so the caller must define: colour, port
     1 task in 1 file: nothing wrong
     ");
     assert_snapshot!(check(folder.path(), &["-i", "hosts", "--format", "json"]), @r#"
@@ -134,7 +134,7 @@ fn names_that_nothing_defines_are_errors_only_where_the_inventory_is_known() {
           "summary": "the variable `colour` is not defined anywhere",
           "notes": [],
           "hints": [
-            "if a run gets it by `-e`, give it here, too"
+            "if you set it with `-e` when applying, pass the same `-e` here"
           ]
         }
       ],
@@ -169,11 +169,11 @@ fn modules_of_others_are_no_findings_where_they_are_found() {
     ]);
     assert_snapshot!(check(folder.path(), &["roles/a"]), @r"
     exit 0
-    warning: `raw` always runs, whatever is there
+    warning: `raw` always runs, whether or not the file exists
       --> roles/a/tasks/main.yml:6:19
        6 |   args: {creates: /x}
          |                   ^^
-    hint: `command` and `shell` heed `creates` and `removes`
+    hint: `command` and `shell` support `creates` and `removes`
 
     warning: unknown module `nowhere`
       --> roles/a/tasks/main.yml:8:3
@@ -204,13 +204,13 @@ fn a_role_alone_may_lean_on_the_plays_that_use_it() {
       --> roles/a/tasks/main.yml:2:11
        2 |   notify: later
          |           ^^^^^
-    note: unless a play or another role that comes with this one brings it
+    note: unless the play or another role in it defines the handler
 
-    warning: `fetch` takes `mode` without effect
+    warning: `fetch` accepts `mode` but ignores it
       --> roles/a/tasks/main.yml:3:35
        3 | - fetch: {src: /x, dest: x, mode: '0600'}
          |                                   ^^^^^^
-    hint: set it by `file` with `delegate_to: localhost` and `become: false`
+    hint: set the mode in a `file` task with `delegate_to: localhost` and `become: false`
 
     2 tasks in 2 files: 0 errors, 2 warnings
     ");
@@ -293,7 +293,7 @@ fn roles_named_by_known_folders_are_checked_and_others_are_told() {
     let said = check(folder.path(), &["site.yaml"]);
     assert!(said.contains("copyy"), "{said}");
     assert!(
-        said.contains("the role `{{ kind }}` was not checked: its name is known only in a run"),
+        said.contains("the role `{{ kind }}` was not checked: its name is only known at run time"),
         "{said}"
     );
 }

@@ -43,10 +43,10 @@ fn missing_files_are_found() {
             r#"{template: {src: "{{ item.n }}.j2", dest: /a/}, with_items: [{n: there}, {n: x}]}"#,
             "error: the template `x.j2` does not exist",
         ),
-        ("include_vars: gone.yml", "error: the file of variables `gone.yml` does not exist"),
+        ("include_vars: gone.yml", "error: the variables file `gone.yml` does not exist"),
         (
             r#"include_vars: {file: "{{ tier }}.yml", name: all}"#,
-            "error: the file of variables `web.yml` does not exist",
+            "error: the variables file `web.yml` does not exist",
         ),
         (r#"include_tasks: "{{ tier }}-2.yml""#, "error: the task file `web-2.yml` does not exist"),
         (r#"include_tasks: "{{ tier ~ '.yml' }}""#, "error: `file` has no argument `stat`"),

@@ -56,7 +56,7 @@ fn what_is_no_longer_declared_goes_and_what_was_touched_stays() {
     ] {
         let said =
             site.engine(1, &args(&[&["apply", "--yes", "--prune"], limited].concat(), "less.yaml"));
-        assert!(said.contains("`--prune` needs the whole of a project"), "{said}");
+        assert!(said.contains("`--prune` needs a run of the whole project"), "{said}");
     }
     let before = site.read("state/engine/ledger.json");
     let plan = site

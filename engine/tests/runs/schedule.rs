@@ -55,7 +55,7 @@ fn figures_are_told_until_the_program_is_told_to_end() {
     said.read_line(&mut line).unwrap();
     let address = line
         .trim()
-        .strip_prefix("figures are at http://")
+        .strip_prefix("metrics are at http://")
         .and_then(|rest| rest.strip_suffix("/metrics"))
         .unwrap_or_else(|| panic!("{line}"));
     let ask = |target: &str| {

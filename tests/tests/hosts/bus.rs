@@ -134,14 +134,14 @@ fn a_run_whose_controller_dies_goes_on_elsewhere() {
     git("spare", &["commit", "-q", "--allow-empty", "-m", "two"]);
     let (code, told) = look();
     assert!(
-        code == Some(5) && told.contains("waits until the repository here is at its commit"),
+        code == Some(5) && told.contains("yet: the local repository is at commit"),
         "{code:?} {told}"
     );
     git("spare", &["reset", "-q", "--hard", "HEAD~1"]);
     let (code, told) = look();
     assert!(
         code == Some(0)
-            && told.contains("is gone; its run on git.example.org/shop/site.yaml goes on here"),
+            && told.contains("is gone; resuming its run on git.example.org/shop/site.yaml here"),
         "{code:?} {told}"
     );
     assert_eq!(marks(), "0\n1\n2\n");

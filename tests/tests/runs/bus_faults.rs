@@ -175,7 +175,8 @@ impl Fleet {
         let alone = code == Some(0) || matches!(moment % FAULTS.len(), 1 | 4);
         let alone = alone
             && (moment % FAULTS.len() == 1
-                || !self.bus.said(CONTROLLERS[1])[heard.len()..].contains("goes on here"));
+                || !self.bus.said(CONTROLLERS[1])[heard.len()..]
+                    .contains("is gone; resuming its run"));
         (last != Some(0) || !alone || !wrong.is_empty())
             .then(|| format!("moment {moment}, {fault}: {last:?} {wrong:?}\n{said}"))
     }

@@ -227,7 +227,7 @@ fn seventeen_days_of_a_small_team() {
     let refused = team.apply(&[]).expect(5);
     assert_output_contains(
         &refused,
-        &["web-1 is not as the plan saw it", "+back up before Friday", "file /srv/motd"],
+        &["web-1 no longer matches the plan", "+back up before Friday", "file /srv/motd"],
     );
     assert_eq!(
         team.on_each("tail -n 1 /srv/motd /srv/page | grep -c 'second line'; true"),
@@ -342,7 +342,7 @@ fn seventeen_days_of_a_small_team() {
     hosts.replace(1).unwrap();
     assert_output_contains(
         &team.look(&["drift"]).expect(0),
-        &["nothing is known of web-2", "Drift: none on 2 hosts. Not known of 1 host."],
+        &["no recorded state for web-2", "Drift: none on 2 hosts. Not known of 1 host."],
     );
     team.day(&["+ file /srv/motd", "no changes: web-1, data-1"]);
 
@@ -354,7 +354,7 @@ fn seventeen_days_of_a_small_team() {
     team.plan(&[]).expect(0);
     hosts.sh(0, "echo canary-3 >/srv/key");
     let refused = team.apply(&[]).expect(5);
-    assert_output_contains(&refused, &["web-1 is not as the plan saw it", "/srv/key"]);
+    assert_output_contains(&refused, &["web-1 no longer matches the plan", "/srv/key"]);
     assert_output_lacks(&refused, "canary");
     assert_eq!(team.on_each("head -n 1 /srv/key"), ["canary-3\n", "canary-2\n", "canary-2\n"]);
     team.day(&["(sensitive)"]);
@@ -366,7 +366,7 @@ fn seventeen_days_of_a_small_team() {
     team.plan(&[]).expect(0);
     hosts.sh(0, "touch /srv/disk");
     hosts.sh(1, "touch /srv/disk");
-    assert_output_contains(&team.apply(&[]).expect(3), &["`--resume` tries again what failed"]);
+    assert_output_contains(&team.apply(&[]).expect(3), &["`--resume` retries the failed tasks"]);
     hosts.sh(2, "touch /srv/disk");
     team.apply(&["--resume"]).expect(0);
     assert_eq!(team.on_each("cat /srv/once; ls /srv/after"), ["once\n/srv/after\n"; 3]);

@@ -88,7 +88,7 @@ fn reboots_and_lost_connections_leave_no_trace() {
     let said = String::from_utf8_lossy(&output.stderr).into_owned();
     assert_eq!(output.status.code(), Some(4), "{said}");
     assert!(
-        said.contains("`--resume` goes on") && said.contains("`After`; the handler `Reload`"),
+        said.contains("`--resume` continues") && said.contains("`After`; the handler `Reload`"),
         "{said}"
     );
     hosts.plug(2).unwrap();

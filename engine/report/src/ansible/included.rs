@@ -34,11 +34,11 @@ impl IncludedFiles {
 
     /// Drains the collected includes, returning each file with its `included: … for <hosts>` line.
     pub(super) fn take(&mut self) -> Vec<(String, String)> {
-        let said = |((_, file, item), hosts): (Inclusion, Vec<String>)| {
+        let format_inclusion = |((_, file, item), hosts): (Inclusion, Vec<String>)| {
             let text = format!("included: {file} for {}{item}", hosts.join(", "));
             (file, text)
         };
-        std::mem::take(&mut self.0).into_iter().map(said).collect()
+        std::mem::take(&mut self.0).into_iter().map(format_inclusion).collect()
     }
 }
 

@@ -85,7 +85,7 @@ impl JobEvents {
         };
         let name = events.name();
         lock(&events.state).playbook.clone_from(&name);
-        events.tell("playbook_on_start", json!({"uuid": name}), || {});
+        events.emit_event("playbook_on_start", json!({"uuid": name}), || {});
         Some(events)
     }
 
@@ -112,7 +112,7 @@ impl JobEvents {
 
     /// Emits an event to all listeners, adding the playbook's and play's fields and a UUID. `say`
     /// prints the event's output and runs at most once.
-    fn tell(&self, event: &str, data: Json, say: impl FnOnce()) {
+    fn emit_event(&self, event: &str, data: Json, say: impl FnOnce()) {
         let Json::Object(own) = data else { return };
         let uuid =
             own.get("uuid").and_then(Json::as_str).map_or_else(|| self.name(), str::to_owned);
@@ -173,12 +173,12 @@ impl JobEvents {
         data.insert("uuid".into(), uuid);
         data.insert("name".into(), json!(task.name));
         data.insert("is_conditional".into(), json!(task.handler));
-        self.tell("playbook_on_task_start", Json::Object(data), say);
+        self.emit_event("playbook_on_task_start", Json::Object(data), say);
     }
 
     /// Emits `playbook_on_include` for a file; `say` prints its line.
     pub(super) fn include(&self, file: &str, say: impl FnOnce()) {
-        self.tell("playbook_on_include", json!({"included_file": file}), say);
+        self.emit_event("playbook_on_include", json!({"included_file": file}), say);
     }
 
     /// Resets the per-play state and emits `playbook_on_play_start`, also for a play that matches
@@ -198,7 +198,7 @@ impl JobEvents {
             ];
             state.play = play.into_iter().map(|(name, value)| (name.to_owned(), value)).collect();
         }
-        self.tell(
+        self.emit_event(
             "playbook_on_play_start",
             json!({"uuid": uuid, "name": play, "pattern": pattern}),
             say,
@@ -213,7 +213,7 @@ impl JobEvents {
             Event::PlayStarted { play, .. } => self.begin_play(play, say),
             Event::PlayEmpty { play, .. } => {
                 self.begin_play(play, || {});
-                self.tell("playbook_on_no_hosts_matched", json!({}), say);
+                self.emit_event("playbook_on_no_hosts_matched", json!({}), say);
             }
             Event::TaskStarted { task, host } if short_name(&task.module) != "meta" => {
                 head(task);
@@ -276,11 +276,13 @@ impl JobEvents {
     pub(crate) fn notice(&self, notice: &Notice, say: impl FnOnce()) {
         let _turn = lock(&self.turn);
         match notice {
-            Notice::Notified { handler, host } => {
-                self.tell("playbook_on_notify", json!({"handler": handler, "host": host}), say)
-            }
+            Notice::Notified { handler, host } => self.emit_event(
+                "playbook_on_notify",
+                json!({"handler": handler, "host": host}),
+                say,
+            ),
             Notice::Asked { variable, question, private } => {
-                self.tell(
+                self.emit_event(
                     "playbook_on_vars_prompt",
                     json!({"varname": variable, "prompt": question, "private": private}),
                     say,
@@ -301,7 +303,9 @@ impl JobEvents {
                     say,
                 );
             }
-            Notice::TooManyFailed => self.tell("playbook_on_no_hosts_remaining", json!({}), say),
+            Notice::TooManyFailed => {
+                self.emit_event("playbook_on_no_hosts_remaining", json!({}), say)
+            }
             _ => {}
         }
     }
@@ -318,7 +322,7 @@ impl JobEvents {
         let mut all = self.task_fields(task);
         all.insert("host".into(), json!(host));
         all.extend(data);
-        self.tell(event, Json::Object(all), say);
+        self.emit_event(event, Json::Object(all), say);
     }
 
     /// Emits `playbook_on_stats` with the counts per host; `artifacts` is the data of `set_stats`,
@@ -336,7 +340,7 @@ impl JobEvents {
             "ok": of(|c| c.ok), "processed": of(|c| usize::from(*c != Counts::default())), "rescued": of(|c| c.rescued),
             "skipped": of(|c| c.skipped), "artifact_data": artifacts,
         });
-        self.tell("playbook_on_stats", data, say);
+        self.emit_event("playbook_on_stats", data, say);
     }
 }
 

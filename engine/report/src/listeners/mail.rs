@@ -127,7 +127,7 @@ impl Letter {
         if let Some(wrong) =
             all.iter().copied().chain([address(&self.from)]).find(|one| is_unsafe_address(one))
         {
-            return Err(format!("{wrong:?} is no address"));
+            return Err(format!("{wrong:?} is not a valid email address"));
         }
         let text = self.text(subject, body);
         match &self.way {
@@ -145,7 +145,7 @@ fn sendmail(from: &str, to: &[&str], text: &str) -> Result<(), String> {
     let program = usual
         .iter()
         .find(|path| std::path::Path::new(path).exists())
-        .ok_or("there is no program `sendmail`: name a server")?;
+        .ok_or("`sendmail` was not found: configure an SMTP server")?;
     let mut command = Command::new(program);
     command
         .args(["-i", "-f", from, "--"])
@@ -193,7 +193,7 @@ impl Listener for Mail {
             four_spaces(&result)
         );
         if let Err(why) = self.0.send(&subject, &body) {
-            regret("the mail on a failed task could not be sent", &why);
+            regret("the email about a failed task could not be sent", &why);
         }
     }
 }

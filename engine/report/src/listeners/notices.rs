@@ -101,18 +101,18 @@ impl Notices {
             })
             .collect();
         if let Some(Err(why)) = self.webhook.as_ref().map(|url| post(url, &document, agent, true)) {
-            regret("the webhook could not be told of the run", &why);
+            regret("the webhook notification could not be sent", &why);
         }
         let message = || json!({"text": format!("*{}*\n```\n{}{}```", escaped(&title), escaped(&table(data)), escaped(&failures))});
         if let Some(Err(why)) = self.slack.as_ref().map(|url| post(url, &message(), agent, true)) {
-            regret("the chat could not be told of the run", &why);
+            regret("the chat notification could not be sent", &why);
         }
         if let Some(Err(why)) = self
             .mail
             .as_ref()
             .map(|letter| letter.send(&title, &format!("{}\n{failures}", table(data))))
         {
-            regret("the mail on the run could not be sent", &why);
+            regret("the email notification could not be sent", &why);
         }
     }
 }

@@ -42,7 +42,7 @@ impl PythonCallbacks {
             Ok(process) => Some(PythonCallbacks { process: Mutex::new(Some(process)), speaks }),
             Err(error) => {
                 regret(
-                    "callback plugins are left out",
+                    "callback plugins are disabled",
                     &[vec![error.summary.clone()], error.notes.clone()].concat().join(": "),
                 );
                 None
@@ -72,7 +72,7 @@ impl Listener for PythonCallbacks {
             other => said(other),
         };
         if let Err(error) = callbacks.tell(&event.name, &event.data, &mut hear) {
-            regret("callback plugins hear no more", &error.notes.join(": "));
+            regret("callback plugins will receive no more events", &error.notes.join(": "));
             *process = None;
         }
     }

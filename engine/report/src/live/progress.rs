@@ -27,8 +27,8 @@ pub(super) struct Progress {
     all: Option<ProgressBar>,
     refreshed: Instant,
     /// The time of the last output, and the delay before the next `running` line.
-    told: Instant,
-    patience: Duration,
+    last_output: Instant,
+    silence_limit: Duration,
 }
 
 struct Active {
@@ -56,8 +56,8 @@ impl Progress {
             active: HashMap::new(),
             all: None,
             refreshed: now,
-            told: now,
-            patience: INITIAL_SILENCE_LIMIT,
+            last_output: now,
+            silence_limit: INITIAL_SILENCE_LIMIT,
         }
     }
 
@@ -67,8 +67,8 @@ impl Progress {
     }
 
     /// Resets the silence timer after output, which postpones the next `running` line in logs.
-    pub(super) fn spoke(&mut self) {
-        (self.told, self.patience) = (Instant::now(), INITIAL_SILENCE_LIMIT);
+    pub(super) fn reset_silence_timer(&mut self) {
+        (self.last_output, self.silence_limit) = (Instant::now(), INITIAL_SILENCE_LIMIT);
     }
 
     /// Sets the number of hosts in the current play.
@@ -155,11 +155,11 @@ impl Progress {
     /// Returns a `running` line for logs that names the hosts and the task being waited for, after
     /// a long silence, else `None`. Each such line doubles the silence needed for the next.
     pub(super) fn waits(&mut self, tally: &Tally, p: Paint) -> Option<String> {
-        let silent = self.told.elapsed();
-        if silent < self.patience || self.active.is_empty() {
+        let silent = self.last_output.elapsed();
+        if silent < self.silence_limit || self.active.is_empty() {
             return None;
         }
-        self.patience *= 2;
+        self.silence_limit *= 2;
         let text = match tally.progress() {
             Some((task, passed, hosts, behind)) if passed > 0 => {
                 let left = hosts - passed;
@@ -211,7 +211,7 @@ mod tests {
         }
         let p = Paint { colour: false };
         assert_eq!(progress.waits(&tally, p), None);
-        progress.patience = Duration::ZERO;
+        progress.silence_limit = Duration::ZERO;
         progress.end("b", &tally);
         assert_eq!(
             progress.waits(&tally, p).as_deref(),
@@ -223,7 +223,7 @@ mod tests {
             progress.waits(&tally, p).as_deref(),
             Some("    running  a, c  Install  0s so far")
         );
-        progress.spoke();
+        progress.reset_silence_timer();
         assert_eq!(progress.waits(&tally, p), None);
     }
 }

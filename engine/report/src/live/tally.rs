@@ -11,9 +11,9 @@ const MAX_NAMED_HOSTS: usize = 3;
 
 /// The output for a task's result on one host.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Told {
+pub(super) struct ResultLine {
     /// True if the task failed. Failures are printed last.
-    pub(super) troubled: bool,
+    pub(super) is_failure: bool,
     /// The status label, coloured and aligned.
     pub(super) mark: String,
     /// The task's name, and its delegate host if any.
@@ -24,7 +24,7 @@ pub(super) struct Told {
     pub(super) elapsed: Duration,
 }
 
-impl Told {
+impl ResultLine {
     /// Formats the result line for `hosts`: status, hosts, task, duration and details.
     pub(super) fn line(&self, hosts: &str) -> String {
         let time =
@@ -37,7 +37,7 @@ impl Told {
 #[derive(Debug)]
 struct Line {
     hosts: Vec<String>,
-    told: Told,
+    told: ResultLine,
 }
 
 /// A task's result lines, keyed by status, task and normalised details.
@@ -83,7 +83,7 @@ impl Tally {
         host: &str,
         task: u32,
         name: &str,
-        told: Option<Told>,
+        told: Option<ResultLine>,
         leaves: bool,
     ) -> Vec<String> {
         let next = self.told + self.open.len();
@@ -149,7 +149,7 @@ impl Tally {
 
 /// Adds a host's result to the line of hosts with the same status, task and message, or starts a
 /// new line. A line keeps the longest duration.
-fn add(lines: &mut Lines, host: &str, told: Told) {
+fn add(lines: &mut Lines, host: &str, told: ResultLine) {
     let key = (told.mark.clone(), told.task.clone(), common(&told.text, host));
     let line = lines.entry(key).or_insert_with(|| Line { hosts: Vec::new(), told: told.clone() });
     let elapsed = line.told.elapsed.max(told.elapsed);
@@ -180,8 +180,8 @@ fn render_lines(lines: Lines) -> Vec<String> {
     let mut lines: Vec<Line> = lines.into_values().collect();
     // Sort for stable output, since hosts finish in any order.
     lines.sort_by(|a, b| {
-        (a.told.troubled, &a.told.mark, &a.told.text).cmp(&(
-            b.told.troubled,
+        (a.told.is_failure, &a.told.mark, &a.told.text).cmp(&(
+            b.told.is_failure,
             &b.told.mark,
             &b.told.text,
         ))
@@ -193,9 +193,9 @@ fn render_lines(lines: Lines) -> Vec<String> {
 mod tests {
     use super::*;
 
-    fn told(mark: &str, text: &str) -> Option<Told> {
-        Some(Told {
-            troubled: mark == "failed",
+    fn told(mark: &str, text: &str) -> Option<ResultLine> {
+        Some(ResultLine {
+            is_failure: mark == "failed",
             mark: mark.into(),
             task: "Copy".into(),
             text: text.into(),

@@ -52,22 +52,22 @@ fn inside(row: &Row) -> String {
     if row.status == Status::Skipped {
         return "<skipped/>".into();
     }
-    let mut said: Vec<String> = row.changes.iter().map(told).collect();
+    let mut output_lines: Vec<String> = row.changes.iter().map(describe_change).collect();
     if row.is_forgiven() {
-        said.insert(0, reason.clone());
+        output_lines.insert(0, reason.clone());
     }
     if row.is_unknown() {
-        said.push(format!("known after apply: {reason}"));
+        output_lines.push(format!("known after apply: {reason}"));
     }
-    if said.is_empty() {
+    if output_lines.is_empty() {
         String::new()
     } else {
-        format!("<system-out>{}</system-out>", said.join("\n"))
+        format!("<system-out>{}</system-out>", output_lines.join("\n"))
     }
 }
 
 /// Describes a change as XML-escaped text, such as `create file /etc/motd`.
-fn told(change: &PlannedChange) -> String {
+fn describe_change(change: &PlannedChange) -> String {
     let verb = match change.action {
         Action::Create => "create",
         Action::Update => "change",

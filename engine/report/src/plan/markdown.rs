@@ -47,7 +47,7 @@ pub fn render(plan: &Plan, most: usize) -> String {
         }
     }
     let body = |section| {
-        outline::grouped(all.told_in(section))
+        outline::grouped(all.entries_in(section))
             .iter()
             .enumerate()
             .map(|(at, (group, told))| render_group(at, *group, told))
@@ -70,11 +70,11 @@ pub fn render(plan: &Plan, most: usize) -> String {
     };
     // Reserve space for the headings, then fill the rest with details in order.
     let mut left = most.saturating_sub(
-        head.len() + tail.len() + sections.iter().map(Section::least).sum::<usize>(),
+        head.len() + tail.len() + sections.iter().map(Section::min_bytes).sum::<usize>(),
     );
     // Failures and removals get space first, whichever section they are in.
     let mut reserve = |section: &Section| {
-        let own = section.alarming().min(left);
+        let own = section.failure_and_removal_bytes().min(left);
         left -= own;
         own
     };
@@ -111,12 +111,12 @@ impl Section {
     }
 
     /// Returns the bytes that the section takes even when all its details are left out.
-    fn least(&self) -> usize {
+    fn min_bytes(&self) -> usize {
         self.title.len() + SECTION_MARKUP_BYTES + MAX_OMISSION_NOTE_BYTES.min(self.body.len())
     }
 
     /// Returns the size in bytes of the section's failures and removals.
-    fn alarming(&self) -> usize {
+    fn failure_and_removal_bytes(&self) -> usize {
         resources(&self.body)
             .into_iter()
             .filter(|resource| fails_or_removes(resource))
@@ -288,8 +288,10 @@ fn resource(
             continue;
         }
         let (before, after) = outline::values(change.action, field);
-        let is_long =
-            before.iter().chain([&after]).any(|value| value.chars().count() > outline::SHORT);
+        let is_long = before
+            .iter()
+            .chain([&after])
+            .any(|value| value.chars().count() > outline::MAX_INLINE_CHARS);
         let value = before.map(|before| format!("{} → ", code(&before))).unwrap_or_default()
             + &code(&after);
         match is_long {

@@ -16,11 +16,11 @@ use std::hash::Hash;
 
 /// If a task changes more resources than this on a host, as when unpacking an archive, its list of
 /// new resources is truncated.
-const MANY: usize = 200;
+const TRUNCATE_ABOVE: usize = 200;
 /// The number of new resources shown in a truncated list.
-const FIRST: usize = 20;
+const SHOWN_WHEN_TRUNCATED: usize = 20;
 /// Longer values get their own line.
-pub(crate) const SHORT: usize = 60;
+pub(crate) const MAX_INLINE_CHARS: usize = 60;
 /// The placeholder for a value that a plan cannot know.
 const KNOWN_AFTER_APPLY: &str = "(known after apply)";
 
@@ -111,7 +111,7 @@ impl<'a, T: Hash + Eq> Sections<'a, T> {
     }
 
     /// Returns the entries of a section, in order.
-    pub(crate) fn told_in(&self, section: &Section<'_>) -> Vec<&T> {
+    pub(crate) fn entries_in(&self, section: &Section<'_>) -> Vec<&T> {
         section.told.iter().filter_map(|number| self.told.get_index(*number)).collect()
     }
 }
@@ -348,7 +348,11 @@ pub(crate) fn entries(changes: &[PlannedChange], all: bool) -> Vec<Entry<'_>> {
                 Entry::Packages(_, packages, _) => packages.push(change),
                 Entry::Change(_) | Entry::More(_) => {}
             }
-        } else if !all && changes.len() > MANY && counts(change) && made >= FIRST {
+        } else if !all
+            && changes.len() > TRUNCATE_ABOVE
+            && counts(change)
+            && made >= SHOWN_WHEN_TRUNCATED
+        {
             *left.entry(&change.kind).or_default() += 1;
         } else {
             made += usize::from(counts(change));
@@ -427,7 +431,8 @@ pub(crate) fn diff(field: &PlannedField) -> Option<Cow<'_, str>> {
         return Some(diff.into());
     }
     let is_structure = |value: &Value| matches!(value, Value::Map(_) | Value::List(_));
-    let is_long = |value: &Value| is_structure(value) && value.to_string().chars().count() > SHORT;
+    let is_long =
+        |value: &Value| is_structure(value) && value.to_string().chars().count() > MAX_INLINE_CHARS;
     let yaml = |value: &Value| match value {
         Value::Null => Some(String::new()),
         value if is_structure(value) => {

@@ -62,7 +62,7 @@ impl Attributes {
                 owner.push_str(&format!(":{value}"));
                 continue;
             }
-            let is_long = value.chars().count() > outline::SHORT;
+            let is_long = value.chars().count() > outline::MAX_INLINE_CHARS;
             if is_long { &mut attributes.long } else { &mut attributes.short }
                 .push(format!("{name} {value}"));
         }
@@ -128,7 +128,10 @@ fn shorten_content_diff(
     if let [(number, own)] = hunks.as_slice() {
         let place = number.map(|number| format!("line {number}"));
         return Some(match own.as_slice() {
-            [line] if line.chars().count() <= outline::SHORT && !line[1..].trim().is_empty() => {
+            [line]
+                if line.chars().count() <= outline::MAX_INLINE_CHARS
+                    && !line[1..].trim().is_empty() =>
+            {
                 let (sign, words) = line.split_at(1);
                 let words = format!("\"{}\"", legible::line(words));
                 let verb = match (action, sign) {

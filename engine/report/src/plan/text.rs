@@ -70,7 +70,7 @@ pub fn styled(plan: &Plan, style: Style) -> String {
         let _ = writeln!(out, "{certain}");
         for line in deciding {
             let mut flow = WrappedLine::new(2, "", str::to_owned, 4, style.width);
-            flow.tell("", &legible::line(&line), str::to_owned);
+            flow.add_sentence("", &legible::line(&line), str::to_owned);
             out.push_str(&flow.end());
         }
     }
@@ -95,7 +95,8 @@ fn render_changes(outline: &Outline<'_>, style: Style) -> String {
     let mut out = String::new();
     for section in &all.sections {
         let _ = writeln!(out, "{}", style.paint.bold(&names(&section.hosts)));
-        for (at, (group, told)) in outline::grouped(all.told_in(section)).into_iter().enumerate() {
+        for (at, (group, told)) in outline::grouped(all.entries_in(section)).into_iter().enumerate()
+        {
             if at > 0 {
                 out.push('\n');
             }
@@ -131,10 +132,10 @@ fn write_group(out: &mut String, group: Group<'_>, told: &[&TaskSummary<'_>], st
         WrappedLine::new(2, heading, |text| paint.bold(text), 2 + DETAIL_INDENT, style.width);
     if let Group::Open(why, by) = group {
         if !why.is_empty() {
-            line.tell(" ", &format!("({})", legible::line(why)), |text| paint.bold(text));
+            line.add_sentence(" ", &format!("({})", legible::line(why)), |text| paint.bold(text));
         }
         if let Some(task) = by {
-            line.tell("  ", &task_comment(task), |text| paint.dim(text));
+            line.add_sentence("  ", &task_comment(task), |text| paint.dim(text));
         }
     }
     if !heading.is_empty() {
@@ -307,7 +308,7 @@ impl Writer<'_> {
     /// Writes a finished line, with the task's comment appended if it is the task's first.
     fn end(&mut self, mut line: WrappedLine) {
         if let Some(from) = self.from.take() {
-            line.tell("  ", &from, |text| self.style.paint.dim(text));
+            line.add_sentence("  ", &from, |text| self.style.paint.dim(text));
         }
         self.out.push_str(&line.end());
     }

@@ -61,7 +61,12 @@ impl WrappedLine {
     }
 
     /// Appends a sentence, breaking it only if it does not fit on a line of its own.
-    pub(crate) fn tell(&mut self, between: &str, sentence: &str, paint: impl Fn(&str) -> String) {
+    pub(crate) fn add_sentence(
+        &mut self,
+        between: &str,
+        sentence: &str,
+        paint: impl Fn(&str) -> String,
+    ) {
         if self.inside + sentence.chars().count() < self.width {
             return self.add_painted(between, sentence, paint);
         }
@@ -97,8 +102,8 @@ mod tests {
             "  + package one 1,\n    two 2,\n    a-very-long-name 12345,\n    x\n"
         );
         let mut line = WrappedLine::new(2, "known", str::to_owned, 4, 20);
-        line.tell("  ", "# goes below", str::to_owned);
-        line.tell("  ", "# more than fits below", str::to_owned);
+        line.add_sentence("  ", "# goes below", str::to_owned);
+        line.add_sentence("  ", "# more than fits below", str::to_owned);
         assert_eq!(line.end(), "  known\n    # goes below\n    # more than\n    fits below\n");
     }
 }

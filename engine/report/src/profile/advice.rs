@@ -1,7 +1,7 @@
 //! Suggests playbook changes that would save time, such as passing a list to a module instead of
 //! calling it repeatedly.
 
-use super::{MOST, Profile, Span, by_host, seconds};
+use super::{MAX_ROWS, Profile, Span, by_host, seconds};
 use indexmap::IndexMap;
 use std::fmt::Write;
 use std::time::Duration;
@@ -93,9 +93,13 @@ impl Profile {
     pub(super) fn advice_text(&self, out: &mut String, paint: Paint) {
         let all = self.advice();
         if !all.is_empty() {
-            let _ = writeln!(out, "{}", paint.dim("  at most  could be saved by another playbook"));
+            let _ = writeln!(
+                out,
+                "{}",
+                paint.dim("  at most  could be saved by changing the playbook")
+            );
         }
-        for Advice { saves, what } in all.iter().take(MOST) {
+        for Advice { saves, what } in all.iter().take(MAX_ROWS) {
             let _ = writeln!(out, "  {:>7}  {}", seconds(*saves), line(what));
         }
     }

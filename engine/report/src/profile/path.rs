@@ -8,7 +8,8 @@ impl Profile {
     /// Returns the critical path in chronological order. Each step is preceded by the span that
     /// ended last before it began. A task that had to connect to its host is split into two steps.
     pub(super) fn critical_path(&self) -> Vec<Cow<'_, Span>> {
-        let mut by_end: Vec<&Span> = self.tasks.iter().chain(self.ways()).collect();
+        let mut by_end: Vec<&Span> =
+            self.tasks.iter().chain(self.standalone_connections()).collect();
         by_end.sort_by_key(|span| span.ended);
         let connections = by_host(&self.connections);
         let mut path = Vec::new();

@@ -187,7 +187,7 @@ impl RunTask {
             (None, words) => json!({ "command": { "argv": words, "expand_argument_vars": false } }),
         };
         let mut session = self.at.session("engine run", None, task, false)?;
-        session.declare_nothing();
+        session.disable_ledger();
         Ok(self
             .at
             .perform(&session, false, None)?

@@ -61,7 +61,7 @@ pub(crate) fn events(config: &Config, about: &About) -> Option<JobEvents> {
             _ if short(name) == "json" => json = Some(JsonOutput::default()),
             _ if is_own_output(name) => {}
             _ => tell(&format!(
-                "[WARNING]: the output `{name}` is not there: the usual one is shown\n"
+                "[WARNING]: the stdout callback `{name}` was not found; using the default\n"
             )),
         }
     }
@@ -356,7 +356,7 @@ fn notices(config: &Config) -> Option<Notices> {
         Some("failure") => When::Failure,
         Some(other) => {
             tell(&format!(
-                "[WARNING]: `on` of the section `notify` is always, change or failure, not `{other}`: always is meant\n"
+                "[WARNING]: `on` in the section `notify` must be always, change or failure, not `{other}`; using always\n"
             ));
             When::Always
         }

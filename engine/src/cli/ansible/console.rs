@@ -91,7 +91,7 @@ impl ConsoleProgram {
                 Ok(Next::Line) => {}
                 Ok(Next::End) => return Ok(EXIT_DONE),
                 Err(errors) => errors.iter().for_each(|error| {
-                    tell(&format!("[ERROR]: {}\n", super::program_name::told(error)))
+                    tell(&format!("[ERROR]: {}\n", super::program_name::format_error(error)))
                 }),
             }
         }

@@ -125,7 +125,7 @@ impl DocProgram {
         all.retain(|name, _| {
             places.is_empty() || places.iter().any(|place| catalog::is_within(name, place))
         });
-        let mut told: Vec<(String, String)> = all
+        let mut summaries: Vec<(String, String)> = all
             .into_iter()
             .filter_map(|(name, entry)| {
                 let text =
@@ -134,14 +134,16 @@ impl DocProgram {
             })
             .collect();
         let holds = |text: &str, word: &str| text.to_lowercase().contains(&word.to_lowercase());
-        told.retain(|(name, text)| words.iter().all(|word| holds(name, word) || holds(text, word)));
+        summaries
+            .retain(|(name, text)| words.iter().all(|word| holds(name, word) || holds(text, word)));
         if self.json {
             let all: Map<String, Json> =
-                told.into_iter().map(|(name, text)| (name, text.into())).collect();
+                summaries.into_iter().map(|(name, text)| (name, text.into())).collect();
             return print(&familiar_json(&Json::Object(all)));
         }
-        let width = told.iter().map(|(name, _)| name.chars().count()).max().unwrap_or_default();
-        let rows = told.iter().fold(String::new(), |mut out, (name, text)| {
+        let width =
+            summaries.iter().map(|(name, _)| name.chars().count()).max().unwrap_or_default();
+        let rows = summaries.iter().fold(String::new(), |mut out, (name, text)| {
             let _ = writeln!(out, "{:width$} {}", line(name), line(&markup::plain(text)));
             out
         });
@@ -164,7 +166,7 @@ impl DocProgram {
             match roles.documentation(name, self.entry_point.as_deref()) {
                 Some(documented) => _ = found.insert(name.clone(), documented),
                 None => tell(&format!(
-                    "[WARNING]: the role {} is not there, or specifies no arguments\n",
+                    "[WARNING]: the role {} was not found, or has no argument specs\n",
                     line(name)
                 )),
             }

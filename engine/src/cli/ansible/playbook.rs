@@ -115,7 +115,7 @@ impl Options {
             session.flush_cache();
         }
         if self.list_hosts || self.list_tasks || self.list_tags || self.syntax_check {
-            session.ask_nobody();
+            session.disable_prompts();
         }
         let layout = result_layout(&config)?;
         let lists = self.list_hosts || self.list_tasks || self.list_tags || self.syntax_check;

@@ -81,7 +81,7 @@ fn run_parsed<T>(
     match done {
         Ok(code) => ExitCode::from(code),
         Err(errors) => {
-            errors.iter().for_each(|error| tell(&format!("[ERROR]: {}\n", told(error))));
+            errors.iter().for_each(|error| tell(&format!("[ERROR]: {}\n", format_error(error))));
             ExitCode::from(if errors.iter().any(|error| error.kind == Kind::Usage) {
                 OPTIONS
             } else {
@@ -93,7 +93,7 @@ fn run_parsed<T>(
 
 /// Formats an error as plain text in Ansible's wording, with its location, notes and hints but no
 /// source excerpt.
-pub(super) fn told(error: &Diagnostic) -> String {
+pub(super) fn format_error(error: &Diagnostic) -> String {
     let mut text = error.said.clone().unwrap_or_else(|| error.summary.clone());
     if let Some(place) = &error.place {
         text.push_str(&format!("\nOrigin: {place}"));

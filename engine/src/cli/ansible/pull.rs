@@ -145,10 +145,10 @@ impl PullProgram {
     fn arguments(&self, url: &str, folder: &Path) -> Json {
         let mut all =
             Map::from_iter([("repo".to_owned(), json!(url)), ("dest".to_owned(), json!(folder))]);
-        let mut say = |name: &str, value: Json| _ = all.insert(name.to_owned(), value);
+        let mut set_field = |name: &str, value: Json| _ = all.insert(name.to_owned(), value);
         let is_git = self.module_name == "git";
         if let Some(version) = &self.checkout {
-            say(
+            set_field(
                 if matches!(self.module_name.as_str(), "subversion" | "hg") {
                     "revision"
                 } else {
@@ -158,7 +158,7 @@ impl PullProgram {
             );
         }
         if self.clean {
-            say("force", true.into());
+            set_field("force", true.into());
         }
         if is_git {
             let flags = [
@@ -169,12 +169,12 @@ impl PullProgram {
             flags
                 .into_iter()
                 .filter(|(_, is_set)| *is_set)
-                .for_each(|(name, _)| say(name, true.into()));
+                .for_each(|(name, _)| set_field(name, true.into()));
             if let Some(key) = &self.connection.private_key {
-                say("key_file", json!(key));
+                set_field("key_file", json!(key));
             }
             if !self.full {
-                say("depth", 1.into());
+                set_field("depth", 1.into());
             }
         }
         Json::Object(all)
@@ -254,9 +254,9 @@ fn find_playbooks(
         let first = usual.iter().find(|path| path.is_file()).ok_or_else(|| none(&usual))?;
         return Ok(vec![first.clone()]);
     }
-    let (there, missing): (Vec<PathBuf>, Vec<PathBuf>) =
+    let (existing, missing): (Vec<PathBuf>, Vec<PathBuf>) =
         named.iter().map(|path| folder.join(path)).partition(|path| path.is_file());
-    if missing.is_empty() { Ok(there) } else { Err(none(&missing)) }
+    if missing.is_empty() { Ok(existing) } else { Err(none(&missing)) }
 }
 
 /// Returns this machine's hostnames: fully qualified first, then without the domain.

@@ -50,7 +50,7 @@ impl Enroll {
             .contains(|c: char| c.is_whitespace() || c.is_control() || "%$\"'\\".contains(c))
         {
             return Err(vec![Diagnostic::input(format!(
-                "`{}` is no address of a NATS server",
+                "`{}` is not a valid NATS server URL",
                 self.servers.escape_debug()
             ))]);
         }
@@ -59,8 +59,8 @@ impl Enroll {
         };
         let folder = BusFolder::new(self.connection.bus_folder.clone());
         let key = folder.public_key().map_err(|error| vec![*error])?;
-        let own =
-            std::env::current_exe().map_err(|e| system("this program does not find itself", e))?;
+        let own = std::env::current_exe()
+            .map_err(|e| system("cannot find the path of this executable", e))?;
         let variables = json!({
             "architecture": self.architecture.as_deref().unwrap_or(std::env::consts::ARCH),
             "controller": format!("{} {key}", own_name()),
@@ -69,7 +69,7 @@ impl Enroll {
             "workers": folder.file("workers"),
         });
         let place =
-            tempfile::tempdir().map_err(|e| system("there is no folder for temporary files", e))?;
+            tempfile::tempdir().map_err(|e| system("cannot create a temporary directory", e))?;
         let playbook = place.path().join("enroll.yaml");
         std::fs::write(&playbook, PLAYBOOK)
             .map_err(|e| system("the playbook cannot be written", e))?;

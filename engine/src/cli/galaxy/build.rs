@@ -36,7 +36,7 @@ impl Build {
                 info.version.as_deref().filter(|version| semver::Version::parse(version).is_ok())
             else {
                 let error = Diagnostic::input(format!(
-                    "the `version` of `{}` in `{}` is none",
+                    "the `version` of `{}` in `{}` is not a valid version",
                     info.full_name(),
                     folder.display()
                 ));
@@ -46,7 +46,7 @@ impl Build {
                 self.output_path.join(format!("{}-{}-{version}.tar.gz", info.namespace, info.name));
             if path.exists() && !self.force {
                 return Err(vec![
-                    Diagnostic::input(format!("`{}` is there already", path.display()))
+                    Diagnostic::input(format!("`{}` already exists", path.display()))
                         .hint("`--force` replaces it"),
                 ]);
             }

@@ -1,7 +1,7 @@
 //! `collection download`: downloads archives for offline installation.
 
 use super::install::wanted;
-use super::requirements::{ServerOptions, Wishes};
+use super::requirements::{InstallerOptions, ServerOptions};
 use crate::cli::exit::Done;
 use galaxy::requirements::Kind;
 use language::diagnostic::{Diagnostic, EXIT_DONE};
@@ -43,14 +43,14 @@ impl Download {
         let (mut wanted, _) = wanted(Kind::Collection, &self.names, self.file.as_deref())?;
         wanted.retain(|requirement| requirement.kind == Kind::Collection);
         // Download everything, even collections that are already installed.
-        let wishes = Wishes {
+        let installer_options = InstallerOptions {
             servers: self.servers.clone(),
             force: true,
             no_dependencies: self.no_deps,
             previews: self.pre,
-            ..Wishes::default()
+            ..InstallerOptions::default()
         };
-        wishes.installer(|installer| {
+        installer_options.installer(|installer| {
             let mut packages = installer.resolve(&wanted)?;
             installer.load(&mut packages, &wanted)?;
             let failed = |error: std::io::Error| {

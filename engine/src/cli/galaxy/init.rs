@@ -97,7 +97,7 @@ impl Place {
     fn whole(&self, path: &Path) -> Result<PathBuf> {
         let whole = self.init_path.join(path);
         if whole.exists() && !self.force {
-            let error = Diagnostic::input(format!("`{}` is there already", whole.display()));
+            let error = Diagnostic::input(format!("`{}` already exists", whole.display()));
             return Err(Box::new(
                 error.hint("`--force` writes into it; files of the same name are replaced"),
             ));
@@ -159,8 +159,11 @@ impl Collection {
         let Some((space, name)) =
             self.name.split_once('.').filter(|_| is_collection_name(&self.name))
         else {
-            let error = Diagnostic::input(format!("`{}` is no name of a collection", self.name));
-            return Err(vec![error.hint("names are `namespace.name`, of letters, digits and `_`")]);
+            let error =
+                Diagnostic::input(format!("`{}` is not a valid collection name", self.name));
+            return Err(vec![
+                error.hint("use the form `namespace.name`, with only letters, digits and `_`"),
+            ]);
         };
         let path = Path::new(space).join(name);
         match Skeleton::wanted("collection", self.collection_skeleton.as_deref())? {

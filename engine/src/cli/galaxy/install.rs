@@ -1,7 +1,7 @@
 //! `install` with `ansible-galaxy` semantics: installed packages are kept if they satisfy the
 //! requirement, and an existing lock file is updated.
 
-use super::requirements::{ServerOptions, SignatureOptions, Wishes, read_files};
+use super::requirements::{InstallerOptions, ServerOptions, SignatureOptions, read_files};
 use crate::cli::exit::Done;
 use galaxy::lock::Lock;
 use galaxy::place::Outcome;
@@ -92,13 +92,13 @@ pub(super) struct Collections {
 
 impl Common {
     /// Converts these flags to installer options.
-    fn wishes(&self) -> Wishes {
-        Wishes {
+    fn installer_options(&self) -> InstallerOptions {
+        InstallerOptions {
             servers: self.servers.clone(),
             force: self.force || self.force_with_deps,
             no_dependencies: self.no_deps,
             keeps_installed: true,
-            ..Wishes::default()
+            ..InstallerOptions::default()
         }
     }
 }
@@ -117,8 +117,11 @@ impl Roles {
                 );
             }
         }
-        let wishes = Wishes { roles_path: self.roles_path.clone(), ..self.common.wishes() };
-        install(&wishes, wanted, lock.as_deref(), self.common.ignore_errors)
+        let installer_options = InstallerOptions {
+            roles_path: self.roles_path.clone(),
+            ..self.common.installer_options()
+        };
+        install(&installer_options, wanted, lock.as_deref(), self.common.ignore_errors)
     }
 }
 
@@ -129,15 +132,15 @@ impl Collections {
         wanted.iter_mut().for_each(|requirement| {
             requirement.signatures.extend(self.more_signatures.iter().cloned())
         });
-        let wishes = Wishes {
+        let installer_options = InstallerOptions {
             collections_path: self.collections_path.clone(),
             signatures: self.signatures.clone(),
             previews: self.pre,
             upgrade: self.upgrade,
             is_offline: self.offline,
-            ..self.common.wishes()
+            ..self.common.installer_options()
         };
-        install(&wishes, wanted, lock.as_deref(), self.common.ignore_errors)
+        install(&installer_options, wanted, lock.as_deref(), self.common.ignore_errors)
     }
 }
 
@@ -153,7 +156,7 @@ pub(super) fn wanted(
     }
     if names.is_empty() {
         let error = Diagnostic::new(Fault::Usage, format!("no {} is named", kind.word()));
-        return Err(vec![error.hint("name some, or a file of requirements with `-r FILE`")]);
+        return Err(vec![error.hint("pass names, or a requirements file with `-r FILE`")]);
     }
     Ok((names.iter().map(|name| of_word(kind, name)).collect::<Result<_, _>>()?, None))
 }
@@ -161,7 +164,7 @@ pub(super) fn wanted(
 /// Installs the requirements, prints the outcome, and updates the lock file if there is one. With
 /// `ignore_errors`, each requirement is installed separately and failures become warnings.
 fn install(
-    wishes: &Wishes,
+    installer_options: &InstallerOptions,
     wanted: Vec<Requirement>,
     lock: Option<&Path>,
     ignore_errors: bool,
@@ -169,13 +172,17 @@ fn install(
     let known = lock.map(Lock::read).transpose()?.flatten();
     let kinds = [Kind::Role, Kind::Collection]
         .map(|kind| wanted.iter().any(|requirement| requirement.kind == kind));
-    let wishes = Wishes { keeps_installed: known.is_none(), lock: known.clone(), ..wishes.clone() };
+    let installer_options = InstallerOptions {
+        keeps_installed: known.is_none(),
+        lock: known.clone(),
+        ..installer_options.clone()
+    };
     let parts: Vec<Vec<Requirement>> = if ignore_errors {
         wanted.into_iter().map(|one| vec![one]).collect()
     } else {
         vec![wanted]
     };
-    wishes.installer(|installer| {
+    installer_options.installer(|installer| {
         let (mut all, mut has_failed) = (Vec::new(), false);
         for part in parts {
             match install_together(installer, &part) {

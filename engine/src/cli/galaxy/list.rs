@@ -74,13 +74,13 @@ fn found(
     };
     let mut all: Vec<(PathBuf, Vec<Installed>)> = Vec::new();
     for folder in folders.iter().map(inner).filter(|folder| folder.is_dir()) {
-        let mut there = all_installed(kind, &folder);
-        there.retain(|one| name.is_none_or(|name| one.name == name));
+        let mut packages = all_installed(kind, &folder);
+        packages.retain(|one| name.is_none_or(|name| one.name == name));
         if !all.iter().any(|(other, _)| *other == folder) {
-            all.push((folder, there));
+            all.push((folder, packages));
         }
     }
-    if let Some(name) = name.filter(|_| all.iter().all(|(_, there)| there.is_empty())) {
+    if let Some(name) = name.filter(|_| all.iter().all(|(_, packages)| packages.is_empty())) {
         let error = Diagnostic::input(format!("the {} `{name}` is not installed", kind.word()));
         return Err(vec![error.note(format!("searched in: {}", language::files::listed(folders)))]);
     }
@@ -99,15 +99,17 @@ impl Collections {
         let all = found(Kind::Collection, &places, self.name.as_deref())?;
         let version = |one: &Installed| one.version.clone().unwrap_or_else(|| "*".into());
         let as_json = || -> Json {
-            let folder = |there: &[Installed]| {
-                there
+            let folder = |packages: &[Installed]| {
+                packages
                     .iter()
                     .map(|one| (one.name.clone(), json!({ "version": version(one) })))
                     .collect()
             };
             Json::Object(
                 all.iter()
-                    .map(|(path, there)| (path.display().to_string(), Json::Object(folder(there))))
+                    .map(|(path, packages)| {
+                        (path.display().to_string(), Json::Object(folder(packages)))
+                    })
                     .collect(),
             )
         };
@@ -115,20 +117,20 @@ impl Collections {
             Format::Json => print_json(&as_json()),
             Format::Yaml => print(&serde_yaml::to_string(&as_json()).unwrap_or_default()),
             Format::Human => {
-                for (path, there) in all.iter().filter(|(_, there)| !there.is_empty()) {
+                for (path, packages) in all.iter().filter(|(_, packages)| !packages.is_empty()) {
                     let wide =
                         |texts: Vec<usize>, least: usize| texts.into_iter().fold(least, usize::max);
                     let names = wide(
-                        there.iter().map(|one| one.name.chars().count()).collect(),
+                        packages.iter().map(|one| one.name.chars().count()).collect(),
                         "Collection".len(),
                     );
                     let versions = wide(
-                        there.iter().map(|one| version(one).chars().count()).collect(),
+                        packages.iter().map(|one| version(one).chars().count()).collect(),
                         "Version".len(),
                     );
                     let row =
                         |name: &str, version: &str| format!("{name:names$} {version:versions$}\n");
-                    let rows: String = there
+                    let rows: String = packages
                         .iter()
                         .map(|one| row(&line(&one.name), &line(&version(one))))
                         .collect();
@@ -145,7 +147,7 @@ impl Collections {
 impl Roles {
     pub(super) fn run(&self) -> Done {
         let places = places(&Config::read(), self.roles_path.clone(), None);
-        for (path, there) in found(Kind::Role, &places, self.name.as_deref())? {
+        for (path, packages) in found(Kind::Role, &places, self.name.as_deref())? {
             let version = |one: &Installed| {
                 line(
                     one.version
@@ -155,7 +157,7 @@ impl Roles {
                 )
                 .into_owned()
             };
-            let rows: String = there
+            let rows: String = packages
                 .iter()
                 .map(|one| format!("- {}, {}\n", line(&one.name), version(one)))
                 .collect();

@@ -56,9 +56,10 @@ impl Publish {
                 api.wait_for(&task, limit)?;
                 print(&format!("{name} was published to {}\n", api.server.name));
             }
-            None => {
-                print(&format!("{name} was sent to {}, which looks at it now\n", api.server.name))
-            }
+            None => print(&format!(
+                "{name} was sent to {}, which is now importing it\n",
+                api.server.name
+            )),
         }
         Ok(EXIT_DONE)
     }

@@ -155,7 +155,7 @@ impl SignatureOptions {
 
 /// Installer options shared by `ansible-galaxy` and `engine install`.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Wishes {
+pub(crate) struct InstallerOptions {
     pub(crate) servers: ServerOptions,
     pub(crate) signatures: SignatureOptions,
     pub(crate) roles_path: Option<PathBuf>,
@@ -169,7 +169,7 @@ pub(crate) struct Wishes {
     pub(crate) is_offline: bool,
 }
 
-impl Wishes {
+impl InstallerOptions {
     /// Builds an installer and passes it to `work`, showing progress on stderr.
     pub(crate) fn installer<T>(
         self,
@@ -282,7 +282,7 @@ impl Install {
             }
         }
         let before = lock.clone().unwrap_or_default();
-        let wishes = Wishes {
+        let installer_options = InstallerOptions {
             servers: self.servers.clone(),
             signatures: self.signatures.clone(),
             roles_path: self.roles_path.clone(),
@@ -291,9 +291,9 @@ impl Install {
             upgrade: self.upgrade,
             previews: self.pre,
             force: self.force,
-            ..Wishes::default()
+            ..InstallerOptions::default()
         };
-        wishes.installer(|installer| {
+        installer_options.installer(|installer| {
             let mut packages = installer.resolve(&wanted)?;
             if self.check {
                 return Ok(self.show(installer, &packages)?);
@@ -313,21 +313,21 @@ impl Install {
     fn show(&self, installer: &Installer<'_>, packages: &[Package]) -> Result<u8, Box<Diagnostic>> {
         let (mut text, paint) = (String::new(), Paint::stdout());
         for package in packages {
-            let there = installed(
+            let existing = installed(
                 package.kind,
                 &installer.places.target(package.kind)?,
                 &package.locked.name,
             );
             let version = package.locked.version.clone().unwrap_or_default();
-            let outcome = match there {
-                Some(there)
-                    if there.is(&package.locked)
+            let outcome = match existing {
+                Some(existing)
+                    if existing.is(&package.locked)
                         || (package.locked.content.is_none()
-                            && there.version.as_ref() == Some(&version)) =>
+                            && existing.version.as_ref() == Some(&version)) =>
                 {
                     Outcome::Kept
                 }
-                Some(there) => Outcome::Replaced(there.version.unwrap_or_default()),
+                Some(existing) => Outcome::Replaced(existing.version.unwrap_or_default()),
                 None => Outcome::New,
             };
             text.push_str(&change(package, &outcome, paint));

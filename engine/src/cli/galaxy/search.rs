@@ -124,27 +124,31 @@ impl Info {
         let places = places(&Config::read(), self.roles_path.clone(), None);
         for written in &self.names {
             let name = written.split(',').next().unwrap_or_default();
-            let there = places.roles.iter().find_map(|folder| installed(Kind::Role, folder, name));
-            let mut told: Vec<(String, String)> = Vec::new();
+            let existing =
+                places.roles.iter().find_map(|folder| installed(Kind::Role, folder, name));
+            let mut fields: Vec<(String, String)> = Vec::new();
             if !self.offline
                 && let Some(Json::Object(role)) = first(&self.servers)?.describe_role(name)?
             {
                 let plain =
                     role.iter().filter(|(_, value)| !value.is_object() && !value.is_array());
-                told.extend(plain.map(|(key, value)| {
+                fields.extend(plain.map(|(key, value)| {
                     (key.clone(), value.as_str().map_or_else(|| value.to_string(), str::to_owned))
                 }));
             }
-            if let Some(there) = &there {
-                told.push(("installed_version".into(), there.version.clone().unwrap_or_default()));
-                told.push(("path".into(), there.path.display().to_string()));
+            if let Some(existing) = &existing {
+                fields.push((
+                    "installed_version".into(),
+                    existing.version.clone().unwrap_or_default(),
+                ));
+                fields.push(("path".into(), existing.path.display().to_string()));
             }
-            if told.is_empty() {
+            if fields.is_empty() {
                 print(&format!("- the role {} was not found\n", line(name)));
                 continue;
             }
-            told.sort();
-            let rows: String = told
+            fields.sort();
+            let rows: String = fields
                 .iter()
                 .map(|(key, value)| format!("\t{}: {}\n", line(key), line(value)))
                 .collect();
@@ -169,26 +173,26 @@ impl Import {
         let number = begun
             .first()
             .and_then(|import| import["id"].as_u64())
-            .ok_or_else(|| vec![Diagnostic::input("the server names no import")])?;
+            .ok_or_else(|| vec![Diagnostic::input("the server did not return an import ID")])?;
         if !self.status {
             print(&format!("Successfully submitted import request {number}\n"));
         }
         if self.no_wait {
             return Ok(EXIT_DONE);
         }
-        let mut told = 0;
+        let mut printed = 0;
         loop {
             let import =
                 api.imports(&ImportQuery::Number(number))?.into_iter().next().unwrap_or_default();
             let messages =
                 import["summary_fields"]["task_messages"].as_array().cloned().unwrap_or_default();
-            for message in messages.iter().skip(told) {
+            for message in messages.iter().skip(printed) {
                 print(&format!(
                     "{}\n",
                     lines(message["message_text"].as_str().unwrap_or_default())
                 ));
             }
-            told = told.max(messages.len());
+            printed = printed.max(messages.len());
             match import["state"].as_str().map(str::to_uppercase).as_deref() {
                 Some("SUCCESS" | "COMPLETED") => return Ok(EXIT_DONE),
                 Some("FAILED") => return Ok(EXIT_INPUT),

@@ -80,7 +80,7 @@ impl Skeleton {
         let compiled = patterns.iter().map(|pattern| {
             Pattern::at_start(pattern, Flags::default()).map_err(|error| {
                 let wrong = Diagnostic::input(format!(
-                    "`{key}_ignore` has `{pattern}`, which is no regular expression"
+                    "`{key}_ignore` has `{pattern}`, which is not a valid regular expression"
                 ));
                 Box::new(wrong.note(error))
             })

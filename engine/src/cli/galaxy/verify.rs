@@ -1,7 +1,7 @@
 //! `collection verify`: checks that installed collections match the server's copy.
 
 use super::install::wanted;
-use super::requirements::{ServerOptions, Wishes, places};
+use super::requirements::{InstallerOptions, ServerOptions, places};
 use crate::cli::exit::Done;
 use crate::cli::setup::config::Config;
 use galaxy::archive::{Tree, files_below, pack};
@@ -54,13 +54,13 @@ impl Verify {
         {
             let changed = self.changed(name, &folders);
             match changed {
-                Ok((there, changed)) if changed.is_empty() => {
+                Ok((on_disk, changed)) if changed.is_empty() => {
                     let what = if self.offline {
                         "are internally consistent with its manifest"
                     } else {
                         "match the remote collection"
                     };
-                    let version = there.version.unwrap_or_default();
+                    let version = on_disk.version.unwrap_or_default();
                     print(&format!(
                         "Successfully verified that checksums for '{}:{}' {what}.\n",
                         line(name),
@@ -101,37 +101,37 @@ impl Verify {
                 folder.join("ansible_collections")
             }
         };
-        let there =
+        let on_disk =
             folders.iter().find_map(|folder| installed(Kind::Collection, &inner(folder), name));
-        let there = there.ok_or_else(|| {
+        let on_disk = on_disk.ok_or_else(|| {
             let error = Diagnostic::input(format!("the collection `{name}` is not installed"));
             vec![error.note(format!("searched in: {}", language::files::listed(folders)))]
         })?;
-        let Some(version) = there.version.clone() else {
+        let Some(version) = on_disk.version.clone() else {
             return Err(vec![Diagnostic::input(format!(
-                "the collection `{name}` has no `MANIFEST.json`: nobody can say what it should be"
+                "the collection `{name}` has no `MANIFEST.json`: it cannot be verified"
             ))]);
         };
         let failed =
-            |error: std::io::Error| vec![*language::files::unreadable(&there.path, &error)];
+            |error: std::io::Error| vec![*language::files::unreadable(&on_disk.path, &error)];
         if self.offline {
-            let packed = pack(&files_below(&there.path, &|_| false).map_err(failed)?, &[])?;
+            let packed = pack(&files_below(&on_disk.path, &|_| false).map_err(failed)?, &[])?;
             let about = Locked {
                 how: "dir".into(),
-                source: there.path.display().to_string(),
+                source: on_disk.path.display().to_string(),
                 ..Locked::default()
             };
             Package::collection(about, packed.into())?;
-            return Ok((there, Vec::new()));
+            return Ok((on_disk, Vec::new()));
         }
         let exact = of_word(Kind::Collection, &format!("{name}:=={version}"))?;
-        let wishes = Wishes {
+        let installer_options = InstallerOptions {
             servers: self.servers.clone(),
             force: true,
             no_dependencies: true,
-            ..Wishes::default()
+            ..InstallerOptions::default()
         };
-        let expected = wishes.installer(|installer| {
+        let expected = installer_options.installer(|installer| {
             let mut packages = installer.resolve(std::slice::from_ref(&exact))?;
             installer.load(&mut packages, &[])?;
             Ok(packages
@@ -140,18 +140,18 @@ impl Verify {
                 .map(|content| content.tree)
                 .unwrap_or_default())
         })?;
-        let changed = differences(&expected, &there.path).map_err(failed)?;
-        Ok((there, changed))
+        let changed = differences(&expected, &on_disk.path).map_err(failed)?;
+        Ok((on_disk, changed))
     }
 }
 
 /// Returns the paths at which a directory differs from the expected tree.
 fn differences(expected: &Tree, folder: &Path) -> std::io::Result<Vec<String>> {
-    let there = Tree::of_folder(folder)?;
-    let paths: BTreeSet<&String> = expected.entries.keys().chain(there.entries.keys()).collect();
+    let on_disk = Tree::of_folder(folder)?;
+    let paths: BTreeSet<&String> = expected.entries.keys().chain(on_disk.entries.keys()).collect();
     Ok(paths
         .into_iter()
-        .filter(|path| expected.entries.get(*path) != there.entries.get(*path))
+        .filter(|path| expected.entries.get(*path) != on_disk.entries.get(*path))
         .cloned()
         .collect())
 }

@@ -107,7 +107,7 @@ fn print_report(report: &Report) {
     }
     if !report.wanted.is_empty() {
         print(&format!(
-            "not defined here, so to be given by whoever uses this: {}\n",
+            "not defined here, so the caller must define: {}\n",
             report.wanted.join(", ")
         ));
     }

@@ -127,7 +127,7 @@ impl Drift {
         if hosts.is_empty() {
             String::new()
         } else {
-            format!("nothing is known of {}: {}\n\n", text::names(&hosts), line(&reason))
+            format!("no recorded state for {}: {}\n\n", text::names(&hosts), line(&reason))
         }
     }
 

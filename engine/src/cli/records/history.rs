@@ -108,10 +108,10 @@ fn of_host(host: &str, kept: &[UserLedger], paint: Paint, all: bool) -> String {
         } else {
             String::new()
         };
-        let mut said = vec![format!("{} ok{changed}", own.ok)];
-        said.extend((own.failed > 0).then(|| paint.red(&format!("{} failed", own.failed))));
+        let mut count_labels = vec![format!("{} ok{changed}", own.ok)];
+        count_labels.extend((own.failed > 0).then(|| paint.red(&format!("{} failed", own.failed))));
         // A failure already implies that the run was incomplete.
-        said.extend((!own.complete && own.failed == 0).then(|| paint.dim("in part")));
+        count_labels.extend((!own.complete && own.failed == 0).then(|| paint.dim("in part")));
         let commit = commit_of(run, kept)
             .map(|commit| format!("  commit {}", line(&commit.to_string())))
             .unwrap_or_default();
@@ -121,7 +121,7 @@ fn of_host(host: &str, kept: &[UserLedger], paint: Paint, all: bool) -> String {
             line(&run.began),
             line(&run.project),
             line(&run.by),
-            said.join(", ")
+            count_labels.join(", ")
         );
         let tasks = kept
             .iter()

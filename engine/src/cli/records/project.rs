@@ -86,7 +86,10 @@ impl Project {
             return Err(errors);
         }
         if !known {
-            let error = Diagnostic::new(Kind::Input, format!("no host knows a project {project}"));
+            let error = Diagnostic::new(
+                Kind::Input,
+                format!("no host has a record of the project {project}"),
+            );
             return Err(vec![error.hint(
                 "`engine history` shows their names; add `-K` if becoming root takes a password",
             )]);

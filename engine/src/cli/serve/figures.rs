@@ -15,12 +15,12 @@ const IO_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The metrics of all jobs, by job name.
 #[derive(Debug, Default)]
-pub(super) struct Figures {
-    jobs: BTreeMap<String, JobFigures>,
+pub(super) struct Metrics {
+    jobs: BTreeMap<String, JobMetrics>,
 }
 
 #[derive(Debug, Default)]
-struct JobFigures {
+struct JobMetrics {
     /// The number of completed runs, by exit code.
     runs: BTreeMap<u8, u64>,
     running: bool,
@@ -34,7 +34,7 @@ struct JobFigures {
 /// A metric's samples, as pairs of extra labels and value.
 type Samples = Vec<(String, f64)>;
 
-impl Figures {
+impl Metrics {
     /// Records that a job has started.
     pub(super) fn begins(&mut self, job: &str) {
         let job = self.jobs.entry(job.to_owned()).or_default();
@@ -63,7 +63,7 @@ impl Figures {
         let mut family = |name: &str,
                           kind: &str,
                           help: &str,
-                          samples: &dyn Fn(&JobFigures) -> Samples| {
+                          samples: &dyn Fn(&JobMetrics) -> Samples| {
             let _ = writeln!(out, "# HELP {name} {help}\n# TYPE {name} {kind}");
             for (job, figures) in &self.jobs {
                 for (more, value) in samples(figures) {
@@ -76,7 +76,7 @@ impl Figures {
         family(
             "engine_job_runs_total",
             "counter",
-            "How often a job has ended, by its exit code.",
+            "Number of finished runs of a job, by exit code.",
             &|job| {
                 job.runs
                     .iter()
@@ -90,18 +90,18 @@ impl Figures {
         family(
             "engine_job_last_begin_seconds",
             "gauge",
-            "When a job began last, in Unix time.",
+            "Start of a job's last run, in Unix time.",
             &|job| one(job.began),
         );
-        family("engine_job_last_duration_seconds", "gauge", "How long a job took last.", &|job| {
-            one(job.took)
-        });
         family(
-            "engine_job_last_exit_code",
+            "engine_job_last_duration_seconds",
             "gauge",
-            "The exit code with which a job ended last.",
-            &|job| job.last.map(|code| (String::new(), f64::from(code))).into_iter().collect(),
+            "Duration of a job's last run.",
+            &|job| one(job.took),
         );
+        family("engine_job_last_exit_code", "gauge", "Exit code of a job's last run.", &|job| {
+            job.last.map(|code| (String::new(), f64::from(code))).into_iter().collect()
+        });
         family(
             "engine_drifted_resources",
             "gauge",
@@ -147,7 +147,7 @@ pub(super) async fn answer(mut stream: TcpStream, figures: impl FnOnce() -> Stri
     ) {
         (Some("GET"), Some("/metrics")) => ("200 OK", figures()),
         (Some("GET"), Some("/healthz")) => ("200 OK", "ok\n".to_owned()),
-        (Some("GET"), _) => ("404 Not Found", "figures are at /metrics\n".to_owned()),
+        (Some("GET"), _) => ("404 Not Found", "metrics are at /metrics\n".to_owned()),
         _ => ("405 Method Not Allowed", String::new()),
     };
     let kind = "text/plain; version=0.0.4; charset=utf-8";
@@ -165,7 +165,7 @@ mod tests {
 
     #[test]
     fn figures_as_prometheus_reads_them() {
-        let mut figures = Figures::default();
+        let mut figures = Metrics::default();
         figures.begins("a \"b\"");
         figures.ends(
             "a \"b\"",

@@ -54,7 +54,7 @@ impl Server {
                     .map_or_else(|| "none".to_owned(), |commit| commit.chars().take(12).collect())
             };
             tell(&format!(
-                "{job}: the run of {by} on {project} waits until the repository here is at its commit: it is at {}, and not {}\n",
+                "{job}: cannot resume the run of {by} on {project} yet: the local repository is at commit {}, but the run needs {}\n",
                 named(&here),
                 named(&run.commit)
             ));
@@ -63,7 +63,7 @@ impl Server {
         if !left.claim().await {
             return None;
         }
-        tell(&format!("{job}: {by} is gone; its run on {project} goes on here\n"));
+        tell(&format!("{job}: {by} is gone; resuming its run on {project} here\n"));
         let more = ["--yes", "--take-over", &run.run].map(str::to_owned);
         let words: Vec<String> = run.arguments.iter().cloned().chain(more).collect();
         let (code, _) = self.command_in(&folder, job, &words).await;

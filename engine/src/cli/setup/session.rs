@@ -234,7 +234,7 @@ impl Session {
             return Ok(hosts);
         }
         let error = match self.inventory.hosts.is_empty() {
-            true => Diagnostic::input("there is no host to ask: the inventory is empty")
+            true => Diagnostic::input("there is no host to query: the inventory is empty")
                 .hint("name an inventory: `-i inventory.yaml`, or `-i host1,host2`"),
             false => Diagnostic::input(format!("no host matches `{pattern}`")),
         };
@@ -266,7 +266,7 @@ impl Session {
     }
 
     /// Disables prompts, for runs that only list hosts, tasks or tags.
-    pub(crate) fn ask_nobody(&mut self) {
+    pub(crate) fn disable_prompts(&mut self) {
         self.settings.prompts.ask = None;
         self.settings.prompts.warns = false;
     }
@@ -282,8 +282,8 @@ impl Session {
     /// Fails for a partial run, in which skipped resources may still be declared.
     pub(crate) fn prune(&mut self, prune: Option<Prune>) -> Result<(), Vec<Diagnostic>> {
         if prune.is_some() && !self.settings.whole {
-            let error = Diagnostic::input("`--prune` needs the whole of a project");
-            let error = error.note("with a limit, tags or a task to start at, what is left out looks like what is no longer declared");
+            let error = Diagnostic::input("`--prune` needs a run of the whole project");
+            let error = error.note("with a limit, tags or a start task, skipped resources would look as if they were no longer declared");
             return Err(vec![error.hint(
                 "leave out `--limit`, `--target`, `--tags`, `--skip-tags` and `--start-at-task`",
             )]);
@@ -352,7 +352,7 @@ impl Session {
 
     /// Returns and clears the list of workers that were lost during the last run while connected to
     /// hosts.
-    pub(crate) fn take_gone_workers(&self) -> Vec<String> {
+    pub(crate) fn take_lost_workers(&self) -> Vec<String> {
         self.remotes.bus().map(|bus| bus.take_gone().into_iter().collect()).unwrap_or_default()
     }
 
@@ -368,7 +368,7 @@ impl Session {
 
     /// Stops hosts from recording tasks in their ledgers and from persisting pending handlers, for
     /// one-off runs.
-    pub(crate) fn declare_nothing(&mut self) {
+    pub(crate) fn disable_ledger(&mut self) {
         self.settings.remembers = false;
         self.settings.project = None;
     }
@@ -379,7 +379,7 @@ impl Session {
         self.settings.lockstep = true;
         self.settings.forgetful = true;
         if !keeps_ledger {
-            self.declare_nothing();
+            self.disable_ledger();
         }
         // In Ansible, a prompted value is an ordinary variable.
         self.settings.prompts.covers = false;

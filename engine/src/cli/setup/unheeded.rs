@@ -11,7 +11,7 @@ struct UnsupportedSetting {
     /// The behaviour that applies regardless of the setting.
     instead: &'static str,
     /// Values that match this behaviour and need no warning.
-    suits: &'static [&'static str],
+    supported_values: &'static [&'static str],
 }
 
 const fn of(
@@ -20,14 +20,14 @@ const fn of(
     variable: &'static str,
     instead: &'static str,
 ) -> UnsupportedSetting {
-    UnsupportedSetting { section, key, variable, instead, suits: &[] }
+    UnsupportedSetting { section, key, variable, instead, supported_values: &[] }
 }
 
 /// Settings that only affect Ansible's internals, such as `pipelining`, are omitted because
 /// ignoring them changes no behaviour.
 const UNSUPPORTED_SETTINGS: &[UnsupportedSetting] = &[
     UnsupportedSetting {
-        suits: &["false", "no", "0", "off"],
+        supported_values: &["false", "no", "0", "off"],
         ..of(
             "defaults",
             "enable_task_debugger",
@@ -36,7 +36,7 @@ const UNSUPPORTED_SETTINGS: &[UnsupportedSetting] = &[
         )
     },
     UnsupportedSetting {
-        suits: &["true", "yes", "1", "on"],
+        supported_values: &["true", "yes", "1", "on"],
         ..of(
             "defaults",
             "error_on_undefined_vars",
@@ -45,20 +45,20 @@ const UNSUPPORTED_SETTINGS: &[UnsupportedSetting] = &[
         )
     },
     UnsupportedSetting {
-        suits: &["jinja2.ext.do", "jinja2.ext.loopcontrols", "jinja2.ext.i18n"],
+        supported_values: &["jinja2.ext.do", "jinja2.ext.loopcontrols", "jinja2.ext.i18n"],
         ..of(
             "defaults",
             "jinja2_extensions",
             "ANSIBLE_JINJA2_EXTENSIONS",
-            "templates know `do`, `break` and `continue`, and no others",
+            "templates support only the `do`, `break` and `continue` extensions",
         )
     },
     UnsupportedSetting {
-        suits: &["null", "none"],
+        supported_values: &["null", "none"],
         ..of("defaults", "null_representation", "ANSIBLE_NULL_REPRESENTATION", "null stays null")
     },
     UnsupportedSetting {
-        suits: &["top"],
+        supported_values: &["top"],
         ..of(
             "defaults",
             "playbook_vars_root",
@@ -67,7 +67,7 @@ const UNSUPPORTED_SETTINGS: &[UnsupportedSetting] = &[
         )
     },
     UnsupportedSetting {
-        suits: &["host_group_vars", "ansible.builtin.host_group_vars"],
+        supported_values: &["host_group_vars", "ansible.builtin.host_group_vars"],
         ..of(
             "defaults",
             "vars_plugins_enabled",
@@ -76,49 +76,51 @@ const UNSUPPORTED_SETTINGS: &[UnsupportedSetting] = &[
         )
     },
     UnsupportedSetting {
-        suits: &[".yml", ".yaml", ".json"],
+        supported_values: &[".yml", ".yaml", ".json"],
         ..of(
             "defaults",
             "yaml_valid_extensions",
             "ANSIBLE_YAML_FILENAME_EXT",
-            "files of variables end with .yml, .yaml or .json",
+            "variable files must end with .yml, .yaml or .json",
         )
     },
     UnsupportedSetting {
-        suits: &["none"],
+        supported_values: &["none"],
         ..of(
             "connection",
             "ssh_agent",
             "ANSIBLE_SSH_AGENT",
-            "the agent of your session is used, and none is started",
+            "your session's SSH agent is used; no new agent is started",
         )
     },
 ];
 
 impl UnsupportedSetting {
     /// Returns true if the configured value differs from the supported behaviour.
-    fn is_missed(&self, config: &Config) -> bool {
+    fn has_unsupported_value(&self, config: &Config) -> bool {
         let wanted = config.list(self.variable, self.section, self.key);
         let plain = |value: &String| value.trim_matches(['"', '\'', ' ']).to_lowercase();
         wanted
             .iter()
             .map(plain)
-            .any(|value| !value.is_empty() && !self.suits.contains(&value.as_str()))
+            .any(|value| !value.is_empty() && !self.supported_values.contains(&value.as_str()))
     }
 }
 
 /// Returns one warning that lists the configured settings that have no effect, or `None` if there
 /// are none.
 pub(super) fn warning(config: &Config) -> Option<Diagnostic> {
-    let set: Vec<_> =
-        UNSUPPORTED_SETTINGS.iter().filter(|setting| setting.is_missed(config)).collect();
+    let set: Vec<_> = UNSUPPORTED_SETTINGS
+        .iter()
+        .filter(|setting| setting.has_unsupported_value(config))
+        .collect();
     let names: Vec<String> = set.iter().map(|setting| format!("`{}`", setting.key)).collect();
     let warning = Diagnostic::input(format!(
         "Ansible's configuration sets {}, which has no effect here",
         names.join(", ")
     ));
-    let told = set.iter().fold(warning, |warning, setting| {
+    let with_notes = set.iter().fold(warning, |warning, setting| {
         warning.note(format!("`{}`: {}", setting.key, setting.instead))
     });
-    (!set.is_empty()).then_some(told)
+    (!set.is_empty()).then_some(with_notes)
 }

@@ -39,7 +39,7 @@ pub(super) fn edited(path: &Path, before: &[u8]) -> Result<Vec<u8>> {
         })?;
         let status = loop {
             tokio::select! {
-                status = editor.wait() => break status.map_err(|e| system_error("lost the editor", &e))?,
+                status = editor.wait() => break status.map_err(|e| system_error("cannot wait for the editor", &e))?,
                 _ = interrupt.recv() => {}
                 _ = quit.recv() => {}
                 _ = terminate.recv() => return Err(Box::new(Diagnostic::new(Kind::System, "ended by a signal; nothing was changed"))),
@@ -80,11 +80,11 @@ fn private_memory_dir() -> Result<tempfile::TempDir> {
             .tempdir_in(place)
             .ok()
     };
-    let made = places.iter().filter(|p| in_memory(p)).find_map(make);
-    made.ok_or_else(|| {
+    let created = places.iter().filter(|p| in_memory(p)).find_map(make);
+    created.ok_or_else(|| {
         let error = Diagnostic::new(
             Kind::System,
-            "there is no place in memory for the decrypted text, and it must not touch a disk",
+            "there is no in-memory directory for the decrypted text, which must not be written to disk",
         );
         let error = places.iter().fold(error, |e, p| {
             e.note(format!("`{}` is not a tmpfs that can be written to", p.display()))

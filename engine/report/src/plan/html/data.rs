@@ -170,7 +170,7 @@ fn data<'a>(plan: &'a Plan, outline: &Outline<'a>, timeline: Option<&'a Timed>) 
         Sections::of(hosts.iter().map(|host| (*host, of_host.remove(host).unwrap_or_default())));
     let group = |section: &Section<'_>| Group {
         title: legible::line(&ranges(&section.hosts)).into_owned(),
-        rows: all.told_in(section).into_iter().copied().collect(),
+        rows: all.entries_in(section).into_iter().copied().collect(),
         hosts: section.hosts.iter().filter_map(|host| hosts.get_index_of(host)).collect(),
     };
     Data {

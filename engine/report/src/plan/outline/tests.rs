@@ -42,9 +42,10 @@ fn told(entries: &[Entry<'_>]) -> Vec<String> {
 
 #[test]
 fn of_an_archive_only_new_files_without_text_are_counted() {
-    let mut changes: Vec<PlannedChange> =
-        (0..=MANY).map(|at| change(Action::Create, "file", &format!("/srv/{at}"), &[])).collect();
-    assert_eq!(told(&entries(&changes[..MANY], false)).len(), MANY);
+    let mut changes: Vec<PlannedChange> = (0..=TRUNCATE_ABOVE)
+        .map(|at| change(Action::Create, "file", &format!("/srv/{at}"), &[]))
+        .collect();
+    assert_eq!(told(&entries(&changes[..TRUNCATE_ABOVE], false)).len(), TRUNCATE_ABOVE);
     changes.push(change(Action::Delete, "file", "/gone", &[]));
     changes.push(change(Action::Create, "file", "/text", &[("content", Value::Null, "x".into())]));
     let digest = host::files::content::wanted::told_by_digest(b"x", false);
@@ -56,7 +57,10 @@ fn of_an_archive_only_new_files_without_text_are_counted() {
     ));
     changes.push(change(Action::Update, "file", "/other", &[("content", "y".into(), digest)]));
     let told_of = told(&entries(&changes, false));
-    assert_eq!(told_of[FIRST..], ["/gone", "/text", "/other", "… and 182 more: +182 file"]);
+    assert_eq!(
+        told_of[SHOWN_WHEN_TRUNCATED..],
+        ["/gone", "/text", "/other", "… and 182 more: +182 file"]
+    );
     assert_eq!(told(&entries(&changes, true)).len(), changes.len());
 }
 
@@ -111,7 +115,7 @@ fn hosts_share_what_is_equal_and_keep_what_is_their_own() {
             format!(
                 "{}: {}",
                 s.hosts.concat(),
-                all.told_in(s).iter().map(|t| **t).collect::<Vec<_>>().join(" ")
+                all.entries_in(s).iter().map(|t| **t).collect::<Vec<_>>().join(" ")
             )
         })
         .collect();

@@ -132,7 +132,7 @@ impl Catalog {
             Entry::Own(known) => return Some(own::summary(*known)),
             Entry::Files(_, files) => files,
         };
-        let told = files.iter().find_map(|path| {
+        let short_description = files.iter().find_map(|path| {
             let text = documentation_source(path)?;
             // Parse only this key, because parsing the full documentation of thousands of modules
             // is slow.
@@ -151,7 +151,8 @@ impl Catalog {
             let value = yaml(path, &format!("{first}{}", more.collect::<String>()))?;
             Some(value["short_description"].as_str().unwrap_or("UNDOCUMENTED").trim().to_owned())
         });
-        told.or_else(|| (!matches!(kind, "filter" | "test")).then(|| "UNDOCUMENTED".to_owned()))
+        short_description
+            .or_else(|| (!matches!(kind, "filter" | "test")).then(|| "UNDOCUMENTED".to_owned()))
     }
 
     /// Returns a plugin's documentation, examples and return values in the form of

@@ -72,22 +72,25 @@ fn option(argument: &Json) -> Json {
     };
     let is_list = kind.starts_with("list of ");
     let mut option = Map::new();
-    let mut say = |name: &str, value: Json| _ = option.insert(name.to_owned(), value);
-    say("type", if is_list { "list" } else { word }.into());
+    let mut set_field = |name: &str, value: Json| _ = option.insert(name.to_owned(), value);
+    set_field("type", if is_list { "list" } else { word }.into());
     if is_list {
-        say("elements", word.into());
+        set_field("elements", word.into());
     }
     let description = argument["description"].as_str().unwrap_or_default().trim();
-    say("description", json!([description.lines().map(str::trim).collect::<Vec<_>>().join(" ")]));
+    set_field(
+        "description",
+        json!([description.lines().map(str::trim).collect::<Vec<_>>().join(" ")]),
+    );
     if argument["required"] == json!(true) {
-        say("required", true.into());
+        set_field("required", true.into());
     }
     if let Some(default) = argument["default"].as_str() {
-        say("default", parse_default(default, if is_list { "list" } else { word }));
+        set_field("default", parse_default(default, if is_list { "list" } else { word }));
     }
     for name in ["aliases", "choices"] {
         if argument[name].as_array().is_some_and(|words| !words.is_empty()) {
-            say(name, argument[name].clone());
+            set_field(name, argument[name].clone());
         }
     }
     if let Some(inner) = argument["options"].as_array() {
@@ -95,7 +98,7 @@ fn option(argument: &Json) -> Json {
             .iter()
             .filter_map(|one| Some((one["name"].as_str()?.to_owned(), self::option(one))))
             .collect();
-        say("suboptions", inner.into());
+        set_field("suboptions", inner.into());
     }
     Json::Object(option)
 }
