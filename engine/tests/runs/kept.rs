@@ -102,7 +102,8 @@ fn what_is_owed_and_how_far_a_run_came_is_not_forgotten_silently() {
     let runs = state_entries(&folder, "runs");
     let run = folder.path("state/engine/runs").join(&runs[0]);
     let whole = std::fs::read(&run).unwrap();
-    for (damaged, why) in [(Vec::new(), "does not begin"), (vec![0; whole.len()], "cannot be read")]
+    for (damaged, why) in
+        [(Vec::new(), "header is invalid"), (vec![0; whole.len()], "cannot be read")]
     {
         std::fs::write(&run, damaged).unwrap();
         let said = folder.engine(3, &["apply", "--yes", "--resume"]);
@@ -125,7 +126,7 @@ fn what_is_owed_and_how_far_a_run_came_is_not_forgotten_silently() {
     let said = folder.engine(0, &["apply", "--yes"]);
     assert!(
         said.contains("handlers.json cannot be read")
-            && said.contains("how far an earlier run came is not known"),
+            && said.contains("the progress of an earlier run is unknown"),
         "{said}"
     );
     assert!(

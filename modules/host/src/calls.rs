@@ -42,7 +42,7 @@ mod tests {
         sync_disk(&above).unwrap();
         let mut memory = memory_file().unwrap();
         memory.write_all(b"said").unwrap();
-        refuse_growth(&memory);
+        seal_against_growth(&memory);
         assert_eq!(memory.metadata().unwrap().len(), 4);
         // A process that has been reaped has no exit handle, whether or not the platform supports
         // them.

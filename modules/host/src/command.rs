@@ -30,7 +30,7 @@ pub const KEPT: usize = protocol::messages::OUTPUT_LIMIT;
 const STANDARD_PROGRAM_DIRECTORIES: [&str; 6] =
     ["/usr/local/bin", "/usr/bin", "/bin", "/usr/local/sbin", "/usr/sbin", "/sbin"];
 /// How long a program has to exit after `SIGTERM` before it is killed.
-const GRACE: Duration = Duration::from_secs(2);
+const TERMINATION_GRACE: Duration = Duration::from_secs(2);
 
 /// A program to run. Arguments are passed verbatim, without a shell.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -119,7 +119,7 @@ impl Output {
 
 /// How long a plan caches a query's output. It expires so that external changes become visible,
 /// even to a task that polls.
-pub(crate) const TRUE_FOR: Duration = Duration::from_secs(10);
+pub(crate) const QUERY_CACHE_TTL: Duration = Duration::from_secs(10);
 
 /// The cached output of a query that several tasks run.
 #[derive(Debug)]
@@ -140,7 +140,7 @@ pub(crate) struct Running {
 }
 
 /// The exit codes, by shell convention, of programs killed by `SIGHUP` and `SIGTERM`.
-const HUNG_UP: i32 = 129;
+const SIGHUP_EXIT_CODE: i32 = 129;
 const TERMINATED: i32 = 143;
 /// The longest expected delay between a program receiving `SIGHUP` or `SIGTERM` and the agent
 /// receiving it too.
@@ -167,7 +167,7 @@ impl Children {
         }
         let began = Instant::now();
         while matches!(self.writing.try_lock(), Err(TryLockError::WouldBlock))
-            && began.elapsed() < GRACE
+            && began.elapsed() < TERMINATION_GRACE
         {
             std::thread::sleep(Duration::from_millis(2));
         }
@@ -214,7 +214,7 @@ impl Children {
 
 /// The context that a command runs in: the task's environment, its deadline, and the handle for
 /// killing it.
-pub(crate) struct Surroundings<'a> {
+pub(crate) struct CommandContext<'a> {
     pub(crate) environment: &'a [(String, String)],
     pub(crate) deadline: Option<Instant>,
     pub(crate) children: &'a Children,
@@ -222,7 +222,7 @@ pub(crate) struct Surroundings<'a> {
 
 /// Runs a command and captures its output. Fails if it cannot start, times out, or is killed
 /// because the connection ended. A non-zero exit code is not an error.
-pub(crate) fn run(command: &Command, around: &Surroundings<'_>) -> Result<Output, ModuleError> {
+pub(crate) fn run(command: &Command, around: &CommandContext<'_>) -> Result<Output, ModuleError> {
     let (started, own) = (Instant::now(), command.timeout);
     let deadline = own
         .and_then(|timeout| started.checked_add(timeout))
@@ -246,7 +246,7 @@ pub(crate) fn run(command: &Command, around: &Surroundings<'_>) -> Result<Output
     let Streams { out, err, .. } = streams;
     let code = status.code().unwrap_or_else(|| 128 + status.signal().unwrap_or(0));
     let output = Output { code, stdout: out.kept, stderr: err.kept, cut: out.cut || err.cut };
-    if !late && matches!(code, HUNG_UP | TERMINATED) {
+    if !late && matches!(code, SIGHUP_EXIT_CODE | TERMINATED) {
         around.children.await_end();
     }
     if around.children.ended.load(Ordering::SeqCst) {
@@ -272,7 +272,7 @@ pub(crate) fn run(command: &Command, around: &Surroundings<'_>) -> Result<Output
 /// Starts a command with pipes, or on `terminal`, the slave side of a pseudo-terminal.
 pub(crate) fn spawn(
     command: &Command,
-    around: &Surroundings<'_>,
+    around: &CommandContext<'_>,
     terminal: Option<&OwnedFd>,
 ) -> Result<Child, ModuleError> {
     start(command, around, terminal, None).map_err(ModuleError::before_anything)
@@ -285,7 +285,7 @@ type Files = [Stdio; 3];
 /// else `files`, else pipes; with `files` it may outlive this process.
 fn start(
     command: &Command,
-    around: &Surroundings<'_>,
+    around: &CommandContext<'_>,
     terminal: Option<&OwnedFd>,
     files: Option<Files>,
 ) -> Result<Child, ModuleError> {
@@ -395,7 +395,7 @@ fn detach_session(process: &mut std::process::Command, terminal: Option<OwnedFd>
 /// Builds the error for a program that could not be started.
 pub(crate) fn cannot_start(
     command: &Command,
-    around: &Surroundings<'_>,
+    around: &CommandContext<'_>,
     program: &str,
     error: &io::Error,
 ) -> ModuleError {
@@ -430,7 +430,7 @@ pub(crate) fn cannot_start(
 
 /// Returns the path to execute: `program` itself, or its location in the standard directories if it
 /// is not in `PATH`. A program that the task names is searched for only in `PATH`.
-fn program_path(command: &Command, around: &Surroundings<'_>, program: &str) -> PathBuf {
+fn program_path(command: &Command, around: &CommandContext<'_>, program: &str) -> PathBuf {
     let usual = || {
         STANDARD_PROGRAM_DIRECTORIES
             .iter()
@@ -442,7 +442,7 @@ fn program_path(command: &Command, around: &Surroundings<'_>, program: &str) -> 
     missing.then(usual).flatten().unwrap_or_else(|| program.into())
 }
 
-fn is_in_path(command: &Command, around: &Surroundings<'_>, program: &str) -> bool {
+fn is_in_path(command: &Command, around: &CommandContext<'_>, program: &str) -> bool {
     let given = around
         .environment
         .iter()

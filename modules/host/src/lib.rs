@@ -288,7 +288,7 @@ impl Host {
 
     /// Returns true if this is a plan in which earlier tasks, on this host or possibly another, may
     /// yet prevent a failure of the current one.
-    pub(crate) fn may_be_helped(&self) -> bool {
+    pub(crate) fn earlier_tasks_may_fix(&self) -> bool {
         !self.live && !self.task.is_replayed && (self.is_awaited || self.overlay.is_begun)
     }
 

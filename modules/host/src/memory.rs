@@ -46,7 +46,7 @@ impl Memory {
         let slot = self.0.entry(TypeId::of::<T>()).or_insert_with(|| Box::<T>::default());
         match slot.downcast_mut() {
             Some(value) => value,
-            None => unreachable!("a value stands under its own type"),
+            None => unreachable!("each value is stored under its own type"),
         }
     }
 

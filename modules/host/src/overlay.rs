@@ -14,8 +14,8 @@ use crate::formats::path_serialization;
 use crate::large_content::LargeContent;
 use makers::{HostObject, Maker, PossibleEffects, Question, likeliest_package};
 use package_archive::files_of_archive;
-pub(crate) use package_lists::{FileLists, cache_apart, cache_of_dnf, is_dnf5};
-pub(crate) use package_names::{Bringer, Likeness, PackageName};
+pub(crate) use package_lists::{FileLists, cache_of_dnf, is_dnf5, private_dnf_cache};
+pub(crate) use package_names::{MatchStrength, PackageName, ProvidingPackage};
 use protocol::change::{Change, PACKAGE_LISTS};
 use protocol::outcome::ModuleError;
 use protocol::value::Value;
@@ -129,7 +129,7 @@ impl Overlay {
     /// Deserialises the output of [`crate::Host::take_overlay`].
     pub fn parse(bytes: &[u8]) -> Result<Overlay, ModuleError> {
         rmp_serde::from_slice(bytes).map_err(|e| {
-            ModuleError::failed(format!("cannot read the plan's memory of this host: {e}"))
+            ModuleError::failed(format!("cannot read the planned state of this host: {e}"))
         })
     }
 
@@ -317,7 +317,7 @@ impl Overlay {
     }
 
     /// Looks up a resolved path in the overlay.
-    pub(crate) fn say(&self, path: &Path) -> OverlayEntry<'_> {
+    pub(crate) fn lookup(&self, path: &Path) -> OverlayEntry<'_> {
         if self.nodes.is_empty() {
             return OverlayEntry::Nothing;
         }
@@ -351,7 +351,7 @@ impl Overlay {
 
     /// Records new attributes (mode, owner, times) for a path. Unlike `put`, leaves its content as
     /// uncertain as it was.
-    pub(crate) fn dress(&mut self, path: PathBuf, node: Node) {
+    pub(crate) fn set_attributes(&mut self, path: PathBuf, node: Node) {
         self.nodes.insert(path, Some(node));
     }
 
@@ -416,14 +416,14 @@ mod tests {
     fn what_was_removed_hides_what_is_below() {
         let mut overlay = Overlay::default();
         overlay.put("/a/b/c".into(), node(NodeKind::File("x".into())));
-        assert!(matches!(overlay.say(Path::new("/a/b")), OverlayEntry::Nothing));
+        assert!(matches!(overlay.lookup(Path::new("/a/b")), OverlayEntry::Nothing));
         overlay.remove(Path::new("/a"));
-        assert!(matches!(overlay.say(Path::new("/a/b/c")), OverlayEntry::Missing));
+        assert!(matches!(overlay.lookup(Path::new("/a/b/c")), OverlayEntry::Missing));
         overlay.put("/a".into(), node(NodeKind::Directory));
-        assert!(matches!(overlay.say(Path::new("/a")), OverlayEntry::There(_)));
-        assert!(matches!(overlay.say(Path::new("/a/b")), OverlayEntry::Missing));
+        assert!(matches!(overlay.lookup(Path::new("/a")), OverlayEntry::There(_)));
+        assert!(matches!(overlay.lookup(Path::new("/a/b")), OverlayEntry::Missing));
         overlay.put("/k".into(), node(NodeKind::Kept));
-        assert!(matches!(overlay.say(Path::new("/k/b")), OverlayEntry::Nothing));
+        assert!(matches!(overlay.lookup(Path::new("/k/b")), OverlayEntry::Nothing));
     }
 
     #[test]
@@ -437,7 +437,7 @@ mod tests {
         let read = Overlay::parse(&rmp_serde::to_vec_named(&overlay).unwrap()).unwrap();
         assert_eq!((read.nodes.len(), &read.certain), (3, &overlay.certain));
         assert!(
-            matches!(read.say(name), OverlayEntry::There(Node { kind: NodeKind::Link(target), .. }) if target == name)
+            matches!(read.lookup(name), OverlayEntry::There(Node { kind: NodeKind::Link(target), .. }) if target == name)
         );
     }
 
@@ -480,8 +480,8 @@ mod tests {
         overlay.put("/f".into(), node(NodeKind::File("x".into())));
         overlay.open.insert("/f".into(), "the task `Edit`".to_owned());
         overlay.add_maker("fill a", PossibleEffects::Anything);
-        overlay.dress("/a".into(), node(NodeKind::Directory));
-        overlay.dress("/f".into(), node(NodeKind::File("x".into())));
+        overlay.set_attributes("/a".into(), node(NodeKind::Directory));
+        overlay.set_attributes("/f".into(), node(NodeKind::File("x".into())));
         assert_eq!(maker_of(&overlay, "/a/b").as_deref(), Some("fill a"));
         assert!(overlay.open.contains_key(Path::new("/f")));
         overlay.put("/f".into(), node(NodeKind::File("y".into())));

@@ -1,6 +1,6 @@
 //! The context in which a host runs programs for modules.
 
-use crate::command::{Children, Surroundings};
+use crate::command::{Children, CommandContext};
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -40,8 +40,8 @@ impl ProgramContext {
         self.deadline.map(|deadline| deadline.saturating_duration_since(Instant::now()))
     }
 
-    pub(crate) fn surroundings(&self) -> Surroundings<'_> {
-        Surroundings {
+    pub(crate) fn surroundings(&self) -> CommandContext<'_> {
+        CommandContext {
             environment: &self.environment,
             deadline: self.deadline,
             children: &self.children,

@@ -220,7 +220,7 @@ impl Host {
             let written = crate::state_files::pending_handlers::place()
                 .map(|file| crate::state_files::pending_handlers::add(&file, &owes));
             if let Some(Err(why)) = written {
-                self.warn(format!("should this run break off, the next one will not know that handlers are to run: {why}"));
+                self.warn(format!("if this run is interrupted, the next run will not run the pending handlers: {why}"));
             }
         }
     }
@@ -251,7 +251,7 @@ impl Host {
         }
         self.track_change(&change);
         self.expect_change();
-        self.mind_passage(&change);
+        self.invalidate_traversal_cache(&change);
         self.forget_searches();
         // Files are backed up separately, before they are written.
         if !matches!(change.kind.as_str(), "file" | "directory" | "link") {
@@ -296,12 +296,12 @@ impl Host {
             .pending
             .iter_mut()
             .skip(from)
-            .for_each(|change| *change = veiled(change, what));
+            .for_each(|change| *change = with_content_placeholder(change, what));
     }
 }
 
 /// Returns a change with `placeholder` in place of its new content, and without its old content.
-pub(crate) fn veiled(change: &Change, placeholder: &str) -> Change {
+pub(crate) fn with_content_placeholder(change: &Change, placeholder: &str) -> Change {
     let mut change = change.clone();
     for field in change.fields.iter_mut().filter(|field| field.name == "content") {
         if !matches!(

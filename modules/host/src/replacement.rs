@@ -49,10 +49,10 @@ impl Host {
     /// The overlay cannot be parsed.
     pub fn restore(&mut self, memory: HostMemory) -> io::Result<()> {
         let HostMemory { overlay, secret_files, hides_all, guarded_run } = memory;
-        guarded_run.as_deref().into_iter().for_each(access::stand_by);
+        guarded_run.as_deref().into_iter().for_each(access::start_watchdog);
         self.secret_files = SecretFiles { paths: secret_files, hides_all };
         self.put_overlay(&overlay)
-            .map_err(|_| io::Error::other("the plan's memory of this host cannot be read"))
+            .map_err(|_| io::Error::other("the planned state of this host cannot be read"))
     }
 }
 
@@ -105,7 +105,7 @@ fn install(path: &Path, program: &[u8]) -> io::Result<()> {
         || found.uid() != rustix::process::geteuid().as_raw()
         || found.mode() & 0o077 != 0
     {
-        return Err(io::Error::other(format!("{} is not this user's alone", folder.display())));
+        return Err(io::Error::other(format!("{} is not private to this user", folder.display())));
     }
     // The agent's launch command removes files with this prefix that a killed process left behind.
     let mut new = tempfile::Builder::new().prefix(".new-").tempfile_in(folder)?;
@@ -121,8 +121,8 @@ fn install(path: &Path, program: &[u8]) -> io::Result<()> {
 /// `descriptor` is not an open file descriptor, or it does not contain the expected state.
 pub fn inherited<T: DeserializeOwned>(descriptor: &str) -> io::Result<T> {
     let number = descriptor.parse::<RawFd>().ok().filter(|number| *number > 2);
-    let number =
-        number.ok_or_else(|| io::Error::other(format!("`{descriptor}` is no file descriptor")))?;
+    let number = number
+        .ok_or_else(|| io::Error::other(format!("`{descriptor}` is not a file descriptor")))?;
     // SAFETY: the previous executable left the descriptor open for this one, which has not opened
     // anything yet, so it has no other owner.
     let mut file = unsafe { File::from_raw_fd(number) };

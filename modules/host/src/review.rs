@@ -63,7 +63,9 @@ impl Restriction {
     /// Returns a change as it appears in a plan.
     fn as_planned<'c>(&self, change: &'c Change) -> Cow<'c, Change> {
         let mut change = match &self.content_placeholder {
-            Some(placeholder) => Cow::Owned(crate::record::veiled(change, placeholder)),
+            Some(placeholder) => {
+                Cow::Owned(crate::record::with_content_placeholder(change, placeholder))
+            }
             None => Cow::Borrowed(change),
         };
         if let Some(alias) = self.aliases.get(&change.name) {

@@ -17,7 +17,7 @@ mod login_state;
 use crate::Host;
 use crate::command::{quoted, words_of};
 use crate::state_files::store;
-use crate::state_files::store::PUT_BACK;
+use crate::state_files::store::LAST_ROLLBACK_FILE;
 use before::Put;
 use protocol::change::Change;
 pub use protocol::messages::RollbackState;
@@ -37,7 +37,7 @@ use std::time::Duration;
 const CHANGE_GRACE_SECS: u64 = 30;
 
 /// How long to wait for a rollback in progress.
-const PATIENCE: Duration = Duration::from_secs(30);
+const ROLLBACK_WAIT_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Returns the directory of the rollback timer `id`; `None` if there is no home directory.
 fn folder(id: &str) -> Option<PathBuf> {
@@ -65,7 +65,7 @@ impl Host {
         let message = format!(
             "`revert_after` cannot guard `{module}`: the {kind} {name} cannot be put back as it was"
         );
-        let hint = "it guards files, units, mounts, parameters of the kernel and firewalls: leave it out of this task";
+        let hint = "it guards files, units, mounts, kernel parameters and firewalls: remove it from this task";
         Err(Failure::new(message).hint(hint).into())
     }
 
@@ -77,11 +77,11 @@ impl Host {
     pub fn arm(&mut self, guard: &RollbackTimer, changes: &[Change]) -> Result<(), ModuleError> {
         tracing::debug!(changes = changes.len(), "arming the rollback timer");
         let folder = folder(&guard.id).ok_or_else(|| {
-            ModuleError::failed("`revert_after` has no home folder to keep anything in")
+            ModuleError::failed("`revert_after` has no home directory to store rollback data in")
         })?;
         let refuse = |e: io::Error| {
             ModuleError::failed(format!(
-                "`revert_after` cannot keep what is there in {}: {}",
+                "`revert_after` cannot back up the current state in {}: {}",
                 folder.display(),
                 words_of(&e)
             ))
@@ -89,7 +89,7 @@ impl Host {
         DirBuilder::new().recursive(true).mode(0o700).create(&folder).map_err(refuse)?;
         let list = folder.join("puts.json");
         let mut puts: Vec<Put> = store::read(&list).map_err(|why| {
-            ModuleError::failed(format!("`revert_after` cannot keep what is there: {why}"))
+            ModuleError::failed(format!("`revert_after` cannot back up the current state: {why}"))
         })?;
         for change in changes {
             self.keep(change, &folder, &mut puts)?;
@@ -148,8 +148,9 @@ fn start_countdown(folder: &Path, token: &Path, seconds: u64) -> io::Result<()> 
 fn count_down_commands(folder: &Path, token: &Path, seconds: u64) -> String {
     let path = |path: &Path| quoted(&path.display().to_string());
     let (home, token) = (path(folder), path(token));
-    let mark =
-        store::place(PUT_BACK).map(|mark| format!(": >{}; ", path(&mark))).unwrap_or_default();
+    let mark = store::place(LAST_ROLLBACK_FILE)
+        .map(|mark| format!(": >{}; ", path(&mark)))
+        .unwrap_or_default();
     format!(
         "sleep {seconds}; mv {token} {home}/begun 2>/dev/null || exit 0; {mark}sh {home}/put-back >{home}/log 2>&1; : >{home}/over"
     )
@@ -183,7 +184,7 @@ fn run_detached(line: &str) -> io::Result<()> {
 }
 
 /// Returns the state of the rollback timer `id`. `disarm` cancels the timer and keeps the changes,
-/// unless it has fired. Waits up to `PATIENCE` for a rollback in progress.
+/// unless it has fired. Waits up to `ROLLBACK_WAIT_TIMEOUT` for a rollback in progress.
 pub fn look(id: &str, disarm: bool) -> RollbackState {
     tracing::debug!(id, disarm, "checking the rollback timer");
     // Partial rollbacks come first, because they restore from the full one's copies, which
@@ -210,14 +211,14 @@ fn timer_state(id: &str, disarm: bool) -> RollbackState {
     // Only one process can remove a token, and that process decides the outcome.
     let taken = tokens.iter().filter(|token| fs::remove_file(token).is_ok()).count();
     if !folder.join("begun").exists() && taken == tokens.len() {
-        if folder.join(access::KEPT_HERE).exists() {
+        if folder.join(access::LOCKOUT_BACKUP_MARKER).exists() {
             // A login has just succeeded, so the backups are no longer needed.
             let _ = fs::remove_dir_all(&folder);
         }
         return RollbackState::Disarmed;
     }
     let began = std::time::Instant::now();
-    while !folder.join("over").exists() && began.elapsed() < PATIENCE {
+    while !folder.join("over").exists() && began.elapsed() < ROLLBACK_WAIT_TIMEOUT {
         std::thread::sleep(Duration::from_millis(100));
     }
     // If this fails, the next run reports the rollback again.
@@ -230,7 +231,9 @@ fn restored_resources(folder: &Path) -> Vec<String> {
     let puts: Result<Vec<Put>, String> = store::read(&folder.join("puts.json"));
     let mut names: Vec<String> = match puts {
         Ok(puts) => puts.into_iter().map(|put| put.what).collect(),
-        Err(why) => vec![format!("all that the guard kept, though its list is lost ({why})")],
+        Err(why) => vec![format!(
+            "everything that was backed up, though the list of backups is lost ({why})"
+        )],
     };
     names.dedup();
     names
@@ -239,8 +242,8 @@ fn restored_resources(folder: &Path) -> Vec<String> {
 /// Removes the backups of all rollback timers that are neither armed nor rolling back.
 pub fn clean_up() {
     // Only interrupted runs that may be resumed need the time of the last rollback.
-    if let Some(mark) =
-        store::place(PUT_BACK).filter(|_| !crate::state_files::journal_files::any_broke_off())
+    if let Some(mark) = store::place(LAST_ROLLBACK_FILE)
+        .filter(|_| !crate::state_files::journal_files::any_interrupted())
     {
         let _ = fs::remove_file(mark);
     }

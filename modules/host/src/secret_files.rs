@@ -41,7 +41,7 @@ impl Host {
             let ledger = crate::ledger::storage::read();
             if let Err(why) = &ledger {
                 self.secret_files.hides_all = true;
-                self.warn(format!("what files hold is not shown, since it may be secret: {why}"));
+                self.warn(format!("file contents are hidden because they may be secret: {why}"));
             }
             self.secret_files.paths =
                 Some(ledger.map(|ledger| ledger.secret_files()).unwrap_or_default());

@@ -238,7 +238,7 @@ mod tests {
             ),
             (
                 json!({"hosts": "127.0.0.1:1", "name": "/a", "op": "get", "timeout": 0}),
-                "no ZooKeeper server takes a session: 127.0.0.1:1",
+                "no ZooKeeper server accepted a session: 127.0.0.1:1",
             ),
         ] {
             let failure = bench.failure(&MODULE, args);

@@ -87,7 +87,7 @@ impl Accounts<'_> {
         self.require_name(GROUP, name)?;
         self.require_free(GROUP, name, desired.gid, desired.non_unique)?;
         let gid = desired.gid.map_or_else(|| Value::unknown(format!("gid of {name}")), Value::from);
-        let change = self.host.or_brought(
+        let change = self.host.unknown_if_package_provides(
             Change::new(Action::Create, GROUP, name).field("gid", Value::Null, gid),
             HostObject::Group(name),
         );

@@ -35,7 +35,7 @@ impl Accounts<'_> {
             "{} '{number}' already exists with {kind} '{other}'",
             field.to_uppercase()
         ));
-        Err(self.host.unless_prevented(failure.hint("`non_unique: true` lets both have it")))
+        Err(self.host.unless_prevented(failure.hint("`non_unique: true` allows duplicate IDs")))
     }
 
     /// Fails if the group is a user's primary group, which prevents its removal.

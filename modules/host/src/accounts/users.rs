@@ -9,7 +9,7 @@ use super::{
 use crate::Command;
 use crate::files::edit::lines;
 use crate::overlay::makers::HostObject;
-use differing::{Difference, Means, date, expiry};
+use differing::{ChangeTool, Difference, date, expiry};
 use protocol::change::{Action, Change};
 use protocol::outcome::{Failure, ModuleError};
 use protocol::value::Value;
@@ -194,7 +194,7 @@ impl Accounts<'_> {
         }
         let doing = format!("cannot change the user {name}");
         for (means, local, usual) in
-            [(Means::Account, "lusermod", "usermod"), (Means::Ageing, "lchage", "chage")]
+            [(ChangeTool::Account, "lusermod", "usermod"), (ChangeTool::Ageing, "lchage", "chage")]
         {
             let options: Vec<String> = differences
                 .iter()
@@ -214,7 +214,7 @@ impl Accounts<'_> {
             }
         }
         for group in
-            differences.iter().filter(|d| d.means == Means::Groups).flat_map(|d| &d.options)
+            differences.iter().filter(|d| d.means == ChangeTool::Groups).flat_map(|d| &d.options)
         {
             // Each option is `+GROUP` or `-GROUP`.
             let (sign, group) = group.split_at(1);
@@ -236,7 +236,7 @@ impl Accounts<'_> {
             })?;
         }
         // Pass the hash on stdin, because process arguments are visible to all users.
-        if differences.iter().any(|d| d.means == Means::Password) {
+        if differences.iter().any(|d| d.means == ChangeTool::Password) {
             self.set_password(name, desired)?;
         }
         Ok(())
@@ -311,7 +311,7 @@ impl Accounts<'_> {
         if let Some(password) = &desired.password {
             change = change.field("password", Value::Null, Value::str(password).into_secret());
         }
-        let change = self.host.or_brought(change, HostObject::User(name));
+        let change = self.host.unknown_if_package_provides(change, HostObject::User(name));
         self.host.record(change);
         let own_group = group.is_none() && self.group(name)?.is_some();
         let argv = self.useradd(
@@ -409,7 +409,7 @@ impl Accounts<'_> {
             .differences(&user, desired)?
             .into_iter()
             .filter(|d| {
-                d.means == Means::Ageing
+                d.means == ChangeTool::Ageing
                     || matches!(d.name, "groups" | "password_expire_account_disable")
             })
             .collect();
@@ -581,7 +581,7 @@ impl Accounts<'_> {
                 home.display()
             ));
             return Err(failure
-                .hint("`file` with `state: absent` removes it, or says why it cannot go")
+                .hint("`file` with `state: absent` removes it, or reports why it cannot be removed")
                 .into());
         }
         Ok(())

@@ -41,7 +41,7 @@ pub(crate) fn memory_file() -> io::Result<File> {
 }
 
 /// Punches a hole in a file: frees the range, which then reads as zeros. Returns true on success.
-pub(crate) fn give_back(file: &File, from: u64, length: u64) -> bool {
+pub(crate) fn punch_hole(file: &File, from: u64, length: u64) -> bool {
     rustix::fs::fallocate(
         file,
         FallocateFlags::PUNCH_HOLE | FallocateFlags::KEEP_SIZE,
@@ -52,12 +52,12 @@ pub(crate) fn give_back(file: &File, from: u64, length: u64) -> bool {
 }
 
 /// Seals a memfd so that it cannot grow. Ignores errors.
-pub(crate) fn refuse_growth(file: &File) {
+pub(crate) fn seal_against_growth(file: &File) {
     let _ = rustix::fs::fcntl_add_seals(file, SealFlags::GROW);
 }
 
 /// Returns the `open` flag `O_NOATIME`, which leaves a file's access time unchanged.
-pub(crate) fn without_trace() -> i32 {
+pub(crate) fn no_atime_flag() -> i32 {
     OFlags::NOATIME.bits().cast_signed()
 }
 
@@ -75,7 +75,7 @@ pub(crate) fn nameless(directory: &Path) -> Option<File> {
 }
 
 /// Starts asynchronous writeback of a file range, using `POSIX_FADV_DONTNEED`.
-pub(crate) fn begin_writing(file: &File, from: u64, length: NonZeroU64) {
+pub(crate) fn start_writeback(file: &File, from: u64, length: NonZeroU64) {
     let _ = rustix::fs::fadvise(file, from, Some(length), rustix::fs::Advice::DontNeed);
 }
 
@@ -166,12 +166,12 @@ pub(crate) fn set_flags(file: &File, flags: u32) -> io::Result<()> {
 
 /// Returns the address of an abstract Unix socket, which has no file and disappears when its
 /// process exits.
-pub(crate) fn placeless(name: String) -> io::Result<SocketAddr> {
+pub(crate) fn abstract_socket_address(name: String) -> io::Result<SocketAddr> {
     SocketAddr::from_abstract_name(name)
 }
 
 /// Returns true if the directory is on a file system that is not mounted `noexec`.
-pub(crate) fn runs_programs(folder: &Path) -> bool {
+pub(crate) fn allows_exec(folder: &Path) -> bool {
     rustix::fs::statvfs(folder)
         .is_ok_and(|system| !system.f_flag.contains(rustix::fs::StatVfsMountFlags::NOEXEC))
 }
@@ -198,7 +198,10 @@ pub(crate) fn device_of(file: &rustix::fs::Stat) -> u64 {
 }
 
 /// Sends an rtnetlink(7) request and passes each reply to `hear` until that returns true.
-pub(crate) fn ask_network(request: &[u8], mut hear: impl FnMut(&[u8]) -> bool) -> io::Result<()> {
+pub(crate) fn route_netlink_request(
+    request: &[u8],
+    mut hear: impl FnMut(&[u8]) -> bool,
+) -> io::Result<()> {
     // The default protocol, 0, is `NETLINK_ROUTE`.
     let socket = socket_with(AddressFamily::NETLINK, SocketType::RAW, SocketFlags::CLOEXEC, None)?;
     sendto(&socket, request, SendFlags::empty(), &netlink::SocketAddrNetlink::new(0, 0))?;
@@ -213,13 +216,13 @@ pub(crate) fn ask_network(request: &[u8], mut hear: impl FnMut(&[u8]) -> bool) -
 
 /// Sends a netfilter netlink request, which needs root, and returns the start of the first reply,
 /// or `None` on an error or timeout.
-pub(crate) fn ask_firewall(question: &[u8]) -> Option<Vec<u8>> {
+pub(crate) fn netfilter_request(question: &[u8]) -> Option<Vec<u8>> {
     netlink_request(netlink::NETFILTER, question)
 }
 
 /// Sends a `sock_diag` netlink request and returns the start of the first reply, or `None` on an
 /// error or timeout.
-pub(crate) fn ask_for_sockets(question: &[u8]) -> Option<Vec<u8>> {
+pub(crate) fn sock_diag_request(question: &[u8]) -> Option<Vec<u8>> {
     netlink_request(netlink::SOCK_DIAG, question)
 }
 

@@ -12,7 +12,7 @@ use std::path::Path;
 
 /// Returns the error for an operation that only Linux supports.
 fn linux_only_error() -> io::Error {
-    io::Error::new(io::ErrorKind::Unsupported, "only Linux can do that")
+    io::Error::new(io::ErrorKind::Unsupported, "this operation is only supported on Linux")
 }
 
 /// Returns `None`: macOS has no pidfd, so callers poll for process exit.
@@ -32,15 +32,15 @@ pub(crate) fn memory_file() -> io::Result<File> {
 }
 
 /// Returns false without punching a hole: the space is freed only when the file is deleted.
-pub(crate) fn give_back(_file: &File, _from: u64, _length: u64) -> bool {
+pub(crate) fn punch_hole(_file: &File, _from: u64, _length: u64) -> bool {
     false
 }
 
 /// Does nothing: macOS cannot seal files, so a daemon left running may keep writing.
-pub(crate) fn refuse_growth(_file: &File) {}
+pub(crate) fn seal_against_growth(_file: &File) {}
 
 /// Returns no `open` flag: macOS has no `O_NOATIME`.
-pub(crate) fn without_trace() -> i32 {
+pub(crate) fn no_atime_flag() -> i32 {
     0
 }
 
@@ -50,7 +50,7 @@ pub(crate) fn nameless(_directory: &Path) -> Option<File> {
 }
 
 /// Does nothing: writeback is left to the system.
-pub(crate) fn begin_writing(_file: &File, _from: u64, _length: NonZeroU64) {}
+pub(crate) fn start_writeback(_file: &File, _from: u64, _length: NonZeroU64) {}
 
 /// Flushes all file systems to disk (`sync`).
 pub(crate) fn sync_disk(_file: &File) -> io::Result<()> {
@@ -99,12 +99,12 @@ pub(crate) fn set_flags(_file: &File, _flags: u32) -> io::Result<()> {
 }
 
 /// Fails as unsupported: macOS has no abstract Unix sockets.
-pub(crate) fn placeless(_name: String) -> io::Result<SocketAddr> {
+pub(crate) fn abstract_socket_address(_name: String) -> io::Result<SocketAddr> {
     Err(linux_only_error())
 }
 
 /// Returns true if the directory is on a file system without the `MNT_NOEXEC` flag of statfs(2).
-pub(crate) fn runs_programs(folder: &Path) -> bool {
+pub(crate) fn allows_exec(folder: &Path) -> bool {
     rustix::fs::statfs(folder).is_ok_and(|system| system.f_flags & 0x4 == 0)
 }
 
@@ -138,16 +138,19 @@ fn widen_device_number(number: i32) -> u64 {
 }
 
 /// Fails as unsupported: macOS has no rtnetlink, so callers run programs instead.
-pub(crate) fn ask_network(_request: &[u8], _hear: impl FnMut(&[u8]) -> bool) -> io::Result<()> {
+pub(crate) fn route_netlink_request(
+    _request: &[u8],
+    _hear: impl FnMut(&[u8]) -> bool,
+) -> io::Result<()> {
     Err(linux_only_error())
 }
 
 /// Returns `None`: macOS has no netfilter.
-pub(crate) fn ask_firewall(_question: &[u8]) -> Option<Vec<u8>> {
+pub(crate) fn netfilter_request(_question: &[u8]) -> Option<Vec<u8>> {
     None
 }
 
 /// Returns `None`: macOS has no `sock_diag` netlink.
-pub(crate) fn ask_for_sockets(_question: &[u8]) -> Option<Vec<u8>> {
+pub(crate) fn sock_diag_request(_question: &[u8]) -> Option<Vec<u8>> {
     None
 }

@@ -226,7 +226,7 @@ impl Host {
                 _ => return Ok(answer),
             }
         }
-        Err(ModuleError::failed("the service has too much to do"))
+        Err(ModuleError::failed("the service is overloaded"))
     }
 
     /// Sends a modifying request with retries, as part of a recorded change. In a plan, sends
@@ -283,7 +283,7 @@ impl Host {
     /// services. Returns `ModuleError::Unknown` in a plan that has such tasks, and otherwise the
     /// failure itself.
     pub fn premature(&self, failure: Failure) -> ModuleError {
-        if self.may_be_helped() {
+        if self.earlier_tasks_may_fix() {
             ModuleError::Unknown(format!("now: {}", failure.message))
         } else {
             failure.into()

@@ -12,7 +12,7 @@ use std::time::{Duration, Instant};
 /// The maximum size of a reply in bytes.
 const MAX_REPLY_BYTES: u32 = 64 << 20;
 /// The timeout for connecting, and for each complete reply.
-const PATIENCE: Duration = Duration::from_secs(10);
+const REPLY_TIMEOUT: Duration = Duration::from_secs(10);
 /// The maximum number of unsolicited messages before a reply. This client sets no watches, so few
 /// are expected.
 const MAX_UNSOLICITED_MESSAGES: usize = 100;
@@ -124,7 +124,7 @@ impl Host {
             }
             self.pause(Duration::from_millis(500))?;
         }
-        Err(self.premature(Failure::new(format!("no ZooKeeper server takes a session: {why}"))))
+        Err(self.premature(Failure::new(format!("no ZooKeeper server accepted a session: {why}"))))
     }
 }
 
@@ -132,7 +132,7 @@ impl Session {
     fn open(name: &str, port: u16, login: Option<(&str, &str)>) -> Result<Session, Trouble> {
         let mut last = std::io::Error::other("the name has no address");
         for address in (name, port).to_socket_addrs()? {
-            match TcpStream::connect_timeout(&address, PATIENCE) {
+            match TcpStream::connect_timeout(&address, REPLY_TIMEOUT) {
                 Ok(stream) => {
                     let mut session = Session::over(Connection { stream, end: Instant::now() });
                     let mut hello = Record::default();
@@ -207,7 +207,9 @@ impl Session {
         }
         match self.create_one(path, data)? {
             true => Ok(()),
-            false => Err(failed("make", path, &Trouble::Refused("the node above it is gone"))),
+            false => {
+                Err(failed("make", path, &Trouble::Refused("its parent node no longer exists")))
+            }
         }
     }
 
@@ -249,7 +251,7 @@ impl Session {
                 return Err(failed(
                     "remove",
                     path,
-                    &Trouble::Refused("there are more nodes beneath each other than can be"),
+                    &Trouble::Refused("the nodes are nested too deeply"),
                 ));
             }
             *left = left.checked_sub(names.len()).ok_or_else(|| {
@@ -293,7 +295,7 @@ impl Session {
     fn send(&mut self, bytes: &[u8]) -> Result<(), Trouble> {
         let mut framed = (bytes.len() as u32).to_be_bytes().to_vec();
         framed.extend_from_slice(bytes);
-        self.stream.begin(PATIENCE);
+        self.stream.begin(REPLY_TIMEOUT);
         Ok(self.stream.write_all(&framed)?)
     }
 
@@ -359,12 +361,12 @@ fn describe_error_code(code: i32) -> &'static str {
         -4 => "the server lost its ensemble",
         -102 => "this user may not do that (see `auth_credential`)",
         -103 => "it was changed meanwhile",
-        -108 => "the node above it is ephemeral",
+        -108 => "its parent node is ephemeral",
         -111 => "there are nodes beneath it (see `recursive`)",
         -112 => "the session is over",
         -115 => "the login is not valid",
-        -119 => "the server only reads: it has no ensemble",
-        -8 => "that is no valid path",
+        -119 => "the server is read-only: it has no ensemble",
+        -8 => "the path is not valid",
         _ => "the server refuses it",
     }
 }

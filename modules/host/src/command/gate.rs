@@ -6,7 +6,7 @@
 //! other reader of it would block forever. If this process exits, the gate stays closed.
 
 use super::unbreakable::{self, Started};
-use super::{Command, Output, Surroundings, words_of};
+use super::{Command, CommandContext, Output, words_of};
 use protocol::outcome::ModuleError;
 use rustix::io::{FdFlags, fcntl_dupfd_cloexec, fcntl_setfd};
 use std::io::{self, PipeReader, PipeWriter, Read, Write};
@@ -70,11 +70,15 @@ impl Gate {
     pub(crate) fn start(
         self,
         command: &Command,
-        around: &Surroundings<'_>,
+        around: &CommandContext<'_>,
     ) -> Result<AtGate, ModuleError> {
         let Gate { mut told, answer, inherited } = self;
         let broken = |e: io::Error| {
-            ModuleError::failed(format!("cannot hear from `{}`: {}", command.line(), words_of(&e)))
+            ModuleError::failed(format!(
+                "cannot read the status of `{}`: {}",
+                command.line(),
+                words_of(&e)
+            ))
         };
         super::scope::enter();
         inherited
@@ -118,7 +122,7 @@ impl AtGate {
         self,
         opens: bool,
         command: &Command,
-        around: &Surroundings<'_>,
+        around: &CommandContext<'_>,
     ) -> Result<(Passage, Output), ModuleError> {
         let AtGate { started, mut answer, told } = self;
         // Register the program before opening the gate, so that `Children::end` either waits for it
@@ -150,7 +154,7 @@ mod tests {
         opens: impl FnOnce(&Children) -> bool,
     ) -> Option<(Option<String>, Passage, String)> {
         let (gate, children) = (Gate::new().expect("pipes"), Children::default());
-        let around = Surroundings { environment: &[], deadline: None, children: &children };
+        let around = CommandContext { environment: &[], deadline: None, children: &children };
         let command = Command::new(["sh", "-c", program, &gate.script(teller)]).whole();
         let waiting = gate.start(&command, &around).expect("starts");
         let told = waiting.told.clone();

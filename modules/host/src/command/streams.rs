@@ -1,7 +1,7 @@
 //! Watches a program's output and exit together, so that everything it wrote before exiting is
 //! captured, however busy the host is.
 
-use super::{Children, GRACE, KEPT};
+use super::{Children, KEPT, TERMINATION_GRACE};
 use crate::calls::ending;
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::fs::{OFlags, fcntl_getfl, fcntl_setfl};
@@ -107,7 +107,7 @@ impl Streams {
             }
             let next = match late {
                 None => deadline,
-                Some(since) => Some(since + GRACE),
+                Some(since) => Some(since + TERMINATION_GRACE),
             };
             let left = next
                 .map_or(pause, |next| next.saturating_duration_since(Instant::now()).min(pause));
@@ -120,7 +120,9 @@ impl Streams {
                     late = Some(Instant::now());
                     children.signal(Signal::TERM);
                 }
-                Some(since) if since.elapsed() >= GRACE => children.signal(Signal::KILL),
+                Some(since) if since.elapsed() >= TERMINATION_GRACE => {
+                    children.signal(Signal::KILL)
+                }
                 _ => {}
             }
         };
@@ -129,7 +131,7 @@ impl Streams {
         }
         let ended = Instant::now();
         while self.are_open()
-            && ended.elapsed() < GRACE
+            && ended.elapsed() < TERMINATION_GRACE
             && self.wait(None, TRAILING_OUTPUT_TIMEOUT)?
         {
             self.read();

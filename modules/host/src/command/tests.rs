@@ -6,7 +6,7 @@ use std::sync::Arc;
 fn run_command(command: &Command) -> Result<Output, ModuleError> {
     run(
         command,
-        &Surroundings {
+        &CommandContext {
             environment: &[("T".into(), "task".into())],
             deadline: None,
             children: &Children::default(),
@@ -45,8 +45,11 @@ fn says_how_it_ended() {
 #[test]
 fn programs_of_modules_are_found_whatever_path_a_task_sets() {
     let environment = [("PATH".to_string(), "/nowhere".to_string())];
-    let around =
-        Surroundings { environment: &environment, deadline: None, children: &Children::default() };
+    let around = CommandContext {
+        environment: &environment,
+        deadline: None,
+        children: &Children::default(),
+    };
     let command = Command::new(["sh", "-c", "printf %s \"$PATH\""]);
     assert_eq!(run(&command, &around).expect("found").text(), "/nowhere");
     assert!(failure(run(&Command { of_task: true, ..command }, &around)).contains("not found"));
@@ -119,7 +122,7 @@ fn another_thread_can_end_it_for_good() {
         std::thread::sleep(Duration::from_millis(200));
         other.end();
     });
-    let around = Surroundings { environment: &[], deadline: None, children: &children };
+    let around = CommandContext { environment: &[], deadline: None, children: &children };
     assert!(failure(run(&sh("sleep 60"), &around)).contains("connection to this host ended"));
     ender.join().expect("ends");
     assert!(failure(run(&sh("true"), &around)).contains("was not run"));
@@ -147,7 +150,7 @@ fn dies_with_whoever_started_it() {
         let children = Children::default();
         spawn(
             &sh("sleep 60"),
-            &Surroundings { environment: &[], deadline: None, children: &children },
+            &CommandContext { environment: &[], deadline: None, children: &children },
             None,
         )
         .expect("starts")

@@ -1,8 +1,8 @@
 //! Uninterruptible programs, which run to completion even if this process dies. Their standard
 //! streams are in-memory files instead of pipes, because a broken pipe would kill them.
 
-use super::{Children, Command, KEPT, Output, Running, Surroundings, scope, words_of};
-use crate::calls::{ending, give_back, memory_file, refuse_growth};
+use super::{Children, Command, CommandContext, KEPT, Output, Running, scope, words_of};
+use crate::calls::{ending, memory_file, punch_hole, seal_against_growth};
 use crate::state_files::run_lock;
 use protocol::outcome::{Failure, ModuleError};
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
@@ -73,13 +73,13 @@ impl OutputFile {
         }
         if self.read > from {
             // If the hole cannot be punched, the memory is freed along with the file.
-            self.given_back = give_back(&self.file, from, self.read - from);
+            self.given_back = punch_hole(&self.file, from, self.read - from);
         }
     }
 
     /// Seals the file against growth, so that further writes by a leftover daemon fail.
     fn close(&self) {
-        refuse_growth(&self.file);
+        seal_against_growth(&self.file);
     }
 }
 
@@ -87,7 +87,7 @@ impl OutputFile {
 /// the program running.
 pub(super) fn run(
     command: &Command,
-    around: &Surroundings<'_>,
+    around: &CommandContext<'_>,
     deadline: Option<Instant>,
 ) -> Result<Output, ModuleError> {
     scope::enter();
@@ -104,7 +104,10 @@ pub(super) struct Started {
 
 /// Starts an uninterruptible command and records it in the host's run lock, so that a later run
 /// waits for it.
-pub(super) fn start(command: &Command, around: &Surroundings<'_>) -> Result<Started, ModuleError> {
+pub(super) fn start(
+    command: &Command,
+    around: &CommandContext<'_>,
+) -> Result<Started, ModuleError> {
     let unready = |e: io::Error| {
         ModuleError::failed(format!("cannot run `{}`: {}", command.line(), words_of(&e)))
             .before_anything()
@@ -117,7 +120,7 @@ pub(super) fn start(command: &Command, around: &Surroundings<'_>) -> Result<Star
     ];
     let child =
         super::start(command, around, None, Some(files)).map_err(ModuleError::before_anything)?;
-    run_lock::work_begins(child.id(), command.argv.first().map_or("", String::as_str));
+    run_lock::add_worker_process(child.id(), command.argv.first().map_or("", String::as_str));
     Ok(Started { child, pages, since: Instant::now() })
 }
 
@@ -127,7 +130,7 @@ impl Started {
     pub(super) fn finish(
         mut self,
         command: &Command,
-        around: &Surroundings<'_>,
+        around: &CommandContext<'_>,
         deadline: Option<Instant>,
     ) -> Result<Output, ModuleError> {
         let ended = self.wait(deadline, None);
@@ -142,12 +145,12 @@ impl Started {
         });
         let output = Output { code, stdout: out.kept, stderr: err.kept, cut: out.cut || err.cut };
         if status.is_some() {
-            run_lock::work_ends(id);
+            run_lock::remove_worker_process(id);
             return Ok(output);
         }
         std::thread::spawn(move || {
             let _ = child.wait();
-            run_lock::work_ends(id);
+            run_lock::remove_worker_process(id);
         });
         let after = since.elapsed().as_secs_f64();
         let failure = Failure::new(format!(
@@ -155,7 +158,7 @@ impl Started {
             command.line()
         ));
         let failure =
-            failure.hint("it is left to come to its end on the host, since half of it would be worse: a later apply waits for it");
+            failure.hint("it keeps running on the host, because interrupting it could cause damage: a later apply waits for it");
         Err(failure.with("stdout", output.text()).with("stderr", output.errors()).into())
     }
 
@@ -230,7 +233,7 @@ mod tests {
             timeout: limit,
             ..Command::new(["sh", "-c", script]).whole()
         };
-        super::super::run(&command, &Surroundings { environment: &[], deadline: None, children })
+        super::super::run(&command, &CommandContext { environment: &[], deadline: None, children })
     }
 
     #[test]

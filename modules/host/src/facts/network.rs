@@ -2,7 +2,7 @@
 
 use super::sysfs::Device;
 use super::{Facts, put, read};
-use crate::calls::ask_network;
+use crate::calls::route_netlink_request;
 use protocol::value::{Map, Value};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use std::path::Path;
@@ -265,7 +265,7 @@ fn addresses() -> std::io::Result<Vec<Address>> {
     request.extend(DUMP_REQUEST_FLAGS.to_ne_bytes());
     request.extend([0; 16]);
     let mut found = Vec::new();
-    ask_network(&request, |messages| parse_messages(messages, &mut found))?;
+    route_netlink_request(&request, |messages| parse_messages(messages, &mut found))?;
     Ok(found)
 }
 

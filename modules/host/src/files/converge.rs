@@ -36,7 +36,7 @@ impl Files<'_> {
         if differs {
             let follow = desired.follow
                 && !matches!(desired.entry, Some(Entry::Absent | Entry::Link(_) | Entry::Hard(_)));
-            self.mind_lure(path, follow, &steps)?;
+            self.check_foreign_symlink(path, follow, &steps)?;
             self.host.approve(steps.iter().map(|step| &step.change))?;
         }
         let parents = if matches!(desired.entry, Some(Entry::Directory)) {

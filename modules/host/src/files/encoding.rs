@@ -93,7 +93,7 @@ pub fn misread(path: &std::path::Path, name: &str, why: Trouble) -> protocol::ou
             path.display()
         ),
         Trouble::Long => format!(
-            "{}: there is too much text to turn into another encoding than {name}",
+            "{}: the text is too large to convert to or from the encoding {name}",
             path.display()
         ),
     })

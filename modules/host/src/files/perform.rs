@@ -106,7 +106,7 @@ impl Files<'_> {
         let before = self.look(at)?;
         self.require_possible(step, before.as_ref())?;
         let is_there = matches!(act, Act::SetAttributes { .. });
-        let (kept, flags) = match self.host.overlay.say(at) {
+        let (kept, flags) = match self.host.overlay.lookup(at) {
             OverlayEntry::There(node) if is_there => (node.kind.clone(), node.flags),
             _ => (NodeKind::Kept, None),
         };
@@ -142,7 +142,7 @@ impl Files<'_> {
         let supposed = if replaces_nothing { None } else { self.supposed(at) };
         let node = Node { kind, mode, uid, gid, times, flags, supposed };
         match is_there {
-            true => self.host.overlay.dress(at.clone(), node),
+            true => self.host.overlay.set_attributes(at.clone(), node),
             false => self.host.overlay.put(at.clone(), node),
         }
         Ok(())

@@ -47,7 +47,7 @@ pub fn remove(path: &Path) -> io::Result<()> {
     };
     match fs::symlink_metadata(path) {
         // Check first, to avoid leaving a partly removed tree.
-        Ok(meta) if meta.is_dir() => match fixed_in(path) {
+        Ok(meta) if meta.is_dir() => match first_immutable_path(path) {
             Some(fixed) => Err(refusal(&fixed)),
             None => gone(remove_tree(path)),
         },
@@ -60,7 +60,7 @@ pub fn remove(path: &Path) -> io::Result<()> {
 /// append-only path `fixed`.
 pub(super) fn refusal(fixed: &Path) -> io::Error {
     let why = format!(
-        "{} is immutable or may only grow (see `lsattr`), so that nothing was removed",
+        "{} is immutable or append-only (see `lsattr`), so nothing was removed",
         fixed.display()
     );
     io::Error::new(io::ErrorKind::PermissionDenied, why)
@@ -68,7 +68,7 @@ pub(super) fn refusal(fixed: &Path) -> io::Error {
 
 /// Returns the first immutable or append-only path in a directory tree, the directory itself
 /// included.
-pub(super) fn fixed_in(directory: &Path) -> Option<PathBuf> {
+pub(super) fn first_immutable_path(directory: &Path) -> Option<PathBuf> {
     let mut folders = vec![directory.to_path_buf()];
     if is_fixed(directory) {
         return folders.pop();

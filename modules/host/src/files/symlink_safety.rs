@@ -33,8 +33,9 @@ impl Files<'_> {
         }) {
             None => Ok(()),
             Some(_) => {
-                let why = "another user has placed this link in a folder where anybody may";
-                let hint = "is it meant to be there? Name the path that it leads to, or remove it";
+                let why = "another user has placed this link in a world-writable directory";
+                let hint =
+                    "is it meant to be there? Use the link's target path, or remove the link";
                 Err(Failure::new(format!("cannot follow {}: {why}", link.display()))
                     .hint(hint)
                     .into())
@@ -43,7 +44,7 @@ impl Files<'_> {
     }
 
     /// Returns true if the path itself is a symlink that `require_trusted` rejects.
-    pub(super) fn is_mistrusted(&self, path: &Path) -> Result<bool, ModuleError> {
+    pub(super) fn is_untrusted_symlink(&self, path: &Path) -> Result<bool, ModuleError> {
         let at = self.resolve(path, false)?;
         Ok(self.look(&at)?.is_some_and(|stat| {
             stat.target.is_some() && self.require_trusted(&at, stat.uid).is_err()
@@ -96,13 +97,13 @@ impl Files<'_> {
             target.display()
         );
         Err(Failure::new(message)
-            .hint("remove the link, or give its owner what it leads to")
+            .hint("remove the link, or make the link's owner the owner of its target")
             .into())
     }
 
     /// Guards against another user's symlink in `path` (see `lure`). Fails if the steps create
     /// something or change owner, group or mode, and otherwise warns.
-    pub(super) fn mind_lure(
+    pub(super) fn check_foreign_symlink(
         &mut self,
         path: &Path,
         follow: bool,
@@ -132,7 +133,7 @@ impl Files<'_> {
             link.display(),
             target.display()
         );
-        self.host.warn(format!("{text}: they decide what this task changes"));
+        self.host.warn(format!("{text}: that user controls what this task changes"));
         Ok(())
     }
 }

@@ -37,7 +37,7 @@ pub(super) fn failed(doing: &str, path: &Path, error: &io::Error) -> ModuleError
         Failure::new(format!("cannot {doing} {}: {}", super::shown_path(path), words_of(error)));
     let hint = match error.kind() {
         io::ErrorKind::PermissionDenied if error.raw_os_error() == Some(1) => {
-            "the system forbids it to this user: does it need `become: true`? Or is the file immutable (see `lsattr`)?"
+            "the operation is not permitted for this user: does it need `become: true`? Or is the file immutable (see `lsattr`)?"
         }
         io::ErrorKind::PermissionDenied => "this user may not: does it need `become: true`?",
         io::ErrorKind::StorageFull => "the disk is full; what was there before is untouched",
@@ -96,7 +96,7 @@ pub(super) fn stat(path: &Path) -> io::Result<Option<Stat>> {
 
 /// Opens a file for reading, without updating its access time if the system allows that.
 pub(super) fn open(path: &Path) -> io::Result<File> {
-    match OpenOptions::new().read(true).custom_flags(calls::without_trace()).open(path) {
+    match OpenOptions::new().read(true).custom_flags(calls::no_atime_flag()).open(path) {
         // Only a file's owner may use `O_NOATIME`.
         Err(e) if e.raw_os_error() == Some(1) => File::open(path),
         other => other,
@@ -291,7 +291,7 @@ impl Write for Nameless {
         let waiting = self.length - self.leaving;
         if let Some(most) = NonZeroU64::new(waiting).filter(|_| waiting >= WRITEBACK_CHUNK_BYTES) {
             // Overlap writing to disk with receiving the rest of the content.
-            calls::begin_writing(&self.file, self.leaving, most);
+            calls::start_writeback(&self.file, self.leaving, most);
             self.leaving = self.length;
         }
         Ok(written)

@@ -37,7 +37,7 @@ impl Files<'_> {
     /// is a dangling or untrusted symlink.
     pub fn stat_followed(&mut self, path: &Path) -> Result<Option<Stat>, ModuleError> {
         match self.resolve(path, true) {
-            Err(_) if self.is_mistrusted(path)? => Ok(None),
+            Err(_) if self.is_untrusted_symlink(path)? => Ok(None),
             at => self.look_or_unknown(&at?),
         }
     }
@@ -128,7 +128,7 @@ impl Files<'_> {
 
     /// Returns the plan's overlay entry for a resolved path.
     fn planned(&self, at: &Path) -> Option<&NodeKind> {
-        match self.host.overlay.say(at) {
+        match self.host.overlay.lookup(at) {
             OverlayEntry::There(node) if !self.host.live => Some(&node.kind),
             _ => None,
         }
@@ -195,7 +195,7 @@ impl Files<'_> {
             names.sort();
             return Ok(Some(names));
         }
-        let own = match self.host.overlay.say(&at) {
+        let own = match self.host.overlay.lookup(&at) {
             OverlayEntry::There(Node { kind: NodeKind::Directory, .. }) => Vec::new(),
             // The directory is only assumed to exist, and may have more entries than the plan put
             // in it.
@@ -270,7 +270,7 @@ impl Files<'_> {
         if self.host.live {
             return real();
         }
-        match self.host.overlay.say(at) {
+        match self.host.overlay.lookup(at) {
             OverlayEntry::Nothing => real(),
             OverlayEntry::Missing => Ok(None),
             OverlayEntry::There(node) => {

@@ -73,7 +73,7 @@ impl Opening {
                 .parse::<u16>()
                 .ok()
                 .filter(|p| *p > 0)
-                .ok_or(format!("`{text}` is no port from 1 to 65535, nor a range of them"))
+                .ok_or(format!("`{text}` is not a port from 1 to 65535 or a port range"))
         };
         let (first, last) = (port(first)?, port(last)?);
         if last < first {
@@ -123,7 +123,7 @@ impl fmt::Display for Opening {
 
 /// Normalises an IP address or CIDR network, dropping a `/32` or `/128`. Fails if it is neither.
 fn network(text: &str) -> Result<String, String> {
-    let wrong = || format!("`{text}` is no address or network");
+    let wrong = || format!("`{text}` is not an IP address or network");
     let (address, length) = text.split_once('/').map_or((text, None), |(a, l)| (a, Some(l)));
     let address: IpAddr = address.parse().map_err(|_| wrong())?;
     let full = if address.is_ipv6() { 128 } else { 32 };
@@ -263,7 +263,7 @@ impl Firewall<'_> {
                     backend.name(),
                     if open { "closed" } else { "open" }
                 ));
-                Err(failure.hint("another rule of this host's firewall decides about it").into())
+                Err(failure.hint("another firewall rule on this host takes precedence").into())
             }
         }
     }

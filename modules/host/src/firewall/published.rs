@@ -11,7 +11,7 @@ const CONTAINER_NAT_CHAINS: [&str; 4] =
     ["DOCKER", "NETAVARK-HOSTPORT-DNAT", "NETAVARK-DN-", "CNI-"];
 
 /// A hint that explains how to restrict access to a published port.
-pub const WHO_DECIDES: &str = "publish the port at 127.0.0.1 only, or refuse it where containers' packets pass: for Docker that is the chain DOCKER-USER";
+pub const WHO_DECIDES: &str = "publish the port at 127.0.0.1 only, or block it in the chain that filters container traffic: for Docker that is the chain DOCKER-USER";
 
 impl Host {
     /// Returns the first of these openings that a container publishes, bypassing the host's

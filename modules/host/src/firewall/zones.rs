@@ -38,13 +38,13 @@ impl Host {
             });
         }
         if self.is_live() {
-            let again = self.until_next_start()?;
+            let again = self.runtime_restore_commands()?;
             self.perform(&Command::new(["firewall-cmd", "--reload"]))?
-                .map(|said| said.require("firewalld cannot read its files again"))
+                .map(|said| said.require("cannot reload firewalld"))
                 .transpose()?;
             for line in again {
                 self.perform(&Command::new(["/bin/sh", "-c", &line]))?
-                    .map(|said| said.require("cannot set again what held until now"))
+                    .map(|said| said.require("cannot restore firewalld's runtime configuration"))
                     .transpose()?;
             }
         }
@@ -53,7 +53,7 @@ impl Host {
 
     /// Returns the `firewall-cmd` shell commands that restore the runtime-only settings after a
     /// reload of firewalld.
-    pub(crate) fn until_next_start(&mut self) -> Result<Vec<String>, ModuleError> {
+    pub(crate) fn runtime_restore_commands(&mut self) -> Result<Vec<String>, ModuleError> {
         let mut zones = |kept: &[&str]| -> Result<BTreeSet<Entry>, ModuleError> {
             let argv = [&["firewall-cmd"], kept, &["--list-all-zones"]].concat();
             Ok(parse_zone_entries(

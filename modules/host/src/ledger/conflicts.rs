@@ -124,7 +124,7 @@ pub(super) fn with_run(
 
 /// Returns a warning for each `drifted` resource that is in the state which another project
 /// declares.
-pub(super) fn behind_drift(
+pub(super) fn drift_conflict_warnings(
     host: &mut Host,
     modules: RunModule<'_>,
     ledger: &Ledger,

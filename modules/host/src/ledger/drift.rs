@@ -208,7 +208,7 @@ impl<'a> Checker<'a> {
             .deployment
             .resources
             .get(&id)
-            .filter(|_| matches!(host.overlay.say(&path), OverlayEntry::Nothing));
+            .filter(|_| matches!(host.overlay.lookup(&path), OverlayEntry::Nothing));
         let is_untouched = entry
             .is_some_and(|entry| entry.mark.is_some() && entry.mark == super::tracker::mark(&path));
         let has_fields = !change.fields.is_empty();
@@ -309,6 +309,8 @@ impl Ledger {
                 .iter()
                 .map(|name| unchecked(name, "delegated to another host")),
         );
-        report.conflicts.extend(conflicts::behind_drift(host, modules, self, deployment, &drifted));
+        report
+            .conflicts
+            .extend(conflicts::drift_conflict_warnings(host, modules, self, deployment, &drifted));
     }
 }

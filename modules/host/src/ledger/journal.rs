@@ -14,7 +14,7 @@ pub use seal::own_key;
 use crate::formats::shell::words_of;
 use crate::ledger::{Declaration, storage, version1};
 use crate::state_files::journal_files::DONE;
-use crate::state_files::store::PUT_BACK;
+use crate::state_files::store::LAST_ROLLBACK_FILE;
 use crate::state_files::{run_lock, store};
 use protocol::change::Action;
 use protocol::ledger::{HostRun, Resource, Run, Seen};
@@ -170,7 +170,8 @@ pub fn broken(project: &str) -> Vec<String> {
 
 /// Returns true if a rollback has run on this host since the journal `file` was created.
 fn was_rolled_back_since(file: &Path) -> bool {
-    let mark = store::place(PUT_BACK).and_then(|mark| fs::metadata(mark).ok()?.modified().ok());
+    let mark =
+        store::place(LAST_ROLLBACK_FILE).and_then(|mark| fs::metadata(mark).ok()?.modified().ok());
     // If the file system has no creation times, assume a rollback. The extra checks only cost time.
     let made = || fs::metadata(file).and_then(|file| file.created());
     mark.is_some_and(|mark| file.exists() && made().map_or(true, |made| made <= mark))
@@ -445,8 +446,7 @@ impl Log {
             }
         };
         let begins = log.begun.is_some();
-        let why =
-            unread.or(end).or_else(|| (!begins).then(|| "it does not begin as it should".into()));
+        let why = unread.or(end).or_else(|| (!begins).then(|| "its header is invalid".into()));
         log.damaged = why.map(|why| format!("{} cannot be read: {why}", file.display()));
         log
     }
@@ -569,7 +569,7 @@ impl Log {
             match &log.damaged {
                 Some(why) => store::set_aside(
                     &entry.path(),
-                    &format!("how far an earlier run came is not known: {why}"),
+                    &format!("the progress of an earlier run is unknown: {why}"),
                 )?,
                 None => fs::remove_file(entry.path())?,
             }

@@ -1,7 +1,7 @@
 //! Planned actions whose effects are not fully known, and what each may create. Only those objects
 //! are unknown to later tasks.
 
-use super::{Bringer, FileLists, Likeness, PackageName, files_of_archive};
+use super::{FileLists, MatchStrength, PackageName, ProvidingPackage, files_of_archive};
 use crate::formats::path_serialization;
 use serde::{Deserialize, Serialize};
 use std::cell::OnceCell;
@@ -97,23 +97,23 @@ impl Package {
 
     /// Returns how likely the package is to create the queried object, or `None` if it does not
     /// create it.
-    pub(crate) fn may_bring(&self, question: &Question<'_>) -> Option<Likeness> {
+    pub(crate) fn may_bring(&self, question: &Question<'_>) -> Option<MatchStrength> {
         // Match by name first: maintainer scripts may create files that the package does not list.
         let by_name = question
             .bringer()
-            .likeness(&self.name)
-            .filter(|_| !self.name.is_code || !question.is_of_settings());
+            .match_strength(&self.name)
+            .filter(|_| !self.name.is_code || !question.is_config_or_data());
         if by_name.is_some() {
             return by_name;
         }
         // Distribution packages never use certain locations.
-        let may_hold = self.homemade || *question.bringer() != Bringer::None;
+        let may_hold = self.homemade || *question.bringer() != ProvidingPackage::None;
         let is_listed =
             || matches!(question.thing, HostObject::Path(path) if self.files().contains(path));
         if may_hold && is_listed() {
-            return Some(Likeness::Listed);
+            return Some(MatchStrength::Listed);
         }
-        (self.homemade && self.files().is_empty()).then_some(Likeness::Alike)
+        (self.homemade && self.files().is_empty()).then_some(MatchStrength::Alike)
     }
 }
 
@@ -138,7 +138,7 @@ pub enum HostObject<'a> {
 pub(crate) struct Question<'a> {
     thing: HostObject<'a>,
     /// Computed once, because a plan with hundreds of packages may query thousands of files.
-    bringer: OnceCell<Bringer>,
+    bringer: OnceCell<ProvidingPackage>,
 }
 
 impl<'a> Question<'a> {
@@ -148,14 +148,14 @@ impl<'a> Question<'a> {
     }
 
     /// Returns which packages may create the object, computed once.
-    fn bringer(&self) -> &Bringer {
-        self.bringer.get_or_init(|| Bringer::of(self.thing))
+    fn bringer(&self) -> &ProvidingPackage {
+        self.bringer.get_or_init(|| ProvidingPackage::of(self.thing))
     }
 
     /// Returns true if the object is a configuration or data path, which only a package of a
     /// similar name would create.
-    fn is_of_settings(&self) -> bool {
-        matches!((self.thing, self.bringer()), (HostObject::Path(_), Bringer::Named(_)))
+    fn is_config_or_data(&self) -> bool {
+        matches!((self.thing, self.bringer()), (HostObject::Path(_), ProvidingPackage::Named(_)))
     }
 }
 
@@ -179,13 +179,13 @@ impl PossibleEffects {
                 HostObject::Program(name) => {
                     paths.iter().any(|made| made.file_name().is_some_and(|file| file == name))
                 }
-                HostObject::Unit(name) => paths.iter().any(|made| is_of_unit(made, name)),
+                HostObject::Unit(name) => paths.iter().any(|made| is_unit_file_of(made, name)),
                 HostObject::User(_) | HostObject::Group(_) | HostObject::Other => false,
             },
             PossibleEffects::Within(place) => match question.thing {
                 HostObject::Path(path) => path.starts_with(place),
                 HostObject::Program(name) => place.file_name().is_some_and(|file| file == name),
-                HostObject::Unit(name) => is_of_unit(place, name),
+                HostObject::Unit(name) => is_unit_file_of(place, name),
                 HostObject::User(_) | HostObject::Group(_) | HostObject::Other => false,
             },
         }
@@ -197,13 +197,13 @@ pub(crate) fn likeliest_package<'m>(
     makers: &'m [Maker],
     question: &Question<'_>,
 ) -> Option<&'m Maker> {
-    let mut best: Option<(Likeness, &Maker)> = None;
+    let mut best: Option<(MatchStrength, &Maker)> = None;
     for maker in makers {
         if let PossibleEffects::Package(package) = &maker.makes
-            && let Some(likeness) = package.may_bring(question)
-            && best.is_none_or(|(most, _)| likeness > most)
+            && let Some(match_strength) = package.may_bring(question)
+            && best.is_none_or(|(most, _)| match_strength > most)
         {
-            best = Some((likeness, maker));
+            best = Some((match_strength, maker));
         }
     }
     best.map(|(_, maker)| maker)
@@ -211,7 +211,7 @@ pub(crate) fn likeliest_package<'m>(
 
 /// Returns true if `file` is named like the unit's file or its template, ignoring the extension and
 /// the instance.
-fn is_of_unit(file: &Path, unit: &str) -> bool {
+fn is_unit_file_of(file: &Path, unit: &str) -> bool {
     let stem = |name: &str| {
         name.split_once('.')
             .map_or(name, |(stem, _)| stem)

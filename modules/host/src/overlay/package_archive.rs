@@ -1,6 +1,6 @@
 //! Lists the files in a Debian package archive.
 
-use crate::command::{Children, Command, Surroundings, run};
+use crate::command::{Children, Command, CommandContext, run};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
@@ -14,7 +14,8 @@ pub(crate) fn files_of_archive(archive: &Path, whole: bool) -> BTreeSet<PathBuf>
     } else {
         vec!["dpkg-deb", "--info", &*archive, "conffiles", "md5sums"]
     };
-    let around = Surroundings { environment: &[], deadline: None, children: &Children::default() };
+    let around =
+        CommandContext { environment: &[], deadline: None, children: &Children::default() };
     let command =
         Command { environment: vec![("LC_ALL".into(), "C".into())], ..Command::new(argv) };
     // Without a file list, callers fall back to the package's name.

@@ -1,7 +1,7 @@
 //! Lists the files of packages for managers other than dpkg, using cached repository metadata and
 //! archives. Nothing is downloaded.
 
-use crate::command::{Children, Command, Surroundings, run};
+use crate::command::{Children, Command, CommandContext, run};
 use crate::state_files::private_folder::PrivateFolder;
 use protocol::outcome::ModuleError;
 use serde::{Deserialize, Serialize};
@@ -45,7 +45,7 @@ impl FileLists {
     /// string on failure. Uses `--qf`, which dnf 5 requires and dnf 4 also supports.
     fn query_dnf(&self) -> String {
         let Ok(private) = PrivateFolder::new() else { return String::new() };
-        let Ok(options) = cache_apart(private.path()) else { return String::new() };
+        let Ok(options) = private_dnf_cache(private.path()) else { return String::new() };
         let words = ["dnf", "-q", "-C"].map(String::from).into_iter().chain(options);
         stdout_of(
             words.chain(["repoquery", "--qf", "%{files}\\n", "--"].map(String::from)),
@@ -95,7 +95,7 @@ impl FileLists {
 
 /// Creates a private cache in `folder` with symlinks to dnf's own, and returns the options that
 /// make dnf use it and write only there.
-pub(crate) fn cache_apart(folder: &Path) -> Result<[String; 2], ModuleError> {
+pub(crate) fn private_dnf_cache(folder: &Path) -> Result<[String; 2], ModuleError> {
     let cache = folder.join("cache");
     let link = |entry: std::fs::DirEntry| {
         std::os::unix::fs::symlink(entry.path(), cache.join(entry.file_name()))
@@ -134,7 +134,8 @@ fn is_archive_of(archive: &str, package: &str) -> bool {
 /// Runs the command `words` with the further arguments `about` in the C locale, and returns its
 /// stdout; empty if it cannot be run.
 fn stdout_of(words: impl IntoIterator<Item = impl Into<String>>, about: &[String]) -> String {
-    let around = Surroundings { environment: &[], deadline: None, children: &Children::default() };
+    let around =
+        CommandContext { environment: &[], deadline: None, children: &Children::default() };
     let argv = words.into_iter().map(Into::into).chain(about.iter().cloned());
     let command =
         Command { environment: vec![("LC_ALL".into(), "C".into())], ..Command::new(argv) };

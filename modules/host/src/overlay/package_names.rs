@@ -204,7 +204,7 @@ const NAME_ALIASES: &[(&str, &[&str])] = &[
 
 /// The packages that may create an object that a host lacks.
 #[derive(Debug, PartialEq)]
-pub(crate) enum Bringer {
+pub(crate) enum ProvidingPackage {
     /// Any package.
     Any,
     /// No package.
@@ -213,47 +213,47 @@ pub(crate) enum Bringer {
     Named(Vec<String>),
 }
 
-impl Bringer {
+impl ProvidingPackage {
     /// Determines which packages may create `thing`.
-    pub(crate) fn of(thing: HostObject<'_>) -> Bringer {
+    pub(crate) fn of(thing: HostObject<'_>) -> ProvidingPackage {
         match thing {
-            HostObject::Path(path) => Bringer::of_path(path),
+            HostObject::Path(path) => ProvidingPackage::of_path(path),
             HostObject::Unit(name)
             | HostObject::Program(name)
             | HostObject::User(name)
-            | HostObject::Group(name) => Bringer::named(name.split('.').take(1)),
-            HostObject::Other => Bringer::Any,
+            | HostObject::Group(name) => ProvidingPackage::named(name.split('.').take(1)),
+            HostObject::Other => ProvidingPackage::Any,
         }
     }
 
     /// Returns how well a package's name matches the object, or `None` if that package cannot
     /// create it.
-    pub(crate) fn likeness(&self, package: &PackageName) -> Option<Likeness> {
-        let Bringer::Named(names) = self else {
-            return (*self == Bringer::Any).then_some(Likeness::Alike);
+    pub(crate) fn match_strength(&self, package: &PackageName) -> Option<MatchStrength> {
+        let ProvidingPackage::Named(names) = self else {
+            return (*self == ProvidingPackage::Any).then_some(MatchStrength::Alike);
         };
         // A single letter is not evidence: `libx1` does not create `conf.x`.
         if names
             .iter()
             .any(|name| package.words.contains(name) && (name.len() > 1 || !package.is_library))
         {
-            return Some(Likeness::Same);
+            return Some(MatchStrength::Same);
         }
         let is_near =
             || names.iter().any(|name| package.words.iter().any(|word| are_similar(word, name)));
-        (!package.is_library && is_near()).then_some(Likeness::Alike)
+        (!package.is_library && is_near()).then_some(MatchStrength::Alike)
     }
 
-    /// Builds a `Bringer::Named` from the distinctive lower-case words of these names.
-    fn named<'a>(names: impl Iterator<Item = &'a str>) -> Bringer {
+    /// Builds a `ProvidingPackage::Named` from the distinctive lower-case words of these names.
+    fn named<'a>(names: impl Iterator<Item = &'a str>) -> ProvidingPackage {
         let all: Vec<String> = names.map(str::to_lowercase).collect();
         let telling =
             all.iter().flat_map(|name| words(name)).filter(|word| !COMMON_WORDS.contains(word));
-        Bringer::Named(telling.map(str::to_owned).collect())
+        ProvidingPackage::Named(telling.map(str::to_owned).collect())
     }
 
     /// Returns which packages may create a path: none, any, or those named like it.
-    fn of_path(path: &Path) -> Bringer {
+    fn of_path(path: &Path) -> ProvidingPackage {
         // Only administrators create drop-ins in a `NAME.service.d` directory.
         let is_drop_in = || {
             path.starts_with("/etc/systemd")
@@ -268,14 +268,14 @@ impl Bringer {
             || is_elsewhere()
             || is_drop_in()
         {
-            return Bringer::None;
+            return ProvidingPackage::None;
         }
         if SHARED_DIRECTORIES
             .iter()
             .chain(INTEGRATION_DIRECTORIES)
             .any(|folder| Path::new(folder).starts_with(path))
         {
-            return Bringer::Any;
+            return ProvidingPackage::Any;
         }
         let shared = SHARED_DIRECTORIES
             .iter()
@@ -285,7 +285,7 @@ impl Bringer {
         if ANY_PACKAGE_DIRECTORIES.iter().any(|place| {
             path.starts_with(place) && shared.is_none_or(|shared| depth(shared) < depth(place))
         }) {
-            return Bringer::Any;
+            return ProvidingPackage::Any;
         }
         let own = shared.and_then(|shared| path.strip_prefix(shared).ok()).unwrap_or(path);
         let mut parts: Vec<String> =
@@ -293,7 +293,7 @@ impl Bringer {
         if let Some(last) = parts.last_mut() {
             // Placeholder and README files have generic names, so any package may own them.
             if last.starts_with("README") || last == ".placeholder" {
-                return Bringer::Any;
+                return ProvidingPackage::Any;
             }
             // Strip the extension of `shop.conf`, but not of `usr.sbin.named` or `conf.d`.
             if let Some((stem, ending)) = last.split_once('.')
@@ -304,13 +304,13 @@ impl Bringer {
                 last.truncate(stem.len());
             }
         }
-        Bringer::named(parts.iter().map(String::as_str))
+        ProvidingPackage::named(parts.iter().map(String::as_str))
     }
 }
 
 /// How strongly an object matches a package.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Likeness {
+pub(crate) enum MatchStrength {
     /// The names are similar, or any package may create the object.
     Alike,
     /// The names share a word.

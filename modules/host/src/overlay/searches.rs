@@ -3,7 +3,7 @@
 
 use super::Overlay;
 use crate::Host;
-use crate::command::TRUE_FOR;
+use crate::command::QUERY_CACHE_TTL;
 use protocol::outcome::{ModuleError, Outcome};
 use std::time::Instant;
 
@@ -52,7 +52,7 @@ impl Host {
         let extent = self.overlay.extent();
         self.overlay
             .searches
-            .retain(|known| known.extent == extent && known.since.elapsed() < TRUE_FOR);
+            .retain(|known| known.extent == extent && known.since.elapsed() < QUERY_CACHE_TTL);
         if let Some(known) =
             self.overlay.searches.iter().find(|known| known.question == question).cloned()
         {

@@ -3,7 +3,7 @@
 mod ahead;
 
 use super::{KIND, Manager, Packages, Step, Wanted, did_not_converge, no_such_package};
-use crate::overlay::{cache_apart, cache_of_dnf, is_dnf5};
+use crate::overlay::{cache_of_dnf, is_dnf5, private_dnf_cache};
 use crate::packages::failure;
 use crate::processes::environment::PrivateFolder;
 use crate::{Command, Output};
@@ -267,7 +267,7 @@ impl Packages<'_> {
                 ));
             }
         }
-        Ok(told(&planned, &before))
+        Ok(result_lines(&planned, &before))
     }
 
     /// Dry-runs a dnf transaction and returns the packages that it would touch; `None` in a plan
@@ -323,7 +323,7 @@ impl Packages<'_> {
             return self.host.query(&command(&["-C", &cache, &logs]));
         }
         let private = PrivateFolder::new()?;
-        let [cache, logs] = cache_apart(private.path())?;
+        let [cache, logs] = private_dnf_cache(private.path())?;
         self.host.query(&command(&["-C", &logs, &cache]))
     }
 
@@ -543,7 +543,7 @@ fn refers_to(asked: &str, package: &str) -> bool {
 
 /// Returns the `Installed: …` and `Removed: …` lines of the module's `results` for a transaction;
 /// `before` has the previous versions.
-fn told(rows: &[Row], before: &HashMap<String, String>) -> Vec<String> {
+fn result_lines(rows: &[Row], before: &HashMap<String, String>) -> Vec<String> {
     let mut installed: Vec<String> = rows
         .iter()
         .filter(|row| row.action != Action::Delete)
@@ -626,10 +626,10 @@ fn dnf_error(manager: Manager, output: &Output, names: &[String]) -> ModuleError
         None => {
             let lines =
                 said.lines().skip_while(|line| !line.starts_with("Error")).collect::<Vec<_>>();
-            let told = if lines.is_empty() { said.trim().to_owned() } else { lines.join("\n") };
+            let details = if lines.is_empty() { said.trim().to_owned() } else { lines.join("\n") };
             let script =
                 failure::of_scripts(output).map(|why| format!("{why}\n")).unwrap_or_default();
-            Failure::new(format!("{} failed: {script}{told}", manager.name()))
+            Failure::new(format!("{} failed: {script}{details}", manager.name()))
         }
     };
     let failure = failure.with("failures", absent).with("results", Vec::<Value>::new());

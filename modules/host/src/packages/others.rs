@@ -35,7 +35,7 @@ impl Packages<'_> {
         wanted: Wanted,
     ) -> Result<Option<Output>, ModuleError> {
         let manager = program.manager;
-        self.mend_others(manager)?;
+        self.repair_other_managers(manager)?;
         let installed = self.installed(program, names)?;
         let newer =
             if wanted == Wanted::Latest { self.upgradable(program)? } else { HashMap::new() };
@@ -75,7 +75,7 @@ impl Packages<'_> {
         else {
             return Ok(None);
         };
-        if !program.did_it(&output) {
+        if !program.succeeded(&output) {
             return Err(program.refused(&output, &todo).into());
         }
         let now = self.installed(program, &todo)?;
@@ -136,7 +136,9 @@ impl Packages<'_> {
         self.record(steps);
         let words = std::iter::once(verb.to_string()).chain(program.of_command.iter().cloned());
         match self.host.perform(&program.command(words.collect()).whole())? {
-            Some(output) if !program.did_it(&output) => Err(program.refused(&output, &[]).into()),
+            Some(output) if !program.succeeded(&output) => {
+                Err(program.refused(&output, &[]).into())
+            }
             done => Ok(done),
         }
     }
@@ -270,7 +272,7 @@ impl Program {
     }
 
     /// Returns true if the exit code is 0 or another that counts as success for this manager.
-    pub(super) fn did_it(&self, output: &Output) -> bool {
+    pub(super) fn succeeded(&self, output: &Output) -> bool {
         output.success() || self.done.contains(&output.code)
     }
 

@@ -55,7 +55,7 @@ impl Packages<'_> {
             if let Some(file) = pending_handlers::place().filter(|_| !task.owes.is_empty())
                 && let Err(why) = pending_handlers::add(&file, &task.owes)
             {
-                self.host.warn(format!("should this run break off, the next one will not know that handlers are to run: {why}"));
+                self.host.warn(format!("if this run is interrupted, the next run will not run the pending handlers: {why}"));
             }
         }
     }

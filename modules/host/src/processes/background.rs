@@ -70,7 +70,7 @@ impl Job {
         };
         let id = text("jid");
         if !is_name(&id) {
-            return Err(ModuleError::failed(format!("`{id}` cannot name a job")));
+            return Err(ModuleError::failed(format!("`{id}` is not a valid job ID")));
         }
         let seconds =
             request.args.get("seconds").and_then(Value::as_int).unwrap_or(0).unsigned_abs();

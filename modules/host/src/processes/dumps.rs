@@ -57,7 +57,7 @@ impl Host {
                 "{} is not whole: its last line, `{end}`, is missing, and nothing of it is read",
                 file.display()
             ))
-            .hint("the dump broke off, or the file was not copied to its end")
+            .hint("the dump was interrupted, or the file was only partly copied")
             .into()),
         }
     }

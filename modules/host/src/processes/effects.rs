@@ -67,7 +67,7 @@ impl CommandEffects {
 }
 
 /// The condition under which a program is read-only. Lists are comma-separated strings.
-enum Looks {
+enum ReadOnlyWhen {
     /// With any arguments.
     Always,
     /// If its arguments start with one of these subcommands, ignoring preceding options.
@@ -81,10 +81,10 @@ enum Looks {
     Scripted(&'static str, &'static [&'static str]),
 }
 
-use Looks::{Always, As, AsWithout, Scripted, Without};
+use ReadOnlyWhen::{Always, As, AsWithout, Scripted, Without};
 
 /// Programs and the conditions under which they are read-only.
-const READ_ONLY_PROGRAMS: &[(&str, Looks)] = &[
+const READ_ONLY_PROGRAMS: &[(&str, ReadOnlyWhen)] = &[
     (
         "cat, cmp, cut, df, diff, dirname, basename, du, echo, egrep, false, fgrep, file, findmnt, free, getcap, getconf, getenforce",
         Always,

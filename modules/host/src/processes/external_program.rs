@@ -119,10 +119,10 @@ fn python(program: &Program<'_>) -> Result<String, ModuleError> {
     let found = PYTHON_PATHS.iter().find(|path| Path::new(path).exists());
     found.map(ToString::to_string).ok_or_else(|| {
         Failure::new(format!(
-            "the module `{}` is written in Python, which this host has not",
+            "the module `{}` is written in Python, which is not installed on this host",
             program.name
         ))
-        .hint("install python3 there, or say where it is with `ansible_python_interpreter`")
+        .hint("install python3 there, or set its path with `ansible_python_interpreter`")
         .into()
     })
 }

@@ -1,7 +1,7 @@
 //! Runs interactive programs on a pseudo-terminal and answers their prompts.
 
 use crate::calls::new_terminal;
-use crate::command::{Surroundings, spawn, words_of};
+use crate::command::{CommandContext, spawn, words_of};
 use crate::files::encoding;
 use crate::formats::python_regex::Pattern;
 use crate::overlay::makers::PossibleEffects;
@@ -74,7 +74,7 @@ impl Host {
         self.require_approval()?;
         let around = self.programs.surroundings();
         let talked = run_on_terminal(command, dialogue, &around).map(Some);
-        self.take_back_unbegun(&talked);
+        self.drop_change_if_not_started(&talked);
         talked
     }
 }
@@ -83,7 +83,7 @@ impl Host {
 fn run_on_terminal(
     command: &Command,
     dialogue: &Dialogue,
-    around: &Surroundings<'_>,
+    around: &CommandContext<'_>,
 ) -> Result<Ended, ModuleError> {
     let (ours, theirs) = open_terminal(dialogue.echo)
         .map_err(|e| ModuleError::failed(format!("cannot open a terminal: {e}")))?;
@@ -125,11 +125,11 @@ fn open_terminal(echo: bool) -> rustix::io::Result<(OwnedFd, OwnedFd)> {
 fn answer_prompts(
     child: &mut Child,
     dialogue: &Dialogue,
-    around: &Surroundings<'_>,
+    around: &CommandContext<'_>,
     mut ours: File,
 ) -> Result<Ended, ModuleError> {
     let broken = |e: std::io::Error| {
-        ModuleError::failed(format!("cannot talk to the program: {}", words_of(&e)))
+        ModuleError::failed(format!("cannot communicate with the program: {}", words_of(&e)))
     };
     let said = spawn_reader(ours.try_clone().map_err(broken)?);
     let mut asked = vec![0; dialogue.questions.len()];
@@ -189,7 +189,7 @@ fn answer_prompts(
 fn wait_for_exit(
     child: &mut Child,
     until: Option<Instant>,
-    around: &Surroundings<'_>,
+    around: &CommandContext<'_>,
 ) -> std::io::Result<(std::process::ExitStatus, bool)> {
     let mut late = false;
     loop {

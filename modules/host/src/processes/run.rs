@@ -2,7 +2,7 @@
 
 use crate::Host;
 use crate::command::gate::{Gate, Passage};
-use crate::command::{Answer, Command, Output, TRUE_FOR};
+use crate::command::{Answer, Command, Output, QUERY_CACHE_TTL};
 use crate::files::{FileKind, Stat};
 use crate::formats::command_line::words;
 use crate::overlay::makers::{HostObject, PossibleEffects};
@@ -21,13 +21,13 @@ impl Host {
         self.run(command)
     }
 
-    /// Like `query`, but a plan caches the output for `TRUE_FOR`. Intended for slow commands.
+    /// Like `query`, but a plan caches the output for `QUERY_CACHE_TTL`. Intended for slow commands.
     ///
     /// # Errors
     /// See [`Host::query`].
     pub fn query_once(&mut self, command: &Command) -> Result<Output, ModuleError> {
         let remembers = !self.live;
-        self.memory.query_outputs.retain(|answer| answer.since.elapsed() < TRUE_FOR);
+        self.memory.query_outputs.retain(|answer| answer.since.elapsed() < QUERY_CACHE_TTL);
         let is_same = |answer: &&Answer| {
             answer.command == *command && answer.environment == self.programs.environment
         };
@@ -85,7 +85,7 @@ impl Host {
             self.note_possible_effects(command);
         }
         let done = self.perform(command);
-        self.take_back_unbegun(&done);
+        self.drop_change_if_not_started(&done);
         done
     }
 
@@ -177,7 +177,7 @@ impl Host {
     }
 
     /// Removes the last recorded change if `done` shows that its command could not be started.
-    pub(crate) fn take_back_unbegun<T>(&mut self, done: &Result<T, ModuleError>) {
+    pub(crate) fn drop_change_if_not_started<T>(&mut self, done: &Result<T, ModuleError>) {
         if matches!(done, Err(ModuleError::Failed(failure)) if failure.before_anything) {
             self.take_back();
         }

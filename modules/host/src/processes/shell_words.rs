@@ -12,7 +12,7 @@ pub fn split(line: &str) -> Result<Vec<String>, String> {
         String::from(match error {
             SplitError::UnclosedSingleQuote => "a quotation (') is not closed",
             SplitError::UnclosedDoubleQuote => "a quotation (\") is not closed",
-            SplitError::TrailingBackslash => "a backslash stands at its end",
+            SplitError::TrailingBackslash => "it ends with a backslash",
         })
     })
 }

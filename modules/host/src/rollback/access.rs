@@ -7,10 +7,10 @@
 
 use super::before::{self, Put, Turn};
 pub use super::deciding::may_decide;
-use super::deciding::{decides, program, turns_on};
+use super::deciding::{enabled_firewall, may_lock_out, program};
 use super::evidence::{self, Lockout};
 use super::login::{Login, login, ssh_connection};
-use super::login_state::{Entrance, LoginState};
+use super::login_state::{LoginState, LoginTarget};
 use super::{RollbackState, folder};
 use crate::Host;
 use crate::command::quoted;
@@ -41,7 +41,7 @@ static LAST_HEARTBEAT: AtomicU64 = AtomicU64::new(0);
 
 /// The marker file that distinguishes lockout backups from those of a task's `revert_after` guard.
 /// They are all removed after a new login succeeds.
-pub(super) const KEPT_HERE: &str = "access";
+pub(super) const LOCKOUT_BACKUP_MARKER: &str = "access";
 /// Marks a rollback that a controller has been informed of.
 pub(super) const REPORTED: &str = "reported";
 /// Seconds for which a new login can cancel a rollback that was scheduled when the session ended.
@@ -85,10 +85,10 @@ impl Host {
                 .module_run
                 .get_mut::<Access>()
                 .into_iter()
-                .for_each(|access| access.changed |= turns_on(change).is_some());
+                .for_each(|access| access.changed |= enabled_firewall(change).is_some());
             return;
         }
-        if self.memory.module_run.get::<Access>().is_none() || !decides(change) {
+        if self.memory.module_run.get::<Access>().is_none() || !may_lock_out(change) {
             return;
         }
         // Take the state out, so that the backup's own commands are not tracked.
@@ -96,7 +96,7 @@ impl Host {
         access.changed = true;
         if let Err(ModuleError::Failed(failure)) = self.back_up_for_run(&access.id, change) {
             self.warn(format!(
-                "should this shut everybody out, it cannot be put back: {}",
+                "if this change causes a lockout, it cannot be rolled back: {}",
                 failure.message
             ));
         }
@@ -124,7 +124,7 @@ impl Host {
             .unwrap_or_else(PoisonError::into_inner)
             .take()
             .unwrap_or_default();
-        let entrance = Entrance {
+        let entrance = LoginTarget {
             user: &login.user,
             home: Path::new(&login.home),
             shell: Path::new(&login.shell),
@@ -152,7 +152,7 @@ impl Host {
             self.add_rollback_steps(&access.id, |_, folder, puts| before.keep(&now, folder, puts));
         if let Err(ModuleError::Failed(failure)) = kept {
             self.warn(format!(
-                "should this shut everybody out, it cannot be put back: {}",
+                "if this change causes a lockout, it cannot be rolled back: {}",
                 failure.message
             ));
         }
@@ -166,8 +166,9 @@ impl Host {
         id: &str,
         add: impl FnOnce(&mut Host, &Path, &mut Vec<Put>) -> Result<(), ModuleError>,
     ) -> Result<(), ModuleError> {
-        let folder = folder(id)
-            .ok_or_else(|| ModuleError::failed("there is no home folder to keep anything in"))?;
+        let folder = folder(id).ok_or_else(|| {
+            ModuleError::failed("there is no home directory to store rollback data in")
+        })?;
         let refuse = |e: std::io::Error| {
             ModuleError::failed(format!("{}: {}", folder.display(), super::words_of(&e)))
         };
@@ -190,7 +191,7 @@ impl Host {
                     .map_err(refuse)?;
             }
         }
-        stand_by(id);
+        start_watchdog(id);
         Ok(())
     }
 
@@ -226,7 +227,7 @@ impl Host {
             })),
             _ => self.keep(change, folder, puts)?,
         }
-        if let Some(backend) = turns_on(change) {
+        if let Some(backend) = enabled_firewall(change) {
             let mark = folder.join("turned-on");
             fs::write(&mark, backend.name()).map_err(|e| {
                 ModuleError::failed(format!("{}: {}", mark.display(), super::words_of(&e)))
@@ -263,7 +264,7 @@ impl Host {
 /// Creates a rollback's directory and records the time of its latest change.
 fn mark_changed(folder: &Path) -> std::io::Result<()> {
     DirBuilder::new().recursive(true).mode(0o700).create(folder)?;
-    fs::write(folder.join(KEPT_HERE), ticks().unwrap_or(u64::MAX).to_string())
+    fs::write(folder.join(LOCKOUT_BACKUP_MARKER), ticks().unwrap_or(u64::MAX).to_string())
 }
 
 /// Writes a rollback's list of steps and its script, which restores from the copies in `backups`.
@@ -277,7 +278,7 @@ fn write_rollback(folder: &Path, puts: &[Put], backups: &Path) -> std::io::Resul
 pub fn report_rollbacks(once: bool) {
     let Some(all) = store::place("guards") else { return };
     for folder in fs::read_dir(&all).into_iter().flatten().flatten().map(|entry| entry.path()) {
-        if folder.join(KEPT_HERE).exists()
+        if folder.join(LOCKOUT_BACKUP_MARKER).exists()
             && folder.join("over").exists()
             && !folder.join(REPORTED).exists()
         {
@@ -321,7 +322,7 @@ fn ticks() -> Option<u64> {
 pub fn come_in() {
     let (own, Some(all)) = (login_began(), store::place("guards")) else { return };
     for folder in fs::read_dir(&all).into_iter().flatten().flatten().map(|entry| entry.path()) {
-        let kept = fs::read_to_string(folder.join(KEPT_HERE))
+        let kept = fs::read_to_string(folder.join(LOCKOUT_BACKUP_MARKER))
             .ok()
             .and_then(|changed| changed.parse::<u64>().ok());
         let Some(changed) = kept else { continue };
@@ -333,12 +334,17 @@ pub fn come_in() {
         } else {
             // Another process may be running the rollback.
             let is_recent = |begun: fs::Metadata| {
-                begun.modified().ok()?.elapsed().ok().filter(|age| *age < super::PATIENCE)
+                begun
+                    .modified()
+                    .ok()?
+                    .elapsed()
+                    .ok()
+                    .filter(|age| *age < super::ROLLBACK_WAIT_TIMEOUT)
             };
             let mut left = fs::metadata(folder.join("begun"))
                 .ok()
                 .and_then(is_recent)
-                .map_or(Duration::ZERO, |age| super::PATIENCE - age);
+                .map_or(Duration::ZERO, |age| super::ROLLBACK_WAIT_TIMEOUT - age);
             while !left.is_zero() && !folder.join("over").exists() {
                 std::thread::sleep(Duration::from_millis(100));
                 left = left.saturating_sub(Duration::from_millis(100));
@@ -356,7 +362,7 @@ pub fn hear() {
 
 /// Starts, once, a watchdog thread that rolls back the network changes of the run `id` if they cut
 /// the connection. No thread starts if the controller sends no heartbeats.
-pub(crate) fn stand_by(id: &str) {
+pub(crate) fn start_watchdog(id: &str) {
     LAST_CHANGE.store(now(), Ordering::Relaxed);
     // Caches the ports while the session's processes still exist.
     ssh_connection();
@@ -457,7 +463,7 @@ fn run_once(folder: &Path) {
 /// even if it fails.
 fn run_rollback_script(folder: &Path) {
     // Makes a resumed run check its finished steps again.
-    let _ = store::place(store::PUT_BACK).map(File::create);
+    let _ = store::place(store::LAST_ROLLBACK_FILE).map(File::create);
     let log = || {
         File::options()
             .create(true)

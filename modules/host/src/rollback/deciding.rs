@@ -169,7 +169,7 @@ const MUTATING_ARGS: [&str; 24] = [
 
 /// Returns true if a change may lock users out of the host. New firewall rules that only allow
 /// traffic do not.
-pub(super) fn decides(change: &Change) -> bool {
+pub(super) fn may_lock_out(change: &Change) -> bool {
     let (creates, name) = (change.action == Action::Create, change.name.as_str());
     let becomes = |field: &str, words: &[&str]| {
         change
@@ -221,7 +221,7 @@ fn path_affects_login(path: &str) -> bool {
         .zip(name.file_name())
         .map(|(folder, name)| folder.join(name));
     let is_own = |path: &Path, home: &Path| path == home || path.starts_with(home.join(".ssh"));
-    let decides = |path: &Path| {
+    let is_guarded = |path: &Path| {
         let text = path.to_string_lossy();
         let of_clients = SSH_CLIENT_PATHS.iter().any(|start| text.starts_with(start));
         let of_login = |login: &Login| {
@@ -233,7 +233,7 @@ fn path_affects_login(path: &str) -> bool {
         !of_clients && guarded_paths().any(|start| text.starts_with(start))
             || login().is_some_and(of_login)
     };
-    decides(name) || real.is_some_and(|real| decides(&real))
+    is_guarded(name) || real.is_some_and(|real| is_guarded(&real))
 }
 
 /// Returns true if a directory contains, at any depth, a path that affects logins. Removing the
@@ -301,7 +301,7 @@ pub fn may_decide(line: &str) -> bool {
 }
 
 /// Returns the firewall that this change enables or makes deny by default, if any.
-pub(super) fn turns_on(change: &Change) -> Option<Backend> {
+pub(super) fn enabled_firewall(change: &Change) -> Option<Backend> {
     let name = change.name.strip_suffix(".service").unwrap_or(&change.name);
     let (backend, fields) = match (change.kind.as_str(), name) {
         ("firewall", _) => (Backend::Ufw, ["state", "default"]),
@@ -402,7 +402,7 @@ mod tests {
             (change(Action::Run, "command", "ip route del default"), true),
             (change(Action::Run, "command", "firewall-cmd --list-all"), false),
         ] {
-            assert_eq!(decides(&change), told, "{change:?}");
+            assert_eq!(may_lock_out(&change), told, "{change:?}");
         }
         assert!(
             may_decide("rm /etc/sudoers.d/ops")
@@ -412,9 +412,9 @@ mod tests {
         assert!(!may_decide("cat /etc/sudoers") && !may_decide("apt-get install -y python3"));
         let on = change(Action::Update, "chain", "iptables -t filter INPUT")
             .field("policy", "ACCEPT", "DROP");
-        assert_eq!(turns_on(&on), Some(Backend::Iptables));
+        assert_eq!(enabled_firewall(&on), Some(Backend::Iptables));
         assert_eq!(
-            turns_on(&change(Action::Create, "firewall rule", "deny from any").field(
+            enabled_firewall(&change(Action::Create, "firewall rule", "deny from any").field(
                 "state",
                 Value::Null,
                 "present"

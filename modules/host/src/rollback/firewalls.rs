@@ -80,7 +80,7 @@ impl Host {
                 let mut again = vec![FIREWALLD_RESTORE.to_string()];
                 if self.query(&Command::new(["firewall-cmd", "--state"]))?.success() {
                     again.push("firewall-cmd --complete-reload".into());
-                    again.extend(self.until_next_start()?);
+                    again.extend(self.runtime_restore_commands()?);
                 }
                 vec![(format!("cp -a /etc/firewalld {}", quoted(&file("firewalld"))), again.join("; "))]
             }
@@ -91,7 +91,7 @@ impl Host {
         }
         for (keep, _) in &lines {
             self.query(&Command::new(["/bin/sh", "-c", keep]))?
-                .require("cannot keep the rules of the firewall")?;
+                .require("cannot back up the firewall rules")?;
         }
         Ok(Some(again).filter(|again| !again.is_empty()))
     }

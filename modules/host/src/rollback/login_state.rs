@@ -39,7 +39,7 @@ const USER_SSHD_FILES: [&str; 3] = ["authorized_keys", "authorized_keys2", "rc"]
 const MAX_SAVED_FILE_BYTES: u64 = 1 << 20;
 
 /// The logged-in user and the SSH port.
-pub(super) struct Entrance<'a> {
+pub(super) struct LoginTarget<'a> {
     pub(super) user: &'a str,
     pub(super) home: &'a Path,
     pub(super) shell: &'a Path,
@@ -99,7 +99,11 @@ pub(crate) struct LoginState {
 impl LoginState {
     /// Snapshots the files, accounts, SSH listener and firewall generation that affect logins.
     /// Reuses from `last` what has not been written since.
-    pub(super) fn read(host: &mut Host, entrance: &Entrance<'_>, last: &LoginState) -> LoginState {
+    pub(super) fn read(
+        host: &mut Host,
+        entrance: &LoginTarget<'_>,
+        last: &LoginState,
+    ) -> LoginState {
         let is_of_client = |path: &Path| {
             let name = path.file_name().unwrap_or_default().to_string_lossy();
             path.starts_with("/etc/ssh")
@@ -283,7 +287,7 @@ fn query_listener(family: u8, port: u16) -> Option<bool> {
     question.extend((1_u32 << 10).to_ne_bytes());
     question.extend(port.to_be_bytes());
     question.extend([0; 46]);
-    let answer = crate::calls::ask_for_sockets(&question)?;
+    let answer = crate::calls::sock_diag_request(&question)?;
     match u16::from_ne_bytes([*answer.get(4)?, *answer.get(5)?]) {
         SOCK_DIAG_BY_FAMILY => Some(true),
         DONE => Some(false),
@@ -302,7 +306,7 @@ fn rules() -> Option<u32> {
     question.extend((10_u16 << 8 | 16).to_ne_bytes());
     question.extend(1_u16.to_ne_bytes());
     question.extend([0; 12]);
-    let answer = crate::calls::ask_firewall(&question)?;
+    let answer = crate::calls::netfilter_request(&question)?;
     // The headers are followed by the generation attribute: length 8, type 1.
     let is_number = answer.len() >= 28
         && answer[4..6] == (10_u16 << 8 | 15).to_ne_bytes()

@@ -166,7 +166,7 @@ impl Host {
         if now.enabled != state.enabled || service.pattern.is_none() && now.running != state.running
         {
             return Err(ModuleError::failed(format!(
-                "the service {name} did not converge: its script reported no error, but its state is another"
+                "the service {name} did not converge: its script reported no error, but the service is not in the requested state"
             )));
         }
         Ok(())

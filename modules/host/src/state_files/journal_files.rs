@@ -21,7 +21,7 @@ impl Beginning {
 }
 
 /// Returns true if this user has the journal of an interrupted run, of any project.
-pub(crate) fn any_broke_off() -> bool {
+pub(crate) fn any_interrupted() -> bool {
     let names = store::place("runs")
         .and_then(|folder| fs::read_dir(folder).ok())
         .into_iter()

@@ -35,8 +35,7 @@ pub fn place() -> Option<PathBuf> {
 pub fn known(changes: bool) -> Vec<PendingHandler> {
     let Some(file) = place() else { return Vec::new() };
     read(&file).unwrap_or_else(|why| {
-        let why =
-            format!("which handlers earlier runs notified and did not come to is not known: {why}");
+        let why = format!("the handlers left pending by earlier runs are unknown: {why}");
         // Report the problem even if the file cannot be moved.
         if !changes || store::set_aside(&file, &why).is_err() {
             store::note(why);

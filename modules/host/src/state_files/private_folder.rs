@@ -1,6 +1,6 @@
 //! Temporary directories that only the current user can access.
 
-use crate::calls::runs_programs;
+use crate::calls::allows_exec;
 use protocol::outcome::ModuleError;
 use std::path::{Path, PathBuf};
 
@@ -29,7 +29,7 @@ impl PrivateFolder {
     pub(crate) fn for_programs() -> Result<PrivateFolder, ModuleError> {
         let usual = std::env::temp_dir();
         let folders = super::leftovers::folders();
-        PrivateFolder::below(folders.iter().find(|folder| runs_programs(folder)).unwrap_or(&usual))
+        PrivateFolder::below(folders.iter().find(|folder| allows_exec(folder)).unwrap_or(&usual))
     }
 
     fn below(base: &Path) -> Result<PrivateFolder, ModuleError> {

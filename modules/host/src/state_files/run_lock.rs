@@ -10,7 +10,7 @@
 //! Processes are identified through `/proc`. If that is unreadable, each process shows that it is
 //! alive by binding a socket named after its run.
 
-use crate::calls::placeless;
+use crate::calls::abstract_socket_address;
 use crate::state_files::store;
 use protocol::messages::{LockAnswer, RunIdentity};
 use rustix::process::Pid;
@@ -66,7 +66,10 @@ static LIVENESS_SOCKETS: Mutex<Vec<(String, UnixDatagram)>> = Mutex::new(Vec::ne
 /// Returns the abstract socket address that shows that a process of a run is alive; it vanishes
 /// with the process.
 fn liveness_address(run: &str, process: u32) -> io::Result<SocketAddr> {
-    placeless(format!("engine {} {process}", run.chars().take(40).collect::<String>()))
+    abstract_socket_address(format!(
+        "engine {} {process}",
+        run.chars().take(40).collect::<String>()
+    ))
 }
 
 /// Binds an abstract socket by which others can see, without `/proc`, that this process is alive
@@ -87,7 +90,8 @@ fn place() -> Option<PathBuf> {
 
 /// Takes the lock for a run until [`release`], unless another run holds it.
 pub fn take(claim: &RunIdentity) -> LockAnswer {
-    match place().map_or(Ok(None), |file| take_in(&file, claim, Processes(Path::new(PROC_PATH)))) {
+    match place().map_or(Ok(None), |file| acquire_in(&file, claim, Processes(Path::new(PROC_PATH))))
+    {
         Ok(Some(Held { claim, doing, .. })) => {
             LockAnswer { holder: Some(claim), doing, ..LockAnswer::default() }
         }
@@ -138,7 +142,7 @@ pub fn finish() {
 
 /// Adds the child process `id`, which must not be interrupted, to the lock file, so that it holds
 /// the lock even if this agent is killed.
-pub(crate) fn work_begins(id: u32, program: &str) {
+pub(crate) fn add_worker_process(id: u32, program: &str) {
     let own = std::process::id();
     amend(|all| {
         if let Some(held) = all.iter().find(|held| held.process == own).cloned() {
@@ -156,7 +160,7 @@ pub(crate) fn work_begins(id: u32, program: &str) {
 }
 
 /// Removes the child process `id`, which has exited, from the lock file.
-pub(crate) fn work_ends(id: u32) {
+pub(crate) fn remove_worker_process(id: u32) {
     amend(|all| all.retain(|held| held.process != id));
 }
 
@@ -178,13 +182,13 @@ fn kill_if_stale(held: &Held, processes: Processes<'_>) -> bool {
         held.process != std::process::id()
             && now().saturating_sub(held.heard) > HEARTBEAT_TIMEOUT_SECS
     });
-    let deaf = deaf.filter(|_| processes.tell() && !processes.works(held.process));
+    let deaf = deaf.filter(|_| processes.is_readable() && !processes.works(held.process));
     deaf.is_some_and(|id| rustix::process::kill_process(id, rustix::process::Signal::KILL).is_ok())
 }
 
 /// Takes the lock in `file` for a run, after dropping dead and stale holders. Returns the entry of
 /// another run that holds it, or `None` on success.
-fn take_in(
+fn acquire_in(
     file: &Path,
     claim: &RunIdentity,
     processes: Processes<'_>,
@@ -252,7 +256,7 @@ impl Processes<'_> {
     }
 
     /// Returns true if `/proc` is readable and shows this process.
-    fn tell(self) -> bool {
+    fn is_readable(self) -> bool {
         self.find(std::process::id()).is_some()
     }
 
@@ -260,7 +264,7 @@ impl Processes<'_> {
     fn have(self, held: &Held) -> bool {
         match self.find(held.process) {
             Some(now) if held.began != 0 => !now.dead && now.began == held.began,
-            None if held.began != 0 && self.tell() => false,
+            None if held.began != 0 && self.is_readable() => false,
             // A program that must not be interrupted was started in its own session.
             _ if held.agent != 0 => {
                 to_pid(held.process).is_some_and(|id| rustix::process::getsid(Some(id)) == Ok(id))
@@ -283,7 +287,7 @@ impl Processes<'_> {
     /// Returns the ancestors of a process, parent first; without `/proc`, those that the variable
     /// `ANCESTORS_VARIABLE` lists.
     fn around(self, id: u32) -> Vec<u32> {
-        if !self.tell() {
+        if !self.is_readable() {
             let told = std::env::var(ANCESTORS_VARIABLE).unwrap_or_default();
             return told.split(',').filter_map(|id| id.parse().ok()).collect();
         }
@@ -315,7 +319,7 @@ pub(crate) fn surroundings() -> Option<(&'static str, String)> {
             .map(|id| id.to_string())
             .collect::<Vec<_>>()
     };
-    (!processes.tell()).then(|| (ANCESTORS_VARIABLE, all().join(",")))
+    (!processes.is_readable()).then(|| (ANCESTORS_VARIABLE, all().join(",")))
 }
 
 #[cfg(test)]
@@ -343,8 +347,8 @@ mod tests {
         }
     }
 
-    fn take_in(file: &Path, claim: &RunIdentity) -> Result<Option<RunIdentity>, String> {
-        super::take_in(file, claim, Processes(Path::new(PROC_PATH)))
+    fn acquire_in(file: &Path, claim: &RunIdentity) -> Result<Option<RunIdentity>, String> {
+        super::acquire_in(file, claim, Processes(Path::new(PROC_PATH)))
             .map(|held| held.map(|held| held.claim))
     }
 
@@ -368,9 +372,9 @@ mod tests {
     fn one_run_has_the_lock_and_what_is_gone_holds_nothing() {
         let dir = tempfile::tempdir().expect("a folder");
         let file = dir.path().join("engine/lock.json");
-        assert_eq!(take_in(&file, &claim("one")), Ok(None));
-        assert_eq!(take_in(&file, &claim("one")), Ok(None), "another agent of the same run");
-        assert_eq!(take_in(&file, &claim("two")), Ok(Some(claim("one"))));
+        assert_eq!(acquire_in(&file, &claim("one")), Ok(None));
+        assert_eq!(acquire_in(&file, &claim("one")), Ok(None), "another agent of the same run");
+        assert_eq!(acquire_in(&file, &claim("two")), Ok(Some(claim("one"))));
         let mut child = std::process::Command::new("sleep").arg("60").spawn().expect("a process");
         let began = |id| process(id).expect("it runs").began;
         let write = |held: &Held| {
@@ -378,13 +382,13 @@ mod tests {
         };
         let alive = held("other", child.id(), began(child.id()), &boot());
         write(&alive);
-        assert_eq!(take_in(&file, &claim("two")), Ok(Some(claim("other"))));
+        assert_eq!(acquire_in(&file, &claim("two")), Ok(Some(claim("other"))));
         for gone in [
             Held { boot: "another".into(), ..alive.clone() },
             Held { began: alive.began + 1, ..alive.clone() },
         ] {
             write(&gone);
-            assert_eq!(take_in(&file, &claim("two")), Ok(None), "{gone:?}");
+            assert_eq!(acquire_in(&file, &claim("two")), Ok(None), "{gone:?}");
         }
         let mut busy = std::process::Command::new("sh")
             .args(["-c", "sleep 60 & wait"])
@@ -395,7 +399,7 @@ mod tests {
         }
         write(&Held { heard: 0, ..held("busy", busy.id(), began(busy.id()), &boot()) });
         assert_eq!(
-            take_in(&file, &claim("two")),
+            acquire_in(&file, &claim("two")),
             Ok(Some(claim("busy"))),
             "its run may only sleep"
         );
@@ -404,16 +408,16 @@ mod tests {
         busy.wait().expect("ended");
         write(&Held { heard: 0, ..alive.clone() });
         assert_eq!(
-            take_in(&file, &claim("two")),
+            acquire_in(&file, &claim("two")),
             Ok(None),
             "its run is gone, though it does not know"
         );
         child.wait().expect("ended");
         write(&alive);
-        assert_eq!(take_in(&file, &claim("two")), Ok(None), "its process was killed");
+        assert_eq!(acquire_in(&file, &claim("two")), Ok(None), "its process was killed");
         let around = ancestors(std::process::id())[0];
         write(&held("outer", around, began(around), &boot()));
-        assert_eq!(take_in(&file, &claim("inner")), Ok(None), "a run within the run");
+        assert_eq!(acquire_in(&file, &claim("inner")), Ok(None), "a run within the run");
     }
 
     #[test]
@@ -421,13 +425,13 @@ mod tests {
         let dir = tempfile::tempdir().expect("a folder");
         let file = dir.path().join("engine/lock.json");
         let nothing = Processes(dir.path());
-        let take_in = |run: &str| {
-            super::take_in(&file, &claim(run), nothing).map(|held| held.map(|held| held.claim))
+        let acquire_in = |run: &str| {
+            super::acquire_in(&file, &claim(run), nothing).map(|held| held.map(|held| held.claim))
         };
         let write = |held: &Held| {
             std::fs::write(&file, serde_json::to_string(&[held]).expect("json")).expect("written")
         };
-        assert_eq!(take_in("one"), Ok(None));
+        assert_eq!(acquire_in("one"), Ok(None));
         let all: Vec<Held> = store::read(&file).expect("written");
         assert_eq!((all.len(), all[0].began), (1, 0), "when it began is not known");
 
@@ -439,20 +443,20 @@ mod tests {
         for began in [0, process(other.id()).expect("it runs").began] {
             write(&held(began));
             assert_eq!(
-                take_in("two"),
+                acquire_in("two"),
                 Ok(Some(claim("other"))),
                 "whether or not it could read when it began"
             );
         }
         write(&Held { heard: 0, ..held(0) });
         assert_eq!(
-            take_in("two"),
+            acquire_in("two"),
             Ok(Some(claim("other"))),
             "what it does is not known, so it is not ended"
         );
         drop(socket);
         write(&held(0));
-        assert_eq!(take_in("two"), Ok(None), "it is gone, and its number may be another's");
+        assert_eq!(acquire_in("two"), Ok(None), "it is gone, and its number may be another's");
         other.kill().expect("it runs");
         other.wait().expect("ended");
     }

@@ -16,7 +16,7 @@ use std::time::SystemTime;
 
 /// The file whose mtime is the time of the last rollback on this host. Anything that a run did
 /// before then may have been reverted.
-pub(crate) const PUT_BACK: &str = "put-back";
+pub(crate) const LAST_ROLLBACK_FILE: &str = "put-back";
 
 /// Returns the path of this user's state file `name`; `None` without a home.
 pub(crate) fn place(name: &str) -> Option<PathBuf> {
@@ -97,7 +97,7 @@ pub(crate) fn set_aside(file: &Path, why: &str) -> io::Result<()> {
     let mut name = file.as_os_str().to_owned();
     name.push(format!("{DAMAGED}{now}"));
     fs::rename(file, &name)?;
-    note(format!("{why}; it is kept as {}, and a new one begins", Path::new(&name).display()));
+    note(format!("{why}; it is kept as {}, and a new file is started", Path::new(&name).display()));
     Ok(())
 }
 

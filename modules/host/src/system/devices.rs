@@ -229,7 +229,7 @@ impl Host {
         if !self.has_program("wipefs") {
             return Err(self.missing_program(
                 "wipefs",
-                "it tells what is on a device: install the package `util-linux`, or `wipefs`",
+                "it is needed to detect a device's contents: install the package `util-linux`, or `wipefs`",
             ));
         }
         let said = self.query(&Command::new(["wipefs", "--parsable", "--", device]))?;
@@ -271,7 +271,7 @@ impl Host {
         let failure =
             Failure::new(format!("{device} is not empty: it holds {}", described(&found)));
         Err(self.unless_prevented(
-            failure.hint("is it the right device? `force: true` gives up what is on it"),
+            failure.hint("is it the right device? `force: true` destroys its contents"),
         ))
     }
 

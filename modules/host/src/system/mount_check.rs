@@ -89,12 +89,14 @@ impl Mounts<'_> {
         }
         let failure =
             Failure::new(format!("cannot mount {source} at {}: it does not exist", line.path));
-        Err(self.host.unless_prevented(failure.hint("is its name right, and is it made before?")))
+        Err(self.host.unless_prevented(
+            failure.hint("is the name correct, and is it created before this task?"),
+        ))
     }
 
     /// Test-mounts a line at a temporary directory and unmounts it again, so that the existing
     /// mount is kept if the new one fails. Does nothing in a plan or for a bind mount of a file.
-    pub(super) fn prove(&mut self, line: &Line) -> Result<(), ModuleError> {
+    pub(super) fn test_mount(&mut self, line: &Line) -> Result<(), ModuleError> {
         if !self.host.is_live() {
             return Ok(());
         }

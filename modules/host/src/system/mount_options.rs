@@ -23,7 +23,7 @@ const MAX_PAGE_BYTES: u64 = 64 << 10;
 
 /// Returns those of the `wanted` options that are not in force. `defaults` asks for nothing:
 /// lifting a restriction that an administrator or the kernel has added is not safe.
-pub(super) fn not_in_force<'a>(mounted: &Mounted, wanted: &'a str) -> Vec<&'a str> {
+pub(super) fn inactive_options<'a>(mounted: &Mounted, wanted: &'a str) -> Vec<&'a str> {
     let is_bind = wanted.split(',').any(|option| matches!(option, "bind" | "rbind"));
     let mut missing = Vec::new();
     for (flag, opposites) in FLAGS {
@@ -102,7 +102,7 @@ mod tests {
                 options: current.into(),
             };
             assert_eq!(
-                not_in_force(&mounted, wanted).join(","),
+                inactive_options(&mounted, wanted).join(","),
                 expected,
                 "{current} and {wanted}"
             );

@@ -77,9 +77,10 @@ impl Line {
         let Line { source, path, fstype, options, dump, passno } = self;
         let fields = [source, path, fstype, options, dump, passno];
         match fields.iter().find(|field| field.is_empty()) {
-            Some(field) => {
-                Err(lines::refused(field, "cannot be empty: the next one would count in its place"))
-            }
+            Some(field) => Err(lines::refused(
+                field,
+                "cannot be empty: the next field would be read in its place",
+            )),
             None => {
                 let line = fields.map(|field| escape(field)).join(" ");
                 Ok(line.strip_prefix('#').map_or(line.clone(), |rest| format!("\\043{rest}")))
@@ -254,7 +255,7 @@ impl Mounts<'_> {
         self.host.record(change);
         if other {
             self.require_nothing_below(&path)?;
-            self.prove(line)?;
+            self.test_mount(line)?;
             self.act(&["umount", "--", &line.path], &format!("cannot unmount {}", line.path))?;
         } else if now.is_some() {
             let done = self.host.perform(&Command::new([
@@ -288,7 +289,7 @@ impl Mounts<'_> {
         self.act(&command, &format!("Error mounting {}", line.path))?;
         self.remember(line, true);
         if !self.host.is_live() {
-            return self.foresee_content(line);
+            return self.predict_mount_content(line);
         }
         match self.mounted(&path)? {
             None => Err(ModuleError::failed(format!(
@@ -309,7 +310,7 @@ impl Mounts<'_> {
     /// Remounts a file system on which some of the line's options are not in force. It is never
     /// unmounted for that.
     fn restore_options(&mut self, line: &Line, now: &Mounted) -> Result<(), ModuleError> {
-        let missing = mount_options::not_in_force(now, &line.options);
+        let missing = mount_options::inactive_options(now, &line.options);
         // The helper of a FUSE file system decides which options reach the kernel, and cannot
         // remount.
         if missing.is_empty() || now.fstype.starts_with("fuse") {
@@ -327,7 +328,8 @@ impl Mounts<'_> {
         )?;
         self.remember(line, true);
         let after = self.mounted(Path::new(&line.path))?;
-        if after.is_some_and(|after| !mount_options::not_in_force(&after, &line.options).is_empty())
+        if after
+            .is_some_and(|after| !mount_options::inactive_options(&after, &line.options).is_empty())
         {
             return Err(ModuleError::failed(format!(
                 "{} did not converge: a remount did not put {missing} in force",
@@ -350,10 +352,12 @@ impl Mounts<'_> {
                 line.path,
                 line.source
             );
-            return Err(Failure::new(message).hint("`state: unmounted` makes room for it").into());
+            return Err(Failure::new(message)
+                .hint("unmount it first with `state: unmounted`")
+                .into());
         }
         let again =
-            now.is_some_and(|now| !mount_options::not_in_force(&now, &line.options).is_empty());
+            now.is_some_and(|now| !mount_options::inactive_options(&now, &line.options).is_empty());
         self.mount(line, None, again)
     }
 
@@ -423,7 +427,7 @@ impl Mounts<'_> {
 
     /// Updates a plan's overlay for a new mount: the mount point's old content is hidden, and its
     /// new content is unknown unless the source is known to be empty.
-    fn foresee_content(&mut self, line: &Line) -> Result<(), ModuleError> {
+    fn predict_mount_content(&mut self, line: &Line) -> Result<(), ModuleError> {
         let (path, source) = (Path::new(&line.path), Path::new(&line.source));
         let by = format!("the mount {}", line.path);
         if self

@@ -118,7 +118,7 @@ impl Host {
         let after = observe(self)?;
         if after != *wanted {
             let message = format!(
-                "the {kind} {name} did not converge: its {field} is {after}, not {wanted}, though no program complained"
+                "the {kind} {name} did not converge: its {field} is {after}, not {wanted}, though no program reported an error"
             );
             return Err(Failure::new(message).into());
         }

@@ -620,7 +620,7 @@ mod tests {
         assert!(
             bench
                 .failure(&MODULE, json!({"path": "/dev/null", "attributes": "+d"}))
-                .ends_with("its file system keeps none")
+                .ends_with("its file system does not support them")
         );
     }
 

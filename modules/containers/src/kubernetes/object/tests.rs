@@ -195,7 +195,7 @@ fn wrong_input() {
         ),
         (
             json!({"host": server.url, "kind": "ConfigMap", "name": "a", "proxy": "socks5://p"}),
-            "is not the address of a proxy",
+            "is not the URL of an HTTP proxy",
         ),
         (
             json!({"host": server.url, "kind": "ConfigMap", "name": "a", "proxy_headers": {"basic_auth": "a:b"}}),

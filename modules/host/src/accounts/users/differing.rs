@@ -5,7 +5,7 @@ use crate::processes::environment::civil;
 
 /// The program that changes an attribute.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Means {
+pub(super) enum ChangeTool {
     /// `usermod` or `lusermod`.
     Account,
     /// `chage` or `lchage`.
@@ -22,7 +22,7 @@ pub(super) struct Difference {
     pub(super) name: &'static str,
     pub(super) before: Value,
     pub(super) after: Value,
-    pub(super) means: Means,
+    pub(super) means: ChangeTool,
     pub(super) options: Vec<String>,
 }
 
@@ -35,7 +35,7 @@ impl Accounts<'_> {
         let mut found = Vec::new();
         let mut differ = |name, before: Value, after: Value, options: &[&str]| {
             let options = options.iter().map(|o| o.to_string()).collect();
-            found.push(Difference { name, before, after, means: Means::Account, options });
+            found.push(Difference { name, before, after, means: ChangeTool::Account, options });
         };
         if let Some(uid) = desired.uid.filter(|u| *u != user.entry.uid || user.planned) {
             let uid_text = uid.to_string();
@@ -116,8 +116,10 @@ impl Accounts<'_> {
             let text = days.map(date).unwrap_or_default();
             let before = shadow.expires.map(date).into();
             let (means, options) = match local {
-                true => (Means::Ageing, vec!["-E".to_string(), days.unwrap_or(-1).to_string()]),
-                false => (Means::Account, vec!["-e".to_string(), text.clone()]),
+                true => {
+                    (ChangeTool::Ageing, vec!["-E".to_string(), days.unwrap_or(-1).to_string()])
+                }
+                false => (ChangeTool::Account, vec!["-e".to_string(), text.clone()]),
             };
             found.push(Difference {
                 name: "expires",
@@ -127,12 +129,14 @@ impl Accounts<'_> {
                 options,
             });
         }
-        let inactive =
-            (if local { Means::Ageing } else { Means::Account }, if local { "-I" } else { "-f" });
+        let inactive = (
+            if local { ChangeTool::Ageing } else { ChangeTool::Account },
+            if local { "-I" } else { "-f" },
+        );
         for (name, now, wanted, (means, flag)) in [
-            ("password_expire_min", shadow.least, desired.ageing.least, (Means::Ageing, "-m")),
-            ("password_expire_max", shadow.most, desired.ageing.most, (Means::Ageing, "-M")),
-            ("password_expire_warn", shadow.warn, desired.ageing.warn, (Means::Ageing, "-W")),
+            ("password_expire_min", shadow.least, desired.ageing.least, (ChangeTool::Ageing, "-m")),
+            ("password_expire_max", shadow.most, desired.ageing.most, (ChangeTool::Ageing, "-M")),
+            ("password_expire_warn", shadow.warn, desired.ageing.warn, (ChangeTool::Ageing, "-W")),
             ("password_expire_account_disable", shadow.inactive, desired.inactive, inactive),
         ] {
             if let Some(days) = wanted.filter(|w| Some(*w).filter(|d| *d >= 0) != now) {
@@ -172,7 +176,7 @@ impl Accounts<'_> {
                 name: "password",
                 before,
                 after,
-                means: Means::Password,
+                means: ChangeTool::Password,
                 options: Vec::new(),
             });
         } else if let Some(locked) =
@@ -183,7 +187,7 @@ impl Accounts<'_> {
                 name: "password_lock",
                 before: (!locked).into(),
                 after: locked.into(),
-                means: Means::Account,
+                means: ChangeTool::Account,
                 options,
             });
         }
@@ -212,7 +216,7 @@ impl Accounts<'_> {
 fn use_lgroupmod(groups: &mut Difference, now: &[String]) {
     let wanted: Vec<String> =
         groups.after.as_list().into_iter().flatten().map(Value::to_string).collect();
-    groups.means = Means::Groups;
+    groups.means = ChangeTool::Groups;
     groups.options = wanted.iter().filter(|g| !now.contains(g)).map(|g| format!("+{g}")).collect();
     groups.options.extend(now.iter().filter(|g| !wanted.contains(g)).map(|g| format!("-{g}")));
 }

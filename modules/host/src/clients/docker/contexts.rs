@@ -36,7 +36,7 @@ impl Host {
                 file.display()
             ));
             return Err(failure
-                .hint("`docker context ls` shows those that there are; `docker_host` names an engine by its address")
+                .hint("`docker context ls` lists the available contexts; `docker_host` selects an engine by its address")
                 .into());
         };
         let material = folder.join("tls").join(&id).join("docker");

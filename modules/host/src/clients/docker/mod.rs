@@ -206,10 +206,10 @@ impl Host {
     /// Sends a request to the engine. If that is unreachable, a plan simulates an engine that
     /// earlier tasks install, or may report the result as unknown.
     fn call(&mut self, engine: &Engine, call: &Call) -> Result<Answer, ModuleError> {
-        engine.answer(call, self.time_left()).or_else(|why| self.engine_to_come(engine, call).ok_or(why)).map_err(|why| {
+        engine.answer(call, self.time_left()).or_else(|why| self.simulate_planned_engine(engine, call).ok_or(why)).map_err(|why| {
             let failure =
                 Failure::new(format!("Error connecting: Error while fetching server API version: cannot reach the Docker Engine at {why}"));
-            self.premature(failure.hint("does it run, and may this user use it? `docker_host` names another one"))
+            self.premature(failure.hint("is Docker running, and does this user have access to it? Set `docker_host` to use another engine"))
         })
     }
 }

@@ -13,7 +13,11 @@ const DATA_DIRECTORY: &str = "/var/lib/docker";
 impl Host {
     /// In a plan, simulates the response of an empty local engine to a `GET`, if an earlier task
     /// may install Docker on a host that has never had it. Otherwise returns `None`.
-    pub(super) fn engine_to_come(&mut self, engine: &Engine, call: &Call) -> Option<Answer> {
+    pub(super) fn simulate_planned_engine(
+        &mut self,
+        engine: &Engine,
+        call: &Call,
+    ) -> Option<Answer> {
         let is_own = engine
             .address
             .strip_prefix("unix://")

@@ -58,9 +58,9 @@ impl Host {
             over.store(true, Ordering::SeqCst);
             // Wake the proxy thread, which is blocked waiting for the next connection.
             let _ = UnixStream::connect(&socket);
-            let wishes = stage
-                .join()
-                .map_err(|_| ModuleError::failed("the stand-in for the Docker Engine broke off"))?;
+            let wishes = stage.join().map_err(|_| {
+                ModuleError::failed("the dry-run proxy for the Docker Engine stopped unexpectedly")
+            })?;
             Ok((output?, wishes))
         })
     }

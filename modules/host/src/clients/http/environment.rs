@@ -23,7 +23,7 @@ pub(super) fn proxy(request: &Request, uri: &Uri) -> Result<Option<ureq::Proxy>,
     let proxy =
         ureq::Proxy::new(given).ok().filter(|proxy| proxy.protocol() == ureq::ProxyProtocol::Http);
     proxy.map(Some).ok_or_else(|| {
-        format!("{} is not the address of a proxy that speaks HTTP", super::without_password(given))
+        format!("{} is not the URL of an HTTP proxy", super::without_password(given))
     })
 }
 
@@ -146,7 +146,7 @@ mod tests {
         assert_eq!(own("http://q.example:1").as_deref(), Ok("q.example"));
         assert_eq!(
             own("socks5://me:pw@q.example:1").unwrap_err(),
-            "socks5://q.example:1 is not the address of a proxy that speaks HTTP"
+            "socks5://q.example:1 is not the URL of an HTTP proxy"
         );
         let ports = [given[0], ("no_proxy", "h.example:8080,.lan:81,[::1]:82,::2")];
         for url in [

@@ -31,25 +31,25 @@ impl Phrase {
 }
 
 impl<In: Transport> Connector<In> for Phrase {
-    type Out = Overheard<In>;
+    type Out = StatusLineTransport<In>;
 
     fn connect(
         &self,
         _: &ConnectionDetails<'_>,
         chained: Option<In>,
     ) -> Result<Option<Self::Out>, Error> {
-        Ok(chained.map(|inner| Overheard { inner, phrase: self.clone() }))
+        Ok(chained.map(|inner| StatusLineTransport { inner, phrase: self.clone() }))
     }
 }
 
 /// A transport that inspects incoming data for the status line.
 #[derive(Debug)]
-pub(super) struct Overheard<In> {
+pub(super) struct StatusLineTransport<In> {
     inner: In,
     phrase: Phrase,
 }
 
-impl<In: Transport> Transport for Overheard<In> {
+impl<In: Transport> Transport for StatusLineTransport<In> {
     fn buffers(&mut self) -> &mut dyn Buffers {
         self.inner.buffers()
     }

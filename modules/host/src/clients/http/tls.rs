@@ -87,7 +87,7 @@ impl Secure {
         )?;
         let builder = ClientConfig::builder_with_provider(provider)
             .with_safe_default_protocol_versions()
-            .map_err(unsecured)?;
+            .map_err(tls_error)?;
         let builder = builder.dangerous().with_custom_certificate_verifier(Arc::new(trust));
         let settings = match (&self.pem.client, &self.client) {
             (Some((certificate, key)), _) => {
@@ -95,7 +95,7 @@ impl Secure {
                     .map_err(|e| file_error(Path::new("the client's key"), &e))?;
                 builder
                     .with_client_auth_cert(certificates(certificate), private)
-                    .map_err(unsecured)?
+                    .map_err(tls_error)?
             }
             (None, Some((certificate, key))) => {
                 let key = key.as_ref().unwrap_or(certificate);
@@ -103,7 +103,7 @@ impl Secure {
                     PrivateKeyDer::from_pem_slice(&read(key)?).map_err(|e| file_error(key, &e))?;
                 builder
                     .with_client_auth_cert(certificates(&read(certificate)?), private)
-                    .map_err(unsecured)?
+                    .map_err(tls_error)?
             }
             (None, None) => builder.with_no_client_auth(),
         };
@@ -119,7 +119,7 @@ impl Secure {
         let bare = server.trim_start_matches('[').trim_end_matches(']').to_owned();
         let name = ServerName::try_from(bare.clone())
             .map_err(|_| Error::Other(Trouble::Name(bare).into()))?;
-        let mut conn = ClientConnection::new(self.settings()?, name).map_err(unsecured)?;
+        let mut conn = ClientConnection::new(self.settings()?, name).map_err(tls_error)?;
         conn.complete_io(&mut sock)?;
         Ok(StreamOwned { conn, sock })
     }
@@ -165,7 +165,7 @@ pub fn verify_certificate_chain(
 }
 
 /// Wraps a rustls error as an error of the HTTP client.
-fn unsecured(why: rustls::Error) -> Error {
+fn tls_error(why: rustls::Error) -> Error {
     Error::Other(Trouble::Tls(why).into())
 }
 

@@ -139,7 +139,7 @@ fn a_server_that_never_comes_to_the_point_is_left() {
         matches!(error.kind(), std::io::ErrorKind::TimedOut | std::io::ErrorKind::WouldBlock),
         "{error}"
     );
-    assert!(began.elapsed() < PATIENCE);
+    assert!(began.elapsed() < REPLY_TIMEOUT);
 }
 
 #[test]

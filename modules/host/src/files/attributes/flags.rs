@@ -162,7 +162,7 @@ impl Files<'_> {
             return None;
         }
         if !self.host.live
-            && let OverlayEntry::There(node) = self.host.overlay.say(at)
+            && let OverlayEntry::There(node) = self.host.overlay.lookup(at)
             && (node.flags.is_some() || stat.inode == 0)
         {
             return node.flags;
@@ -181,7 +181,7 @@ impl Files<'_> {
         let was = before.and_then(|before| self.flags(at, before));
         if before.is_some_and(|before| before.inode != 0) && was.is_none() {
             return Err(ModuleError::failed(format!(
-                "cannot set attributes of {}: its file system keeps none",
+                "cannot set attributes of {}: its file system does not support them",
                 at.display()
             )));
         }

@@ -8,7 +8,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 
 /// The timestamp granularity in seconds. On some file systems, a file that changed this recently
 /// can change again without a new timestamp.
-pub(super) const GRAIN: i64 = 2;
+pub(super) const TIMESTAMP_GRANULARITY_SECS: i64 = 2;
 
 /// Identifies one version of one file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -23,7 +23,7 @@ pub struct Stamp {
 
 impl Stamp {
     /// Returns the stamp of an open file (opening revalidates it on network file systems). Returns
-    /// `None` if a further change might go undetected: the file changed within `GRAIN` seconds,
+    /// `None` if a further change might go undetected: the file changed within `TIMESTAMP_GRANULARITY_SECS` seconds,
     /// occupies no blocks, or is not a regular file.
     ///
     /// # Errors
@@ -32,7 +32,8 @@ impl Stamp {
         let file = file.metadata()?;
         let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs() as i64;
         // Files that the kernel generates on each read occupy no blocks.
-        let rests = file.is_file() && file.blocks() > 0 && file.ctime() + GRAIN < now;
+        let rests =
+            file.is_file() && file.blocks() > 0 && file.ctime() + TIMESTAMP_GRANULARITY_SECS < now;
         let changed = (file.ctime(), file.ctime_nsec());
         Ok(rests.then(|| Stamp { place: (file.dev(), file.ino()), size: file.size(), changed }))
     }

@@ -130,7 +130,7 @@ impl Seen {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::files::content::fingerprint::GRAIN;
+    use crate::files::content::fingerprint::TIMESTAMP_GRANULARITY_SECS;
     use std::time::Duration;
 
     #[test]
@@ -141,7 +141,7 @@ mod tests {
         std::fs::write(&path, "one").unwrap();
         assert_eq!(seen.read(&path).unwrap(), b"one");
         assert!(seen.files.is_empty(), "it may change again in the same moment");
-        std::thread::sleep(Duration::from_secs(GRAIN as u64 + 1));
+        std::thread::sleep(Duration::from_secs(TIMESTAMP_GRANULARITY_SECS as u64 + 1));
         assert_eq!(seen.read(&path).unwrap(), b"one");
         let digests = seen.digests(&path, &["md5", "sha1"]).unwrap();
         assert_eq!(

@@ -162,7 +162,7 @@ pub fn one(text: &str) -> Result<&str, ModuleError> {
     match line.contains(['\n', '\r', '\0']) {
         true => Err(refused(
             text,
-            "has to be one line: what follows a line break in it would count by itself",
+            "has to be one line: text after a line break would become a separate entry",
         )),
         false => Ok(line),
     }
@@ -191,7 +191,7 @@ pub fn field(text: &str, separates: impl Fn(char) -> bool) -> Result<&str, Modul
 pub fn word(text: &str) -> Result<&str, ModuleError> {
     let word = field(text, char::is_whitespace)?;
     match word.is_empty() || word.starts_with('#') {
-        true => Err(refused(text, "has to be a word, and no comment")),
+        true => Err(refused(text, "has to be a word, and must not be a comment")),
         false => Ok(word),
     }
 }
@@ -301,7 +301,8 @@ mod tests {
         }
         assert!(why(field("a:b", |c| c == ':')).contains("may not hold ':'"));
         assert!(
-            why(word("#a")).contains("no comment") && why(word("a b")).contains("may not hold")
+            why(word("#a")).contains("must not be a comment")
+                && why(word("a b")).contains("may not hold")
         );
     }
 

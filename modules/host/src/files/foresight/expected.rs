@@ -140,14 +140,17 @@ impl Files<'_> {
         };
         let Some(by) = open.or_else(|| {
             guesses.paths.get(at).cloned().filter(|_| {
-                matches!(self.host.overlay.say(at), OverlayEntry::Nothing | OverlayEntry::Missing)
+                matches!(
+                    self.host.overlay.lookup(at),
+                    OverlayEntry::Nothing | OverlayEntry::Missing
+                )
             })
         }) else {
             return Ok(None);
         };
         guesses.taken += 1;
         guesses.parts.insert(at.to_path_buf(), by);
-        Ok(Some(match self.host.overlay.say(at) {
+        Ok(Some(match self.host.overlay.lookup(at) {
             OverlayEntry::There(node) => match &node.kind {
                 NodeKind::File(bytes) => bytes.clone(),
                 _ => LargeContent::default(),
@@ -182,7 +185,7 @@ impl Files<'_> {
         if self.host.live {
             return None;
         }
-        if let OverlayEntry::There(node) = self.host.overlay.say(at) {
+        if let OverlayEntry::There(node) = self.host.overlay.lookup(at) {
             return node.supposed.clone();
         }
         let guesses = self.host.guesses.as_ref()?;
@@ -202,7 +205,7 @@ impl Files<'_> {
         }
         let guesses = self.host.guesses.as_ref();
         // The file exists in the plan or on the host, but an earlier task may change its content.
-        let is_there = |guesses: &Guesses| match self.host.overlay.say(&step.at) {
+        let is_there = |guesses: &Guesses| match self.host.overlay.lookup(&step.at) {
             OverlayEntry::There(_) => true,
             OverlayEntry::Missing => false,
             _ => !guesses.paths.contains_key(&step.at),
@@ -301,7 +304,7 @@ impl Files<'_> {
         else {
             return Ok(None);
         };
-        let is_known = matches!(self.host.overlay.say(&at), OverlayEntry::There(node) if matches!(&node.kind, NodeKind::File(bytes) if !bytes.is_empty()));
+        let is_known = matches!(self.host.overlay.lookup(&at), OverlayEntry::There(node) if matches!(&node.kind, NodeKind::File(bytes) if !bytes.is_empty()));
         let unknown = Value::unknown(format!("what {} holds depends on {by}", at.display()));
         let after = match &guesses.told {
             Some(told) => Value::str(told),
@@ -313,7 +316,7 @@ impl Files<'_> {
             .field("content", unknown, after);
         change.fields.iter_mut().for_each(|field| field.partial = Some(Partial::Lines));
         change.brought_by =
-            Some(by).filter(|_| !matches!(self.host.overlay.say(&at), OverlayEntry::There(_)));
+            Some(by).filter(|_| !matches!(self.host.overlay.lookup(&at), OverlayEntry::There(_)));
         Ok(Some(change))
     }
 }
@@ -354,7 +357,7 @@ impl Host {
 
     /// Returns the text that the plan has written to a resolved path.
     fn planned_text(&self, at: &Path) -> Option<String> {
-        match self.overlay.say(at) {
+        match self.overlay.lookup(at) {
             OverlayEntry::There(Node { kind: NodeKind::File(bytes), .. }) => {
                 String::from_utf8(bytes.to_vec()).ok()
             }

@@ -35,7 +35,7 @@ impl Host {
 
     /// Clears the caches of `pass_through` after a change, unless it concerns a regular file other
     /// than the account databases.
-    pub(crate) fn mind_passage(&mut self, change: &Change) {
+    pub(crate) fn invalidate_traversal_cache(&mut self, change: &Change) {
         let is_plain = |change: &Change| {
             let name = Path::new(&change.name).file_name().unwrap_or_default();
             change.kind == "file" && !ACCOUNT_DATABASE_FILES.iter().any(|other| name == *other)

@@ -33,9 +33,11 @@ impl Files<'_> {
             && before.is_some_and(|stat| stat.inode != 0 && stat.kind == FileKind::Directory);
         // The plan may have changed the attributes.
         let as_found =
-            |path: &PathBuf| matches!(self.host.overlay.say(path), OverlayEntry::Nothing);
-        if let Some(fixed) =
-            Some(&step.at).filter(|_| is_tree).and_then(|at| remove::fixed_in(at)).filter(as_found)
+            |path: &PathBuf| matches!(self.host.overlay.lookup(path), OverlayEntry::Nothing);
+        if let Some(fixed) = Some(&step.at)
+            .filter(|_| is_tree)
+            .and_then(|at| remove::first_immutable_path(at))
+            .filter(as_found)
         {
             return Err(failed(step.act.doing(), &step.at, &remove::refusal(&fixed)));
         }
@@ -98,13 +100,14 @@ impl Files<'_> {
                 == Err(Errno::ACCESS)
         };
         // The plan may have changed the directory's owner or mode.
-        let as_found = |above: &Path| matches!(self.host.overlay.say(above), OverlayEntry::Nothing);
+        let as_found =
+            |above: &Path| matches!(self.host.overlay.lookup(above), OverlayEntry::Nothing);
         folder.filter(|(above, _)| as_found(above) && refused(above)).map(|_| Errno::ACCESS)
     }
 
     /// Returns true unless the plan has created, replaced or removed the directory.
     fn is_preexisting(&self, directory: &Path) -> bool {
-        match self.host.overlay.say(directory) {
+        match self.host.overlay.lookup(directory) {
             OverlayEntry::Nothing => true,
             OverlayEntry::There(node) => matches!(node.kind, NodeKind::Kept),
             OverlayEntry::Missing => false,

@@ -153,7 +153,11 @@ impl Host {
 
     /// In a plan, marks the old values of a `Create` change as unknown if a package installed
     /// earlier may already provide `thing`.
-    pub(crate) fn or_brought(&self, mut change: Change, thing: HostObject<'_>) -> Change {
+    pub(crate) fn unknown_if_package_provides(
+        &self,
+        mut change: Change,
+        thing: HostObject<'_>,
+    ) -> Change {
         if let Some(by) = self.overlay.package_with(thing).filter(|_| !self.live) {
             for field in &mut change.fields {
                 field.before = Value::unknown(format!("{by} comes first"));

@@ -224,7 +224,7 @@ impl Editor<'_> {
                 Some(after) => {
                     let parent = self.tree.nodes[target].parent.filter(|parent| *parent != 0);
                     let parent = parent.ok_or_else(|| {
-                        format!("Xpath {}: nothing stands beside the outermost element", self.shown)
+                        format!("Xpath {}: the root element cannot have siblings", self.shown)
                     })?;
                     let siblings = &self.tree.nodes[parent].children;
                     let at = siblings.iter().position(|child| *child == target).unwrap_or(0);
@@ -338,7 +338,9 @@ impl Editor<'_> {
                     }
                 }
                 ("+value", text) => self.tree.set_text(id, &text.to_string()),
-                ("_", _) => return Err("Invalid children type: what `_` has is a list".into()),
+                ("_", _) => {
+                    return Err("Invalid children type: the value of `_` must be a list".into());
+                }
                 (key, value) => {
                     let name = self.named(key)?;
                     self.tree.set_attribute(id, name, &value.to_string());

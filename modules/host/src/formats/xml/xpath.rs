@@ -135,7 +135,7 @@ fn tokens(text: &str) -> Result<Vec<Token>, String> {
     let mut rest = text.trim_start();
     while let Some(first) = rest.chars().next() {
         let length = if let '"' | '\'' = first {
-            let end = rest[1..].find(first).ok_or("a text is not closed")?;
+            let end = rest[1..].find(first).ok_or("a string literal is not closed")?;
             out.push(Token::Text(rest[1..=end].to_string()));
             end + 2
         } else if first.is_ascii_digit()
@@ -243,7 +243,7 @@ impl Parser {
                 }
                 inner
             }
-            Some(Token::Sign("$")) => return Err("it has a variable, and there are none".into()),
+            Some(Token::Sign("$")) => return Err("variables are not supported".into()),
             Some(Token::Word(name)) if next == Some(&Token::Sign("(")) && !is_node_type(name) => {
                 let name = name.clone();
                 self.at += 2;

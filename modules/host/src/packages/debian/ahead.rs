@@ -2,7 +2,7 @@
 //! as long for one package as for twenty.
 
 use super::apt::{is_missing, is_refused};
-use super::joint::{Joint, MOST, is_plain, not_upgraded};
+use super::joint::{Joint, MAX_BATCH_PACKAGES, is_plain, not_upgraded};
 use crate::packages::Packages;
 use crate::packages::spec::Spec;
 use crate::{Command, Output};
@@ -164,7 +164,7 @@ impl Packages<'_> {
         Ok(certain.len() > own.len())
     }
 
-    /// Returns `names`, followed by up to `MOST` of `later` that are neither installed nor known to
+    /// Returns `names`, followed by up to `MAX_BATCH_PACKAGES` of `later` that are neither installed nor known to
     /// be missing from the lists.
     fn with_new<'a>(
         &mut self,
@@ -183,7 +183,9 @@ impl Packages<'_> {
         Ok(names
             .iter()
             .copied()
-            .chain(new.filter(|name| self.refusal(words, &[name]).is_none()).take(MOST))
+            .chain(
+                new.filter(|name| self.refusal(words, &[name]).is_none()).take(MAX_BATCH_PACKAGES),
+            )
             .collect())
     }
 
@@ -199,7 +201,7 @@ impl Packages<'_> {
         let (mut left, mut said) = (asked.to_vec(), String::new());
         for _ in 0..MAX_ATTEMPTS {
             let argv = words.iter().cloned().chain(left.iter().map(ToString::to_string));
-            let output = self.foresee_apt(&Command { argv: argv.collect(), ..command.clone() })?;
+            let output = self.predict_apt(&Command { argv: argv.collect(), ..command.clone() })?;
             if output.success() {
                 said = output.text();
                 break;

@@ -138,7 +138,7 @@ impl Packages<'_> {
         options: &AptOptions,
         lists_to_come: bool,
     ) -> Result<Option<Output>, ModuleError> {
-        self.mend_dpkg(&options.dpkg_options, options.lock_timeout)?;
+        self.repair_dpkg(&options.dpkg_options, options.lock_timeout)?;
         let mut specs = self.specs(names, wanted)?;
         self.name_architectures(&mut specs, options)?;
         specs
@@ -419,5 +419,5 @@ fn apt_failed(verb: &str, output: &Output) -> ModuleError {
 /// Builds the error for a package that has no matching version.
 fn no_candidate(spec: &Spec) -> Failure {
     Failure::new(format!("no available installation candidate for {}", spec.written()))
-        .hint("`apt-cache policy` on the host shows what there is")
+        .hint("`apt-cache policy` on the host lists the available versions")
 }

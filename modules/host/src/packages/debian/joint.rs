@@ -16,7 +16,7 @@ use protocol::outcome::ModuleError;
 use std::collections::{BTreeSet, HashMap, HashSet};
 
 /// The maximum number of packages in one batch.
-pub(super) const MOST: usize = 200;
+pub(super) const MAX_BATCH_PACKAGES: usize = 200;
 /// Since this version, apt upgrades all installed packages built from the same source package
 /// together (see apt's changelog).
 const UPGRADES_BY_SOURCE_SINCE: &str = "2.5.2";

@@ -133,7 +133,7 @@ fn nameless(policy: &str) -> HashMap<String, String> {
 impl Packages<'_> {
     /// Returns what the command `simulation`, which includes `--simulate`, would print after the
     /// earlier tasks of a plan.
-    pub(in crate::packages) fn foresee_apt(
+    pub(in crate::packages) fn predict_apt(
         &mut self,
         simulation: &Command,
     ) -> Result<Output, ModuleError> {

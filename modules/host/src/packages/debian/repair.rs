@@ -55,7 +55,7 @@ fn is_dpkg_locked() -> bool {
 impl Packages<'_> {
     /// Finishes an interrupted dpkg run with `dpkg --configure -a`, and restores `policy-rc.d`. An
     /// apply waits up to `patience` seconds for dpkg's lock, and does nothing if it is still held.
-    pub(in crate::packages) fn mend_dpkg(
+    pub(in crate::packages) fn repair_dpkg(
         &mut self,
         dpkg_options: &[String],
         patience: u64,
@@ -81,7 +81,7 @@ impl Packages<'_> {
         let names: Vec<&str> = unfinished.iter().map(|(name, _)| name.as_str()).collect();
         let what = if names.is_empty() { String::new() } else { format!(": {}", names.join(", ")) };
         self.host.warn(format!(
-            "an installation was interrupted on this host{what}; `{LINE}` ends it first"
+            "an installation was interrupted on this host{what}; `{LINE}` completes it first"
         ));
         self.host.record(Change::new(Action::Run, "command", LINE));
         if !self.host.is_live() {
@@ -101,7 +101,7 @@ impl Packages<'_> {
         if let Some(output) = done.filter(|output| !output.success()) {
             // If this blocks the task, the task itself will fail.
             self.host.warn(format!(
-                "`{LINE}` did not end all of it: {}",
+                "`{LINE}` did not complete the interrupted installation: {}",
                 crate::packages::failure::of_dpkg(&output).join("\n")
             ));
         }
@@ -131,7 +131,10 @@ impl Packages<'_> {
     }
 
     /// Removes the stale lock file of a pacman that was killed. Does nothing for other managers.
-    pub(in crate::packages) fn mend_others(&mut self, manager: Manager) -> Result<(), ModuleError> {
+    pub(in crate::packages) fn repair_other_managers(
+        &mut self,
+        manager: Manager,
+    ) -> Result<(), ModuleError> {
         if manager != Manager::Pacman
             || !Path::new(PACMAN_LOCK).exists()
             || is_process_running("pacman")
@@ -142,7 +145,7 @@ impl Packages<'_> {
             return Ok(());
         }
         self.host.warn(format!(
-            "pacman was interrupted on this host: its lock {PACMAN_LOCK} is nobody's and goes first"
+            "pacman was interrupted on this host: its lock {PACMAN_LOCK} is stale and is removed first"
         ));
         self.host.record(Change::new(Action::Run, "command", format!("rm {PACMAN_LOCK}")));
         if !self.host.is_live() {

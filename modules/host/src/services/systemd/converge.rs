@@ -93,7 +93,7 @@ impl Units<'_> {
             let own = Path::new("/etc/systemd/system").join(name);
             if self.host.files().stat(&own)?.is_some_and(|stat| stat.kind == FileKind::File) {
                 let failure = Failure::new(format!(
-                    "Failed to mask {name}: its own file {} stands in the place of the mask",
+                    "Failed to mask {name}: its own file {} is at the path that the mask needs",
                     own.display()
                 ));
                 return Err(failure
@@ -124,7 +124,7 @@ impl Units<'_> {
     /// Stops a unit that has no unit file and removes the links that enable it, as desired. Fails
     /// as not found if it is to be started or enabled, or if nothing is left of it and it is not in
     /// the ledger.
-    pub(super) fn take_away(
+    pub(super) fn remove_fileless_unit(
         &mut self,
         name: &str,
         mut unit: Unit,
@@ -148,7 +148,7 @@ impl Units<'_> {
         }
         self.run(name, &mut unit, desired)?;
         if !links.is_empty() {
-            self.read_anew()?;
+            self.force_daemon_reload()?;
         }
         Ok(Converged { found, unit })
     }
@@ -232,7 +232,7 @@ impl Units<'_> {
             ["rm", "-f", "--"].map(String::from).into_iter().chain(links),
         )])?;
         self.predict_links(name, false);
-        if self.scope == Scope::Global { Ok(()) } else { self.read_anew() }
+        if self.scope == Scope::Global { Ok(()) } else { self.force_daemon_reload() }
     }
 
     /// Returns true if another unit wants or requires this one by a link, or will after the earlier
@@ -306,7 +306,7 @@ impl Units<'_> {
             if desired.no_block { &[verb, "--no-block", name] } else { &[verb, name] };
         let output = self.systemctl_perform(words)?;
         if let Some(output) = output.filter(|o| !o.success()) {
-            return Err(self.could_not(verb, name, &output));
+            return Err(self.action_failed(verb, name, &output));
         }
         let stopped = run == Run::Stopped;
         self.settle(
@@ -322,7 +322,7 @@ impl Units<'_> {
             && !desired.no_block
             && (if stopped { unit.stoppable() } else { unit.failed() })
         {
-            return Err(self.could_not(verb, name, &Output { code: 0, ..Output::default() }));
+            return Err(self.action_failed(verb, name, &Output { code: 0, ..Output::default() }));
         }
         Ok(())
     }

@@ -208,7 +208,7 @@ impl Units<'_> {
         if !unit.exists() && self.host.is_live() {
             if self.unit_file(name).is_some() {
                 // The manager caches failed lookups until it reloads its unit files.
-                self.read_anew()?;
+                self.force_daemon_reload()?;
             }
             unit = self.observe(name)?;
         }
@@ -220,7 +220,7 @@ impl Units<'_> {
             return Ok(self.foresee(name, unit, desired));
         }
         if !unit.exists() && desired.masked.is_none() && self.scope != Scope::Global {
-            return self.take_away(name, unit, desired);
+            return self.remove_fileless_unit(name, unit, desired);
         }
         let found = unit.clone();
         if desired.masked == Some(true)
@@ -279,13 +279,13 @@ impl Units<'_> {
 
     /// Runs `systemctl daemon-reexec`.
     pub fn reexecute_manager(&mut self) -> Result<(), ModuleError> {
-        self.act(&["daemon-reexec"], "cannot execute the manager anew")
+        self.act(&["daemon-reexec"], "cannot re-execute the systemd manager")
     }
 
     /// Runs `daemon-reload` and `reset-failed` for a unit whose file was removed; a plan records
     /// the unit as not found.
     pub fn forget(&mut self, name: &str) -> Result<(), ModuleError> {
-        self.read_anew()?;
+        self.force_daemon_reload()?;
         self.systemctl_perform(&["reset-failed", name])?;
         let gone = Unit::parse("LoadState=not-found\nActiveState=inactive\nUnitFileState=");
         self.remember(name, &gone);
@@ -374,7 +374,8 @@ impl Units<'_> {
             return Ok(Unit::parse(&output.text()));
         }
         let said = output.errors();
-        let failure = Failure::new(format!("systemctl cannot tell about {name}: {}", said.trim()));
+        let failure =
+            Failure::new(format!("systemctl cannot report the state of {name}: {}", said.trim()));
         Err(
             match said.contains("not been booted with systemd")
                 || said.contains("Failed to connect to bus")
@@ -382,9 +383,9 @@ impl Units<'_> {
                 true if self.scope == Scope::User => failure
                     .hint("is the user logged in, or `loginctl enable-linger` set for it?")
                     .into(),
-                true => {
-                    failure.hint("systemd does not run this host; use the module `service`").into()
-                }
+                true => failure
+                    .hint("this host is not running systemd; use the module `service`")
+                    .into(),
                 false => failure.into(),
             },
         )
@@ -413,7 +414,7 @@ impl Units<'_> {
 
     /// Builds the error for a failed start, stop, restart or reload, with the unit's state and its
     /// last log lines.
-    fn could_not(&mut self, verb: &str, name: &str, output: &Output) -> ModuleError {
+    fn action_failed(&mut self, verb: &str, name: &str, output: &Output) -> ModuleError {
         let said = output.errors();
         let scope = if self.scope == Scope::User { "--user" } else { "--system" };
         let log = Command::new([

@@ -47,7 +47,7 @@ impl Units<'_> {
     /// Runs `daemon-reload`, unless nothing that systemd reads has changed since the last one. No
     /// change is recorded, as the host's state stays the same.
     pub fn reload_manager(&mut self) -> Result<(), ModuleError> {
-        if self.is_up_to_date()? { Ok(()) } else { self.read_anew() }
+        if self.is_up_to_date()? { Ok(()) } else { self.force_daemon_reload() }
     }
 
     /// Runs `daemon-reload` if needed before a unit is converged, first enabling the unit if it is
@@ -74,11 +74,11 @@ impl Units<'_> {
             self.act(&["enable", "--no-reload", name], &format!("cannot enable {name}"))?;
             std::thread::sleep(Duration::from_secs_f64(TICK_SECS));
         }
-        self.read_anew()
+        self.force_daemon_reload()
     }
 
     /// Runs `systemctl daemon-reload` unconditionally, except in a plan.
-    pub(super) fn read_anew(&mut self) -> Result<(), ModuleError> {
+    pub(super) fn force_daemon_reload(&mut self) -> Result<(), ModuleError> {
         self.act(&["daemon-reload"], "cannot reload the manager's unit files")
     }
 

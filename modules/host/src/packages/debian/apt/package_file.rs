@@ -59,7 +59,7 @@ impl Packages<'_> {
                 file.display()
             )));
         }
-        self.mend_dpkg(&options.dpkg_options, options.lock_timeout)?;
+        self.repair_dpkg(&options.dpkg_options, options.lock_timeout)?;
         let path = file.to_string_lossy().into_owned();
         let fields = self.host.query(&Command::new([
             "dpkg-deb",

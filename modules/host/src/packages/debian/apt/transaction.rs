@@ -82,7 +82,7 @@ impl Packages<'_> {
             // A simulation shows whether apt rejects the packages, or failed because of its lock or
             // a download.
             Some((_, output)) if !output.success() => {
-                require_success(&self.foresee_apt(simulation)?, todo)
+                require_success(&self.predict_apt(simulation)?, todo)
                     .and(Err(apt_failed(verb, &output)))
             }
             ran => Ok(ran.map(|(_, output)| output)),
@@ -96,7 +96,7 @@ impl Packages<'_> {
         simulation: &Command,
         todo: &[Spec],
     ) -> Result<Output, ModuleError> {
-        self.simulated_ahead(simulation, todo)?.map_or_else(|| self.foresee_apt(simulation), Ok)
+        self.simulated_ahead(simulation, todo)?.map_or_else(|| self.predict_apt(simulation), Ok)
     }
 
     /// Returns this task's steps from apt's output `said`. Fails if one of them is missing from a

@@ -71,10 +71,10 @@ impl Packages<'_> {
         words: &[String],
         options: &AptOptions,
     ) -> Result<Option<Output>, ModuleError> {
-        self.mend_dpkg(&options.dpkg_options, options.lock_timeout)?;
+        self.repair_dpkg(&options.dpkg_options, options.lock_timeout)?;
         let simulation =
             self.simulation(options, &words.iter().map(String::as_str).collect::<Vec<_>>())?;
-        let said = self.foresee_apt(&simulation)?;
+        let said = self.predict_apt(&simulation)?;
         if !said.success() {
             return Err(apt_failed(&words[0], &said));
         }
