@@ -134,7 +134,7 @@ fn what_is_owed_and_how_far_a_run_came_is_not_forgotten_silently() {
     );
     assert!(state_entries(&folder, "runs").iter().all(|name| name.contains(".damaged-")));
     let said = folder.engine(1, &["apply", "--yes", "--resume"]);
-    assert!(said.contains("broke off on these hosts"), "{said}");
+    assert!(said.contains("was interrupted on these hosts"), "{said}");
 }
 
 /// Uses the files that the first release left after a failed apply.
