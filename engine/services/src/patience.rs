@@ -19,12 +19,12 @@ pub fn ask(
     around: &Environment,
     busy: impl Fn(&Response) -> bool,
 ) -> Result<Response> {
-    ask_until(request, around, |_| false, busy)
+    send_with_retries(request, around, |_| false, busy)
 }
 
 /// Sends a request with retries as `ask` does, but never retries a response that `settled` accepts
 /// as final.
-pub(crate) fn ask_until(
+pub(crate) fn send_with_retries(
     request: &Request,
     around: &Environment,
     settled: impl Fn(&Response) -> bool,
@@ -35,29 +35,34 @@ pub(crate) fn ask_until(
         connections: Some(around.connections.clone()),
         ..request.clone()
     };
-    let place = without_password(&request.url);
-    let place = place.split('?').next().unwrap_or_default();
-    let mut tries = 0;
+    let display_url = without_password(&request.url);
+    let display_url = display_url.split('?').next().unwrap_or_default();
+    let mut attempts = 0;
     loop {
-        let answer = http::ask(&request);
-        tries += 1;
-        let wait = match answer {
-            Ok(answer) => {
-                let Some(wait) = pause(&answer, busy(&answer), tries).filter(|_| !settled(&answer))
+        let response = http::ask(&request);
+        attempts += 1;
+        let wait = match response {
+            Ok(response) => {
+                let Some(wait) = retry_delay(&response, busy(&response), attempts)
+                    .filter(|_| !settled(&response))
                 else {
-                    return Ok(answer);
+                    return Ok(response);
                 };
-                if tries == MAX_ATTEMPTS {
-                    return Err(Box::new(retries_exhausted(place, &answer, busy(&answer))));
+                if attempts == MAX_ATTEMPTS {
+                    return Err(Box::new(retries_exhausted(
+                        display_url,
+                        &response,
+                        busy(&response),
+                    )));
                 }
                 wait
             }
             // A truncated response is worth retrying. An unreachable service is unlikely to recover
             // soon.
-            Err(http::Trouble::Broken { .. }) if tries < 3 => backoff(tries),
+            Err(http::Trouble::Broken { .. }) if attempts < 3 => backoff(attempts),
             Err(trouble) => {
                 return Err(Box::new(
-                    Failure::new(format!("no answer from {place}")).note(trouble.to_string()),
+                    Failure::new(format!("no answer from {display_url}")).note(trouble.to_string()),
                 ));
             }
         };
@@ -66,47 +71,51 @@ pub(crate) fn ask_until(
 }
 
 /// Builds the failure for the last attempt, including the service's error message.
-fn retries_exhausted(place: &str, answer: &Response, busy: bool) -> Failure {
-    let status = format!("{} {}", answer.status.unwrap_or_default(), answer.reason);
-    let failure = match busy || matches!(answer.status, Some(429 | 503)) {
-        true => Failure::new(format!("{place} was still overloaded after {MAX_ATTEMPTS} attempts"))
-            .note(status)
-            .hint("try again later, or request less data"),
-        false => Failure::new(format!("{place} failed: it returned {status} {MAX_ATTEMPTS} times")),
+fn retries_exhausted(display_url: &str, response: &Response, busy: bool) -> Failure {
+    let status = format!("{} {}", response.status.unwrap_or_default(), response.reason);
+    let failure = match busy || matches!(response.status, Some(429 | 503)) {
+        true => Failure::new(format!(
+            "{display_url} was still overloaded after {MAX_ATTEMPTS} attempts"
+        ))
+        .note(status)
+        .hint("try again later, or request less data"),
+        false => {
+            Failure::new(format!("{display_url} failed: it returned {status} {MAX_ATTEMPTS} times"))
+        }
     };
-    let said = String::from_utf8_lossy(&answer.body);
-    let said = said.trim();
+    let body_text = String::from_utf8_lossy(&response.body);
+    let body_text = body_text.trim();
     // HTML error pages add nothing useful.
-    let failure = if said.is_empty() || said.starts_with('<') {
+    let failure = if body_text.is_empty() || body_text.starts_with('<') {
         failure
     } else {
-        failure.note(said.chars().take(300).collect::<String>())
+        failure.note(body_text.chars().take(300).collect::<String>())
     };
-    Failure { status: answer.status, ..failure }
+    Failure { status: response.status, ..failure }
 }
 
 /// Returns how long to wait before a retry, by `Retry-After` or backoff; `None` if the response is
 /// final or the wait would exceed `MAX_RETRY_DELAY`.
-fn pause(answer: &Response, busy: bool, tries: u32) -> Option<Duration> {
-    if !busy && !matches!(answer.status, Some(429 | 500 | 502 | 503 | 504)) {
+fn retry_delay(response: &Response, busy: bool, attempts: u32) -> Option<Duration> {
+    if !busy && !matches!(response.status, Some(429 | 500 | 502 | 503 | 504)) {
         return None;
     }
-    let wanted = answer
+    let wanted = response
         .header("retry-after")
         .and_then(|seconds| seconds.trim().parse().ok())
         .map(Duration::from_secs);
-    let pause = wanted.unwrap_or_else(|| backoff(tries));
+    let pause = wanted.unwrap_or_else(|| backoff(attempts));
     (pause <= MAX_RETRY_DELAY).then_some(pause)
 }
 
 /// Returns the exponential backoff with jitter after this many tries: at most 200 ms after the
 /// first, doubling each time.
-fn backoff(tries: u32) -> Duration {
+fn backoff(attempts: u32) -> Duration {
     let now =
         std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).unwrap_or_default();
     let spread = f64::from(now.subsec_nanos() % 1000) / 1000.0;
     Duration::from_millis(200)
-        .saturating_mul(2_u32.saturating_pow(tries - 1))
+        .saturating_mul(2_u32.saturating_pow(attempts - 1))
         .mul_f64(0.5 + spread / 2.0)
 }
 
@@ -114,12 +123,12 @@ fn backoff(tries: u32) -> Duration {
 ///
 /// # Errors
 /// The body is not valid JSON, or is truncated.
-pub fn json(answer: &Response) -> Result<serde_json::Value> {
-    serde_json::from_slice(&answer.body).map_err(|e| {
-        let start: String = String::from_utf8_lossy(&answer.body).chars().take(200).collect();
-        let place = without_password(&answer.url);
+pub fn json(response: &Response) -> Result<serde_json::Value> {
+    serde_json::from_slice(&response.body).map_err(|e| {
+        let start: String = String::from_utf8_lossy(&response.body).chars().take(200).collect();
+        let display_url = without_password(&response.url);
         Box::new(
-            Failure::new(format!("{place} did not return JSON"))
+            Failure::new(format!("{display_url} did not return JSON"))
                 .note(e.to_string())
                 .note(format!("its response starts with {start:?}")),
         )

@@ -85,23 +85,25 @@ impl<'a> Api<'a> {
             agent: concat!("engine/", env!("CARGO_PKG_VERSION")).into(),
             ..Request::get(&url)
         };
-        let answer = patience::ask_until(
+        let response = patience::send_with_retries(
             &request,
             self.around,
-            |answer| answer.status.is_some_and(|status| self.settled.contains(&status)),
+            |response| response.status.is_some_and(|status| self.settled.contains(&status)),
             |_| false,
         )?;
-        let status = answer.status.unwrap_or_default();
+        let status = response.status.unwrap_or_default();
         if status < 300 {
-            return Ok(answer);
+            return Ok(response);
         }
-        let shown = path.split('?').next().unwrap_or_default();
-        let failure =
-            Failure::new(format!("{} refuses {shown}: {status} {}", self.name, answer.reason));
-        let said = error_message(&answer.body);
+        let display_path = path.split('?').next().unwrap_or_default();
+        let failure = Failure::new(format!(
+            "{} refuses {display_path}: {status} {}",
+            self.name, response.reason
+        ));
+        let server_message = error_message(&response.body);
         let failure = Failure {
-            status: answer.status,
-            ..if said.is_empty() { failure } else { failure.note(said) }
+            status: response.status,
+            ..if server_message.is_empty() { failure } else { failure.note(server_message) }
         };
         Err(Box::new(match status {
             401 | 403 if self.headers.is_empty() => failure,
@@ -185,17 +187,26 @@ fn error_message(body: &[u8]) -> String {
         "/errors/0/reason",
         "/error",
     ];
-    let said = places.iter().find_map(|place| json.pointer(place)?.as_str()).map(str::to_owned);
+    let json_message = places
+        .iter()
+        .find_map(|json_pointer| json.pointer(json_pointer)?.as_str())
+        .map(str::to_owned);
     // SOAP services put the message in a fault element.
     let fault = || {
-        let answer = Answer::read(body).ok()?;
+        let response = Answer::read(body).ok()?;
         let detail = || {
-            let (name, id) = answer.children(answer.at(&["Body", "Fault", "detail"])?).next()?;
-            Some(format!("{name} {}", answer.all_text(id)).trim().to_owned())
+            let (name, id) =
+                response.children(response.at(&["Body", "Fault", "detail"])?).next()?;
+            Some(format!("{name} {}", response.all_text(id)).trim().to_owned())
         };
-        answer.text(&["Body", "Fault", "faultstring"]).or_else(detail)
+        response.text(&["Body", "Fault", "faultstring"]).or_else(detail)
     };
-    said.or_else(fault).unwrap_or_else(|| text.trim().to_owned()).chars().take(300).collect()
+    json_message
+        .or_else(fault)
+        .unwrap_or_else(|| text.trim().to_owned())
+        .chars()
+        .take(300)
+        .collect()
 }
 
 #[cfg(test)]

@@ -49,11 +49,11 @@ pub fn opened(file: &Value, around: &Environment) -> Result<Value> {
     let found: String =
         opener.code.finish().as_ref().iter().map(|byte| format!("{byte:02X}")).collect();
     let wanted =
-        decrypted(&text("mac"), &key, &text("lastmodified")).map(|value| value.to_string());
+        decrypt_value(&text("mac"), &key, &text("lastmodified")).map(|value| value.to_string());
     match wanted {
         Ok(wanted) if wanted == found => Ok(data.into()),
         _ => Err(Box::new(
-            Failure::new("it was changed without SOPS: its authentication code does not fit")
+            Failure::new("it was changed without SOPS: its MAC does not match")
                 .hint("review the change; if it is legitimate, `sops --ignore-mac` opens it to be saved again"),
         )),
     }
@@ -86,7 +86,7 @@ impl Rules {
                 || text("unencrypted_comment_regex").is_some())
         {
             return Err(Box::new(Failure::new(
-                "it chooses values by comments, and its authentication code does not cover the others",
+                "it selects the values to encrypt by comments, and its MAC does not cover the unencrypted values",
             )));
         }
         Ok(Rules {
@@ -97,7 +97,7 @@ impl Rules {
     }
 
     /// Returns whether the value at `path` must be encrypted. Later rules take precedence.
-    fn wants(&self, path: &[String]) -> bool {
+    fn requires_encryption(&self, path: &[String]) -> bool {
         let ends = |suffix: &String| path.iter().any(|name| name.ends_with(suffix.as_str()));
         let fits = |pattern: &fancy_regex::Regex| {
             path.iter().any(|name| pattern.is_match(name).unwrap_or(false))
@@ -149,7 +149,7 @@ impl Decryptor<'_> {
         // change.
         if self.rules.encrypted_only
             && !sealed
-            && self.rules.wants(path)
+            && self.rules.requires_encryption(path)
             && !matches!(value.as_str(), Some(""))
         {
             return Err(Box::new(Failure::new(format!(
@@ -158,7 +158,7 @@ impl Decryptor<'_> {
             ))));
         }
         let opened = match sealed {
-            true => decrypted(text, self.key, &format!("{}:", path.join(":")))
+            true => decrypt_value(text, self.key, &format!("{}:", path.join(":")))
                 .map_err(|failure| Box::new(failure.note(format!("at `{}`", path.join(".")))))?,
             false => value.clone(),
         };
@@ -177,9 +177,9 @@ impl Decryptor<'_> {
     }
 }
 
-/// Decrypts `ENC[AES256_GCM,data:…,iv:…,tag:…,type:str]` to a value of its type; `place` is the
+/// Decrypts `ENC[AES256_GCM,data:…,iv:…,tag:…,type:str]` to a value of its type; `key_path` is the
 /// additional authenticated data.
-fn decrypted(text: &str, key: &[u8], place: &str) -> Result<Value> {
+fn decrypt_value(text: &str, key: &[u8], key_path: &str) -> Result<Value> {
     let damaged =
         || Box::new(Failure::new("a value is damaged, or was moved after it was encrypted"));
     let inner = text
@@ -198,7 +198,7 @@ fn decrypted(text: &str, key: &[u8], place: &str) -> Result<Value> {
     }
     let cipher = AesGcm::<Aes256, U32>::new_from_slice(key).map_err(|_| damaged())?;
     let plain = cipher
-        .decrypt(nonce.as_slice().into(), Payload { msg: &data, aad: place.as_bytes() })
+        .decrypt(nonce.as_slice().into(), Payload { msg: &data, aad: key_path.as_bytes() })
         .map_err(|_| damaged())?;
     let plain = String::from_utf8_lossy(&plain).into_owned();
     Ok(match part("type:")? {

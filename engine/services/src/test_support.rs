@@ -7,23 +7,23 @@ use std::sync::{Arc, Mutex};
 /// Starts a service that responds with `answer(target, body)`. Returns its URL and a log of the
 /// requests it receives.
 pub fn serve(
-    answer: impl Fn(&str, &str) -> (u16, String) + Send + 'static,
+    handler: impl Fn(&str, &str) -> (u16, String) + Send + 'static,
 ) -> (String, Arc<Mutex<Vec<String>>>) {
     serve_with_headers(move |_, target, body| {
-        let (status, text) = answer(target, body);
+        let (status, text) = handler(target, body);
         (status, String::new(), text)
     })
 }
 
-/// Like [`serve`], but `answer` also receives the service's URL as its first argument, and returns
+/// Like [`serve`], but `handler` also receives the service's URL as its first argument, and returns
 /// additional response headers.
 pub fn serve_with_headers(
-    answer: impl Fn(&str, &str, &str) -> (u16, String, String) + Send + 'static,
+    handler: impl Fn(&str, &str, &str) -> (u16, String, String) + Send + 'static,
 ) -> (String, Arc<Mutex<Vec<String>>>) {
     let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let url = format!("http://{}", listener.local_addr().unwrap());
-    let asked = Arc::new(Mutex::new(Vec::new()));
-    let (heard, own) = (asked.clone(), url.clone());
+    let requests = Arc::new(Mutex::new(Vec::new()));
+    let (request_log, base_url) = (requests.clone(), url.clone());
     std::thread::spawn(move || {
         for stream in listener.incoming() {
             let mut stream = stream.unwrap();
@@ -44,8 +44,8 @@ pub fn serve_with_headers(
             lines.read_exact(&mut body).unwrap();
             let (target, body) =
                 (first.split(' ').nth(1).unwrap_or_default(), String::from_utf8(body).unwrap());
-            heard.lock().unwrap().push(format!("{target} {body}"));
-            let (status, headers, text) = answer(&own, target, &body);
+            request_log.lock().unwrap().push(format!("{target} {body}"));
+            let (status, headers, text) = handler(&base_url, target, &body);
             let length = text.len();
             let head = format!(
                 "HTTP/1.1 {status} Said\r\nContent-Length: {length}\r\nRetry-After: 0\r\n{headers}Connection: close\r\n\r\n"
@@ -53,5 +53,5 @@ pub fn serve_with_headers(
             stream.write_all(format!("{head}{text}").as_bytes()).unwrap();
         }
     });
-    (url, asked)
+    (url, requests)
 }

@@ -7,14 +7,14 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 /// Services limit the number of concurrent requests per client.
 const MAX_CONCURRENT_REQUESTS: usize = 16;
 
-/// Calls `ask` for each item on several threads, and returns the results in the order of the items.
+/// Calls `send_request` for each item on several threads, and returns the results in the order of the items.
 /// After a failure no more calls start.
 ///
 /// # Errors
 /// The first failure in that order.
 pub fn side_by_side<I: Sync, T: Send>(
     items: &[I],
-    ask: impl Fn(&I) -> Result<T> + Sync,
+    send_request: impl Fn(&I) -> Result<T> + Sync,
 ) -> Result<Vec<T>> {
     let next = AtomicUsize::new(0);
     let answers: Vec<Mutex<Option<Result<T>>>> = items.iter().map(|_| Mutex::new(None)).collect();
@@ -22,12 +22,13 @@ pub fn side_by_side<I: Sync, T: Send>(
     let work = || {
         while !failed.load(Ordering::Relaxed) {
             let number = next.fetch_add(1, Ordering::Relaxed);
-            let (Some(item), Some(answer)) = (items.get(number), answers.get(number)) else {
+            let (Some(item), Some(result_slot)) = (items.get(number), answers.get(number)) else {
                 return;
             };
-            let said = ask(item);
-            failed.fetch_or(said.is_err(), Ordering::Relaxed);
-            *answer.lock().unwrap_or_else(std::sync::PoisonError::into_inner) = Some(said);
+            let item_result = send_request(item);
+            failed.fetch_or(item_result.is_err(), Ordering::Relaxed);
+            *result_slot.lock().unwrap_or_else(std::sync::PoisonError::into_inner) =
+                Some(item_result);
         }
     };
     std::thread::scope(|threads| {
@@ -40,7 +41,9 @@ pub fn side_by_side<I: Sync, T: Send>(
     // Skipped items always come after a failure, so they can be ignored.
     answers
         .into_iter()
-        .filter_map(|answer| answer.into_inner().unwrap_or_else(std::sync::PoisonError::into_inner))
+        .filter_map(|result_slot| {
+            result_slot.into_inner().unwrap_or_else(std::sync::PoisonError::into_inner)
+        })
         .collect()
 }
 

@@ -48,13 +48,13 @@ impl Session<'_> {
     ) -> Result<(String, Option<Duration>)> {
         let body: serde_json::Map<String, Json> =
             fields.iter().map(|(name, value)| ((*name).to_owned(), json!(value))).collect();
-        let answer =
-            self.ask("POST", &format!("auth/{path}"), Some(body.into()))?.unwrap_or_default();
-        let token = answer.pointer("/auth/client_token").and_then(Json::as_str);
+        let response =
+            self.send("POST", &format!("auth/{path}"), Some(body.into()))?.unwrap_or_default();
+        let token = response.pointer("/auth/client_token").and_then(Json::as_str);
         let token = token.ok_or_else(|| {
             Box::new(Failure::new(format!("the login at auth/{path} returned no token")))
         })?;
-        let seconds = answer
+        let seconds = response
             .pointer("/auth/lease_duration")
             .and_then(Json::as_u64)
             .filter(|seconds| *seconds > 0);
@@ -67,12 +67,12 @@ impl Session<'_> {
     /// # Errors
     /// As [`Session::log_in`].
     pub fn read(&self, path: &str) -> Result<Option<Json>> {
-        self.ask("GET", path.trim_start_matches('/'), None)
+        self.send("GET", path.trim_start_matches('/'), None)
     }
 
     /// Sends an API request for a path below `/v1/` and returns the JSON response. Returns `None`
     /// for an empty body, or a 404 without `data`.
-    fn ask(&self, method: &str, path: &str, body: Option<Json>) -> Result<Option<Json>> {
+    fn send(&self, method: &str, path: &str, body: Option<Json>) -> Result<Option<Json>> {
         let given = [
             ("X-Vault-Request", Some("true")),
             ("X-Vault-Token", self.token),
@@ -82,7 +82,7 @@ impl Session<'_> {
             .into_iter()
             .filter_map(|(name, value)| Some((name.to_owned(), value?.to_owned())))
             .collect();
-        let place = format!("{}/v1/{path}", self.server.url.trim_end_matches('/'));
+        let endpoint = format!("{}/v1/{path}", self.server.url.trim_end_matches('/'));
         let request = Request {
             method: method.into(),
             headers,
@@ -91,33 +91,38 @@ impl Session<'_> {
             ca_path: self.server.ca.clone(),
             client_certificate: self.server.certificate.clone(),
             timeout: self.server.timeout.unwrap_or(Duration::from_secs(30)),
-            ..Request::get(&place)
+            ..Request::get(&endpoint)
         };
         // A sealed vault returns 503, and retrying does not unseal it:
         // https://developer.hashicorp.com/vault/api-docs#http-status-codes
-        let is_sealed = |answer: &Response| {
-            answer.status == Some(503) && String::from_utf8_lossy(&answer.body).contains("sealed")
+        let is_sealed = |response: &Response| {
+            response.status == Some(503)
+                && String::from_utf8_lossy(&response.body).contains("sealed")
         };
-        let answer = patience::ask_until(&request, self.around, is_sealed, |_| false)?;
-        if is_sealed(&answer) {
+        let response = patience::send_with_retries(&request, self.around, is_sealed, |_| false)?;
+        if is_sealed(&response) {
             let failure = Failure {
-                status: answer.status,
+                status: response.status,
                 ..Failure::new(format!("the vault at {} is sealed", self.server.url))
             };
-            return Err(Box::new(failure.hint("`vault operator unseal` opens it")));
+            return Err(Box::new(failure.hint("run `vault operator unseal`")));
         }
-        let status = answer.status.unwrap_or_default();
+        let status = response.status.unwrap_or_default();
         if status == 404 {
             // A deleted version still has metadata.
-            return Ok(crate::json(&answer)
+            return Ok(crate::json(&response)
                 .ok()
                 .filter(|json| json.get("data").is_some_and(|data| !data.is_null())));
         }
         if (200..300).contains(&status) {
-            return if answer.body.is_empty() { Ok(None) } else { crate::json(&answer).map(Some) };
+            return if response.body.is_empty() {
+                Ok(None)
+            } else {
+                crate::json(&response).map(Some)
+            };
         }
-        let said = crate::json(&answer).unwrap_or_default();
-        let errors: Vec<&str> = said
+        let response_json = crate::json(&response).unwrap_or_default();
+        let errors: Vec<&str> = response_json
             .get("errors")
             .and_then(Json::as_array)
             .into_iter()
@@ -125,8 +130,8 @@ impl Session<'_> {
             .filter_map(Json::as_str)
             .collect();
         let failure = Failure {
-            status: answer.status,
-            ..Failure::new(format!("the vault refuses {path}: {status} {}", answer.reason))
+            status: response.status,
+            ..Failure::new(format!("the vault refuses {path}: {status} {}", response.reason))
         };
         let failure = errors
             .iter()

@@ -60,17 +60,17 @@ module! {
 
 /// A public key in OpenSSH format.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-struct Public {
+struct SshPublicKey {
     /// The algorithm and the Base64 key data: the first two words of the line.
     key: String,
     comment: String,
 }
 
-impl Public {
-    fn parse(text: &str) -> Public {
+impl SshPublicKey {
+    fn parse(text: &str) -> SshPublicKey {
         let line = text.lines().next().unwrap_or_default().trim();
         let end = line.match_indices(' ').nth(1).map_or(line.len(), |(at, _)| at);
-        Public { key: line[..end].to_string(), comment: line[end..].trim().to_string() }
+        SshPublicKey { key: line[..end].to_string(), comment: line[end..].trim().to_string() }
     }
     fn line(&self) -> String {
         format!("{} {}", self.key, self.comment).trim_end().to_string() + "\n"
@@ -85,9 +85,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             host.missing_program("ssh-keygen", "install the package `openssh-client` or `openssh`")
         );
     }
-    let size = size(args)?;
+    let size = key_size(args)?;
     let path = host.resolve(&args.path)?;
-    let beside = PathBuf::from(format!("{}.pub", path.display()));
+    let public_path = PathBuf::from(format!("{}.pub", path.display()));
     let outcome = Outcome::new()
         .with("filename", args.path.display().to_string())
         .with("type", args.kind.word())
@@ -103,29 +103,32 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         let (desired, is_new) = (args.desired(), host.files().stat(path)?.is_none());
         Ok(Desired { mode: desired.mode.clone().or(is_new.then_some(Mode::Bits(mode))), ..desired })
     };
-    let (of_private, of_public) = (desired(&path, 0o600)?, desired(&beside, 0o644)?);
+    let (of_private, of_public) = (desired(&path, 0o600)?, desired(&public_path, 0o644)?);
     if host.is_to_be_made(&path) && args.state == State::Present {
         host.files().converge(&path, &of_private)?;
         return Ok(with_unknown_key(outcome, args));
     }
     let private = host.files().read(&path)?;
-    let public =
-        host.files().read(&beside)?.map(|bytes| Public::parse(&String::from_utf8_lossy(&bytes)));
+    let public = host
+        .files()
+        .read(&public_path)?
+        .map(|bytes| SshPublicKey::parse(&String::from_utf8_lossy(&bytes)));
     if args.state == State::Absent {
         let outcome = if host.is_to_be_made(&path) {
             with_unknown_key(outcome, args)
         } else {
             with_public_key(outcome, &public.unwrap_or_default(), host)?
         };
-        for path in [&path, &beside] {
+        for path in [&path, &public_path] {
             host.files()
                 .converge(path, &Desired { entry: Some(Entry::Absent), ..Desired::default() })?;
         }
         return Ok(outcome);
     }
     let Some(key) = reusable_public_key(args, size, private.as_deref(), host)? else {
-        let made = write_new_pair(args, size, &path, &beside, [of_private, of_public], host)?;
-        return made.map_or_else(
+        let generated =
+            write_new_pair(args, size, &path, &public_path, [of_private, of_public], host)?;
+        return generated.map_or_else(
             || Ok(with_unknown_key(outcome.clone(), args)),
             |public| with_public_key(outcome.clone(), &public, host),
         );
@@ -133,8 +136,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     host.files().converge(&path, &of_private)?;
     let known =
         public.filter(|public| public.key == key).map(|public| public.comment).unwrap_or_default();
-    let public = Public { key, comment: args.comment.clone().unwrap_or(known) };
-    host.edit(&beside, Content::of(public.line().into_bytes()), of_public, false, None)?;
+    let public = SshPublicKey { key, comment: args.comment.clone().unwrap_or(known) };
+    host.edit(&public_path, Content::of(public.line().into_bytes()), of_public, false, None)?;
     with_public_key(outcome, &public, host)
 }
 
@@ -149,7 +152,7 @@ fn with_unknown_key(outcome: Outcome, args: &Args) -> Outcome {
 
 /// Returns the key size in bits, as given or the type's default. Fails if the type does not allow
 /// it.
-fn size(args: &Args) -> Result<i64, ModuleError> {
+fn key_size(args: &Args) -> Result<i64, ModuleError> {
     let (usual, allowed): (i64, &[i64]) = match args.kind {
         Kind::Rsa | Kind::Rsa1 => (4096, &[]),
         Kind::Dsa => (1024, &[1024]),
@@ -193,16 +196,15 @@ fn reusable_public_key(
         let open = host.query(&Command::new(read.into_iter().chain(["-P", ""])))?;
         if passphrase.is_empty() || open.success() {
             // An unencrypted key does not satisfy a task that sets a passphrase.
-            return Ok(
-                (passphrase.is_empty() && open.success()).then(|| Public::parse(&open.text()).key)
-            );
+            return Ok((passphrase.is_empty() && open.success())
+                .then(|| SshPublicKey::parse(&open.text()).key));
         }
         // Pass the passphrase on stdin, since every user on the host can read command lines.
         let output = host.query(&Command {
             stdin: Some(format!("{passphrase}\n").into_bytes()),
             ..Command::new(read)
         })?;
-        Ok(output.success().then(|| Public::parse(&output.text()).key))
+        Ok(output.success().then(|| SshPublicKey::parse(&output.text()).key))
     })?;
     let Some(key) = found else {
         let message = "Unable to read the key. The key is protected with a passphrase or broken. Will not proceed.";
@@ -233,7 +235,7 @@ fn reusable_public_key(
 /// Returns true if a private key has the requested format.
 fn has_requested_format(args: &Args, private: &[u8]) -> bool {
     let text = String::from_utf8_lossy(private);
-    let (own, plain) = (
+    let (is_openssh, is_pkcs8) = (
         text.contains("BEGIN OPENSSH"),
         text.contains("BEGIN PRIVATE") || text.contains("BEGIN ENCRYPTED"),
     );
@@ -241,9 +243,9 @@ fn has_requested_format(args: &Args, private: &[u8]) -> bool {
         // Ed25519 keys have only one format.
         _ if args.kind == Kind::Ed25519 => true,
         Format::Auto => true,
-        Format::Ssh => own,
-        Format::Pkcs8 => plain,
-        Format::Pkcs1 => !own && !plain,
+        Format::Ssh => is_openssh,
+        Format::Pkcs8 => is_pkcs8,
+        Format::Pkcs1 => !is_openssh && !is_pkcs8,
     }
 }
 
@@ -262,25 +264,25 @@ fn inspect_public_key(key: &str, host: &mut Host) -> Result<(i64, String, String
     Ok((bits, words.get(1).copied().unwrap_or_default().to_string(), word(words.last())))
 }
 
-/// Generates the key pair and writes it to `path` and `beside`. Returns the public key; `None` in a
+/// Generates the key pair and writes it to `path` and `public_path`. Returns the public key; `None` in a
 /// plan.
 fn write_new_pair(
     args: &Args,
     size: i64,
     path: &Path,
-    beside: &Path,
+    public_path: &Path,
     desired: [Desired; 2],
     host: &mut Host,
-) -> Result<Option<Public>, ModuleError> {
+) -> Result<Option<SshPublicKey>, ModuleError> {
     let [of_private, of_public] = desired;
     let mut public = None;
     host.edit_made(path, of_private, false, "ssh-keygen", |host| {
         let (private, line) = generate(args, size, host)?;
-        public = Some(Public::parse(&line));
+        public = Some(SshPublicKey::parse(&line));
         Ok(private)
     })?;
-    let line = public.as_ref().map(Public::line).unwrap_or_default();
-    host.edit_made(beside, of_public, false, "ssh-keygen", |_| Ok(line.into_bytes()))?;
+    let line = public.as_ref().map(SshPublicKey::line).unwrap_or_default();
+    host.edit_made(public_path, of_public, false, "ssh-keygen", |_| Ok(line.into_bytes()))?;
     Ok(public)
 }
 
@@ -327,7 +329,7 @@ fn generate(args: &Args, size: i64, host: &mut Host) -> Result<(Vec<u8>, String)
 /// Adds the return values `public_key`, `comment` and `fingerprint`.
 fn with_public_key(
     outcome: Outcome,
-    public: &Public,
+    public: &SshPublicKey,
     host: &mut Host,
 ) -> Result<Outcome, ModuleError> {
     let fingerprint = if public.key.is_empty() {

@@ -111,8 +111,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     {
         return Ok(outcome);
     }
-    let title = format!("{}.{}", args.database, args.name);
-    let existing = match host.remembered(KIND, &title) {
+    let qualified_name = format!("{}.{}", args.database, args.name);
+    let existing = match host.remembered(KIND, &qualified_name) {
         Some(Value::Null) => None,
         Some(planned) => Some(User {
             roles: planned.as_list().unwrap_or_default().iter().map(ToString::to_string).collect(),
@@ -123,8 +123,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let user = json!(args.name);
     if args.state == State::Absent {
         if existing.is_some() {
-            let change =
-                Change::new(Action::Delete, KIND, title).field("state", "present", Value::Null);
+            let change = Change::new(Action::Delete, KIND, qualified_name).field(
+                "state",
+                "present",
+                Value::Null,
+            );
             host.make_so(change, Value::Null, |host| {
                 run_script(args, &format!("target.dropUser({user});"), host)
             })?;
@@ -132,56 +135,55 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return Ok(outcome);
     }
     let roles = args.roles.as_ref().map(|roles| qualified_roles(roles, &args.database));
-    let named: Vec<Json> = roles
+    let role_documents: Vec<Json> = roles
         .iter()
         .flatten()
         .filter_map(|role| role.rsplit_once('@'))
         .map(|(role, db)| json!({"role": role, "db": db}))
         .collect();
     let secret = |password: &str| Value::str(password).into_secret();
-    let (change, script) = match &existing {
-        None => {
-            let mut account = json!({"user": args.name, "roles": named});
-            let mut change = Change::new(Action::Create, KIND, title.as_str()).field(
-                "state",
-                Value::Null,
-                "present",
-            );
-            if let Some(password) = &args.password {
-                account["pwd"] = json!(password);
-                change = change.field("password", Value::Null, secret(password));
-            }
-            (
-                change.field("roles", Value::Null, roles_value(roles.as_ref())),
-                format!("target.createUser({account});"),
-            )
-        }
-        Some(now) => {
-            let (mut change, mut update) =
-                (Change::new(Action::Update, KIND, title.as_str()), json!({}));
-            if let Some(password) = args
-                .password
-                .as_ref()
-                .filter(|_| args.update_password == UpdatePassword::Always && !now.has_password)
-            {
-                update["pwd"] = json!(password);
-                change = change.field("password", secret("(another one)"), secret(password));
-            }
-            if roles.as_ref().is_some_and(|roles| *roles != now.roles) {
-                update["roles"] = json!(named);
-                change = change.field(
-                    "roles",
-                    roles_value(Some(&now.roles)),
-                    roles_value(roles.as_ref()),
+    let (change, script) =
+        match &existing {
+            None => {
+                let mut account = json!({"user": args.name, "roles": role_documents});
+                let mut change = Change::new(Action::Create, KIND, qualified_name.as_str()).field(
+                    "state",
+                    Value::Null,
+                    "present",
                 );
+                if let Some(password) = &args.password {
+                    account["pwd"] = json!(password);
+                    change = change.field("password", Value::Null, secret(password));
+                }
+                (
+                    change.field("roles", Value::Null, roles_value(roles.as_ref())),
+                    format!("target.createUser({account});"),
+                )
             }
-            if change.fields.is_empty() {
-                return Ok(outcome);
+            Some(current) => {
+                let (mut change, mut update) =
+                    (Change::new(Action::Update, KIND, qualified_name.as_str()), json!({}));
+                if let Some(password) = args.password.as_ref().filter(|_| {
+                    args.update_password == UpdatePassword::Always && !current.has_password
+                }) {
+                    update["pwd"] = json!(password);
+                    change = change.field("password", secret("(another one)"), secret(password));
+                }
+                if roles.as_ref().is_some_and(|roles| *roles != current.roles) {
+                    update["roles"] = json!(role_documents);
+                    change = change.field(
+                        "roles",
+                        roles_value(Some(&current.roles)),
+                        roles_value(roles.as_ref()),
+                    );
+                }
+                if change.fields.is_empty() {
+                    return Ok(outcome);
+                }
+                (change, format!("target.updateUser({user}, {update});"))
             }
-            (change, format!("target.updateUser({user}, {update});"))
-        }
-    };
-    let becomes = roles.or_else(|| existing.map(|now| now.roles)).unwrap_or_default();
+        };
+    let becomes = roles.or_else(|| existing.map(|current| current.roles)).unwrap_or_default();
     host.make_so(change, roles_value(Some(&becomes)), |host| run_script(args, &script, host))?;
     if let Some(file) = exception {
         use host::files::{Content, Desired, Entry};
@@ -212,7 +214,7 @@ fn qualified_roles(roles: &[Value], database: &str) -> BTreeSet<String> {
 }
 
 /// Builds the `mongodb://` connection URI, without credentials. Fails on unsupported TLS options.
-fn address(args: &Args) -> Result<String, ModuleError> {
+fn connection_uri(args: &Args) -> Result<String, ModuleError> {
     let mut options: Vec<String> = args
         .replica_set
         .iter()
@@ -253,7 +255,7 @@ fn address(args: &Args) -> Result<String, ModuleError> {
 
 /// Returns the JavaScript statement that logs in, or `None` without user and password. It checks
 /// the result, as the older shell returns 0 where the newer one throws.
-fn login(args: &Args) -> Option<String> {
+fn login_statement(args: &Args) -> Option<String> {
     let mut login =
         json!({"user": args.login_user.as_ref()?, "pwd": args.login_password.as_ref()?});
     if let Some(mechanism) = args.auth_mechanism {
@@ -267,7 +269,7 @@ fn login(args: &Args) -> Option<String> {
 
 /// Writes `script` to a private file and passes `run` the `mongosh` or `mongo` command that
 /// executes it. The script runs after the login, with `target` set to the user's database.
-fn shell(
+fn with_mongo_shell(
     args: &Args,
     script: &str,
     host: &mut Host,
@@ -277,9 +279,9 @@ fn shell(
     else {
         return Err(host.missing_program("mongosh", "install the package `mongodb-mongosh`"));
     };
-    let mut lines = login(args).unwrap_or_default();
+    let mut lines = login_statement(args).unwrap_or_default();
     lines += &format!("var target = db.getSiblingDB({});\n{script}\n", json!(args.database));
-    let address = address(args)?;
+    let address = connection_uri(args)?;
     host.with_private_file("task.js", lines.as_bytes(), |host, file| {
         run(
             host,
@@ -302,8 +304,9 @@ fn read_user(args: &Args, host: &mut Host) -> Result<Option<User>, ModuleError> 
         "var user = target.getUser({});\nprint('engine ' + JSON.stringify({{user: user, password: user ? {password} : false}}));",
         json!(args.name)
     );
-    let output = shell(args, &script, host, |host, command| host.query(command).map(Some))?
-        .unwrap_or_default();
+    let output =
+        with_mongo_shell(args, &script, host, |host, command| host.query(command).map(Some))?
+            .unwrap_or_default();
     let text = output.text() + &output.errors();
     if !output.success() {
         // Nobody can log in until the first user exists.
@@ -313,12 +316,12 @@ fn read_user(args: &Args, host: &mut Host) -> Result<Option<User>, ModuleError> 
             return Ok(None);
         }
         return Err(host.premature(
-            Failure::new(format!("MongoDB does not tell of its users: {}", error_line(&text)))
+            Failure::new(format!("cannot read the MongoDB users: {}", error_line(&text)))
                 .with("rc", output.code),
         ));
     }
-    let answer = text.lines().find_map(|line| line.trim().strip_prefix("engine "));
-    let json: Json = serde_json::from_str(answer.unwrap_or_default()).map_err(|_| {
+    let result_line = text.lines().find_map(|line| line.trim().strip_prefix("engine "));
+    let json: Json = serde_json::from_str(result_line.unwrap_or_default()).map_err(|_| {
         ModuleError::failed(format!("the MongoDB shell reports: {}", error_line(&text)))
     })?;
     if json["user"].is_null() {
@@ -337,13 +340,13 @@ fn read_user(args: &Args, host: &mut Host) -> Result<Option<User>, ModuleError> 
 
 /// Runs a script that changes something in the MongoDB shell. Fails with the shell's error line.
 fn run_script(args: &Args, script: &str, host: &mut Host) -> Result<(), ModuleError> {
-    let output =
-        shell(args, script, host, |host, command| host.perform(command))?.unwrap_or_default();
+    let output = with_mongo_shell(args, script, host, |host, command| host.perform(command))?
+        .unwrap_or_default();
     if output.success() {
         return Ok(());
     }
     Err(Failure::new(format!(
-        "MongoDB refuses it: {}",
+        "MongoDB rejected the command: {}",
         error_line(&(output.text() + &output.errors()))
     ))
     .with("rc", output.code)
@@ -439,13 +442,13 @@ esac
             Args::parse("mongodb_user", Value::from_json(&given).as_map().unwrap()).unwrap()
         };
         let root = json!({"login_user": "root", "login_password": "x", "login_database": "staff", "auth_mechanism": "SCRAM-SHA-1"});
-        let login = login(&args(root)).unwrap();
+        let login = login_statement(&args(root)).unwrap();
         assert!(
             login.contains(r#"db.getSiblingDB("staff").auth("#)
                 && login.contains(r#""mechanism":"SCRAM-SHA-1""#),
             "{login}"
         );
-        let address = |more: Json| super::address(&args(more));
+        let address = |more: Json| super::connection_uri(&args(more));
         assert_eq!(
             address(json!({"atlas_auth": true, "strict_compatibility": false})).unwrap(),
             "mongodb://localhost:27017/"

@@ -198,7 +198,7 @@ fn unsupported_parameters_message(module: &str, given: &Map, declared: &[Argumen
 }
 
 /// Returns true if a task specifies an argument, even as null.
-fn is_named(given: &Map, argument: &Argument) -> bool {
+fn is_specified(given: &Map, argument: &Argument) -> bool {
     std::iter::once(&argument.name).chain(argument.aliases).any(|name| given.contains_key(*name))
 }
 
@@ -209,7 +209,7 @@ pub fn refuse_missing(
     declared: &[Argument],
 ) -> Result<(), ArgumentError> {
     let mut missing: Vec<&str> =
-        declared.iter().filter(|a| a.required && !is_named(given, a)).map(|a| a.name).collect();
+        declared.iter().filter(|a| a.required && !is_specified(given, a)).map(|a| a.name).collect();
     let Some(first) = missing.first() else { return Ok(()) };
     let message = format!("`{module}` needs the argument `{first}`");
     missing.sort_unstable();
@@ -226,8 +226,8 @@ pub fn refuse_none_of(
     declared: &[Argument],
     one_of: &[&str],
 ) -> Result<(), ArgumentError> {
-    let mut asked = declared.iter().filter(|argument| one_of.contains(&argument.name));
-    if one_of.is_empty() || asked.any(|argument| is_named(given, argument)) {
+    let mut alternatives = declared.iter().filter(|argument| one_of.contains(&argument.name));
+    if one_of.is_empty() || alternatives.any(|argument| is_specified(given, argument)) {
         return Ok(());
     }
     let message = format!("`{module}` needs one of the arguments {}", one_of.join(", "));

@@ -10,7 +10,7 @@ const RAW_BYTE_BASE: u32 = 0x10_ff00;
 
 /// Returns false if `text` certainly has none of the private-use characters that stand for invalid
 /// bytes. They all start with the rare byte 0xF4.
-fn may_have_strays(text: &str) -> bool {
+fn may_have_raw_bytes(text: &str) -> bool {
     text.as_bytes().contains(&0xf4)
 }
 
@@ -22,10 +22,10 @@ pub fn lossless(bytes: &[u8]) -> String {
         out.extend(bytes.iter().filter_map(|byte| char::from_u32(RAW_BYTE_BASE + u32::from(*byte))))
     };
     for chunk in bytes.utf8_chunks() {
-        match may_have_strays(chunk.valid()) {
+        match may_have_raw_bytes(chunk.valid()) {
             false => out.push_str(chunk.valid()),
             // If the input contains these same characters, encode them byte by byte.
-            true => chunk.valid().chars().for_each(|c| match stray_byte(c) {
+            true => chunk.valid().chars().for_each(|c| match raw_byte(c) {
                 Some(_) => stray(c.encode_utf8(&mut [0; 4]).as_bytes(), &mut out),
                 None => out.push(c),
             }),
@@ -38,18 +38,18 @@ pub fn lossless(bytes: &[u8]) -> String {
 /// Converts text from a source file, so that the private-use characters that it really contains are
 /// not mistaken for bytes.
 pub fn escaped(text: String) -> String {
-    if may_have_strays(&text) { lossless(text.as_bytes()) } else { text }
+    if may_have_raw_bytes(&text) { lossless(text.as_bytes()) } else { text }
 }
 
 /// Returns the lone surrogate by which Python represents the byte that `c` stands for, or `None` if
 /// `c` is an ordinary character.
 pub fn surrogate(c: char) -> Option<u16> {
-    stray_byte(c).map(|byte| 0xdc00 + u16::from(byte))
+    raw_byte(c).map(|byte| 0xdc00 + u16::from(byte))
 }
 
 /// Returns the byte that a character from [`lossless`] represents; `None` for an ordinary
 /// character.
-fn stray_byte(c: char) -> Option<u8> {
+fn raw_byte(c: char) -> Option<u8> {
     u8::try_from(u32::from(c).wrapping_sub(RAW_BYTE_BASE)).ok().filter(|byte| *byte >= 0x80)
 }
 
@@ -77,12 +77,12 @@ pub fn readable(bytes: &[u8]) -> Option<String> {
 
 /// Converts a string from [`lossless`] for display, showing its invalid bytes as `\xe9`.
 pub fn legible(text: &str) -> String {
-    if !may_have_strays(text) {
+    if !may_have_raw_bytes(text) {
         return text.to_owned();
     }
     let mut out = String::with_capacity(text.len());
     for c in text.chars() {
-        match stray_byte(c) {
+        match raw_byte(c) {
             Some(byte) => out.push_str(&format!("\\x{byte:02x}")),
             None => out.push(c),
         }
@@ -92,12 +92,12 @@ pub fn legible(text: &str) -> String {
 
 /// Converts a string from [`lossless`] back to its bytes.
 pub fn restored(text: &str) -> Vec<u8> {
-    if !may_have_strays(text) {
+    if !may_have_raw_bytes(text) {
         return text.as_bytes().to_vec();
     }
     let mut out = Vec::with_capacity(text.len());
     for c in text.chars() {
-        match stray_byte(c) {
+        match raw_byte(c) {
             Some(byte) => out.push(byte),
             None => out.extend_from_slice(c.encode_utf8(&mut [0; 4]).as_bytes()),
         }
@@ -121,7 +121,7 @@ mod tests {
             assert_eq!(restored(&lossless(bytes)), bytes);
         }
         // The fast path must detect every one of these characters.
-        assert!((0x80..=0xff).all(|byte| may_have_strays(&lossless(&[byte]))));
+        assert!((0x80..=0xff).all(|byte| may_have_raw_bytes(&lossless(&[byte]))));
     }
 
     #[test]

@@ -230,12 +230,12 @@ impl Resource {
             Action::Delete => true,
             Action::Run => return None,
         };
-        let made = change.action == Action::Create;
+        let is_created = change.action == Action::Create;
         Some(Resource {
             kind: change.kind.clone(),
             name: change.name.clone(),
             absent,
-            made,
+            made: is_created,
             whole: false,
             mark: None,
             secret: false,
@@ -276,7 +276,7 @@ impl Ledger {
         let before = self.tasks.clone();
         self.declare(&run, seen);
         let did_nothing = run.hosts.iter().all(|host| host.changed + host.failed == 0);
-        if did_nothing && in_order(&before) == in_order(&self.tasks) {
+        if did_nothing && sorted_tasks(&before) == sorted_tasks(&self.tasks) {
             self.tasks = before;
             return;
         }
@@ -296,19 +296,19 @@ impl Ledger {
         let is_own = |task: &Task| {
             task.project == run.project && run.hosts.iter().any(|host| host.host == task.host)
         };
-        let (gone, still): (Vec<Task>, Vec<Task>) = self
+        let (removed, remaining): (Vec<Task>, Vec<Task>) = self
             .tasks
             .into_iter()
             .partition(|task| task.dropped.is_some() && task.project == run.project);
-        let gone: Vec<Task> = gone.into_iter().filter(is_own).collect();
+        let removed: Vec<Task> = removed.into_iter().filter(is_own).collect();
         let by = |task: &Task| match task.project == run.project {
             true => format!("the host {}", task.host),
             false => format!("the project {}", task.project),
         };
-        let own: HashSet<(&str, &str)> =
-            gone.iter().flat_map(|task| &task.resources).map(Resource::key).collect();
-        let also = |resource: &Resource| own.contains(&resource.key());
-        let others = still.iter().filter(|task| task.dropped.is_none());
+        let removed_keys: HashSet<(&str, &str)> =
+            removed.iter().flat_map(|task| &task.resources).map(Resource::key).collect();
+        let also = |resource: &Resource| removed_keys.contains(&resource.key());
+        let others = remaining.iter().filter(|task| task.dropped.is_none());
         let others = others
             .flat_map(|task| {
                 task.resources
@@ -317,7 +317,7 @@ impl Ledger {
                     .map(|r| (r.clone(), by(task)))
             })
             .collect();
-        (gone, others)
+        (removed, others)
     }
 
     /// Reduces an undone task to the resources that are left of it, and removes it if there are
@@ -358,7 +358,7 @@ impl Ledger {
     }
 
     /// Adopts the tasks recorded under former names of the project or host.
-    fn take_over(&mut self, run: &Run) {
+    fn adopt_renamed_tasks(&mut self, run: &Run) {
         for host in &run.hosts {
             let is_earlier = |task: &Task| {
                 host.formerly
@@ -378,13 +378,13 @@ impl Ledger {
     /// Returns the other project or host names under which the ledger has some of this run's tasks,
     /// with counts of the overlap.
     pub fn known_as(&self, run: &Run, seen: &[Seen]) -> Vec<Known> {
-        let Some(own) = run.hosts.first() else { return Vec::new() };
+        let Some(first_host) = run.hosts.first() else { return Vec::new() };
         let declared: Vec<&Seen> = seen
             .iter()
-            .filter(|seen| seen.record.host == own.host && !seen.resources.is_empty())
+            .filter(|seen| seen.record.host == first_host.host && !seen.resources.is_empty())
             .collect();
         let is_other = |task: &&Task| {
-            let (project, host) = (task.project == run.project, task.host == own.host);
+            let (project, host) = (task.project == run.project, task.host == first_host.host);
             task.dropped.is_none() && project != host
         };
         let mut names: indexmap::IndexMap<Name, Vec<&Task>> = indexmap::IndexMap::new();
@@ -395,12 +395,12 @@ impl Ledger {
                 .push(task);
         }
         let known = |(name, tasks): (Name, Vec<&Task>)| {
-            let words: HashSet<(&str, &str)> =
+            let identities: HashSet<(&str, &str)> =
                 tasks.iter().map(|task| (task.module.as_str(), task.identity.as_str())).collect();
             let things: HashSet<(&str, &str)> =
                 tasks.iter().flat_map(|task| &task.resources).map(Resource::key).collect();
-            let is_there = |seen: &&&Seen| {
-                words.contains(&(seen.module.as_str(), seen.record.identity.as_str()))
+            let is_recorded = |seen: &&&Seen| {
+                identities.contains(&(seen.module.as_str(), seen.record.identity.as_str()))
                     || seen.resources.iter().any(|r| things.contains(&r.key()))
             };
             let own_words: HashSet<(&str, &str)> =
@@ -412,7 +412,7 @@ impl Ledger {
                     || task.resources.iter().any(|r| own_things.contains(&r.key()))
             };
             let same = tasks.iter().filter(is_same).count();
-            let missing = declared.len() - declared.iter().filter(is_there).count();
+            let missing = declared.len() - declared.iter().filter(is_recorded).count();
             let of_name = |past: &&Run| {
                 past.project == name.project && past.hosts.iter().any(|host| host.host == name.host)
             };
@@ -444,24 +444,25 @@ impl Ledger {
     }
 
     fn declare(&mut self, run: &Run, seen: Vec<Seen>) {
-        self.take_over(run);
+        self.adopt_renamed_tasks(run);
         let mut old = std::mem::take(&mut self.tasks);
         // A resource that this project created stays marked as created, whichever task declares it.
-        let own = |task: &&Task| task.project == run.project;
-        let made = old
+        let in_project = |task: &&Task| task.project == run.project;
+        let created = old
             .iter()
-            .filter(own)
+            .filter(in_project)
             .flat_map(|task| &task.resources)
             .filter(|resource| resource.made);
         let mut wholes: HashMap<(String, String), bool> = HashMap::new();
-        for resource in made {
+        for resource in created {
             *wholes.entry((resource.kind.clone(), resource.name.clone())).or_default() |=
                 resource.whole;
         }
         let mut new = Vec::new();
-        let reworded = reworded(&old, &seen);
+        let reworded = match_edited_tasks(&old, &seen);
         for (number, seen) in seen.into_iter().map(Seen::trimmed).enumerate() {
-            let before = take(&mut old, &seen, reworded.get(&number).map(String::as_str));
+            let before =
+                take_earlier_entry(&mut old, &seen, reworded.get(&number).map(String::as_str));
             let mut resources = managed_resources(before.as_ref(), &seen);
             for resource in &mut resources {
                 if let Some(whole) = wholes.get(&(resource.kind.clone(), resource.name.clone())) {
@@ -502,8 +503,11 @@ impl Ledger {
         }
         keep_final_states(&mut new);
         for task in &mut old {
-            let own = |host: &HostRun| host.complete && host.host == task.host;
-            if task.project == run.project && task.dropped.is_none() && run.hosts.iter().any(own) {
+            let ran_completely = |host: &HostRun| host.complete && host.host == task.host;
+            if task.project == run.project
+                && task.dropped.is_none()
+                && run.hosts.iter().any(ran_completely)
+            {
                 task.dropped = Some(run.id.clone());
             }
         }
@@ -511,7 +515,7 @@ impl Ledger {
         let declared: HashSet<(&str, &str)> =
             new.iter().flat_map(|task| &task.resources).map(Resource::key).collect();
         old.retain_mut(|task| {
-            let again =
+            let is_redeclared =
                 |resource: &Resource| task.dropped.is_some() && declared.contains(&resource.key());
             task.resources.retain(|resource| !again(resource));
             !task.resources.is_empty()
@@ -555,13 +559,13 @@ fn managed_resources(before: Option<&Task>, seen: &Seen) -> Vec<Resource> {
     };
     let new: HashMap<(&str, &str), &Resource> =
         seen.resources.iter().map(|resource| (resource.key(), resource)).collect();
-    let now = |old: &Resource| Resource::clone(new.get(&old.key()).copied().unwrap_or(old));
-    before.resources.iter().map(now).collect()
+    let current = |old: &Resource| Resource::clone(new.get(&old.key()).copied().unwrap_or(old));
+    before.resources.iter().map(current).collect()
 }
 
 /// Returns the tasks sorted for comparison. The ledger itself lists projects in the order in which
 /// they were applied.
-fn in_order(tasks: &[Task]) -> Vec<&Task> {
+fn sorted_tasks(tasks: &[Task]) -> Vec<&Task> {
     let mut all: Vec<&Task> = tasks.iter().collect();
     all.sort_by_key(|task| (&task.project, &task.host, &task.place, &task.identity));
     all
@@ -573,13 +577,14 @@ fn in_order(tasks: &[Task]) -> Vec<&Task> {
 /// Many modules report their resources only when they change them, so such a task is matched by its
 /// location in the playbook. If the number of tasks at that location differs, for example because a
 /// loop lost an item, no match is possible.
-fn reworded(old: &[Task], seen: &[Seen]) -> HashMap<usize, String> {
+fn match_edited_tasks(old: &[Task], seen: &[Seen]) -> HashMap<usize, String> {
     type Place<'a> = (&'a str, &'a str, &'a str, &'a str);
-    let words: HashSet<(&str, &str, &str)> =
+    let identities: HashSet<(&str, &str, &str)> =
         seen.iter().map(|s| (&*s.record.host, &*s.module, &*s.record.identity)).collect();
     let mut before: HashMap<Place<'_>, Vec<&Task>> = HashMap::new();
     for task in old.iter().filter(|task| {
-        task.dropped.is_none() && !words.contains(&(&*task.host, &*task.module, &*task.identity))
+        task.dropped.is_none()
+            && !identities.contains(&(&*task.host, &*task.module, &*task.identity))
     }) {
         before
             .entry((&task.project, &task.host, &task.module, &task.place))
@@ -588,16 +593,16 @@ fn reworded(old: &[Task], seen: &[Seen]) -> HashMap<usize, String> {
     }
     let known: HashSet<(&str, &str, &str)> =
         old.iter().map(|task| (&*task.host, &*task.module, &*task.identity)).collect();
-    let mut now: HashMap<Place<'_>, Vec<usize>> = HashMap::new();
+    let mut current: HashMap<Place<'_>, Vec<usize>> = HashMap::new();
     for (number, seen) in
         seen.iter().enumerate().filter(|(_, seen)| !seen.changed && seen.resources.is_empty())
     {
         let Record { project, host, place, identity, .. } = &seen.record;
         if !known.contains(&(host, &seen.module, identity)) {
-            now.entry((project, host, &seen.module, place)).or_default().push(number);
+            current.entry((project, host, &seen.module, place)).or_default().push(number);
         }
     }
-    let pairs = now.into_iter().filter_map(|(place, numbers)| {
+    let pairs = current.into_iter().filter_map(|(place, numbers)| {
         Some((before.get(&place).filter(|b| b.len() == numbers.len())?, numbers))
     });
     pairs
@@ -609,8 +614,8 @@ fn reworded(old: &[Task], seen: &[Seen]) -> HashMap<usize, String> {
 
 /// Removes and returns the ledger's earlier entry for a task: the one with the same identity, with
 /// its former identity `earlier`, or with the same resources.
-fn take(old: &mut Vec<Task>, seen: &Seen, earlier: Option<&str>) -> Option<Task> {
-    let own = |task: &Task| {
+fn take_earlier_entry(old: &mut Vec<Task>, seen: &Seen, earlier: Option<&str>) -> Option<Task> {
+    let same_host_and_module = |task: &Task| {
         (&task.project, &task.host, &task.module)
             == (&seen.record.project, &seen.record.host, &seen.module)
     };
@@ -620,9 +625,13 @@ fn take(old: &mut Vec<Task>, seen: &Seen, earlier: Option<&str>) -> Option<Task>
             && ours.len() == theirs.len()
             && ours.iter().zip(theirs).all(|(a, b)| a.is(b))
     };
-    let words = |identity: &str| old.iter().position(|task| own(task) && task.identity == identity);
-    let words = words(&seen.record.identity).or_else(|| words(earlier?));
-    let at = words.or_else(|| old.iter().position(|task| own(task) && same(task)))?;
+    let position_by_identity = |identity: &str| {
+        old.iter().position(|task| same_host_and_module(task) && task.identity == identity)
+    };
+    let exact =
+        position_by_identity(&seen.record.identity).or_else(|| position_by_identity(earlier?));
+    let at =
+        exact.or_else(|| old.iter().position(|task| same_host_and_module(task) && same(task)))?;
     Some(old.remove(at))
 }
 

@@ -202,17 +202,17 @@ impl Value {
 
     /// Returns a copy that is safe to show, with every secret part replaced by `(sensitive)`.
     pub fn redacted(&self) -> Value {
-        if self.has_secret() { self.covered() } else { self.clone() }
+        if self.has_secret() { self.redacted_copy() } else { self.clone() }
     }
 
     /// Returns a deep copy with every secret replaced by `(sensitive)`.
-    fn covered(&self) -> Value {
+    fn redacted_copy(&self) -> Value {
         match self {
             Value::Secret(_) => Value::str(COVER),
-            Value::List(l) => Value::list(l.iter().map(Value::covered)),
-            Value::Map(m) => {
-                Value::Map(Arc::new(m.iter().map(|(k, v)| (k.covered(), v.covered())).collect()))
-            }
+            Value::List(l) => Value::list(l.iter().map(Value::redacted_copy)),
+            Value::Map(m) => Value::Map(Arc::new(
+                m.iter().map(|(k, v)| (k.redacted_copy(), v.redacted_copy())).collect(),
+            )),
             v => v.clone(),
         }
     }

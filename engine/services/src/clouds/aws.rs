@@ -66,12 +66,13 @@ impl Client<'_> {
             agent: concat!("engine/", env!("CARGO_PKG_VERSION")).into(),
             ..request
         };
-        let signed = signature::signed(request, self, signature::now());
-        patience::ask(&signed, self.around, |answer| {
-            answer.status.is_some_and(|status| status >= 400) && {
-                let said = String::from_utf8_lossy(&answer.body);
+        let signed = signature::sign_request(request, self, signature::now());
+        patience::ask(&signed, self.around, |response| {
+            response.status.is_some_and(|status| status >= 400) && {
+                let body_text = String::from_utf8_lossy(&response.body);
                 RETRYABLE_ERROR_CODES.iter().any(|code| {
-                    said.contains(&format!(">{code}<")) || said.contains(&format!("{code}\""))
+                    body_text.contains(&format!(">{code}<"))
+                        || body_text.contains(&format!("{code}\""))
                 })
             }
         })
@@ -80,30 +81,31 @@ impl Client<'_> {
 
     /// Builds the failure for an AWS error response, with a hint for the codes of bad credentials
     /// and missing permissions.
-    fn refused(&self, code: &str, message: &str, status: u16) -> Failure {
-        let summary = format!("{} rejected the request in {}: {code}", self.shown(), self.region);
+    fn error_response_failure(&self, code: &str, message: &str, status: u16) -> Failure {
+        let summary =
+            format!("{} rejected the request in {}: {code}", self.display_name(), self.region);
         let failure = Failure { status: Some(status), ..Failure::new(summary).code(code) };
         let failure = if message.is_empty() { failure } else { failure.note(message) };
         let whose = format!("the credentials are those of {}", self.credentials.source);
         match code {
             "RequestExpired" | "ExpiredToken" | "ExpiredTokenException" => failure
                 .note(whose)
-                .hint("sign in again, such as by `aws sso login`, or set new ones; if they are new, look at this machine's clock"),
+                .hint("sign in again, for example with `aws sso login`, or set new credentials; if they are new, check this machine's clock"),
             "AuthFailure" | "InvalidClientTokenId" | "UnrecognizedClientException" | "InvalidAccessKeyId" => {
-                failure.note(whose).hint("check the access key; a region that the account has not enabled refuses it, too")
+                failure.note(whose).hint("check the access key; it is also rejected in regions that the account has not enabled")
             }
             "SignatureDoesNotMatch" | "InvalidSignatureException" => {
                 failure.note(whose).hint("check the secret key, and this machine's clock")
             }
             "UnauthorizedOperation" | "AccessDenied" | "AccessDeniedException" => {
-                failure.note(whose).hint("give that user or role the permission that the service names")
+                failure.note(whose).hint("grant that user or role the permission named in the error")
             }
             _ => failure,
         }
     }
 
     /// Returns the service's name for messages, such as `EC2` or `Secrets Manager`.
-    fn shown(&self) -> String {
+    fn display_name(&self) -> String {
         match self.service {
             "secretsmanager" => "Secrets Manager".into(),
             service => service.to_uppercase(),

@@ -98,8 +98,8 @@ impl<'a> Account<'a> {
                 .filter_map(|(name, variables)| Some((*name, around.first(variables)?.to_owned())))
                 .collect()
         };
-        let of_file = || {
-            of_file(
+        let from_file = || {
+            read_credentials_file(
                 chosen
                     .profile
                     .as_deref()
@@ -110,7 +110,7 @@ impl<'a> Account<'a> {
         };
         let (mut fields, way) = match source {
             "env" => (of_environment(), AuthMethod::Fields),
-            "credential_file" => (of_file(), AuthMethod::Fields),
+            "credential_file" => (from_file(), AuthMethod::Fields),
             "cli" => (of_environment(), AuthMethod::Program),
             "msi" => (of_environment(), AuthMethod::Machine),
             "auto" => {
@@ -118,7 +118,7 @@ impl<'a> Account<'a> {
                 let from = [
                     chosen.fields.clone(),
                     if chosen.profile.is_none() { of_environment() } else { HashMap::new() },
-                    of_file(),
+                    from_file(),
                 ];
                 // Credentials may be split across sources, such as the secret in the environment
                 // and the rest in the file.
@@ -144,7 +144,7 @@ impl<'a> Account<'a> {
         fields.extend(chosen.fields.clone());
         if way == AuthMethod::Fields && !has_credentials(&fields) {
             let failure = Failure::new("there are no credentials for Azure")
-                .note(format!("looked for them by `auth_source: {source}`"));
+                .note(format!("searched with `auth_source: {source}`"));
             return Err(Box::new(
                 failure.hint("set `client_id`, `secret` and `tenant`, or sign in with `az login`"),
             ));
@@ -218,10 +218,10 @@ impl<'a> Account<'a> {
         }
         let Some(path) = self.field("x509_certificate_path") else { return Ok(None) };
         let pem = read(path)?;
-        let certificate = oauth::block(&pem, "CERTIFICATE").ok_or_else(|| {
+        let certificate = oauth::decode_pem_block(&pem, "CERTIFICATE").ok_or_else(|| {
             Box::new(
-                Failure::new(format!("{path} holds no certificate"))
-                    .hint("it has to follow the private key, as PEM"),
+                Failure::new(format!("{path} contains no certificate"))
+                    .hint("the certificate must follow the private key, in PEM format"),
             )
         })?;
         let print = digest::digest(&digest::SHA1_FOR_LEGACY_USE_ONLY, &certificate);
@@ -229,7 +229,7 @@ impl<'a> Account<'a> {
         let id = format!("{:?}", std::time::SystemTime::now());
         let claims =
             json!({"iss": client, "sub": client, "aud": url, "jti": URL_SAFE_NO_PAD.encode(id)});
-        oauth::statement(json!({"x5t": URL_SAFE_NO_PAD.encode(print)}), claims, &pem).map(Some)
+        oauth::signed_jwt(json!({"x5t": URL_SAFE_NO_PAD.encode(print)}), claims, &pem).map(Some)
     }
 
     /// Obtains an access token from the Azure CLI, for the user signed in with `az login`.
@@ -239,32 +239,35 @@ impl<'a> Account<'a> {
         command
             .args(self.field("subscription_id").into_iter().flat_map(|id| ["--subscription", id]))
             .envs(self.around.pairs());
-        let lacking = |why: String| {
+        let missing_error = |why: String| {
             let failure = Failure::new("there are no credentials for Azure").note(why);
             Box::new(failure.hint("sign in with `az login`, or set AZURE_CLIENT_ID, AZURE_SECRET, AZURE_TENANT and AZURE_SUBSCRIPTION_ID"))
         };
-        let output = command.output().map_err(|e| lacking(format!("cannot start `az`: {e}")))?;
+        let output =
+            command.output().map_err(|e| missing_error(format!("cannot start `az`: {e}")))?;
         if !output.status.success() {
-            return Err(lacking(String::from_utf8_lossy(&output.stderr).trim().to_owned()));
+            return Err(missing_error(String::from_utf8_lossy(&output.stderr).trim().to_owned()));
         }
-        let said: Json = serde_json::from_slice(&output.stdout).unwrap_or_default();
-        said.get("accessToken")
+        let token_json: Json = serde_json::from_slice(&output.stdout).unwrap_or_default();
+        token_json
+            .get("accessToken")
             .and_then(Json::as_str)
             .map(str::to_owned)
-            .ok_or_else(|| lacking("`az` returned no token".into()))
+            .ok_or_else(|| missing_error("`az` returned no token".into()))
     }
 
     /// Obtains an access token for the machine's managed identity from its metadata service.
     fn token_from_managed_identity(&self, resource: &str) -> Result<String> {
-        let own = self.around.get("IDENTITY_ENDPOINT").zip(self.around.get("IDENTITY_HEADER"));
+        let identity_endpoint =
+            self.around.get("IDENTITY_ENDPOINT").zip(self.around.get("IDENTITY_HEADER"));
         let root = self
             .around
             .get("AZURE_POD_IDENTITY_AUTHORITY_HOST")
             .unwrap_or("http://169.254.169.254")
             .trim_end_matches('/');
-        let (place, version, header) = match own {
-            Some((place, secret)) => {
-                (place.to_owned(), "2019-08-01", ("X-IDENTITY-HEADER", secret))
+        let (endpoint, version, header) = match identity_endpoint {
+            Some((endpoint, secret)) => {
+                (endpoint.to_owned(), "2019-08-01", ("X-IDENTITY-HEADER", secret))
             }
             None => (
                 format!("{root}/metadata/identity/oauth2/token"),
@@ -275,7 +278,7 @@ impl<'a> Account<'a> {
         let which = self
             .field("client_id")
             .map_or_else(String::new, |id| format!("&client_id={}", encoded(id)));
-        let url = format!("{place}?api-version={version}&resource={}{which}", encoded(resource));
+        let url = format!("{endpoint}?api-version={version}&resource={}{which}", encoded(resource));
         let headers = vec![(header.0.to_owned(), header.1.to_owned())];
         let request = Request {
             headers,
@@ -283,15 +286,15 @@ impl<'a> Account<'a> {
             timeout: Duration::from_secs(5),
             ..Request::get(&url)
         };
-        let lacking = |why: String| {
+        let missing_error = |why: String| {
             let failure = Failure::new("this machine has no identity in Azure").note(why);
             Box::new(failure.hint("assign it a managed identity, and set `client_id` if it has several; elsewhere, use another `auth_source`"))
         };
-        let answer = http::ask(&request).map_err(|trouble| lacking(trouble.to_string()))?;
-        let said = crate::json(&answer).unwrap_or_default();
-        let text = |name: &str| said.get(name).and_then(Json::as_str).map(str::to_owned);
+        let response = http::ask(&request).map_err(|trouble| missing_error(trouble.to_string()))?;
+        let token_json = crate::json(&response).unwrap_or_default();
+        let text = |name: &str| token_json.get(name).and_then(Json::as_str).map(str::to_owned);
         text("access_token").ok_or_else(|| {
-            lacking(text("error_description").unwrap_or_else(|| answer.reason.clone()))
+            missing_error(text("error_description").unwrap_or_else(|| response.reason.clone()))
         })
     }
 
@@ -331,14 +334,14 @@ impl<'a> Account<'a> {
         first.ok_or_else(|| {
             Box::new(
                 Failure::new("this account has access to no Azure subscription")
-                    .hint("name one with `subscription_id`"),
+                    .hint("set `subscription_id`"),
             )
         })
     }
 }
 
 /// Reads a profile's settings from the INI file `~/.azure/credentials`; empty if either is missing.
-fn of_file(profile: &str, around: &Environment) -> HashMap<&'static str, String> {
+fn read_credentials_file(profile: &str, around: &Environment) -> HashMap<&'static str, String> {
     let text = std::fs::read_to_string(around.path("~/.azure/credentials")).unwrap_or_default();
     let mut part = String::new();
     let mut found = HashMap::new();
@@ -379,11 +382,15 @@ fn cloud(name: &str, around: &Environment) -> Result<Cloud> {
         ),
         url if url.starts_with("http") => {
             let root = url.trim_end_matches('/');
-            let said = Api::new("the cloud", root, around)
+            let metadata_json = Api::new("the cloud", root, around)
                 .get("/metadata/endpoints?api-version=2022-09-01")?;
-            let said = said.as_array().and_then(|all| all.first()).unwrap_or(&said);
-            let text = |place: &str| {
-                said.pointer(place).and_then(Json::as_str).map(|text| text.trim_end_matches('/'))
+            let metadata_json =
+                metadata_json.as_array().and_then(|all| all.first()).unwrap_or(&metadata_json);
+            let text = |json_pointer: &str| {
+                metadata_json
+                    .pointer(json_pointer)
+                    .and_then(Json::as_str)
+                    .map(|text| text.trim_end_matches('/'))
             };
             let login = text("/authentication/loginEndpoint").ok_or_else(|| {
                 Box::new(Failure::new(format!("{root} returned no cloud metadata")))
@@ -396,7 +403,9 @@ fn cloud(name: &str, around: &Environment) -> Result<Cloud> {
         }
         other => {
             let failure = Failure::new(format!("unknown Azure cloud `{other}`"));
-            Err(Box::new(failure.hint("`cloud_environment` is AzureCloud, AzureChinaCloud, AzureUSGovernment, or an address")))
+            Err(Box::new(failure.hint(
+                "`cloud_environment` is AzureCloud, AzureChinaCloud, AzureUSGovernment, or a URL",
+            )))
         }
     }
 }

@@ -55,26 +55,26 @@ pub fn api<'a>(
 /// # Errors
 /// Same as [`api`].
 pub fn token(chosen: &Chosen, around: &Environment) -> Result<String> {
-    let lacking = |what: &str, hint: &str| {
+    let missing_error = |what: &str, hint: &str| {
         Box::new(Failure::new(format!("there is no {what} for Google Cloud")).hint(hint))
     };
     match chosen.kind.as_deref().unwrap_or("application") {
         "accesstoken" => chosen
             .token
             .clone()
-            .ok_or_else(|| lacking("token", "set `access_token`, or GCP_ACCESS_TOKEN")),
+            .ok_or_else(|| missing_error("token", "set `access_token`, or GCP_ACCESS_TOKEN")),
         "serviceaccount" => match (&chosen.contents, &chosen.file) {
             (Some(contents), _) => {
                 token_from_json(contents, "`service_account_contents`", chosen, around)
             }
             (None, Some(file)) => token_from_file(file, chosen, around),
-            (None, None) => Err(lacking(
+            (None, None) => Err(missing_error(
                 "service account",
-                "name its file with `service_account_file`, or GCP_SERVICE_ACCOUNT_FILE",
+                "set `service_account_file` or GCP_SERVICE_ACCOUNT_FILE",
             )),
         },
         "machineaccount" => token_from_metadata_server(chosen, around)?.ok_or_else(|| {
-            lacking(
+            missing_error(
                 "account of this machine",
                 "this works only on Google Cloud instances; elsewhere, use a service account",
             )
@@ -129,20 +129,20 @@ fn token_from_file(file: &str, chosen: &Chosen, around: &Environment) -> Result<
 }
 
 /// Obtains an access token with the JSON credentials of a service account or an authorised user;
-/// `place` names their source in errors.
+/// `source_name` names their source in errors.
 fn token_from_json(
     text: &str,
-    place: &str,
+    source_name: &str,
     chosen: &Chosen,
     around: &Environment,
 ) -> Result<String> {
     let known: Json = serde_json::from_str(text).map_err(|e| {
-        Box::new(Failure::new(format!("{place} holds no credentials")).note(e.to_string()))
+        Box::new(Failure::new(format!("{source_name} contains no credentials")).note(e.to_string()))
     })?;
     let field = |name: &str| {
         let value = known.get(name).and_then(Json::as_str);
         value.ok_or_else(|| {
-            Box::new(Failure::new(format!("the credentials in {place} lack `{name}`")))
+            Box::new(Failure::new(format!("the credentials in {source_name} lack `{name}`")))
         })
     };
     let url = known.get("token_uri").and_then(Json::as_str).unwrap_or(DEFAULT_TOKEN_URL);
@@ -154,7 +154,7 @@ fn token_from_json(
                 chosen.scopes.join(" ")
             };
             let claims = json!({"iss": field("client_email")?, "scope": scopes, "aud": url});
-            let statement = oauth::statement(
+            let statement = oauth::signed_jwt(
                 json!({"kid": known.get("private_key_id")}),
                 claims,
                 field("private_key")?,
@@ -177,7 +177,7 @@ fn token_from_json(
         }
         other => {
             let failure = Failure::new(format!(
-                "credentials of the kind `{other}` are not supported, as in {place}"
+                "the credential type `{other}` in {source_name} is not supported"
             ));
             Err(Box::new(failure.hint("set `auth_kind: accesstoken`, and GCP_ACCESS_TOKEN=$(gcloud auth print-access-token)")))
         }
@@ -187,12 +187,12 @@ fn token_from_json(
 /// Obtains an access token for the machine's service account from the metadata server; `None`
 /// outside Google Cloud.
 fn token_from_metadata_server(chosen: &Chosen, around: &Environment) -> Result<Option<String>> {
-    let place = around
+    let metadata_host = around
         .first(&["GCE_METADATA_HOST", "GCE_METADATA_ROOT"])
         .unwrap_or("metadata.google.internal");
     let account = chosen.email.as_deref().unwrap_or("default");
     let mut url = format!(
-        "http://{place}/computeMetadata/v1/instance/service-accounts/{}/token",
+        "http://{metadata_host}/computeMetadata/v1/instance/service-accounts/{}/token",
         encoded(account)
     );
     if !chosen.scopes.is_empty() {
@@ -206,11 +206,12 @@ fn token_from_metadata_server(chosen: &Chosen, around: &Environment) -> Result<O
         timeout: Duration::from_secs(3),
         ..Request::get(&url)
     };
-    let Ok(answer) = http::ask(&request) else { return Ok(None) };
-    match answer.status {
-        Some(200) => {
-            Ok(crate::json(&answer)?.get("access_token").and_then(Json::as_str).map(str::to_owned))
-        }
+    let Ok(response) = http::ask(&request) else { return Ok(None) };
+    match response.status {
+        Some(200) => Ok(crate::json(&response)?
+            .get("access_token")
+            .and_then(Json::as_str)
+            .map(str::to_owned)),
         Some(404) => {
             let failure = Failure::new(format!("this machine has no account `{account}`"));
             Err(Box::new(failure.hint(

@@ -27,18 +27,18 @@ pub(crate) fn token(
         body: Some(body.join("&").into_bytes()),
         ..Request::get(url)
     };
-    let answer = patience::ask(&request, around, |_| false)?;
-    let said = crate::json(&answer).unwrap_or_default();
-    if let Some(token) = said.get("access_token").and_then(Json::as_str) {
+    let response = patience::ask(&request, around, |_| false)?;
+    let token_json = crate::json(&response).unwrap_or_default();
+    if let Some(token) = token_json.get("access_token").and_then(Json::as_str) {
         return Ok(token.to_owned());
     }
-    let text = |name: &str| said.get(name).and_then(Json::as_str);
+    let text = |name: &str| token_json.get(name).and_then(Json::as_str);
     let why = text("error").map_or_else(
-        || format!("{} {}", answer.status.unwrap_or_default(), answer.reason),
+        || format!("{} {}", response.status.unwrap_or_default(), response.reason),
         str::to_owned,
     );
     let failure = Failure {
-        status: answer.status,
+        status: response.status,
         ..Failure::new(format!("{service} returned no token: {why}"))
     };
     let failure = text("error_description").into_iter().fold(failure, Failure::note);
@@ -49,10 +49,11 @@ pub(crate) fn token(
     ))
 }
 
-/// Decodes the first PEM block whose label ends with `title`.
-pub(crate) fn block(pem: &str, title: &str) -> Option<Vec<u8>> {
+/// Decodes the first PEM block whose label ends with `label_suffix`.
+pub(crate) fn decode_pem_block(pem: &str, label_suffix: &str) -> Option<Vec<u8>> {
     let mut lines = pem.lines().skip_while(|line| {
-        !(line.starts_with("-----BEGIN ") && line.trim_end().ends_with(&format!("{title}-----")))
+        !(line.starts_with("-----BEGIN ")
+            && line.trim_end().ends_with(&format!("{label_suffix}-----")))
     });
     lines.next()?;
     STANDARD
@@ -67,11 +68,10 @@ pub(crate) fn block(pem: &str, title: &str) -> Option<Vec<u8>> {
 
 /// Builds a JWT (RFC 7519) that is valid for an hour, signed by RS256 with the private key in
 /// `pem`.
-pub(crate) fn statement(mut header: Json, mut claims: Json, pem: &str) -> Result<String> {
+pub(crate) fn signed_jwt(mut header: Json, mut claims: Json, pem: &str) -> Result<String> {
     let unusable = |why: String| Box::new(Failure::new("the private key cannot be used").note(why));
-    let key = block(pem, "PRIVATE KEY").ok_or_else(|| {
-        unusable("it has to be a PEM file with an RSA key that has no password".into())
-    })?;
+    let key = decode_pem_block(pem, "PRIVATE KEY")
+        .ok_or_else(|| unusable("it must be a PEM file with an unencrypted RSA key".into()))?;
     let key = RsaKeyPair::from_pkcs8(&key)
         .or_else(|_| RsaKeyPair::from_der(&key))
         .map_err(|e| unusable(e.to_string()))?;

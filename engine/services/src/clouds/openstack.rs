@@ -40,11 +40,12 @@ fn keystone_reference(auth: &Json, kind: &str, of_domain: &[&str]) -> Option<Jso
 
 /// Builds the body of a Keystone v3 token request from a cloud's `auth` settings.
 fn token_request_body(auth: &Json) -> Result<Json> {
-    let lacking =
-        |what: &str| Box::new(Failure::new(format!("the login of this cloud lacks {what}")));
+    let missing_error =
+        |what: &str| Box::new(Failure::new(format!("this cloud's `auth` settings lack {what}")));
     let user = || {
-        let own = text(auth, "user_id").map(|id| json!({"id": id}));
-        own.or_else(|| keystone_reference(auth, "user", &["user_", ""]))
+        let user_by_id = text(auth, "user_id").map(|id| json!({"id": id}));
+        user_by_id
+            .or_else(|| keystone_reference(auth, "user", &["user_", ""]))
             .ok_or_else(|| lacking("a `username`"))
     };
     let (method, proof) = if let Some(secret) = text(auth, "application_credential_secret") {
@@ -105,12 +106,12 @@ impl<'a> Session<'a> {
         let ca_path = text(cloud, "cacert").map(|path| around.path(path));
         let api =
             Api { validate_certs, ca_path: ca_path.clone(), ..Api::new("OpenStack", root, around) };
-        let answer = api.ask(
+        let response = api.ask(
             "POST",
             "/auth/tokens",
             Some(("application/json", token_request_body(&auth)?.to_string())),
         );
-        let answer = answer.map_err(|failure| match failure.status {
+        let response = response.map_err(|failure| match failure.status {
             Some(401) => Box::new(
                 failure
                     .note(format!("the cloud is `{name}`"))
@@ -118,11 +119,13 @@ impl<'a> Session<'a> {
             ),
             _ => failure,
         })?;
-        let token = answer.header("x-subject-token").ok_or_else(|| {
+        let token = response.header("x-subject-token").ok_or_else(|| {
             Box::new(Failure::new(format!("the cloud `{name}` returned no token")))
         })?;
-        let catalog =
-            crate::json(&answer)?.pointer_mut("/token/catalog").map(Json::take).unwrap_or_default();
+        let catalog = crate::json(&response)?
+            .pointer_mut("/token/catalog")
+            .map(Json::take)
+            .unwrap_or_default();
         let interface =
             text(cloud, "interface").unwrap_or("public").trim_end_matches("URL").to_owned();
         Ok(Session {
@@ -157,12 +160,12 @@ impl<'a> Session<'a> {
             .find(fits)
             .and_then(|one| text(one, "url"));
         let found = found.ok_or_else(|| {
-            let place = self
+            let region_suffix = self
                 .region
                 .as_deref()
                 .map_or_else(String::new, |region| format!(" in the region `{region}`"));
             Box::new(Failure::new(format!(
-                "the cloud has no service `{}`{place}",
+                "the cloud has no service `{}`{region_suffix}",
                 kinds.first().copied().unwrap_or_default()
             )))
         })?;
@@ -202,7 +205,7 @@ mod tests {
         assert!(application.get("scope").is_none());
         assert_eq!(
             token_request_body(&json!({"username": "u"})).unwrap_err().summary,
-            "the login of this cloud lacks a `password`"
+            "this cloud's `auth` settings lack a `password`"
         );
     }
 }

@@ -57,7 +57,7 @@ pub struct Session<'a> {
 
 impl ManagedObject {
     /// Formats the reference as an XML element of this name.
-    fn written(&self, element: &str) -> String {
+    fn to_xml(&self, element: &str) -> String {
         format!(
             "<{element} type=\"{}\">{}</{element}>",
             escape_xml(&self.kind),
@@ -71,10 +71,10 @@ fn escape_xml(text: &str) -> String {
 }
 
 /// Parses an XML element as a managed object reference.
-fn parse_reference(answer: &Answer, of: Id) -> ManagedObject {
+fn parse_reference(response: &Answer, of: Id) -> ManagedObject {
     ManagedObject {
-        kind: answer.attribute(of, "type").unwrap_or_default().to_owned(),
-        id: answer.content(of),
+        kind: response.attribute(of, "type").unwrap_or_default().to_owned(),
+        id: response.content(of),
     }
 }
 
@@ -86,16 +86,17 @@ fn call(
     on: &ManagedObject,
     arguments: &str,
 ) -> Result<(Answer, Option<String>)> {
-    let this = on.written("_this");
+    let this = on.to_xml("_this");
     let body = format!(
         "<?xml version=\"1.0\" encoding=\"UTF-8\"?><e:Envelope xmlns:e=\"http://schemas.xmlsoap.org/soap/envelope/\" \
          xmlns:xsi=\"http://www.w3.org/2001/XMLSchema-instance\"><e:Body><{method} xmlns=\"urn:vim25\">{this}{arguments}</{method}></e:Body>\
          </e:Envelope>"
     );
-    let answer = api.ask("POST", "/sdk", Some(("text/xml; charset=utf-8", body)))?;
-    let cookie =
-        answer.header("set-cookie").and_then(|cookie| cookie.split(';').next().map(str::to_owned));
-    let read = Answer::read(&answer.body);
+    let response = api.ask("POST", "/sdk", Some(("text/xml; charset=utf-8", body)))?;
+    let cookie = response
+        .header("set-cookie")
+        .and_then(|cookie| cookie.split(';').next().map(str::to_owned));
+    let read = Answer::read(&response.body);
     let xml = read.map_err(|why| {
         Box::new(Failure::new(format!("{} did not return XML for {method}", api.name)).note(why))
     })?;
@@ -113,37 +114,45 @@ impl<'a> Session<'a> {
         // The oldest API version that all supported servers still accept.
         api.headers.push(("SOAPAction".into(), "urn:vim25/6.7".into()));
         let start = ManagedObject { kind: "ServiceInstance".into(), id: "ServiceInstance".into() };
-        let (answer, _) = call(&api, "RetrieveServiceContent", &start, "")?;
-        let place = answer.at(&["Body", "RetrieveServiceContentResponse", "returnval"]);
-        let place = place.ok_or_else(|| {
+        let (response, _) = call(&api, "RetrieveServiceContent", &start, "")?;
+        let location = response.at(&["Body", "RetrieveServiceContentResponse", "returnval"]);
+        let location = location.ok_or_else(|| {
             Box::new(Failure::new(format!("{} is neither a vCenter nor an ESXi host", api.root)))
         })?;
-        let content = answer
-            .children(place)
-            .map(|(name, id)| (name.to_owned(), parse_reference(&answer, id)))
+        let content = response
+            .children(location)
+            .map(|(name, id)| (name.to_owned(), parse_reference(&response, id)))
             .collect();
         let mut session = Session { api, content };
-        let who = format!(
+        let credentials_xml = format!(
             "<userName>{}</userName><password>{}</password>",
             escape_xml(user),
             escape_xml(password)
         );
-        let (_, cookie) =
-            call(&session.api, "Login", session.manager("sessionManager")?, &who).map_err(|failure| match failure.status {
-                Some(500) => {
-                    let hint = "check `username`, with its domain as in `me@vsphere.local`, and `password`";
-                    let refused =
-                        Failure { notes: failure.notes, ..Failure::new(format!("{} rejected the login of `{user}`", session.api.name)) };
-                    Box::new(refused.hint(hint))
-                }
-                _ => failure,
-            })?;
+        let (_, cookie) = call(
+            &session.api,
+            "Login",
+            session.service_entry("sessionManager")?,
+            &credentials_xml,
+        )
+        .map_err(|failure| match failure.status {
+            Some(500) => {
+                let hint =
+                    "check `username`, with its domain as in `me@vsphere.local`, and `password`";
+                let refused = Failure {
+                    notes: failure.notes,
+                    ..Failure::new(format!("{} rejected the login of `{user}`", session.api.name))
+                };
+                Box::new(refused.hint(hint))
+            }
+            _ => failure,
+        })?;
         session.api.headers.extend(cookie.map(|cookie| ("Cookie".to_owned(), cookie)));
         Ok(session)
     }
 
     /// Returns an entry of the service content, such as `sessionManager`; fails if there is none.
-    fn manager(&self, name: &str) -> Result<&ManagedObject> {
+    fn service_entry(&self, name: &str) -> Result<&ManagedObject> {
         self.content
             .get(name)
             .ok_or_else(|| Box::new(Failure::new(format!("{} has no `{name}`", self.api.name))))
@@ -154,7 +163,7 @@ impl<'a> Session<'a> {
     /// # Errors
     /// The service content has no root folder.
     pub fn root(&self) -> Result<ManagedObject> {
-        self.manager("rootFolder").cloned()
+        self.service_entry("rootFolder").cloned()
     }
 
     /// Finds the object at an inventory path such as `/DC1/vm/production`; `None` if there is none.
@@ -163,11 +172,11 @@ impl<'a> Session<'a> {
     /// The request fails.
     pub fn at(&self, path: &str) -> Result<Option<ManagedObject>> {
         let path = format!("<inventoryPath>{}</inventoryPath>", escape_xml(path.trim_matches('/')));
-        let (answer, _) =
-            call(&self.api, "FindByInventoryPath", self.manager("searchIndex")?, &path)?;
-        Ok(answer
+        let (response, _) =
+            call(&self.api, "FindByInventoryPath", self.service_entry("searchIndex")?, &path)?;
+        Ok(response
             .at(&["Body", "FindByInventoryPathResponse", "returnval"])
-            .map(|id| parse_reference(&answer, id)))
+            .map(|id| parse_reference(&response, id)))
     }
 
     /// Returns all objects of type `kind` under `container`, with the properties `paths`, or with
@@ -183,22 +192,23 @@ impl<'a> Session<'a> {
     ) -> Result<Vec<Found>> {
         let view = format!(
             "{}<type>{kind}</type><recursive>true</recursive>",
-            container.written("container")
+            container.to_xml("container")
         );
-        let (answer, _) =
-            call(&self.api, "CreateContainerView", self.manager("viewManager")?, &view)?;
-        let view = answer
+        let (response, _) =
+            call(&self.api, "CreateContainerView", self.service_entry("viewManager")?, &view)?;
+        let view = response
             .at(&["Body", "CreateContainerViewResponse", "returnval"])
-            .map(|id| parse_reference(&answer, id));
+            .map(|id| parse_reference(&response, id));
         let view = view.ok_or_else(|| {
             Box::new(Failure::new(format!(
                 "{} returned no properties for `{}`",
                 self.api.name, container.id
             )))
         })?;
-        let way = "<skip>true</skip><selectSet xsi:type=\"TraversalSpec\"><name>view</name><type>ContainerView</type><path>view</path>\
+        let traversal_spec = "<skip>true</skip><selectSet xsi:type=\"TraversalSpec\"><name>view</name><type>ContainerView</type><path>view</path>\
                    <skip>false</skip></selectSet>";
-        let found = self.properties(&format!("{}{way}", view.written("obj")), kind, paths);
+        let found =
+            self.properties(&format!("{}{traversal_spec}", view.to_xml("obj")), kind, paths);
         // If this fails, the view is destroyed when the session ends.
         let _ = call(&self.api, "DestroyView", &view, "");
         found
@@ -213,7 +223,7 @@ impl<'a> Session<'a> {
             return Ok(HashMap::new());
         };
         let found =
-            self.properties(&manager.written("obj"), &manager.kind, &["field".to_owned()])?;
+            self.properties(&manager.to_xml("obj"), &manager.kind, &["field".to_owned()])?;
         let fields = found
             .first()
             .and_then(|one| one.properties.get("field")?.as_list())
@@ -226,7 +236,7 @@ impl<'a> Session<'a> {
     /// Retrieves the properties `paths` (all if empty) of objects of a kind, over all pages.
     /// `objects` is the XML that selects them.
     fn properties(&self, objects: &str, kind: &str, paths: &[String]) -> Result<Vec<Found>> {
-        let collector = self.manager("propertyCollector")?;
+        let collector = self.service_entry("propertyCollector")?;
         let wanted: String = match paths {
             [] => "<all>true</all>".into(),
             paths => paths
@@ -234,23 +244,24 @@ impl<'a> Session<'a> {
                 .map(|path| format!("<pathSet>{}</pathSet>", escape_xml(path)))
                 .collect(),
         };
-        let asked = format!(
+        let query_spec = format!(
             "<specSet><propSet><type>{}</type>{wanted}</propSet><objectSet>{objects}</objectSet></specSet>\
              <options><maxObjects>{PAGE_SIZE}</maxObjects></options>",
             escape_xml(kind)
         );
-        let (mut method, mut arguments) = ("RetrievePropertiesEx", asked);
+        let (mut method, mut arguments) = ("RetrievePropertiesEx", query_spec);
         let mut all = Vec::new();
         loop {
-            let (answer, _) = call(&self.api, method, collector, &arguments)?;
-            let Some(page) = answer.at(&["Body", &format!("{method}Response"), "returnval"]) else {
+            let (response, _) = call(&self.api, method, collector, &arguments)?;
+            let Some(page) = response.at(&["Body", &format!("{method}Response"), "returnval"])
+            else {
                 return Ok(all);
             };
             let mut token = None;
-            for (name, id) in answer.children(page) {
+            for (name, id) in response.children(page) {
                 match name {
-                    "token" => token = Some(answer.content(id)),
-                    "objects" => all.extend(found(&answer, id)),
+                    "token" => token = Some(response.content(id)),
+                    "objects" => all.extend(parse_object(&response, id)),
                     _ => {}
                 }
             }
@@ -289,10 +300,12 @@ impl<'a> Session<'a> {
                 .iter()
                 .map(|object| serde_json::json!({"id": object.id, "type": object.kind}))
                 .collect();
-            let asked = serde_json::json!({"object_ids": ids}).to_string();
+            let request_body = serde_json::json!({"object_ids": ids}).to_string();
             let path = "/tagging/tag-association?~action=list-attached-tags-on-objects";
-            let answer = crate::json(&api.ask("POST", path, Some(("application/json", asked)))?)?;
-            for one in answer.get("value").and_then(|value| value.as_array()).into_iter().flatten()
+            let response =
+                crate::json(&api.ask("POST", path, Some(("application/json", request_body)))?)?;
+            for one in
+                response.get("value").and_then(|value| value.as_array()).into_iter().flatten()
             {
                 let texts = one.get("tag_ids").and_then(|ids| ids.as_array()).into_iter().flatten();
                 let texts = texts.filter_map(|id| id.as_str()).map(str::to_owned).collect();
@@ -312,7 +325,7 @@ impl<'a> Session<'a> {
                 Ok(ids
                     .into_iter()
                     .cloned()
-                    .zip(all.into_iter().map(|mut answer| answer["value"].take()))
+                    .zip(all.into_iter().map(|mut response| response["value"].take()))
                     .collect())
             };
         let tags = described("tag", attached.values().flatten().collect())?;
@@ -347,13 +360,13 @@ impl Drop for Session<'_> {
 }
 
 /// Parses an `objects` element of a property response to the object and its properties.
-fn found(answer: &Answer, of: Id) -> Option<Found> {
-    let object = parse_reference(answer, answer.child(of, "obj")?);
+fn parse_object(response: &Answer, of: Id) -> Option<Found> {
+    let object = parse_reference(response, response.child(of, "obj")?);
     let properties =
-        answer.children(of).filter(|(name, _)| *name == "propSet").filter_map(|(_, id)| {
+        response.children(of).filter(|(name, _)| *name == "propSet").filter_map(|(_, id)| {
             Some((
-                answer.content(answer.child(id, "name")?),
-                types::property(answer, answer.child(id, "val")?),
+                response.content(response.child(id, "name")?),
+                types::property(response, response.child(id, "val")?),
             ))
         });
     Some(Found { object, properties: properties.collect() })

@@ -16,7 +16,7 @@ impl Identity {
 }
 
 /// Decrypts an ASCII-armoured age message; `None` if no identity matches or it is corrupt.
-pub(super) fn decrypted(message: &str, identities: &[Identity]) -> Option<Vec<u8>> {
+pub(super) fn decrypt_age_message(message: &str, identities: &[Identity]) -> Option<Vec<u8>> {
     let armored = format!("{}\n", message.trim());
     let decryptor = Decryptor::new_buffered(ArmoredReader::new(armored.as_bytes())).ok()?;
     let keys = identities.iter().map(|identity| &identity.0 as &dyn age::Identity);
@@ -41,16 +41,16 @@ ZPy5S3OyRsnzCvJGjeHNkPcqiwXK5dHuVkKTX+0=
 
     #[test]
     fn opens_what_age_has_written() {
-        let plain = decrypted(MESSAGE, &Identity::all(KEY)).unwrap();
+        let plain = decrypt_age_message(MESSAGE, &Identity::all(KEY)).unwrap();
         assert_eq!(plain, b"the text of a message");
         let other = "AGE-SECRET-KEY-1PWK4SCZNUUFAWVGVX6MFL0FU5DWHQTF46PXVV0DDGX5MJFJC4L0Q000000";
         assert_eq!(
-            decrypted(&MESSAGE.replace("+VUX7", "+VUX8"), &Identity::all(KEY)),
+            decrypt_age_message(&MESSAGE.replace("+VUX7", "+VUX8"), &Identity::all(KEY)),
             None,
             "a changed message"
         );
         assert_eq!(
-            decrypted(MESSAGE, &Identity::all(&other.replace("PWK4", "PWK5"))),
+            decrypt_age_message(MESSAGE, &Identity::all(&other.replace("PWK4", "PWK5"))),
             None,
             "another key"
         );
@@ -58,7 +58,7 @@ ZPy5S3OyRsnzCvJGjeHNkPcqiwXK5dHuVkKTX+0=
             "AGE-SECRET-KEY-1QQQSYQCYQ5RQWZQFPG9SCRGWPUGPZYSNZS23V9CCRYDPK8QARC0SWRYDWG",
         );
         assert_eq!(valid.len(), 1);
-        assert_eq!(decrypted(MESSAGE, &valid), None, "another key with a valid checksum");
-        assert_eq!(decrypted("no message", &Identity::all(KEY)), None);
+        assert_eq!(decrypt_age_message(MESSAGE, &valid), None, "another key with a valid checksum");
+        assert_eq!(decrypt_age_message("no message", &Identity::all(KEY)), None);
     }
 }

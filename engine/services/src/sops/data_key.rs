@@ -1,6 +1,6 @@
 //! Decrypts a SOPS file's data key with one of its recipients' keys.
 
-use super::age::{Identity, decrypted};
+use super::age::{Identity, decrypt_age_message};
 use crate::aws::{Chain, Chosen, Client, endpoint};
 use crate::{Environment, Failure, Result};
 use base64::Engine;
@@ -28,7 +28,9 @@ pub(super) fn data_key(about: &Value, around: &Environment) -> Result<Vec<u8>> {
     let (age, pgp) = (entries("age"), entries("pgp"));
     if !age.is_empty() {
         let identities = identities(around)?;
-        if let Some(key) = age.iter().find_map(|entry| decrypted(&message(entry), &identities)) {
+        if let Some(key) =
+            age.iter().find_map(|entry| decrypt_age_message(&message(entry), &identities))
+        {
             return Ok(key);
         }
         let names: Vec<String> = age
@@ -36,12 +38,12 @@ pub(super) fn data_key(about: &Value, around: &Environment) -> Result<Vec<u8>> {
             .filter_map(|entry| entry.get("recipient"))
             .map(ToString::to_string)
             .collect();
-        let have = if identities.is_empty() {
-            "there is no age key here"
+        let reason = if identities.is_empty() {
+            "no age key was found"
         } else {
             "none of the available age keys matches"
         };
-        tried.push(format!("{have}; it wants one of {}", names.join(", ")));
+        tried.push(format!("{reason}; the file is encrypted for {}", names.join(", ")));
     }
     for entry in &pgp {
         match decrypt_with_gpg(&message(entry), around) {
@@ -89,11 +91,12 @@ fn decrypt_with_kms(entry: &Value, around: &Environment) -> Result<Vec<u8>> {
         around,
     };
     let context = entry.get("context").map(Value::to_json).unwrap_or_else(|| json!({}));
-    let said = client.json(
+    let kms_response = client.json(
         "TrentService.Decrypt",
         &json!({"CiphertextBlob": text("enc"), "EncryptionContext": context, "KeyId": arn}),
     )?;
-    let plain = said.get("Plaintext").and_then(serde_json::Value::as_str).unwrap_or_default();
+    let plain =
+        kms_response.get("Plaintext").and_then(serde_json::Value::as_str).unwrap_or_default();
     BASE64_STANDARD.decode(plain).map_err(|e| {
         Box::new(Failure::new(format!("AWS KMS returned no key for {arn}")).note(e.to_string()))
     })
@@ -105,7 +108,7 @@ fn identities(around: &Environment) -> Result<Vec<Identity>> {
     let mut identities = Identity::all(around.get("SOPS_AGE_KEY").unwrap_or_default());
     if let Some(line) = around.get("SOPS_AGE_KEY_CMD") {
         let failed = |why: String| {
-            Box::new(Failure::new("the program of SOPS_AGE_KEY_CMD returned no key").note(why))
+            Box::new(Failure::new("the command in SOPS_AGE_KEY_CMD returned no key").note(why))
         };
         let output =
             Command::new("sh").args(["-c", line]).output().map_err(|e| failed(e.to_string()))?;

@@ -1,7 +1,10 @@
 //! The `x509_certificate` module: manages certificates signed with a key on the host.
 
-use super::{Key, gone, in_order, needs, openssl, returned, settle};
-use crate::x509::certificate::{describe, moment};
+use super::{
+    Key, converge_generated_file, openssl, remove_output_file, require_input_file, returned,
+    sort_extension_values,
+};
+use crate::x509::certificate::{describe, resolve_time};
 use contract::{arguments, module};
 use host::Host;
 use protocol::choices;
@@ -101,7 +104,7 @@ module! {
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let path = host.resolve(&args.path)?;
     if args.state == State::Absent {
-        return gone(
+        return remove_output_file(
             &path,
             sources(args),
             args.return_content.then_some("certificate"),
@@ -109,20 +112,27 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             host,
         );
     }
-    let own = check(args)?;
-    let shown = path.display().to_string();
-    let outcome = sources(args).with("filename", shown);
+    let self_signed = check(args)?;
+    let display_name = path.display().to_string();
+    let outcome = sources(args).with("filename", display_name);
     let planned = host.is_to_be_made(&path);
-    let fresh = if planned { None } else { candidate(args, own, host)? };
+    let generated = if planned { None } else { sign_candidate(args, self_signed, host)? };
     let existing = host.files().read(&path)?;
-    let same = match (&existing, &fresh) {
+    let same = match (&existing, &generated) {
         _ if planned => true,
-        (Some(existing), Some(fresh)) => is_equivalent(args, existing, fresh, host)?,
+        (Some(existing), Some(generated)) => is_equivalent(args, existing, generated, host)?,
         _ => false,
     };
-    let make = |_: &mut Host| Ok(fresh.unwrap_or_default());
-    let outcome =
-        settle(&path, args.desired(), same && !args.force, args.backup, outcome, host, make)?;
+    let make = |_: &mut Host| Ok(generated.unwrap_or_default());
+    let outcome = converge_generated_file(
+        &path,
+        args.desired(),
+        same && !args.force,
+        args.backup,
+        outcome,
+        host,
+        make,
+    )?;
     let outcome = if args.return_content {
         outcome.with("certificate", returned(&path, host)?)
     } else {
@@ -151,8 +161,8 @@ pub(super) fn check(args: &Args) -> Result<bool, ModuleError> {
             return Err(ModuleError::failed(format!("parameters are mutually exclusive: {names}")));
         }
     }
-    let own = provider == Provider::SelfSigned;
-    let (name, version) = if own {
+    let self_signed = provider == Provider::SelfSigned;
+    let (name, version) = if self_signed {
         ("selfsigned_version", args.selfsigned_version)
     } else {
         ("ownca_version", args.ownca_version)
@@ -162,7 +172,7 @@ pub(super) fn check(args: &Args) -> Result<bool, ModuleError> {
             "value of {name} must be one of: 3, got: {version}"
         )));
     }
-    Ok(own)
+    Ok(self_signed)
 }
 
 /// Returns true if the existing certificate has the same content as the new one and, with `ownca`,
@@ -170,29 +180,30 @@ pub(super) fn check(args: &Args) -> Result<bool, ModuleError> {
 pub(super) fn is_equivalent(
     args: &Args,
     existing: &[u8],
-    fresh: &[u8],
+    generated: &[u8],
     host: &mut Host,
 ) -> Result<bool, ModuleError> {
-    let (is, wanted) = (
-        text(existing.to_vec(), args.ignore_timestamps, host)?,
-        text(fresh.to_vec(), args.ignore_timestamps, host)?,
+    let (actual, wanted) = (
+        normalized_text(existing.to_vec(), args.ignore_timestamps, host)?,
+        normalized_text(generated.to_vec(), args.ignore_timestamps, host)?,
     );
-    Ok(is.is_some()
-        && is == wanted
+    Ok(actual.is_some()
+        && actual == wanted
         && (args.provider == Some(Provider::SelfSigned) || is_signed_by(args, existing, host)?))
 }
 
 /// Returns an outcome with the paths of the CSR, the private key and, for `ownca`, the CA's
 /// certificate and key.
 pub(super) fn sources(args: &Args) -> Outcome {
-    let place = |path: &Option<PathBuf>| path.as_ref().map(|path| path.display().to_string());
+    let display_path =
+        |path: &Option<PathBuf>| path.as_ref().map(|path| path.display().to_string());
     let outcome = Outcome::new()
-        .with("csr", place(&args.csr_path))
-        .with("privatekey", place(&args.privatekey_path));
+        .with("csr", display_path(&args.csr_path))
+        .with("privatekey", display_path(&args.privatekey_path));
     match args.provider {
         Some(Provider::OwnCa) => outcome
-            .with("ca_cert", place(&args.ownca_path))
-            .with("ca_privatekey", place(&args.ownca_privatekey_path)),
+            .with("ca_cert", display_path(&args.ownca_path))
+            .with("ca_privatekey", display_path(&args.ownca_privatekey_path)),
         _ => outcome,
     }
 }
@@ -205,21 +216,21 @@ pub(super) fn with_certificate_details(certificate: &[u8], outcome: Outcome) -> 
         ("not_after", "notAfter"),
         ("serial_number", "serial_number"),
     ];
-    let Ok(said) = describe(certificate) else {
+    let Ok(details) = describe(certificate) else {
         // The plan has yet to create the certificate.
         return names.iter().fold(outcome, |outcome, (_, name)| outcome.with_unknown(name));
     };
-    let known = said
-        .into_iter()
-        .filter_map(|(name, value)| Some((names.iter().find(|(own, _)| *own == name)?.1, value)));
+    let known = details.into_iter().filter_map(|(name, value)| {
+        Some((names.iter().find(|(field_name, _)| *field_name == name)?.1, value))
+    });
     known.fold(outcome, |outcome, (name, value)| outcome.with(name, value))
 }
 
-/// Signs a certificate from the arguments without writing it, self-signed if `own`, and returns it
+/// Signs a certificate from the arguments without writing it, self-signed or by the CA, and returns it
 /// as PEM. Returns `None` in a plan that has yet to create one of its input files.
-pub(super) fn candidate(
+pub(super) fn sign_candidate(
     args: &Args,
-    own: bool,
+    self_signed: bool,
     host: &mut Host,
 ) -> Result<Option<Vec<u8>>, ModuleError> {
     for path in
@@ -231,7 +242,7 @@ pub(super) fn candidate(
             return Ok(None);
         }
     }
-    let key = if own {
+    let key = if self_signed {
         Key {
             path: args.privatekey_path.as_deref(),
             content: args.privatekey_content.as_deref(),
@@ -244,8 +255,8 @@ pub(super) fn candidate(
             passphrase: args.ownca_privatekey_passphrase.as_deref(),
         }
     };
-    let request = request(args, own, &key, host)?;
-    let names = if own {
+    let request = load_csr(args, self_signed, &key, host)?;
+    let names = if self_signed {
         args.selfsigned_create_subject_key_identifier
     } else {
         args.ownca_create_subject_key_identifier
@@ -262,7 +273,7 @@ pub(super) fn candidate(
         }
         KeyName::IfNotProvided | KeyName::Never => {}
     }
-    if !own {
+    if !self_signed {
         match args.ownca_create_authority_key_identifier {
             true => extensions.push("authorityKeyIdentifier=keyid:always"),
             false => {
@@ -270,15 +281,15 @@ pub(super) fn candidate(
             }
         }
     }
-    let (digest, from, to) = match own {
+    let (digest, from, to) = match self_signed {
         true => (&args.selfsigned_digest, &args.selfsigned_not_before, &args.selfsigned_not_after),
         false => (&args.ownca_digest, &args.ownca_not_before, &args.ownca_not_after),
     };
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs() as i64;
-    let (from, to) = (moment(from, now)?, moment(to, now)?);
+    let (from, to) = (resolve_time(from, now)?, resolve_time(to, now)?);
     key.with(host, |host, key_file, pass| {
         with_ca_config(&extensions, host, |host, config| {
-            let mut words = vec![
+            let mut openssl_args = vec![
                 "ca",
                 "-batch",
                 "-notext",
@@ -288,7 +299,7 @@ pub(super) fn candidate(
                 "-in",
                 "/dev/stdin",
             ];
-            words.extend([
+            openssl_args.extend([
                 "-md",
                 digest,
                 "-startdate",
@@ -298,10 +309,11 @@ pub(super) fn candidate(
                 "-keyfile",
                 key_file,
             ]);
-            words.extend(pass);
-            let run = |host: &mut Host, more: &[&str]| {
-                let words: Vec<&str> = words.iter().chain(more).copied().collect();
-                let output = host.query(&openssl(&words, key.passphrase, Some(request.clone())))?;
+            openssl_args.extend(pass);
+            let run = |host: &mut Host, extra: &[&str]| {
+                let openssl_args: Vec<&str> = openssl_args.iter().chain(extra).copied().collect();
+                let output =
+                    host.query(&openssl(&openssl_args, key.passphrase, Some(request.clone())))?;
                 let certificate = output.require("openssl cannot create the certificate")?.stdout;
                 match certificate.is_empty() {
                     // `openssl ca -selfsign` silently skips a CSR that belongs to another key.
@@ -311,9 +323,11 @@ pub(super) fn candidate(
                     false => Ok(certificate),
                 }
             };
-            match own {
+            match self_signed {
                 true => run(host, &["-selfsign"]),
-                false => authority(args, host, |host, authority| run(host, &["-cert", authority])),
+                false => with_ca_certificate(args, host, |host, authority| {
+                    run(host, &["-cert", authority])
+                }),
             }
         })
     })
@@ -349,17 +363,22 @@ fn with_ca_config<T>(
     })
 }
 
-/// Returns the task's CSR. For a self-signed certificate (`own`) without one, generates a CSR with
+/// Returns the task's CSR. For a self-signed certificate without one, generates a CSR with
 /// an empty subject.
-fn request(args: &Args, own: bool, key: &Key<'_>, host: &mut Host) -> Result<Vec<u8>, ModuleError> {
+fn load_csr(
+    args: &Args,
+    self_signed: bool,
+    key: &Key<'_>,
+    host: &mut Host,
+) -> Result<Vec<u8>, ModuleError> {
     if let Some(content) = &args.csr_content {
         return Ok(content.as_bytes().to_vec());
     }
     if let Some(path) = &args.csr_path {
-        needs(path, "request", host)?;
+        require_input_file(path, "request", host)?;
         return Ok(host.files().read(path)?.unwrap_or_default());
     }
-    if !own {
+    if !self_signed {
         return Err(ModuleError::failed(
             "csr_path or csr_content is required for the provider ownca",
         ));
@@ -368,13 +387,13 @@ fn request(args: &Args, own: bool, key: &Key<'_>, host: &mut Host) -> Result<Vec
     key.with(host, |host, file, pass| {
         host.with_private_file("request.cnf", config.as_bytes(), |host, config| {
             let config = config.display().to_string();
-            let words: Vec<&str> =
+            let openssl_args: Vec<&str> =
                 ["req", "-new", "-batch", "-key", file, "-config", &config, "-subj", "/"]
                     .into_iter()
                     .chain(pass.iter().copied())
                     .collect();
             Ok(host
-                .query(&openssl(&words, key.passphrase, None))?
+                .query(&openssl(&openssl_args, key.passphrase, None))?
                 .require("openssl cannot create the CSR")?
                 .stdout)
         })
@@ -383,7 +402,7 @@ fn request(args: &Args, own: bool, key: &Key<'_>, host: &mut Host) -> Result<Vec
 
 /// Calls `work` with the path of the CA's certificate, written to a temporary file if the task
 /// gives its content.
-fn authority<T>(
+fn with_ca_certificate<T>(
     args: &Args,
     host: &mut Host,
     work: impl FnOnce(&mut Host, &str) -> Result<T, ModuleError>,
@@ -393,7 +412,7 @@ fn authority<T>(
             work(host, &file.display().to_string())
         }),
         (None, Some(path)) => {
-            needs(path, "authority's certificate", host)?;
+            require_input_file(path, "CA certificate", host)?;
             work(host, &path.display().to_string())
         }
         (None, None) => Err(ModuleError::failed(
@@ -404,10 +423,10 @@ fn authority<T>(
 
 /// Returns true if the task's CA signed the certificate.
 fn is_signed_by(args: &Args, certificate: &[u8], host: &mut Host) -> Result<bool, ModuleError> {
-    authority(args, host, |host, authority| {
+    with_ca_certificate(args, host, |host, authority| {
         host.with_private_file("certificate.pem", certificate, |host, file| {
             // Check only the signature: an expired certificate is still signed by the CA.
-            let words = [
+            let openssl_args = [
                 "verify",
                 "-partial_chain",
                 "-no_check_time",
@@ -415,7 +434,7 @@ fn is_signed_by(args: &Args, certificate: &[u8], host: &mut Host) -> Result<bool
                 authority,
                 &file.display().to_string(),
             ];
-            let output = host.query(&openssl(&words, None, None))?;
+            let output = host.query(&openssl(&openssl_args, None, None))?;
             let errors = output.errors();
             let mut troubles = errors.lines().filter(|line| line.contains(" lookup:")).peekable();
             // It also does not matter whether the signing certificate is marked as a CA.
@@ -428,7 +447,7 @@ fn is_signed_by(args: &Args, certificate: &[u8], host: &mut Host) -> Result<bool
 
 /// Returns the normalised text form of a certificate, without the serial number, the signature and,
 /// if `timeless`, the validity. Returns `None` if it cannot be parsed.
-fn text(
+fn normalized_text(
     certificate: Vec<u8>,
     timeless: bool,
     host: &mut Host,
@@ -438,7 +457,7 @@ fn text(
         None,
         Some(certificate),
     ))?;
-    Ok(output.success().then(|| normalize(&in_order(&output.text()), timeless)))
+    Ok(output.success().then(|| normalize(&sort_extension_values(&output.text()), timeless)))
 }
 
 /// Normalises the output of `openssl x509 -text` for comparing: drops the serial number, the

@@ -1,9 +1,9 @@
 //! Generates the openssl configuration file for a CSR; see config(5ssl) and x509v3_config(5ssl).
 
 use super::csr::Args;
-use crate::x509::asn1::decode::{SEQUENCE, colons};
+use crate::x509::asn1::decode::{SEQUENCE, colon_hex};
 use crate::x509::asn1::encode::{
-    directory_name, element, general, general_names, hex, holding, natural, part,
+    constructed, directory_name, element, general_name, general_names, hex, part, unsigned_integer,
 };
 use protocol::outcome::{Failure, ModuleError};
 use protocol::value::{Map, Value};
@@ -20,7 +20,7 @@ pub(super) fn request(
     // Extensions that contain names are given as raw DER, since openssl's syntax cannot express
     // every kind of name.
     let written = |name: &str, on: bool, value: Vec<u8>| {
-        format!("{name}={}DER:{}", critical(on), colons(&value))
+        format!("{name}={}DER:{}", critical(on), colon_hex(&value))
     };
     if !names.is_empty() {
         extensions.push(written(
@@ -30,7 +30,7 @@ pub(super) fn request(
         ));
     }
     if let Some(usage) = &args.key_usage {
-        let words: Vec<String> = usage.iter().map(|word| usage_word(word)).collect();
+        let words: Vec<String> = usage.iter().map(|word| key_usage_name(word)).collect();
         extensions.push(format!(
             "keyUsage={}{}",
             critical(args.key_usage_critical),
@@ -62,32 +62,34 @@ pub(super) fn request(
                 "subject_key_identifier cannot be specified if create_subject_key_identifier is true",
             ));
         }
-        (Some(id), false) => extensions.push(format!("subjectKeyIdentifier={}", colons(&hex(id)?))),
+        (Some(id), false) => {
+            extensions.push(format!("subjectKeyIdentifier={}", colon_hex(&hex(id)?)))
+        }
         (None, true) => extensions.push("subjectKeyIdentifier=hash".into()),
         (None, false) => {}
     }
     extensions.extend(
-        constraints(args)?
+        name_constraints_der(args)?
             .map(|value| written("nameConstraints", args.name_constraints_critical, value)),
     );
     extensions.extend(
         authority_key_id_der(args)?.map(|value| written("authorityKeyIdentifier", false, value)),
     );
     if let Some(points) = &args.crl_distribution_points {
-        let points = points.iter().map(revocations).collect::<Result<Vec<_>, _>>()?;
-        extensions.push(written("crlDistributionPoints", false, holding(SEQUENCE, points)));
+        let points = points.iter().map(distribution_point_der).collect::<Result<Vec<_>, _>>()?;
+        extensions.push(written("crlDistributionPoints", false, constructed(SEQUENCE, points)));
     }
     let mut text =
         String::from("[req]\nprompt=no\nutf8=yes\nstring_mask=utf8only\ndistinguished_name=dn\n");
     if !extensions.is_empty() {
         text += &format!("req_extensions=ext\n[ext]\n{}\n", extensions.join("\n"));
     }
-    Ok(text + &format!("[dn]\n{}\n", parts(subject)?.join("\n")))
+    Ok(text + &format!("[dn]\n{}\n", name_config_lines(subject)?.join("\n")))
 }
 
 /// Encodes the `nameConstraints` extension as DER (RFC 5280, section 4.2.1.10); `None` if the task
 /// gives no constraints.
-fn constraints(args: &Args) -> Result<Option<Vec<u8>>, ModuleError> {
+fn name_constraints_der(args: &Args) -> Result<Option<Vec<u8>>, ModuleError> {
     let mut trees = Vec::new();
     for (tag, names) in
         [(0xa0, &args.name_constraints_permitted), (0xa1, &args.name_constraints_excluded)]
@@ -95,11 +97,11 @@ fn constraints(args: &Args) -> Result<Option<Vec<u8>>, ModuleError> {
         let each = names
             .iter()
             .flatten()
-            .map(|name| Ok(element(SEQUENCE, &general(name)?)))
+            .map(|name| Ok(element(SEQUENCE, &general_name(name)?)))
             .collect::<Result<Vec<_>, ModuleError>>()?;
-        trees.extend((!each.is_empty()).then(|| holding(tag, each)));
+        trees.extend((!each.is_empty()).then(|| constructed(tag, each)));
     }
-    Ok((!trees.is_empty()).then(|| holding(SEQUENCE, trees)))
+    Ok((!trees.is_empty()).then(|| constructed(SEQUENCE, trees)))
 }
 
 /// Encodes the `authorityKeyIdentifier` extension as DER (RFC 5280, section 4.2.1.1); `None` if the
@@ -114,7 +116,7 @@ fn authority_key_id_der(args: &Args) -> Result<Option<Vec<u8>>, ModuleError> {
             let number = u64::try_from(number).map_err(|_| {
                 ModuleError::failed("authority_cert_serial_number cannot be negative")
             })?;
-            let mut number = natural(&number.to_be_bytes());
+            let mut number = unsigned_integer(&number.to_be_bytes());
             number[0] = 0x82;
             parts.extend([general_names(0xa1, issuer)?, number]);
         }
@@ -125,11 +127,11 @@ fn authority_key_id_der(args: &Args) -> Result<Option<Vec<u8>>, ModuleError> {
             ));
         }
     }
-    Ok((!parts.is_empty()).then(|| holding(SEQUENCE, parts)))
+    Ok((!parts.is_empty()).then(|| constructed(SEQUENCE, parts)))
 }
 
 /// Encodes one CRL distribution point as DER (RFC 5280, section 4.2.1.13).
-fn revocations(point: &Map) -> Result<Vec<u8>, ModuleError> {
+fn distribution_point_der(point: &Map) -> Result<Vec<u8>, ModuleError> {
     if point.contains_key("full_name") && point.contains_key("relative_name") {
         return Err(ModuleError::failed(
             "crl_distribution_points: parameters are mutually exclusive: full_name|relative_name",
@@ -156,9 +158,9 @@ fn revocations(point: &Map) -> Result<Vec<u8>, ModuleError> {
                     );
                 }
                 relative.sort();
-                element(0xa0, &holding(0xa1, relative))
+                element(0xa0, &constructed(0xa1, relative))
             }
-            "reasons" => element(0x81, &reasons(&all)?),
+            "reasons" => element(0x81, &reason_bits(&all)?),
             "crl_issuer" => general_names(0xa2, &all)?,
             other => {
                 let hint = "valid keys: full_name, relative_name, crl_issuer, reasons";
@@ -172,11 +174,11 @@ fn revocations(point: &Map) -> Result<Vec<u8>, ModuleError> {
     }
     // DER requires the fields in the order of their tags.
     parts.sort_by_key(|part| part[0] & 0x1f);
-    Ok(holding(SEQUENCE, parts))
+    Ok(constructed(SEQUENCE, parts))
 }
 
 /// Formats a distinguished name as configuration lines.
-fn parts(name: &[(String, String)]) -> Result<Vec<String>, ModuleError> {
+fn name_config_lines(name: &[(String, String)]) -> Result<Vec<String>, ModuleError> {
     let line = |(n, (part, text)): (usize, &(String, String))| {
         let part = if part == "E" { "emailAddress" } else { part.as_str() };
         match part.contains(['=', '\n', ' ', '[']) {
@@ -203,7 +205,7 @@ fn value(text: &str) -> String {
 
 /// Encodes revocation reasons as the content of a DER bit string, whose first byte is the number of
 /// unused bits.
-fn reasons(words: &[String]) -> Result<Vec<u8>, ModuleError> {
+fn reason_bits(words: &[String]) -> Result<Vec<u8>, ModuleError> {
     // Indexed by bit number. Bit 0 is unused.
     const WORDS: [&str; 9] = [
         "",
@@ -231,7 +233,7 @@ fn reasons(words: &[String]) -> Result<Vec<u8>, ModuleError> {
 }
 
 /// Converts a key usage such as `Key Encipherment` to openssl's name for it, `keyEncipherment`.
-fn usage_word(word: &str) -> String {
+fn key_usage_name(word: &str) -> String {
     if matches!(word, "Certificate Sign" | "certificateSign") {
         return "keyCertSign".into();
     }
@@ -285,7 +287,10 @@ mod tests {
         let text = of(given, &[("O", "O"), ("CN", "a$b")], &["DNS:a"]).unwrap();
         let wanted = "req_extensions=ext\n[ext]\nsubjectAltName=DER:30:03:82:01:61\nkeyUsage=critical,keyEncipherment\n[dn]\n0.O=O\n1.CN=a\\$b\n";
         assert!(text.ends_with(wanted), "{text}");
-        assert_eq!(["CRL Sign", "Certificate Sign"].map(usage_word), ["cRLSign", "keyCertSign"]);
+        assert_eq!(
+            ["CRL Sign", "Certificate Sign"].map(key_usage_name),
+            ["cRLSign", "keyCertSign"]
+        );
         assert!(!of(json!({"path": "/x"}), &[("O", "o")], &[]).unwrap().contains("[ext]"));
         assert!(of(json!({"path": "/x"}), &[], &["nothing"]).is_err());
         assert!(of(json!({"path": "/x", "authority_cert_serial_number": 1}), &[], &[]).is_err());
@@ -295,7 +300,7 @@ mod tests {
     #[test]
     fn reasons_as_bits() {
         let bits = |words: &[&str]| {
-            reasons(&words.iter().map(ToString::to_string).collect::<Vec<_>>()).map_err(|_| ())
+            reason_bits(&words.iter().map(ToString::to_string).collect::<Vec<_>>()).map_err(|_| ())
         };
         assert_eq!(bits(&["key_compromise", "ca_compromise"]), Ok(vec![5, 0x60]));
         assert_eq!(bits(&["aa_compromise"]), Ok(vec![7, 0, 0x80]));

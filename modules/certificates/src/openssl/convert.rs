@@ -1,8 +1,8 @@
 //! The `openssl_privatekey_convert` module: converts private keys between formats.
 
-use super::{Key, settle, with_mode};
+use super::{Key, converge_generated_file, with_mode};
 use crate::openssl::pipe::forms;
-use crate::openssl::pipe::forms::{Form, Seen, plain};
+use crate::openssl::pipe::forms::{KeyFormat, KeyProperties, decrypt_to_pkcs8};
 use contract::{arguments, module};
 use host::Host;
 use protocol::choices;
@@ -63,7 +63,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         content: args.src_content.as_deref(),
         passphrase: args.src_passphrase.as_deref(),
     };
-    let fresh = match source.read(host) {
+    let generated = match source.read(host) {
         // The plan has yet to create the source key, so the converted key is unknown too.
         Err(ModuleError::Unknown(_))
             if args.src_path.as_ref().is_some_and(|path| host.is_to_be_made(path)) =>
@@ -73,12 +73,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         key => Some(convert_key(args, &key?, host)?),
     };
     let existing = host.files().read(&path)?;
-    let same = match (&existing, &fresh) {
+    let same = match (&existing, &generated) {
         (Some(existing), Some((form, key, _))) => contains_key(existing, form, key, host)?,
         _ => host.is_to_be_made(&path),
     };
-    let make = |_: &mut Host| Ok(fresh.map(|(.., written)| written).unwrap_or_default());
-    settle(&path, desired, same, args.backup, Outcome::new(), host, make)
+    let make = |_: &mut Host| Ok(generated.map(|(.., written)| written).unwrap_or_default());
+    converge_generated_file(&path, desired, same, args.backup, Outcome::new(), host, make)
 }
 
 /// Converts a private key as the task asks. Returns the target form, the key as unencrypted PKCS
@@ -87,18 +87,18 @@ fn convert_key<'a>(
     args: &'a Args,
     key: &[u8],
     host: &mut Host,
-) -> Result<(Form<'a>, Vec<u8>, Vec<u8>), ModuleError> {
-    let kind =
-        Seen::of(key, args.src_passphrase.as_deref(), None, host)?.and_then(|seen| seen.kind);
+) -> Result<(KeyFormat<'a>, Vec<u8>, Vec<u8>), ModuleError> {
+    let kind = KeyProperties::of(key, args.src_passphrase.as_deref(), None, host)?
+        .and_then(|properties| properties.kind);
     let kind = kind.ok_or_else(|| ModuleError::failed("the private key cannot be read"))?;
     let format = match args.format {
         Format::Pkcs1 => forms::Format::Pkcs1,
         Format::Pkcs8 => forms::Format::Pkcs8,
         Format::Raw => forms::Format::Raw,
     };
-    let form = Form::new(kind, format, args.dest_passphrase.as_deref());
+    let form = KeyFormat::new(kind, format, args.dest_passphrase.as_deref());
     form.check()?;
-    let key = plain(kind, key, args.src_passphrase.as_deref(), host)?;
+    let key = decrypt_to_pkcs8(kind, key, args.src_passphrase.as_deref(), host)?;
     let written = form.write(key.clone(), host)?;
     Ok((form, key, written))
 }
@@ -106,15 +106,16 @@ fn convert_key<'a>(
 /// Returns true if the existing file holds `key` in this form and with this passphrase.
 fn contains_key(
     existing: &[u8],
-    form: &Form<'_>,
+    form: &KeyFormat<'_>,
     key: &[u8],
     host: &mut Host,
 ) -> Result<bool, ModuleError> {
     let is_locked = String::from_utf8_lossy(existing).contains("ENCRYPTED");
-    if !form.fits(existing) || is_locked != form.passphrase.is_some() {
+    if !form.matches_key(existing) || is_locked != form.passphrase.is_some() {
         return Ok(false);
     }
-    Ok(plain(form.kind, existing, form.passphrase, host).is_ok_and(|own| own == key))
+    Ok(decrypt_to_pkcs8(form.kind, existing, form.passphrase, host)
+        .is_ok_and(|decrypted| decrypted == key))
 }
 
 #[cfg(test)]

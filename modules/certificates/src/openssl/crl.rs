@@ -1,16 +1,17 @@
 //! The `x509_crl` module: manages certificate revocation lists (CRLs).
 
-use super::csr::parts_of;
+use super::csr::name_attributes;
 use super::signature::{has_signed, kind, sign};
-use super::{Key, gone, settle};
-use crate::x509::asn1::decode::{BITS, BYTES, Row, SEQUENCE, decoded, pem};
+use super::{Key, converge_generated_file, remove_output_file};
+use crate::x509::asn1::decode::{BITS, BYTES, DerReader, SEQUENCE, decoded, pem};
 use crate::x509::asn1::encode::{
-    distinguished, element, general_names, hex, holding, identifier, moment as time, natural,
+    constructed, distinguished_name, element, encode_time, general_names, hex, object_identifier,
+    unsigned_integer,
 };
 use crate::x509::asn1::names::Encoding;
 use crate::x509::asn1::serials;
 use crate::x509::certificate;
-use crate::x509::certificate::moment;
+use crate::x509::certificate::resolve_time;
 use crate::x509::crl::{REASONS, describe, entries};
 use crate::x509::{SIGNATURES, Unreadable};
 use base64::Engine;
@@ -147,11 +148,17 @@ struct Entry {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let path = host.resolve(&args.path)?;
-    let place = args.privatekey_path.as_ref().map(|path| path.display().to_string());
+    let location = args.privatekey_path.as_ref().map(|path| path.display().to_string());
     let outcome =
-        Outcome::new().with("filename", path.display().to_string()).with("privatekey", place);
+        Outcome::new().with("filename", path.display().to_string()).with("privatekey", location);
     if args.state == State::Absent {
-        return gone(&path, outcome, args.return_content.then_some("crl"), args.backup, host);
+        return remove_output_file(
+            &path,
+            outcome,
+            args.return_content.then_some("crl"),
+            args.backup,
+            host,
+        );
     }
     let issuer = check(args)?;
     let key = Key {
@@ -176,7 +183,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         .filter(|der| describe(der, false).is_ok());
     if existing.is_some() && old.is_none() && args.crl_mode == CrlMode::Update && !args.force {
         let failure = Failure::new(format!(
-            "The list {} cannot be read: its revocations would be lost",
+            "The CRL {} cannot be read: its revocations would be lost",
             path.display()
         ));
         return Err(failure
@@ -186,8 +193,15 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             .into());
     }
     let Some(public) = public else {
-        let outcome =
-            settle(&path, args.desired(), false, args.backup, outcome, host, |_| Ok(Vec::new()))?;
+        let outcome = converge_generated_file(
+            &path,
+            args.desired(),
+            false,
+            args.backup,
+            outcome,
+            host,
+            |_| Ok(Vec::new()),
+        )?;
         return Ok(with_unknown_crl(args, outcome));
     };
     let list = build_unsigned(args, &issuer, old.as_deref(), &public, host)?;
@@ -210,11 +224,19 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             let signature = host.with_private_file("list", &list.signed, |host, file| {
                 sign(&key, &args.digest, file, host)
             })?;
-            Ok(form(list.whole(&signature)))
+            Ok(form(list.to_der(&signature)))
         }
     };
     let is_settled = planned || stays && is_text == (args.format == Format::Pem);
-    let outcome = settle(&path, args.desired(), is_settled, args.backup, outcome, host, make)?;
+    let outcome = converge_generated_file(
+        &path,
+        args.desired(),
+        is_settled,
+        args.backup,
+        outcome,
+        host,
+        make,
+    )?;
     if host.is_to_be_made(&path) {
         return Ok(with_unknown_crl(args, outcome));
     }
@@ -266,7 +288,7 @@ fn check(args: &Args) -> Result<Vec<(String, String)>, ModuleError> {
         (None, None) => Err(ModuleError::failed(
             "state is present but any of the following are missing: issuer, issuer_ordered",
         )),
-        (issuer, ordered) => Ok(parts_of(issuer.iter().chain(ordered.iter().flatten()))),
+        (issuer, ordered) => Ok(name_attributes(issuer.iter().chain(ordered.iter().flatten()))),
     }
 }
 
@@ -280,9 +302,9 @@ struct List {
 
 impl List {
     /// Returns the complete CRL as DER, with this signature.
-    fn whole(&self, signature: &[u8]) -> Vec<u8> {
+    fn to_der(&self, signature: &[u8]) -> Vec<u8> {
         let signature = element(BITS, &[&[0], signature].concat());
-        holding(SEQUENCE, [self.signed.clone(), self.algorithm.clone(), signature])
+        constructed(SEQUENCE, [self.signed.clone(), self.algorithm.clone(), signature])
     }
 }
 
@@ -307,8 +329,8 @@ fn build_unsigned(
         let mut entry = entry(args, revoked, at, now, host)?;
         if args.ignore_timestamps {
             // Keep the original revocation date.
-            let same = old.iter().find(|own| {
-                without_revocation_date(&own.description)
+            let same = old.iter().find(|old_entry| {
+                without_revocation_date(&old_entry.description)
                     == without_revocation_date(&entry.description)
             });
             entry = same.cloned().unwrap_or(entry);
@@ -316,24 +338,24 @@ fn build_unsigned(
         let whose = |entry: &Entry| {
             ["serial_number", "issuer"].map(|name| entry.description.get(name).cloned())
         };
-        match listed.iter_mut().find(|own| whose(own) == whose(&entry)) {
-            Some(own) => *own = entry,
+        match listed.iter_mut().find(|old_entry| whose(old_entry) == whose(&entry)) {
+            Some(old_entry) => *old_entry = entry,
             None => listed.push(entry),
         }
     }
     let algorithm = algorithm(&kind(public)?, &args.digest)?;
     let mut parts = vec![
         // Version 2 is encoded as 1.
-        natural(&[1]),
+        unsigned_integer(&[1]),
         algorithm.clone(),
-        distinguished(issuer)?,
-        time(&moment(&args.last_update, now)?),
-        time(&moment(args.next_update.as_deref().unwrap_or_default(), now)?),
+        distinguished_name(issuer)?,
+        encode_time(&resolve_time(&args.last_update, now)?),
+        encode_time(&resolve_time(args.next_update.as_deref().unwrap_or_default(), now)?),
     ];
     if !listed.is_empty() {
-        parts.push(holding(SEQUENCE, listed.iter().map(|entry| entry.der.clone())));
+        parts.push(constructed(SEQUENCE, listed.iter().map(|entry| entry.der.clone())));
     }
-    Ok(List { signed: holding(SEQUENCE, parts), algorithm, entries: listed })
+    Ok(List { signed: constructed(SEQUENCE, parts), algorithm, entries: listed })
 }
 
 /// Returns the fields of a CRL entry without `revocation_date`.
@@ -355,14 +377,16 @@ fn algorithm(kind: &str, digest: &str) -> Result<Vec<u8>, ModuleError> {
         "DSA" => format!("dsa_with_{}", digest.to_uppercase()),
         other => other.to_uppercase(),
     };
-    let known =
-        SIGNATURES.iter().find(|(_, known)| *known == name).and_then(|(oid, _)| identifier(oid));
+    let known = SIGNATURES
+        .iter()
+        .find(|(_, known)| *known == name)
+        .and_then(|(oid, _)| object_identifier(oid));
     let oid = known.ok_or_else(|| {
         Failure::new(format!("The digest \"{digest}\" is not supported"))
-            .hint(format!("a key of {kind} signs with sha256, sha384 or sha512"))
+            .hint(format!("{kind} keys sign with sha256, sha384 or sha512"))
     })?;
     let nothing = if kind == "RSA" { element(0x05, &[]) } else { Vec::new() };
-    Ok(holding(SEQUENCE, [oid, nothing]))
+    Ok(constructed(SEQUENCE, [oid, nothing]))
 }
 
 /// Builds the CRL entry for one revoked certificate (RFC 5280, section 5.3). `at` is its index, for
@@ -377,9 +401,9 @@ fn entry(
     let mut extensions = Vec::new();
     let mut extend = |oid: &str, is_critical: bool, value: Vec<u8>| {
         let critical = if is_critical { element(0x01, &[0xff]) } else { Vec::new() };
-        extensions.push(holding(
+        extensions.push(constructed(
             SEQUENCE,
-            [identifier(oid).unwrap_or_default(), critical, element(BYTES, &value)],
+            [object_identifier(oid).unwrap_or_default(), critical, element(BYTES, &value)],
         ));
     };
     if let Some(issuer) = &revoked.issuer {
@@ -389,21 +413,23 @@ fn entry(
         let number = REASONS.iter().position(|known| *known == reason.word()).unwrap_or_default();
         extend("2.5.29.21", revoked.reason_critical, element(0x0a, &[number as u8]));
     }
-    if let Some(since) = &revoked.invalidity_date {
+    if let Some(invalid_since) = &revoked.invalidity_date {
         extend(
             "2.5.29.24",
             revoked.invalidity_date_critical,
-            element(0x18, moment(since, now)?.as_bytes()),
+            element(0x18, resolve_time(invalid_since, now)?.as_bytes()),
         );
     }
     let mut parts = vec![
-        natural(&serial(args, revoked, at, host)?),
-        time(&moment(&revoked.revocation_date, now)?),
+        unsigned_integer(&serial(args, revoked, at, host)?),
+        encode_time(&resolve_time(&revoked.revocation_date, now)?),
     ];
-    parts.extend((!extensions.is_empty()).then(|| holding(SEQUENCE, extensions)));
-    let der = holding(SEQUENCE, parts);
-    let description =
-        Row(&der).next().and_then(|entry| crate::x509::crl::revocation(&entry)).unwrap_or_default();
+    parts.extend((!extensions.is_empty()).then(|| constructed(SEQUENCE, extensions)));
+    let der = constructed(SEQUENCE, parts);
+    let description = DerReader(&der)
+        .next()
+        .and_then(|entry| crate::x509::crl::parse_revocation(&entry))
+        .unwrap_or_default();
     Ok(Entry { description, der })
 }
 
@@ -446,7 +472,7 @@ fn serial(
 
 /// Returns true if the existing CRL has the same content as the new one.
 fn has_same_content(args: &Args, old: &[u8], new: &List) -> Result<bool, Unreadable> {
-    let (is, wanted) = (describe(old, false)?, describe(&new.whole(&[]), false)?);
+    let (actual, wanted) = (describe(old, false)?, describe(&new.to_der(&[]), false)?);
     let ignored =
         |name: &str| name == "issuer" || args.ignore_timestamps && name.ends_with("_update");
     let sorted = |name: &str, value: &Value| match value {
@@ -458,10 +484,9 @@ fn has_same_content(args: &Args, old: &[u8], new: &List) -> Result<bool, Unreada
         }
         _ => value.clone(),
     };
-    let same = is
-        .iter()
-        .zip(&wanted)
-        .all(|((name, own), (_, other))| ignored(name) || sorted(name, own) == sorted(name, other));
+    let same = actual.iter().zip(&wanted).all(|((name, actual_value), (_, other))| {
+        ignored(name) || sorted(name, actual_value) == sorted(name, other)
+    });
     let all = |entries: Vec<Vec<u8>>| std::collections::BTreeSet::from_iter(entries);
     Ok(same
         && all(entries(old).into_iter().map(|(_, der)| der).collect())
@@ -475,7 +500,8 @@ fn is_signed(
     public: &[u8],
     host: &mut Host,
 ) -> Result<bool, ModuleError> {
-    let parts = Row(list).next().map(|all| all.row().collect::<Vec<_>>()).unwrap_or_default();
+    let parts =
+        DerReader(list).next().map(|all| all.children().collect::<Vec<_>>()).unwrap_or_default();
     let [signed, _, signature] = &parts[..] else { return Ok(false) };
     // Older versions of openssl can only read the data from a file.
     host.with_private_file("list", signed.whole, |host, file| {

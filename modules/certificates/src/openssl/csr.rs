@@ -1,7 +1,7 @@
 //! The `openssl_csr` module: manages certificate signing requests (CSRs).
 
 use super::config::request;
-use super::{Key, gone, openssl, returned, settle};
+use super::{Key, converge_generated_file, openssl, remove_output_file, returned};
 use crate::x509::Description;
 use crate::x509::csr::describe;
 use contract::{arguments, module};
@@ -121,33 +121,40 @@ module! {
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let path = host.resolve(&args.path)?;
     if args.state == State::Absent {
-        return gone(
+        return remove_output_file(
             &path,
-            described(args)?,
+            argument_outcome(args)?,
             args.return_content.then_some("csr"),
             args.backup,
             host,
         );
     }
-    let shown = path.display().to_string();
-    let outcome = described(args)?.with("filename", shown);
-    let fresh = fresh(args, host)?;
+    let display_name = path.display().to_string();
+    let outcome = argument_outcome(args)?.with("filename", display_name);
+    let generated = generate_csr(args, host)?;
     let existing = host.files().read(&path)?;
     let planned = host.is_to_be_made(&path);
-    let same = match (&existing, &fresh) {
+    let same = match (&existing, &generated) {
         _ if planned => true,
-        (Some(existing), Some(fresh)) => is_equivalent(args, existing, fresh, host)?,
+        (Some(existing), Some(generated)) => is_equivalent(args, existing, generated, host)?,
         _ => false,
     };
-    let make = |_: &mut Host| Ok(fresh.unwrap_or_default());
-    let outcome =
-        settle(&path, args.desired(), same && !args.force, args.backup, outcome, host, make)?;
+    let make = |_: &mut Host| Ok(generated.unwrap_or_default());
+    let outcome = converge_generated_file(
+        &path,
+        args.desired(),
+        same && !args.force,
+        args.backup,
+        outcome,
+        host,
+        make,
+    )?;
     Ok(if args.return_content { outcome.with("csr", returned(&path, host)?) } else { outcome })
 }
 
 /// Returns an outcome with the return values that follow from the arguments alone: subject,
 /// alternative names, key usages and constraints.
-pub(super) fn described(args: &Args) -> Result<Outcome, ModuleError> {
+pub(super) fn argument_outcome(args: &Args) -> Result<Outcome, ModuleError> {
     let subject = subject(args)?;
     let names = alternative_names(args, &subject);
     let subject =
@@ -187,7 +194,7 @@ fn alternative_names(args: &Args, subject: &[(String, String)]) -> Vec<String> {
 
 /// Generates the CSR with openssl without writing it, and returns it as PEM. Returns `None` in a
 /// plan that has yet to create the private key.
-pub(super) fn fresh(args: &Args, host: &mut Host) -> Result<Option<Vec<u8>>, ModuleError> {
+pub(super) fn generate_csr(args: &Args, host: &mut Host) -> Result<Option<Vec<u8>>, ModuleError> {
     let subject = subject(args)?;
     let config = request(args, &subject, &alternative_names(args, &subject))?;
     let key = Key {
@@ -195,24 +202,25 @@ pub(super) fn fresh(args: &Args, host: &mut Host) -> Result<Option<Vec<u8>>, Mod
         content: args.privatekey_content.as_deref(),
         passphrase: args.privatekey_passphrase.as_deref(),
     };
-    let fresh = key.with(host, |host, file, pass| {
+    let generated = key.with(host, |host, file, pass| {
         host.with_private_file("request.cnf", config.as_bytes(), |host, config| {
             let config = config.display().to_string();
             let digest = format!("-{}", args.digest);
-            let words: Vec<&str> = ["req", "-new", "-batch", "-key", file, "-config", &config]
-                .into_iter()
-                .chain(digest_option(&digest))
-                // The configuration file cannot express an empty subject.
-                .chain(subject.is_empty().then_some(["-subj", "/"]).into_iter().flatten())
-                .chain(pass.iter().copied())
-                .collect();
+            let openssl_args: Vec<&str> =
+                ["req", "-new", "-batch", "-key", file, "-config", &config]
+                    .into_iter()
+                    .chain(digest_option(&digest))
+                    // The configuration file cannot express an empty subject.
+                    .chain(subject.is_empty().then_some(["-subj", "/"]).into_iter().flatten())
+                    .chain(pass.iter().copied())
+                    .collect();
             Ok(host
-                .query(&openssl(&words, args.privatekey_passphrase.as_deref(), None))?
+                .query(&openssl(&openssl_args, args.privatekey_passphrase.as_deref(), None))?
                 .require("openssl cannot create the CSR")?
                 .stdout)
         })
     });
-    match fresh {
+    match generated {
         // The plan has yet to create the key, so the CSR is unknown too.
         Err(ModuleError::Unknown(_))
             if args.privatekey_path.as_ref().is_some_and(|p| host.is_to_be_made(p)) =>
@@ -233,12 +241,13 @@ fn digest_option(digest: &str) -> Option<&str> {
 pub(super) fn is_equivalent(
     args: &Args,
     existing: &[u8],
-    fresh: &[u8],
+    generated: &[u8],
     host: &mut Host,
 ) -> Result<bool, ModuleError> {
-    let Ok(is) = describe(existing) else { return Ok(false) };
-    let wanted = describe(fresh)?;
-    Ok(normalize(args, is) == normalize(args, wanted) && text(existing.to_vec(), host)?.is_some())
+    let Ok(actual) = describe(existing) else { return Ok(false) };
+    let wanted = describe(generated)?;
+    Ok(normalize(args, actual) == normalize(args, wanted)
+        && text(existing.to_vec(), host)?.is_some())
 }
 
 /// Extensions that a description fully represents in fields of their own.
@@ -314,13 +323,13 @@ fn subject(args: &Args) -> Result<Vec<(String, String)>, ModuleError> {
         .into_iter()
         .filter_map(|(name, given)| Some((name.to_string(), given.clone()?)))
         .collect();
-    out.extend(parts_of(args.subject.iter().chain(args.subject_ordered.iter().flatten())));
+    out.extend(name_attributes(args.subject.iter().chain(args.subject_ordered.iter().flatten())));
     Ok(out)
 }
 
 /// Flattens dictionaries of distinguished name attributes, whose values are strings or lists, into
 /// pairs of attribute and value.
-pub(super) fn parts_of<'a>(all: impl Iterator<Item = &'a Map>) -> Vec<(String, String)> {
+pub(super) fn name_attributes<'a>(all: impl Iterator<Item = &'a Map>) -> Vec<(String, String)> {
     let texts = |value: &Value| {
         value
             .as_list()

@@ -1,6 +1,6 @@
 //! The `openssl_dhparam` module: manages Diffie-Hellman parameters.
 
-use super::{gone, openssl, returned, settle};
+use super::{converge_generated_file, openssl, remove_output_file, returned};
 use contract::{arguments, module};
 use host::Host;
 use protocol::choices;
@@ -42,7 +42,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let path = host.resolve(&args.path)?;
     if args.state == State::Absent {
-        return gone(
+        return remove_output_file(
             &path,
             Outcome::new().with("size", args.size),
             args.return_content.then_some("dhparams"),
@@ -61,8 +61,15 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             .require("openssl cannot generate the DH parameters")?
             .stdout)
     };
-    let outcome =
-        settle(&path, args.desired(), fits && !args.force, args.backup, outcome, host, make)?;
+    let outcome = converge_generated_file(
+        &path,
+        args.desired(),
+        fits && !args.force,
+        args.backup,
+        outcome,
+        host,
+        make,
+    )?;
     Ok(if args.return_content { outcome.with("dhparams", returned(&path, host)?) } else { outcome })
 }
 

@@ -1,7 +1,9 @@
 //! The `openssl_privatekey` module: manages private keys.
 
-use super::{gone, openssl, returned, settle, with_mode};
-use crate::openssl::pipe::forms::{Form, Format, Kind, Seen, from_raw, plain};
+use super::{converge_generated_file, openssl, remove_output_file, returned, with_mode};
+use crate::openssl::pipe::forms::{
+    Format, KeyFormat, KeyProperties, Kind, decrypt_to_pkcs8, from_raw,
+};
 use crate::x509::asn1::keys;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -79,7 +81,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let path = host.resolve(&args.path)?;
     if args.state == State::Absent {
-        return gone(
+        return remove_output_file(
             &path,
             base_outcome(args),
             args.return_content.then_some("privatekey"),
@@ -89,18 +91,19 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     check(args)?;
     let desired = with_mode(args.desired(), 0o600);
-    let shown = path.display().to_string();
+    let display_name = path.display().to_string();
     if host.is_to_be_made(&path) {
         host.files().converge(&path, &desired)?;
-        return Ok(base_outcome(args).with("filename", shown).with_unknown("fingerprint"));
+        return Ok(base_outcome(args).with("filename", display_name).with_unknown("fingerprint"));
     }
     let existing = host.files().read(&path)?;
     let step = step(args, existing.as_deref(), host)?;
-    let (stays, old) = (matches!(step, Step::Stay), existing.unwrap_or_default());
-    let outcome = base_outcome(args).with("filename", shown);
-    let mut outcome = settle(&path, desired, stays, args.backup, outcome, host, |host| {
-        step.key(args, &old, host)
-    })?;
+    let (stays, old) = (matches!(step, KeyAction::Stay), existing.unwrap_or_default());
+    let outcome = base_outcome(args).with("filename", display_name);
+    let mut outcome =
+        converge_generated_file(&path, desired, stays, args.backup, outcome, host, |host| {
+            step.key(args, &old, host)
+        })?;
     if args.return_content {
         let planned = host.is_to_be_made(&path);
         let raw = if planned {
@@ -128,8 +131,8 @@ pub(super) fn check(args: &Args) -> Result<(), ModuleError> {
 }
 
 impl Args {
-    fn form(&self) -> Form<'_> {
-        Form::new(self.kind, self.format, self.passphrase.as_deref())
+    fn form(&self) -> KeyFormat<'_> {
+        KeyFormat::new(self.kind, self.format, self.passphrase.as_deref())
     }
 }
 
@@ -143,13 +146,13 @@ pub(super) fn base_outcome(args: &Args) -> Outcome {
 }
 
 /// The action that a key needs.
-pub(super) enum Step {
+pub(super) enum KeyAction {
     Stay,
     Convert,
     Make,
 }
 
-impl Step {
+impl KeyAction {
     /// Carries out the step and returns the resulting private key: `old` unchanged, `old`
     /// converted, or a new one.
     pub(super) fn key(
@@ -159,9 +162,11 @@ impl Step {
         host: &mut Host,
     ) -> Result<Vec<u8>, ModuleError> {
         let key = match self {
-            Step::Stay => return Ok(old.to_vec()),
-            Step::Convert => plain(args.kind, old, args.passphrase.as_deref(), host)?,
-            Step::Make => generate_key(args, host)?,
+            KeyAction::Stay => return Ok(old.to_vec()),
+            KeyAction::Convert => {
+                decrypt_to_pkcs8(args.kind, old, args.passphrase.as_deref(), host)?
+            }
+            KeyAction::Make => generate_key(args, host)?,
         };
         args.form().write(key, host)
     }
@@ -173,18 +178,18 @@ pub(super) fn step(
     args: &Args,
     existing: Option<&[u8]>,
     host: &mut Host,
-) -> Result<Step, ModuleError> {
-    let Some(content) = existing else { return Ok(Step::Make) };
+) -> Result<KeyAction, ModuleError> {
+    let Some(content) = existing else { return Ok(KeyAction::Make) };
     if args.force || args.regenerate == Regenerate::Always {
-        return Ok(Step::Make);
+        return Ok(KeyAction::Make);
     }
     let text = String::from_utf8_lossy(content);
     let locked = text.contains("ENCRYPTED");
-    let seen = Seen::of(content, args.passphrase.as_deref(), Some(args.kind), host)?;
-    let Some(seen) = seen.filter(|_| locked == args.form().passphrase.is_some()) else {
+    let properties = KeyProperties::of(content, args.passphrase.as_deref(), Some(args.kind), host)?;
+    let Some(properties) = properties.filter(|_| locked == args.form().passphrase.is_some()) else {
         let message = "Unable to read the key. The key is protected with a another passphrase / no passphrase or broken. Will not proceed.";
         return match args.regenerate {
-            Regenerate::Full => Ok(Step::Make),
+            Regenerate::Full => Ok(KeyAction::Make),
             _ => Err(Failure::new(message)
                 .hint("`regenerate: full_idempotence` regenerates the key")
                 .into()),
@@ -192,12 +197,14 @@ pub(super) fn step(
     };
     let wrong = if args.regenerate == Regenerate::Never {
         None
-    } else if seen.kind != Some(args.kind) {
+    } else if properties.kind != Some(args.kind) {
         Some("type")
     } else if args.kind == Kind::Ecc {
-        (seen.curve.as_deref() != args.curve.map(|c| openssl_curve(c.word()))).then_some("curve")
+        (properties.curve.as_deref() != args.curve.map(|c| openssl_curve(c.word())))
+            .then_some("curve")
     } else {
-        (matches!(args.kind, Kind::Rsa | Kind::Dsa) && seen.size != args.size).then_some("size")
+        (matches!(args.kind, Kind::Rsa | Kind::Dsa) && properties.size != args.size)
+            .then_some("size")
     };
     if let Some(wrong) = wrong {
         return match args.regenerate {
@@ -207,17 +214,17 @@ pub(super) fn step(
                 ));
                 Err(failure.hint("`regenerate: partial_idempotence` regenerates the key").into())
             }
-            _ => Ok(Step::Make),
+            _ => Ok(KeyAction::Make),
         };
     }
-    Ok(match (args.form().fits(content), args.format_mismatch) {
-        (true, _) => Step::Stay,
-        (false, Mismatch::Regenerate) if args.regenerate == Regenerate::Never => Step::Stay,
-        (false, Mismatch::Convert) => Step::Convert,
+    Ok(match (args.form().matches_key(content), args.format_mismatch) {
+        (true, _) => KeyAction::Stay,
+        (false, Mismatch::Regenerate) if args.regenerate == Regenerate::Never => KeyAction::Stay,
+        (false, Mismatch::Convert) => KeyAction::Convert,
         (false, Mismatch::Regenerate) if args.regenerate == Regenerate::Fail => {
             return Err(ModuleError::failed("Key has wrong format. Will not proceed."));
         }
-        (false, Mismatch::Regenerate) => Step::Make,
+        (false, Mismatch::Regenerate) => KeyAction::Make,
     })
 }
 
@@ -267,9 +274,9 @@ pub(super) fn fingerprints(
     key: Vec<u8>,
     host: &mut Host,
 ) -> Result<Value, ModuleError> {
-    let words = ["pkey", "-pubout", "-outform", "DER", "-passin", "env:ENGINE_PASSPHRASE"];
+    let openssl_args = ["pkey", "-pubout", "-outform", "DER", "-passin", "env:ENGINE_PASSPHRASE"];
     let output = host.query(&openssl(
-        &words,
+        &openssl_args,
         Some(args.passphrase.as_deref().unwrap_or_default()),
         Some(from_raw(args.kind, &key)),
     ))?;

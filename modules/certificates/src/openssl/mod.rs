@@ -86,9 +86,12 @@ impl Key<'_> {
     /// Returns the public key as PEM.
     fn public(&self, host: &mut Host) -> Result<Vec<u8>, ModuleError> {
         let key = self.read(host)?;
-        let words: &[&str] = &["pkey", "-pubout", "-passin", "env:ENGINE_PASSPHRASE"];
-        let output =
-            host.query(&openssl(words, Some(self.passphrase.unwrap_or_default()), Some(key)))?;
+        let openssl_args: &[&str] = &["pkey", "-pubout", "-passin", "env:ENGINE_PASSPHRASE"];
+        let output = host.query(&openssl(
+            openssl_args,
+            Some(self.passphrase.unwrap_or_default()),
+            Some(key),
+        ))?;
         Ok(output.require("openssl cannot read the private key")?.stdout)
     }
 
@@ -108,8 +111,9 @@ impl Key<'_> {
                 Err(ModuleError::failed("the private key is encrypted, but no passphrase is given"))
             }
             Some(_) if is_locked => {
-                let words = ["pkey", "-noout", "-passin", "env:ENGINE_PASSPHRASE"];
-                match host.query(&openssl(&words, passphrase, Some(key.to_vec())))?.success() {
+                let openssl_args = ["pkey", "-noout", "-passin", "env:ENGINE_PASSPHRASE"];
+                match host.query(&openssl(&openssl_args, passphrase, Some(key.to_vec())))?.success()
+                {
                     true => Ok(()),
                     false => {
                         Err(ModuleError::failed("the passphrase does not decrypt the private key"))
@@ -123,7 +127,7 @@ impl Key<'_> {
 
 /// Sorts and deduplicates the extended key usages and alternative names in openssl's text of a
 /// certificate, since their order has no meaning.
-fn in_order(text: &str) -> String {
+fn sort_extension_values(text: &str) -> String {
     let mut lists = false;
     let mut lines = Vec::new();
     for line in text.lines() {
@@ -141,7 +145,7 @@ fn in_order(text: &str) -> String {
 
 /// Fails unless the input file exists. The error is `Unknown` if the plan will or may create it.
 /// `what` names the file in messages.
-fn needs(path: &Path, what: &str, host: &mut Host) -> Result<(), ModuleError> {
+fn require_input_file(path: &Path, what: &str, host: &mut Host) -> Result<(), ModuleError> {
     if host.is_to_be_made(path) {
         return Err(ModuleError::Unknown(format!("the {what} {}", path.display())));
     }
@@ -154,47 +158,47 @@ fn needs(path: &Path, what: &str, host: &mut Host) -> Result<(), ModuleError> {
     })
 }
 
-/// Reads an input file. Fails like `needs` if it does not exist.
+/// Reads an input file. Fails like `require_input_file` if it does not exist.
 fn content(path: &Path, what: &str, host: &mut Host) -> Result<Vec<u8>, ModuleError> {
-    needs(path, what, host)?;
+    require_input_file(path, what, host)?;
     Ok(host.files().read(path)?.unwrap_or_default())
 }
 
-/// Writes what `make` generates to a file without showing the content; if the file `stays`, only
-/// sets its attributes. Returns `told` with the backup's name added, if one was made.
-fn settle(
+/// Writes what `make` generates to a file without showing the content; with `keep_content`, only
+/// sets its attributes. Returns `outcome` with the backup's name added, if one was made.
+fn converge_generated_file(
     path: &Path,
     desired: Desired,
-    stays: bool,
+    keep_content: bool,
     backup: bool,
-    told: Outcome,
+    outcome: Outcome,
     host: &mut Host,
     make: impl FnOnce(&mut Host) -> Result<Vec<u8>, ModuleError>,
 ) -> Result<Outcome, ModuleError> {
-    let kept = match stays {
+    let backup_path = match keep_content {
         true => host.files().converge(path, &desired).map(|_| None)?,
         false => host.edit_made(path, desired, backup, "openssl", make)?,
     };
-    Ok(host.with_copy(told, kept))
+    Ok(host.with_copy(outcome, backup_path))
 }
 
-/// Removes a file for `state: absent`, after a backup if asked. Returns `told` with `filename` and
+/// Removes a file for `state: absent`, after a backup if asked. Returns `outcome` with `filename` and
 /// the backup's name added, and with the return value that `content` names set to null.
-fn gone(
+fn remove_output_file(
     path: &Path,
-    told: Outcome,
+    outcome: Outcome,
     content: Option<&str>,
     backup: bool,
     host: &mut Host,
 ) -> Result<Outcome, ModuleError> {
-    let kept = if backup && host.files().stat(path)?.is_some() {
+    let backup_path = if backup && host.files().stat(path)?.is_some() {
         Some(host.files().backup(path)?)
     } else {
         None
     };
     host.files().converge(path, &Desired { entry: Some(Entry::Absent), ..Desired::default() })?;
-    let told = host.with_copy(told, kept).with("filename", path.display().to_string());
-    Ok(content.into_iter().fold(told, |told, name| told.with(name, Value::Null)))
+    let outcome = host.with_copy(outcome, backup_path).with("filename", path.display().to_string());
+    Ok(content.into_iter().fold(outcome, |outcome, name| outcome.with(name, Value::Null)))
 }
 
 /// Returns the file attributes with `mode` as the default if the task sets none.
@@ -317,7 +321,7 @@ mod tests {
     #[test]
     fn the_order_of_purposes_says_nothing() {
         let text = |purposes: &str| {
-            super::in_order(&format!(
+            super::sort_extension_values(&format!(
                 "Subject: CN=b, CN=a\n  X509v3 Extended Key Usage: \n    {purposes}\n"
             ))
         };

@@ -1,7 +1,7 @@
 //! The `openssl_pkcs12` module: bundles a private key and its certificates in a PKCS #12 archive.
 
-use super::{Key, content, gone, openssl, settle, with_mode};
-use crate::openssl::pipe::forms::{Form, Format, Kind, Seen};
+use super::{Key, content, converge_generated_file, openssl, remove_output_file, with_mode};
+use crate::openssl::pipe::forms::{Format, KeyFormat, KeyProperties, Kind};
 use crate::x509::asn1::serials;
 use crate::x509::certificate::describe;
 use base64::Engine;
@@ -81,7 +81,7 @@ module! {
 
 /// The contents of an archive, each part as PEM.
 #[derive(Debug, Default)]
-struct Packed {
+struct ArchiveContents {
     /// The friendly name as openssl prints it: the low byte of each UTF-16 code unit.
     name: Option<String>,
     key: Option<String>,
@@ -95,7 +95,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let path = host.resolve(&args.path)?;
     if args.state == State::Absent {
-        return gone(
+        return remove_output_file(
             &path,
             Outcome::new(),
             args.return_content.then_some("pkcs12"),
@@ -114,7 +114,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             *existing == wanted.text().into_bytes()
         }
         (Some(existing), Some(wanted)) => unpack(existing, args.passphrase.as_deref(), host)?
-            .is_some_and(|own| own.is_same(wanted)),
+            .is_some_and(|archive| archive.is_same(wanted)),
         _ => host.is_to_be_made(&path),
     };
     let desired = with_mode(args.desired(), 0o400);
@@ -130,7 +130,15 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             pack(args, &wanted, host)
         }
     };
-    outcome = settle(&path, desired, same && !args.force, args.backup, outcome, host, make)?;
+    outcome = converge_generated_file(
+        &path,
+        desired,
+        same && !args.force,
+        args.backup,
+        outcome,
+        host,
+        make,
+    )?;
     if let Some(stat) = host.files().stat_followed(&path)? {
         outcome = outcome.with("mode", format!("{:04o}", stat.mode));
     }
@@ -155,7 +163,7 @@ fn sources(args: &Args) -> impl Iterator<Item = &PathBuf> {
 
 /// Collects the name, key and certificates that the output file is to hold: from `src` for
 /// `action: parse`, otherwise from the arguments.
-fn wanted_contents(args: &Args, host: &mut Host) -> Result<Packed, ModuleError> {
+fn wanted_contents(args: &Args, host: &mut Host) -> Result<ArchiveContents, ModuleError> {
     if args.action == Action::Parse {
         let source = args.src.as_ref().ok_or_else(|| {
             ModuleError::failed("action is parse but all of the following are missing: src")
@@ -167,10 +175,10 @@ fn wanted_contents(args: &Args, host: &mut Host) -> Result<Packed, ModuleError> 
         })?;
         if let Some(key) = packed.key.take() {
             // Use the same format as `openssl_privatekey`.
-            let kind = Seen::of(key.as_bytes(), None, None, host)?
-                .and_then(|seen| seen.kind)
+            let kind = KeyProperties::of(key.as_bytes(), None, None, host)?
+                .and_then(|properties| properties.kind)
                 .unwrap_or(Kind::Ecc);
-            let written = Form::new(kind, Format::Auto, None).write(key.into_bytes(), host)?;
+            let written = KeyFormat::new(kind, Format::Auto, None).write(key.into_bytes(), host)?;
             packed.key = Some(String::from_utf8_lossy(&written).into_owned());
         }
         return Ok(packed);
@@ -219,13 +227,13 @@ fn wanted_contents(args: &Args, host: &mut Host) -> Result<Packed, ModuleError> 
     }
     if key.is_none() && certificate.is_none() && others.is_empty() {
         return Err(ModuleError::failed(
-            "there is nothing to pack: give a private key, its certificate or other ones",
+            "there is nothing to export: provide a private key, its certificate or other certificates",
         ));
     }
     // Without a key or certificate there is nothing to name.
     let name = (key.is_some() || certificate.is_some())
         .then(|| name.encode_utf16().map(|unit| char::from(unit as u8)).collect());
-    Ok(Packed { name, key, certificate, others })
+    Ok(ArchiveContents { name, key, certificate, others })
 }
 
 /// Returns the task's private key as unencrypted PEM.
@@ -235,8 +243,9 @@ fn key(args: &Args, host: &mut Host) -> Result<String, ModuleError> {
         content: args.privatekey_content.as_deref(),
         passphrase: args.privatekey_passphrase.as_deref(),
     };
-    let words = ["pkey", "-passin", "env:ENGINE_PASSPHRASE"];
-    let command = openssl(&words, Some(key.passphrase.unwrap_or_default()), Some(key.read(host)?));
+    let openssl_args = ["pkey", "-passin", "env:ENGINE_PASSPHRASE"];
+    let command =
+        openssl(&openssl_args, Some(key.passphrase.unwrap_or_default()), Some(key.read(host)?));
     Ok(host.query(&command)?.require("openssl cannot read the private key")?.text())
 }
 
@@ -259,11 +268,11 @@ fn certificates(text: &[u8], all: bool) -> Result<Vec<String>, ModuleError> {
     Ok(first)
 }
 
-impl Packed {
+impl ArchiveContents {
     /// Returns true if both have the same name, key and certificates, whatever the order of the
     /// other certificates.
-    fn is_same(&self, other: &Packed) -> bool {
-        let all = |packed: &Packed| packed.others.iter().cloned().collect::<BTreeSet<_>>();
+    fn is_same(&self, other: &ArchiveContents) -> bool {
+        let all = |packed: &ArchiveContents| packed.others.iter().cloned().collect::<BTreeSet<_>>();
         (&self.name, &self.key, &self.certificate) == (&other.name, &other.key, &other.certificate)
             && all(self) == all(other)
     }
@@ -275,13 +284,13 @@ impl Packed {
 }
 
 /// Builds the PKCS #12 file from `wanted` with openssl, and returns its bytes.
-fn pack(args: &Args, wanted: &Packed, host: &mut Host) -> Result<Vec<u8>, ModuleError> {
+fn pack(args: &Args, wanted: &ArchiveContents, host: &mut Host) -> Result<Vec<u8>, ModuleError> {
     let name = args.friendly_name.as_deref().unwrap_or_default();
-    let mut words = vec!["pkcs12", "-export", "-passout", "env:ENGINE_PASSPHRASE"];
+    let mut openssl_args = vec!["pkcs12", "-export", "-passout", "env:ENGINE_PASSPHRASE"];
     // An empty passphrase means no encryption.
     let passphrase = args.passphrase.as_deref().filter(|passphrase| !passphrase.is_empty());
     let iterations = args.iter_size.unwrap_or(50_000).to_string();
-    words.extend(match (passphrase, args.encryption_level) {
+    openssl_args.extend(match (passphrase, args.encryption_level) {
         (None, _) => ["-keypbe", "NONE", "-certpbe", "NONE", "-macalg", "sha256"],
         (_, Level::Auto) => {
             ["-keypbe", "AES-256-CBC", "-certpbe", "AES-256-CBC", "-macalg", "sha256"]
@@ -294,22 +303,22 @@ fn pack(args: &Args, wanted: &Packed, host: &mut Host) -> Result<Vec<u8>, Module
         !host.query(&openssl(&["version"], None, None))?.text().starts_with("OpenSSL 1.");
     if args.encryption_level == Level::Compatibility2022 && passphrase.is_some() && knows_iterations
     {
-        words.extend(["-iter", &iterations]);
+        openssl_args.extend(["-iter", &iterations]);
     }
     // `-name` applies only to a key and its certificate. Other certificates are named with
     // `-caname`.
-    words.extend(match (&wanted.key, &wanted.certificate) {
+    openssl_args.extend(match (&wanted.key, &wanted.certificate) {
         (Some(_), Some(_)) => vec!["-name", name],
         (Some(_), None) => vec!["-name", name, "-nocerts"],
         (None, Some(_)) => vec!["-nokeys", "-caname", name],
         (None, None) => vec!["-nokeys"],
     });
     let output = host.query(&openssl(
-        &words,
+        &openssl_args,
         Some(passphrase.unwrap_or_default()),
         Some(wanted.text().into_bytes()),
     ))?;
-    Ok(output.require("openssl cannot pack the private key and the certificates")?.stdout)
+    Ok(output.require("openssl cannot export the private key and the certificates")?.stdout)
 }
 
 /// Extracts an archive. Returns `None` if the passphrase does not open it.
@@ -317,32 +326,32 @@ fn unpack(
     file: &[u8],
     passphrase: Option<&str>,
     host: &mut Host,
-) -> Result<Option<Packed>, ModuleError> {
+) -> Result<Option<ArchiveContents>, ModuleError> {
     // Archives from old software use ciphers that openssl enables only with `-legacy`.
-    for more in [&[][..], &["-legacy"]] {
-        let words: Vec<&str> = ["pkcs12", "-nodes", "-passin", "env:ENGINE_PASSPHRASE"]
+    for extra in [&[][..], &["-legacy"]] {
+        let openssl_args: Vec<&str> = ["pkcs12", "-nodes", "-passin", "env:ENGINE_PASSPHRASE"]
             .iter()
-            .chain(more)
+            .chain(extra)
             .copied()
             .collect();
         let output = host.query(&openssl(
-            &words,
+            &openssl_args,
             Some(passphrase.unwrap_or_default()),
             Some(file.to_vec()),
         ))?;
         if output.success() {
             // The output need not be UTF-8, so decode it as Latin-1.
             let text: String = output.stdout.iter().map(|byte| char::from(*byte)).collect();
-            return Ok(Some(Packed::read(&text)));
+            return Ok(Some(ArchiveContents::read(&text)));
         }
     }
     Ok(None)
 }
 
-impl Packed {
+impl ArchiveContents {
     /// Parses the output of `openssl pkcs12`, in which each PEM block follows its attributes.
-    fn read(text: &str) -> Packed {
-        let mut packed = Packed::default();
+    fn read(text: &str) -> ArchiveContents {
+        let mut packed = ArchiveContents::default();
         let mut certificates = Vec::new();
         let mut rest = text;
         while let Some((attributes, after)) = rest.split_once("-----BEGIN ") {
@@ -435,7 +444,7 @@ mod tests {
         assert!(
             bench
                 .failure(&MODULE, json!({"path": "/scratch/x", "friendly_name": "x"}))
-                .contains("nothing to pack")
+                .contains("nothing to export")
         );
         let (outcome, _) = bench.law(
             &MODULE,

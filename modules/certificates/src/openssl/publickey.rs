@@ -1,6 +1,6 @@
 //! The `openssl_publickey` module: derives a public key from a private key.
 
-use super::{Key, gone, settle};
+use super::{Key, converge_generated_file, remove_output_file};
 use crate::x509::public_key::describe;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -50,7 +50,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let private = args.privatekey_path.as_ref().map(|path| path.display().to_string());
     let outcome = Outcome::new().with("format", args.format.word()).with("privatekey", private);
     if args.state == State::Absent {
-        return gone(&path, outcome, args.return_content.then_some("publickey"), args.backup, host);
+        return remove_output_file(
+            &path,
+            outcome,
+            args.return_content.then_some("publickey"),
+            args.backup,
+            host,
+        );
     }
     let outcome = outcome.with("filename", path.display().to_string());
     let public = match public(args, host) {
@@ -68,8 +74,15 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     });
     let make =
         |_: &mut Host| Ok(public.as_ref().map(|(_, public)| public.clone()).unwrap_or_default());
-    let outcome =
-        settle(&path, args.desired(), same && !args.force, args.backup, outcome, host, make)?;
+    let outcome = converge_generated_file(
+        &path,
+        args.desired(),
+        same && !args.force,
+        args.backup,
+        outcome,
+        host,
+        make,
+    )?;
     let unknown = || Value::unknown(path.display().to_string());
     let (fingerprint, public) = public.map_or_else(
         || (unknown(), unknown()),
@@ -111,11 +124,11 @@ fn public(args: &Args, host: &mut Host) -> Result<(Value, Vec<u8>), ModuleError>
 /// import it from openssl's format. Returns `None` for other key types.
 fn ed25519_to_openssh(pem: &[u8]) -> Option<String> {
     // The DER prefix that precedes the raw key (RFC 8410, section 4).
-    const HEAD: [u8; 12] = [0x30, 42, 0x30, 5, 6, 3, 0x2b, 0x65, 112, 3, 33, 0];
+    const ED25519_DER_PREFIX: [u8; 12] = [0x30, 42, 0x30, 5, 6, 3, 0x2b, 0x65, 112, 3, 33, 0];
     let text: String =
         std::str::from_utf8(pem).ok()?.lines().filter(|line| !line.starts_with('-')).collect();
     let der = STANDARD.decode(text).ok()?;
-    let key = der.strip_prefix(&HEAD)?;
+    let key = der.strip_prefix(&ED25519_DER_PREFIX)?;
     let name = "ssh-ed25519";
     let parts =
         [name.as_bytes(), key].map(|part| [&(part.len() as u32).to_be_bytes(), part].concat());

@@ -2,7 +2,7 @@
 
 pub mod info;
 
-use super::{Key, needs, openssl};
+use super::{Key, openssl, require_input_file};
 use crate::x509::public_key::describe;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -37,7 +37,7 @@ module! {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let path = host.resolve(&args.path)?;
-    needs(&path, "file", host)?;
+    require_input_file(&path, "file", host)?;
     let key = Key {
         path: args.privatekey_path.as_deref(),
         content: args.privatekey_content.as_deref(),
@@ -72,17 +72,17 @@ pub(super) fn sign(
     let kind = kind(&key.public(host)?)?;
     let (digest, file) = (format!("-{digest}"), file.display().to_string());
     key.with(host, |host, key_file, pass| {
-        let words = match hashes_internally(&kind) {
+        let openssl_args = match hashes_internally(&kind) {
             true => vec!["pkeyutl", "-sign", "-rawin", "-inkey", key_file, "-in", &file],
             false => vec!["dgst", &digest, "-sign", key_file],
         };
-        let words: Vec<&str> = words
+        let openssl_args: Vec<&str> = openssl_args
             .into_iter()
             .chain(pass.iter().copied())
             .chain((!hashes_internally(&kind)).then_some(&*file))
             .collect();
         Ok(host
-            .query(&openssl(&words, key.passphrase, None))?
+            .query(&openssl(&openssl_args, key.passphrase, None))?
             .require("openssl cannot sign")?
             .stdout)
     })
@@ -102,14 +102,14 @@ pub(super) fn has_signed(
         host.with_private_file("signature", signature, |host, signature| {
             let (public, signature) =
                 (public.display().to_string(), signature.display().to_string());
-            let words: &[&str] = match hashes_internally(&kind) {
+            let openssl_args: &[&str] = match hashes_internally(&kind) {
                 true => &[
                     "pkeyutl", "-verify", "-rawin", "-pubin", "-inkey", &public, "-sigfile",
                     &signature, "-in", &file,
                 ],
                 false => &["dgst", &digest, "-verify", &public, "-signature", &signature, &file],
             };
-            Ok(host.query(&openssl(words, None, None))?.success())
+            Ok(host.query(&openssl(openssl_args, None, None))?.success())
         })
     })
 }

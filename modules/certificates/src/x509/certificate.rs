@@ -1,7 +1,7 @@
 //! The `x509_certificate_info` module: returns the fields of a certificate.
 
-use super::{Description, Unreadable, given, signature_algorithm};
-use crate::x509::asn1::decode::{INTEGER, Row, SEQUENCE, decoded, number, time};
+use super::{Description, Unreadable, read_input, signature_algorithm};
+use crate::x509::asn1::decode::{DerReader, INTEGER, SEQUENCE, decoded, number, time};
 use crate::x509::asn1::extensions::Extensions;
 use crate::x509::asn1::keys::{PublicKey, fingerprints};
 use crate::x509::asn1::names;
@@ -39,7 +39,7 @@ module! {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let bytes = given(args.path.as_deref(), args.content.as_deref(), host)?;
+    let bytes = read_input(args.path.as_deref(), args.content.as_deref(), host)?;
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs() as i64;
     let description = describe(&bytes)?;
     let end = |name: &str| {
@@ -52,7 +52,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let (from, to) = (end("not_before").to_string(), end("not_after").to_string());
     let mut valid = Vec::new();
     for (name, when) in &args.valid_at {
-        let moment = moment(&when.to_string(), now)?;
+        let moment = resolve_time(&when.to_string(), now)?;
         valid.push((name.to_string(), Value::Bool(from <= moment && moment <= to)));
     }
     let outcome = description.into_iter().fold(Outcome::new(), |outcome, (name, value)| {
@@ -72,19 +72,20 @@ pub fn describe(given: &[u8]) -> Result<Description, Unreadable> {
 
 /// Parses a certificate in DER into return values. Returns `None` if it is malformed.
 fn read(der: &[u8]) -> Option<Description> {
-    let whole = Row(der).next()?;
-    let mut row = whole.row().take_if(SEQUENCE)?.row();
-    let version = row.take_if(0xa0).and_then(|version| Some(number(version.row().next()?.content)));
+    let whole = DerReader(der).next()?;
+    let mut row = whole.children().take_if(SEQUENCE)?.children();
+    let version =
+        row.take_if(0xa0).and_then(|version| Some(number(version.children().next()?.content)));
     let serial = row.take_if(INTEGER)?;
     let algorithm = row.take_if(SEQUENCE)?;
     let (issuer, validity, subject) =
         (row.take_if(SEQUENCE)?, row.take_if(SEQUENCE)?, row.take_if(SEQUENCE)?);
     let key = PublicKey::of(&row.take_if(SEQUENCE)?)?;
     let extensions =
-        Extensions::of(row.find(|part| part.tag == 0xa3).and_then(|all| all.row().next()));
+        Extensions::of(row.find(|part| part.tag == 0xa3).and_then(|all| all.children().next()));
     let ((issuer, issuer_ordered), (subject, subject_ordered)) =
-        (names::distinguished(&issuer), names::distinguished(&subject));
-    let mut times = validity.row();
+        (names::distinguished_name(&issuer), names::distinguished_name(&subject));
+    let mut times = validity.children();
     let mut out = vec![
         // The version is zero-based, and omitted if it is 0.
         ("version", Value::Int(version.and_then(|version| version.as_int()).unwrap_or(0) + 1)),
@@ -98,13 +99,13 @@ fn read(der: &[u8]) -> Option<Description> {
         ("not_after", time(&times.next()?).into()),
         ("public_key", key.pem().into()),
         ("public_key_type", key.kind().into()),
-        ("public_key_data", key.numbers()),
+        ("public_key_data", key.public_parameters()),
         ("public_key_fingerprints", key.fingerprints()),
         ("fingerprints", fingerprints(whole.whole)),
-        ("ocsp_uri", extensions.authority_address("1.3.6.1.5.5.7.48.1")),
-        ("issuer_uri", extensions.authority_address("1.3.6.1.5.5.7.48.2")),
+        ("ocsp_uri", extensions.authority_info_uri("1.3.6.1.5.5.7.48.1")),
+        ("issuer_uri", extensions.authority_info_uri("1.3.6.1.5.5.7.48.2")),
     ];
-    out.extend(extensions.described());
+    out.extend(extensions.return_values());
     Some(out)
 }
 
@@ -120,7 +121,7 @@ fn format_timestamp(seconds: i64) -> String {
 ///
 /// # Errors
 /// [`Unreadable::Time`], if the text has neither form.
-pub(crate) fn moment(text: &str, now: i64) -> Result<String, Unreadable> {
+pub(crate) fn resolve_time(text: &str, now: i64) -> Result<String, Unreadable> {
     let wrong = || Unreadable::Time(text.to_string());
     let Some((sign, rest)) = text
         .strip_prefix('+')

@@ -61,7 +61,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 ModuleError::failed(format!("src_content: this is not Base64: {why}"))
             })?
         }
-        _ => super::given(args.src_path.as_deref(), args.src_content.as_deref(), host)?,
+        _ => super::read_input(args.src_path.as_deref(), args.src_content.as_deref(), host)?,
     };
     let count = String::from_utf8_lossy(&source).matches("-----BEGIN ").count();
     if args.strict && count > 1 {
@@ -74,8 +74,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         .ok_or(Unreadable::Other("a certificate"))?;
     let content =
         if args.format == Format::Der { der } else { pem("CERTIFICATE", &der).into_bytes() };
-    let kept = host.edit(&path, Content::of(content), args.desired(), args.backup, None)?;
-    Ok(host.with_copy(Outcome::new(), kept))
+    let backup_path = host.edit(&path, Content::of(content), args.desired(), args.backup, None)?;
+    Ok(host.with_copy(Outcome::new(), backup_path))
 }
 
 #[cfg(test)]

@@ -1,7 +1,7 @@
 //! The `x509_crl_info` module: returns the contents of a certificate revocation list (CRL).
 
-use super::{Description, Unreadable, given, signature_algorithm};
-use crate::x509::asn1::decode::{Element, INTEGER, Row, SEQUENCE, decoded, number, time};
+use super::{Description, Unreadable, read_input, signature_algorithm};
+use crate::x509::asn1::decode::{DerReader, Element, INTEGER, SEQUENCE, decoded, number, time};
 use crate::x509::asn1::extensions::Extensions;
 use crate::x509::asn1::names;
 use crate::x509::asn1::names::Encoding;
@@ -50,11 +50,11 @@ pub(crate) const REASONS: [&str; 11] = [
 ];
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let said = describe(
-        &given(args.path.as_deref(), args.content.as_deref(), host)?,
+    let details = describe(
+        &read_input(args.path.as_deref(), args.content.as_deref(), host)?,
         args.list_revoked_certificates,
     )?;
-    Ok(said.into_iter().fold(Outcome::new(), |outcome, (name, value)| {
+    Ok(details.into_iter().fold(Outcome::new(), |outcome, (name, value)| {
         outcome.with(name, args.name_encoding.apply(value))
     }))
 }
@@ -69,23 +69,23 @@ pub fn describe(given: &[u8], entries: bool) -> Result<Description, Unreadable> 
     );
     let is_pem = packed.as_deref().unwrap_or(given).windows(11).any(|part| part == b"-----BEGIN ");
     let der = decoded(given, &["X509 CRL"]);
-    let said = der
+    let details = der
         .as_deref()
         .and_then(|der| describe_der(der, entries))
-        .ok_or(Unreadable::Other("a list of revoked certificates"))?;
+        .ok_or(Unreadable::Other("a certificate revocation list"))?;
     Ok([("format", Value::str(if is_pem { "pem" } else { "der" }))]
         .into_iter()
-        .chain(said)
+        .chain(details)
         .collect())
 }
 
 /// Parses a CRL in DER into return values; `entries` adds `revoked_certificates`. Returns `None` if
 /// it is malformed.
 fn describe_der(der: &[u8], entries: bool) -> Option<Description> {
-    let mut row = Row(der).next()?.row().take_if(SEQUENCE)?.row();
+    let mut row = DerReader(der).next()?.children().take_if(SEQUENCE)?.children();
     row.take_if(INTEGER);
     let algorithm = row.take_if(SEQUENCE)?;
-    let (issuer, issuer_ordered) = names::distinguished(&row.take_if(SEQUENCE)?);
+    let (issuer, issuer_ordered) = names::distinguished_name(&row.take_if(SEQUENCE)?);
     let last = time(&row.next()?);
     let next = row.take_if(0x17).or_else(|| row.take_if(0x18)).map(|next| time(&next));
     let mut out = vec![
@@ -98,7 +98,7 @@ fn describe_der(der: &[u8], entries: bool) -> Option<Description> {
     if entries {
         out.push((
             "revoked_certificates",
-            Value::list(self::entries(der).into_iter().map(|(said, _)| said)),
+            Value::list(self::entries(der).into_iter().map(|(entry, _)| entry)),
         ));
     }
     Some(out)
@@ -106,22 +106,23 @@ fn describe_der(der: &[u8], entries: bool) -> Option<Description> {
 
 /// Returns each revoked certificate's entry in a CRL in DER, both parsed and as raw DER.
 pub(crate) fn entries(der: &[u8]) -> Vec<(Value, Vec<u8>)> {
-    let revoked = Row(der).next().and_then(|all| all.row().take_if(SEQUENCE)).and_then(|signed| {
-        let mut row = signed.row();
-        row.take_if(INTEGER);
-        // Skip the algorithm, the issuer, `thisUpdate` and the optional `nextUpdate`.
-        row.find(|part| matches!(part.tag, 0x17 | 0x18))?;
-        row.take_if(0x17).or_else(|| row.take_if(0x18));
-        row.take_if(SEQUENCE)
-    });
-    let each = revoked.into_iter().flat_map(|all| all.row());
-    each.filter_map(|entry| Some((revocation(&entry)?, entry.whole.to_vec()))).collect()
+    let revoked =
+        DerReader(der).next().and_then(|all| all.children().take_if(SEQUENCE)).and_then(|signed| {
+            let mut row = signed.children();
+            row.take_if(INTEGER);
+            // Skip the algorithm, the issuer, `thisUpdate` and the optional `nextUpdate`.
+            row.find(|part| matches!(part.tag, 0x17 | 0x18))?;
+            row.take_if(0x17).or_else(|| row.take_if(0x18));
+            row.take_if(SEQUENCE)
+        });
+    let each = revoked.into_iter().flat_map(|all| all.children());
+    each.filter_map(|entry| Some((parse_revocation(&entry)?, entry.whole.to_vec()))).collect()
 }
 
 /// Parses one CRL entry into a map of serial number, revocation date, reason, invalidity date and
 /// issuer.
-pub(crate) fn revocation(entry: &Element<'_>) -> Option<Value> {
-    let mut row = entry.row();
+pub(crate) fn parse_revocation(entry: &Element<'_>) -> Option<Value> {
+    let mut row = entry.children();
     let (serial, when) = (row.take_if(INTEGER)?, row.next()?);
     let extensions = Extensions::of(row.next());
     let ((reason, reason_critical), (since, since_critical)) =
@@ -135,7 +136,10 @@ pub(crate) fn revocation(entry: &Element<'_>) -> Option<Value> {
         ("reason_critical", Value::Bool(reason_critical)),
         ("invalidity_date", since.map(|since| time(&since)).into()),
         ("invalidity_date_critical", Value::Bool(since_critical)),
-        ("issuer", issuer.map_or(Value::Null, |issuer| names::general(issuer.row()))),
+        (
+            "issuer",
+            issuer.map_or(Value::Null, |issuer| names::decode_general_names(issuer.children())),
+        ),
         ("issuer_critical", Value::Bool(issuer_critical)),
     ]))
 }

@@ -1,7 +1,7 @@
 //! The `openssl_csr_info` module: returns the fields of a certificate signing request (CSR).
 
-use super::{Description, Unreadable, given, signature_algorithm};
-use crate::x509::asn1::decode::{BITS, INTEGER, OID, Row, SEQUENCE, decoded};
+use super::{Description, Unreadable, read_input, signature_algorithm};
+use crate::x509::asn1::decode::{BITS, DerReader, INTEGER, OID, SEQUENCE, decoded};
 use crate::x509::asn1::extensions::Extensions;
 use crate::x509::asn1::keys::PublicKey;
 use crate::x509::asn1::names;
@@ -35,17 +35,17 @@ module! {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let said = describe(&given(args.path.as_deref(), args.content.as_deref(), host)?)?;
-    let said: Description =
-        said.into_iter().map(|(name, value)| (name, args.name_encoding.apply(value))).collect();
-    if said.contains(&("signature_valid", Value::Bool(false))) {
+    let details = describe(&read_input(args.path.as_deref(), args.content.as_deref(), host)?)?;
+    let details: Description =
+        details.into_iter().map(|(name, value)| (name, args.name_encoding.apply(value))).collect();
+    if details.contains(&("signature_valid", Value::Bool(false))) {
         let failure = Failure::new("CSR signature is invalid!");
-        return Err(said
+        return Err(details
             .into_iter()
             .fold(failure, |failure, (name, value)| failure.with(name, value))
             .into());
     }
-    Ok(said.into_iter().fold(Outcome::new(), |outcome, (name, value)| outcome.with(name, value)))
+    Ok(details.into_iter().fold(Outcome::new(), |outcome, (name, value)| outcome.with(name, value)))
 }
 
 /// Parses a certificate signing request in PEM or DER into the return values of `openssl_csr_info`.
@@ -54,25 +54,25 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 /// [`Unreadable::Other`], if the input is not a CSR.
 pub fn describe(given: &[u8]) -> Result<Description, Unreadable> {
     let der = decoded(given, &["CERTIFICATE REQUEST", "NEW CERTIFICATE REQUEST"]);
-    der.as_deref().and_then(read).ok_or(Unreadable::Other("a request for a certificate"))
+    der.as_deref().and_then(read).ok_or(Unreadable::Other("a certificate signing request"))
 }
 
 /// Parses a CSR in DER into return values, verifying its signature for `signature_valid`. Returns
 /// `None` if it is malformed.
 fn read(der: &[u8]) -> Option<Description> {
-    let mut outer = Row(der).next()?.row();
+    let mut outer = DerReader(der).next()?.children();
     let (signed, algorithm, signature) =
         (outer.take_if(SEQUENCE)?, outer.take_if(SEQUENCE)?, outer.take_if(BITS)?);
-    let mut row = signed.row();
+    let mut row = signed.children();
     row.take_if(INTEGER)?;
-    let (subject, subject_ordered) = names::distinguished(&row.take_if(SEQUENCE)?);
+    let (subject, subject_ordered) = names::distinguished_name(&row.take_if(SEQUENCE)?);
     let key = PublicKey::of(&row.take_if(SEQUENCE)?)?;
     // The requested extensions are in the `extensionRequest` attribute (RFC 2985, section 5.4.2).
-    let attributes = row.take_if(0xa0).into_iter().flat_map(|all| all.row());
+    let attributes = row.take_if(0xa0).into_iter().flat_map(|all| all.children());
     let wanted = attributes.filter_map(|attribute| {
-        let mut row = attribute.row();
+        let mut row = attribute.children();
         (row.take_if(OID)?.oid() == "1.2.840.113549.1.9.14")
-            .then(|| row.next()?.row().next())
+            .then(|| row.next()?.children().next())
             .flatten()
     });
     let extensions = Extensions::of({ wanted }.next());
@@ -83,10 +83,10 @@ fn read(der: &[u8]) -> Option<Description> {
         ("subject_ordered", subject_ordered),
         ("public_key", key.pem().into()),
         ("public_key_type", key.kind().into()),
-        ("public_key_data", key.numbers()),
+        ("public_key_data", key.public_parameters()),
         ("public_key_fingerprints", key.fingerprints()),
     ];
     out.extend(extensions.constraints());
-    out.extend(extensions.described());
+    out.extend(extensions.return_values());
     Some(out)
 }

@@ -37,7 +37,7 @@ impl From<Unreadable> for ModuleError {
 
 /// Returns the bytes of the file `path` or of `content`, exactly one of which must be set. Fails
 /// with `ModuleError::Unknown` if the plan has yet to create the file.
-fn given(
+fn read_input(
     path: Option<&Path>,
     content: Option<&str>,
     host: &mut Host,
@@ -87,7 +87,7 @@ pub(crate) const SIGNATURES: &[(&str, &str)] = &[
 /// Returns the name of a signature's AlgorithmIdentifier, e.g. `sha256WithRSAEncryption`, or its
 /// OID if unknown.
 fn signature_algorithm(algorithm: &Element<'_>) -> String {
-    let oid = algorithm.row().take_if(OID).map(|oid| oid.oid()).unwrap_or_default();
+    let oid = algorithm.children().take_if(OID).map(|oid| oid.oid()).unwrap_or_default();
     SIGNATURES.iter().find(|known| known.0 == oid).map_or(oid, |known| known.1.to_string())
 }
 

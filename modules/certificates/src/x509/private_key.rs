@@ -1,9 +1,9 @@
 //! The `openssl_privatekey_info` module: inspects a private key with the host's `openssl`.
 
-use super::{Description, given, public_key};
+use super::{Description, public_key, read_input};
 use crate::openssl::openssl;
 use crate::x509::asn1::decode::decoded;
-use crate::x509::asn1::keys::private_numbers;
+use crate::x509::asn1::keys::private_parameters;
 use contract::{arguments, module};
 use host::Host;
 use protocol::outcome::{Failure, ModuleError, Outcome};
@@ -35,22 +35,25 @@ module! {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let key = given(args.path.as_deref(), args.content.as_deref(), host)?;
+    let key = read_input(args.path.as_deref(), args.content.as_deref(), host)?;
     let state = Outcome::new().with("can_load_key", true).with("can_parse_key", true);
-    let said = describe(args, key, host)?;
-    Ok(said.into_iter().fold(state, |outcome, (name, value)| outcome.with(name, value)))
+    let details = describe(args, key, host)?;
+    Ok(details.into_iter().fold(state, |outcome, (name, value)| outcome.with(name, value)))
 }
 
 /// Inspects a private key with the host's `openssl` and returns the module's return values. Fails
 /// if the key cannot be read or, with `check_consistency`, is inconsistent.
 fn describe(args: &Args, key: Vec<u8>, host: &mut Host) -> Result<Description, ModuleError> {
     let passphrase = args.passphrase.as_deref().unwrap_or_default();
-    let mut ask = |words: &[&str]| {
-        let words: Vec<&str> =
-            ["pkey", "-passin", "env:ENGINE_PASSPHRASE"].iter().chain(words).copied().collect();
-        host.query(&openssl(&words, Some(passphrase), Some(key.clone())))
+    let mut run_openssl = |openssl_args: &[&str]| {
+        let openssl_args: Vec<&str> = ["pkey", "-passin", "env:ENGINE_PASSPHRASE"]
+            .iter()
+            .chain(openssl_args)
+            .copied()
+            .collect();
+        host.query(&openssl(&openssl_args, Some(passphrase), Some(key.clone())))
     };
-    let public = ask(&["-pubout"])?;
+    let public = run_openssl(&["-pubout"])?;
     if !public.success() {
         let failure = Failure::new(format!(
             "the private key cannot be read, or the passphrase is wrong: {}",
@@ -58,30 +61,33 @@ fn describe(args: &Args, key: Vec<u8>, host: &mut Host) -> Result<Description, M
         ));
         return Err(failure.with("can_load_key", true).with("can_parse_key", false).into());
     }
-    let mut said = vec![("public_key", Value::from(public.text()))];
+    let mut details = vec![("public_key", Value::from(public.text()))];
     for (name, value) in public_key::describe(&public.stdout)? {
-        said.push((if name == "fingerprints" { "public_key_fingerprints" } else { name }, value));
+        details
+            .push((if name == "fingerprints" { "public_key_fingerprints" } else { name }, value));
     }
     if args.return_private_key_data {
         // Request PEM: for DER, openssl writes a traditional format that differs for each key type.
-        let private =
-            decoded(&ask(&[])?.require("openssl cannot write the key")?.stdout, &["PRIVATE KEY"]);
-        said.push((
+        let private = decoded(
+            &run_openssl(&[])?.require("openssl cannot write the key")?.stdout,
+            &["PRIVATE KEY"],
+        );
+        details.push((
             "private_data",
-            private.as_deref().and_then(private_numbers).unwrap_or_default().into_secret(),
+            private.as_deref().and_then(private_parameters).unwrap_or_default().into_secret(),
         ));
     }
     if args.check_consistency {
-        let fits = ask(&["-noout", "-check"])?.success();
+        let fits = run_openssl(&["-noout", "-check"])?.success();
         if !fits {
             let failure = Failure::new("the private key's components are inconsistent");
-            return Err(said
+            return Err(details
                 .into_iter()
                 .fold(failure, |failure, (name, value)| failure.with(name, value))
                 .with("key_is_consistent", false)
                 .into());
         }
-        said.push(("key_is_consistent", Value::Bool(true)));
+        details.push(("key_is_consistent", Value::Bool(true)));
     }
-    Ok(said)
+    Ok(details)
 }

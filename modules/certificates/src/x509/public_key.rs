@@ -1,7 +1,7 @@
 //! The `openssl_publickey_info` module: inspects a public key.
 
-use super::{Description, Unreadable, given};
-use crate::x509::asn1::decode::{Row, decoded};
+use super::{Description, Unreadable, read_input};
+use crate::x509::asn1::decode::{DerReader, decoded};
 use crate::x509::asn1::keys::PublicKey;
 use contract::{arguments, module};
 use host::Host;
@@ -27,7 +27,7 @@ module! {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let description = describe(&given(args.path.as_deref(), args.content.as_deref(), host)?)?;
+    let description = describe(&read_input(args.path.as_deref(), args.content.as_deref(), host)?)?;
     Ok(description
         .into_iter()
         .fold(Outcome::new(), |outcome, (name, value)| outcome.with(name, value)))
@@ -42,11 +42,11 @@ pub fn describe(given: &[u8]) -> Result<Description, Unreadable> {
     let der = decoded(given, &["PUBLIC KEY"]);
     let key = der
         .as_deref()
-        .and_then(|der| PublicKey::of(&Row(der).next()?))
+        .and_then(|der| PublicKey::of(&DerReader(der).next()?))
         .ok_or(Unreadable::Other("a public key"))?;
     Ok(vec![
         ("type", key.kind().into()),
-        ("public_data", key.numbers()),
+        ("public_data", key.public_parameters()),
         ("fingerprints", key.fingerprints()),
     ])
 }

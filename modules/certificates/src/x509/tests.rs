@@ -32,7 +32,7 @@ fn broken_ones_are_refused_and_harm_nothing() {
     let sample = include_bytes!("samples/all.crt");
     assert_eq!(
         csr::describe(sample).unwrap_err().to_string(),
-        "this is not a request for a certificate, in PEM or DER"
+        "this is not a certificate signing request, in PEM or DER"
     );
     assert!(
         certificate::describe(b"").is_err()

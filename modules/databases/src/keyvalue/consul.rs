@@ -84,7 +84,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 let before = if args.recurse {
                     Value::Int(existing.len() as i64)
                 } else {
-                    text(&existing[0]).into()
+                    decoded_value(&existing[0]).into()
                 };
                 let change =
                     change.field(if args.recurse { "keys" } else { "value" }, before, Value::Null);
@@ -106,10 +106,11 @@ fn converge_key(
     host: &mut Host,
     outcome: Outcome,
 ) -> Result<Outcome, ModuleError> {
-    let now = existing.iter().find(|one| one["Key"] == *args.key);
+    let current = existing.iter().find(|one| one["Key"] == *args.key);
     // Acquiring or releasing a lock keeps the current value.
-    let kept = || (args.state != State::Present).then(|| now.map(text).unwrap_or_default());
-    let Some(wanted) = &args.value.clone().or_else(kept) else {
+    let current_value =
+        || (args.state != State::Present).then(|| current.map(decoded_value).unwrap_or_default());
+    let Some(wanted) = &args.value.clone().or_else(current_value) else {
         host.declare_nothing();
         let data = if args.recurse {
             Value::list(existing.iter().map(entry_value))
@@ -118,18 +119,18 @@ fn converge_key(
         };
         return Ok(outcome.with("data", data));
     };
-    let action = if now.is_some() { Action::Update } else { Action::Create };
+    let action = if current.is_some() { Action::Update } else { Action::Create };
     let mut change = Change::new(action, "consul key", args.key.as_str());
-    if now.map(text).as_ref() != Some(wanted) {
-        change = change.field("value", now.map(text), wanted.as_str());
+    if current.map(decoded_value).as_ref() != Some(wanted) {
+        change = change.field("value", current.map(decoded_value), wanted.as_str());
     }
-    let flags = now.map(|one| one["Flags"].to_string());
+    let flags = current.map(|one| one["Flags"].to_string());
     if args.flags.is_some() && args.flags != flags {
         change = change.field("flags", flags.clone(), args.flags.clone());
     }
     // A write without flags resets them to 0, so resend the current ones.
     let flags = args.flags.clone().or(flags.filter(|flags| flags != "0" && flags != "null"));
-    let holder = now.and_then(|one| one["Session"].as_str()).map(str::to_string);
+    let holder = current.and_then(|one| one["Session"].as_str()).map(str::to_string);
     let wanted_holder = match args.state {
         State::Acquire => args.session.clone(),
         State::Release if holder == args.session => None,
@@ -151,7 +152,7 @@ fn converge_key(
 }
 
 /// Returns an entry's `Value`, decoded from Base64.
-fn text(one: &Json) -> String {
+fn decoded_value(one: &Json) -> String {
     let bytes =
         one["Value"].as_str().and_then(|coded| STANDARD.decode(coded).ok()).unwrap_or_default();
     byte_text::lossless(&bytes)
@@ -160,15 +161,15 @@ fn text(one: &Json) -> String {
 /// Converts an entry to a return value, with its `Value` decoded from Base64.
 fn entry_value(one: &Json) -> Value {
     let mut map = Value::from_json(one).as_map().cloned().unwrap_or_default();
-    map.insert(Value::str("Value"), text(one).into());
+    map.insert(Value::str("Value"), decoded_value(one).into());
     map.into()
 }
 
-/// Builds the HTTP request for the task's key; `more` holds query parameters, of which those with
+/// Builds the HTTP request for the task's key; `extra` holds query parameters, of which those with
 /// `None` are left out.
-fn request(args: &Args, method: &str, more: &[(&str, Option<&str>)]) -> Request {
+fn build_request(args: &Args, method: &str, extra: &[(&str, Option<&str>)]) -> Request {
     let mut query = Vec::new();
-    for (name, value) in more.iter().chain(&[("dc", args.datacenter.as_deref())]) {
+    for (name, value) in extra.iter().chain(&[("dc", args.datacenter.as_deref())]) {
         query.extend(value.map(|value| format!("{name}={}", escaped(value))));
     }
     query.extend(args.recurse.then(|| "recurse".to_string()));
@@ -188,13 +189,13 @@ fn request(args: &Args, method: &str, more: &[(&str, Option<&str>)]) -> Request 
 }
 
 /// Builds the failure for an error response from Consul.
-fn response_failure(answer: &Response, doing: &str, key: &str) -> Failure {
-    let words = String::from_utf8_lossy(&answer.body).trim().to_string();
+fn response_failure(response: &Response, context: &str, key: &str) -> Failure {
+    let body_text = String::from_utf8_lossy(&response.body).trim().to_string();
     let failure = Failure::new(format!(
-        "Consul cannot {doing} {key}: {} {words}",
-        answer.status.unwrap_or(0)
+        "Consul cannot {context} {key}: {} {body_text}",
+        response.status.unwrap_or(0)
     ));
-    if answer.status == Some(403) {
+    if response.status == Some(403) {
         failure.hint("set `token` to an ACL token that permits this")
     } else {
         failure
@@ -204,11 +205,11 @@ fn response_failure(answer: &Response, doing: &str, key: &str) -> Failure {
 /// Returns the key's entry, or with `recurse` all entries with that prefix; none if it does not
 /// exist.
 fn read(args: &Args, host: &mut Host) -> Result<Vec<Json>, ModuleError> {
-    let answer = host.question(&request(args, "GET", &[]))?;
-    match answer.status {
+    let response = host.question(&build_request(args, "GET", &[]))?;
+    match response.status {
         Some(404) => Ok(Vec::new()),
-        Some(200) => Ok(serde_json::from_slice(&answer.body).unwrap_or_default()),
-        _ => Err(host.premature(response_failure(&answer, "read", &args.key))),
+        Some(200) => Ok(serde_json::from_slice(&response.body).unwrap_or_default()),
+        _ => Err(host.premature(response_failure(&response, "read", &args.key))),
     }
 }
 
@@ -221,24 +222,25 @@ fn write(
     host: &mut Host,
 ) -> Result<(), ModuleError> {
     let session = args.session.as_deref();
-    let more = [
+    let extra = [
         ("cas", args.cas.as_deref()),
         ("flags", put.and_then(|(_, flags)| flags)),
         ("acquire", session.filter(|_| args.state == State::Acquire)),
         ("release", session.filter(|_| args.state == State::Release)),
     ];
     let body = put.map(|(value, _)| byte_text::restored(value));
-    let Some(answer) = host.tell(&Request { body, ..request(args, method, &more) })? else {
+    let Some(response) = host.tell(&Request { body, ..build_request(args, method, &extra) })?
+    else {
         return Ok(());
     };
-    match (answer.status, String::from_utf8_lossy(&answer.body).trim()) {
+    match (response.status, String::from_utf8_lossy(&response.body).trim()) {
         (Some(200), "false") => Err(Failure::new(format!(
-            "Consul did not write {}: somebody else changed or locked it",
+            "Consul did not write {}: another client changed or locked it",
             args.key
         ))
         .into()),
         (Some(200), _) => Ok(()),
-        _ => Err(response_failure(&answer, "write", &args.key).into()),
+        _ => Err(response_failure(&response, "write", &args.key).into()),
     }
 }
 
@@ -345,11 +347,11 @@ mod tests {
             "flags and value stay: {put}"
         );
         let said = bench.failure(&MODULE, args(json!({"state": "acquire", "session": "s2"})));
-        assert_eq!(said, "Consul did not write web/port: somebody else changed or locked it");
+        assert_eq!(said, "Consul did not write web/port: another client changed or locked it");
         let given =
             Value::from_json(&json!({"key": "a b", "scheme": "https", "ca_path": "/ca.pem"}));
         let request =
-            request(&Args::parse("consul_kv", given.as_map().unwrap()).unwrap(), "GET", &[]);
+            build_request(&Args::parse("consul_kv", given.as_map().unwrap()).unwrap(), "GET", &[]);
         assert_eq!(
             (request.url.as_str(), request.ca_path),
             ("https://localhost:8500/v1/kv/a%20b", Some("/ca.pem".into()))

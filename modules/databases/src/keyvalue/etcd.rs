@@ -80,16 +80,18 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     host.make_so(change, wanted.clone().into(), |host| {
         let key = STANDARD.encode(&args.key);
         let request = match &wanted {
-            Some(value) => post(
+            Some(value) => build_post_request(
                 args,
                 token.as_deref(),
                 "kv/put",
                 &json!({"key": key, "value": STANDARD.encode(byte_text::restored(value))}),
             ),
-            None => post(args, token.as_deref(), "kv/deleterange", &json!({"key": key})),
+            None => {
+                build_post_request(args, token.as_deref(), "kv/deleterange", &json!({"key": key}))
+            }
         };
         match host.tell(&request)? {
-            Some(answer) => parse_response(&answer, &format!("etcd cannot write {}", args.key))
+            Some(response) => parse_response(&response, &format!("etcd cannot write {}", args.key))
                 .map(|_| ())
                 .map_err(ModuleError::from),
             None => Ok(()),
@@ -99,7 +101,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 }
 
 /// Builds, without sending it, a JSON POST request for a path of etcd's `/v3` gateway.
-fn post(args: &Args, token: Option<&str>, path: &str, body: &Json) -> Request {
+fn build_post_request(args: &Args, token: Option<&str>, path: &str, body: &Json) -> Request {
     let scheme =
         if args.ca_cert.is_some() || args.client_cert.is_some() { "https" } else { "http" };
     let mut headers = vec![("Content-Type".to_string(), "application/json".to_string())];
@@ -119,20 +121,20 @@ fn post(args: &Args, token: Option<&str>, path: &str, body: &Json) -> Request {
     }
 }
 
-/// Returns the JSON of a response with status 200, otherwise a failure that begins with `doing`.
-fn parse_response(answer: &Response, doing: &str) -> Result<Json, Failure> {
-    let json: Json = serde_json::from_slice(&answer.body).unwrap_or_default();
-    match answer.status {
+/// Returns the JSON of a response with status 200, otherwise a failure that begins with `context`.
+fn parse_response(response: &Response, context: &str) -> Result<Json, Failure> {
+    let json: Json = serde_json::from_slice(&response.body).unwrap_or_default();
+    match response.status {
         Some(200) => Ok(json),
-        Some(404) => Err(Failure::new(format!("{doing}: it has no gateway at /v3"))
+        Some(404) => Err(Failure::new(format!("{context}: the server has no HTTP gateway at /v3"))
             .hint("the gateway requires etcd 3.4 or later")),
         status => {
-            let words = ["message", "error"]
+            let message = ["message", "error"]
                 .iter()
                 .find_map(|key| json[*key].as_str())
-                .unwrap_or("no words")
+                .unwrap_or("no reason given")
                 .to_string();
-            Err(Failure::new(format!("{doing}: {} {words}", status.unwrap_or(0))))
+            Err(Failure::new(format!("{context}: {} {message}", status.unwrap_or(0))))
         }
     }
 }
@@ -141,21 +143,25 @@ fn parse_response(answer: &Response, doing: &str) -> Result<Json, Failure> {
 /// plans do it too.
 fn login(args: &Args, host: &mut Host) -> Result<Option<String>, ModuleError> {
     let (Some(user), Some(password)) = (&args.user, &args.password) else { return Ok(None) };
-    let answer = host.question(&post(
+    let response = host.question(&build_post_request(
         args,
         None,
         "auth/authenticate",
         &json!({"name": user, "password": password}),
     ))?;
-    let json = parse_response(&answer, &format!("etcd does not let {user} in"))
+    let json = parse_response(&response, &format!("etcd rejected the login of {user}"))
         .map_err(|failure| host.premature(failure))?;
     Ok(json["token"].as_str().map(str::to_string))
 }
 
 fn read(args: &Args, token: Option<&str>, host: &mut Host) -> Result<Option<String>, ModuleError> {
-    let answer =
-        host.question(&post(args, token, "kv/range", &json!({"key": STANDARD.encode(&args.key)})))?;
-    let json = parse_response(&answer, &format!("etcd cannot read {}", args.key))
+    let response = host.question(&build_post_request(
+        args,
+        token,
+        "kv/range",
+        &json!({"key": STANDARD.encode(&args.key)}),
+    ))?;
+    let json = parse_response(&response, &format!("etcd cannot read {}", args.key))
         .map_err(|failure| host.premature(failure))?;
     // etcd omits the `value` field if the value is empty.
     let found = json["kvs"]

@@ -81,30 +81,35 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return converge_planned(args, path, &known, host, outcome);
     }
     let login = args.auth_credential.as_deref().map(|credential| ("digest", credential));
-    let mut session =
-        host.open_zookeeper(&servers(&args.hosts)?, login, Duration::from_secs(args.timeout))?;
+    let mut session = host.open_zookeeper(
+        &parse_servers(&args.hosts)?,
+        login,
+        Duration::from_secs(args.timeout),
+    )?;
     match (args.op, args.state) {
         (Some(Operation::List), _) => {
-            let children = session.children(path)?.ok_or_else(|| host.premature(missing(path)))?;
+            let children =
+                session.children(path)?.ok_or_else(|| host.premature(missing_node_error(path)))?;
             Ok(outcome.with("count", children.len()).with("children", children))
         }
         (Some(Operation::Get), _) => {
-            let node = session.read(path)?.ok_or_else(|| host.premature(missing(path)))?;
+            let node =
+                session.read(path)?.ok_or_else(|| host.premature(missing_node_error(path)))?;
             Ok(with_node(outcome, &node))
         }
         (Some(Operation::Wait), _) => {
             wait(args, path, session, host).map(|node| with_node(outcome, &node))
         }
         (None, state) => {
-            let there = session.read(path)?;
-            let now = there.as_ref().map(|node| byte_text::lossless(&node.data));
+            let node_state = session.read(path)?;
+            let current = node_state.as_ref().map(|node| byte_text::lossless(&node.data));
             converge_value(
                 args,
                 path,
                 state == Some(State::Present),
-                now,
+                current,
                 host,
-                |wanted, there| match (wanted, there) {
+                |wanted, node_state| match (wanted, node_state) {
                     (None, _) => session.remove(path, args.recursive),
                     (Some(value), false) => session.create(path, &byte_text::restored(value)),
                     (Some(value), true) => session.write(path, &byte_text::restored(value)),
@@ -119,28 +124,29 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
 }
 
-/// Records and makes the change from the node's value `now` to what the task wants, if they differ.
+/// Records and makes the change from the node's value `current` to what the task wants, if they differ.
 /// `work` gets the new value (`None` to delete) and whether the node exists.
 fn converge_value(
     args: &Args,
     path: &str,
     present: bool,
-    now: Option<String>,
+    current: Option<String>,
     host: &mut Host,
     work: impl FnOnce(Option<&str>, bool) -> Result<(), ModuleError>,
 ) -> Result<(), ModuleError> {
-    let wanted = present.then(|| args.value.clone().or_else(|| now.clone()).unwrap_or_default());
-    if now == wanted {
+    let wanted =
+        present.then(|| args.value.clone().or_else(|| current.clone()).unwrap_or_default());
+    if current == wanted {
         return Ok(());
     }
-    let action = match (&now, &wanted) {
+    let action = match (&current, &wanted) {
         (None, _) => Action::Create,
         (_, None) => Action::Delete,
         _ => Action::Update,
     };
-    let there = now.is_some();
-    let change = Change::new(action, "znode", path).field("value", now, wanted.clone());
-    host.make_so(change, wanted.clone().into(), |_| work(wanted.as_deref(), there))
+    let exists = current.is_some();
+    let change = Change::new(action, "znode", path).field("value", current, wanted.clone());
+    host.make_so(change, wanted.clone().into(), |_| work(wanted.as_deref(), exists))
 }
 
 /// Handles the task without querying ZooKeeper, for a node that an earlier task of this plan
@@ -152,14 +158,21 @@ fn converge_planned(
     host: &mut Host,
     outcome: Outcome,
 ) -> Result<Outcome, ModuleError> {
-    let now = known.as_str().map(str::to_string);
+    let current = known.as_str().map(str::to_string);
     match (args.op, args.state) {
-        (Some(Operation::Get | Operation::Wait), _) if now.is_some() => {
-            Ok(outcome.with("value", now).with_unknown("stat"))
+        (Some(Operation::Get | Operation::Wait), _) if current.is_some() => {
+            Ok(outcome.with("value", current).with_unknown("stat"))
         }
         (Some(_), _) => Err(ModuleError::Unknown(format!("what ZooKeeper has at {path}"))),
         (None, state) => {
-            converge_value(args, path, state == Some(State::Present), now, host, |_, _| Ok(()))?;
+            converge_value(
+                args,
+                path,
+                state == Some(State::Present),
+                current,
+                host,
+                |_, _| Ok(()),
+            )?;
             Ok(outcome)
         }
     }
@@ -181,7 +194,7 @@ fn wait(
     found.ok_or_else(|| ModuleError::failed(format!("Node did not appear before timeout: {path}")))
 }
 
-fn missing(path: &str) -> Failure {
+fn missing_node_error(path: &str) -> Failure {
     Failure::new(format!("The requested node does not exist: {path}"))
 }
 
@@ -191,7 +204,7 @@ fn with_node(outcome: Outcome, node: &Node) -> Outcome {
     outcome.with("value", byte_text::lossless(&node.data)).with("stat", stat)
 }
 
-fn servers(hosts: &str) -> Result<Vec<(String, u16)>, ModuleError> {
+fn parse_servers(hosts: &str) -> Result<Vec<(String, u16)>, ModuleError> {
     let all = hosts.split(',').map(str::trim).filter(|h| !h.is_empty()).map(|host| {
         match host.rsplit_once(':') {
             Some((name, port)) => {
@@ -216,10 +229,10 @@ mod tests {
     #[test]
     fn names_of_servers() {
         assert_eq!(
-            servers("a:1, [::1]:2,c").unwrap(),
+            parse_servers("a:1, [::1]:2,c").unwrap(),
             [("a".into(), 1), ("::1".into(), 2), ("c".into(), 2181)]
         );
-        assert!(servers("").is_err() && servers("a:b").is_err());
+        assert!(parse_servers("").is_err() && parse_servers("a:b").is_err());
     }
 
     #[test]

@@ -31,7 +31,7 @@ pub struct Account {
 }
 
 /// Splits an SQL statement into unquoted words, each with whether it was quoted.
-fn words(text: &str) -> Vec<(String, bool)> {
+fn split_sql_words(text: &str) -> Vec<(String, bool)> {
     let mut out = Vec::new();
     let mut chars = text.chars().peekable();
     while let Some(&c) = chars.peek() {
@@ -69,7 +69,7 @@ fn words(text: &str) -> Vec<(String, bool)> {
 impl Account {
     /// Returns true if the account is unlocked and may manage others: it has `GRANT OPTION` and
     /// `ALL` or `CREATE USER` on `*.*`.
-    pub(super) fn administers(&self) -> bool {
+    pub(super) fn is_administrator(&self) -> bool {
         let everywhere = self.grants.get("*.*");
         let may = |privilege: &str| everywhere.is_some_and(|all| all.contains(privilege));
         !self.locked && may("GRANT") && (may("ALL") || may("CREATE USER"))
@@ -77,7 +77,7 @@ impl Account {
 
     /// Returns all authentication methods, the primary one first, as pairs of plugin and stored
     /// credential.
-    pub(super) fn ways(&self) -> Vec<(String, Option<String>)> {
+    pub(super) fn auth_methods(&self) -> Vec<(String, Option<String>)> {
         self.plugin
             .iter()
             .map(|plugin| (plugin.clone(), self.secret.clone()))
@@ -87,18 +87,18 @@ impl Account {
 
     /// Sets the authentication methods from pairs of plugin and stored credential, the primary one
     /// first.
-    pub(super) fn set_auth_methods(&mut self, ways: Vec<(String, Option<String>)>) {
-        let mut ways = ways.into_iter();
+    pub(super) fn set_auth_methods(&mut self, auth_methods: Vec<(String, Option<String>)>) {
+        let mut auth_methods = auth_methods.into_iter();
         (self.plugin, self.secret) =
-            ways.next().map_or((None, None), |(plugin, secret)| (Some(plugin), secret));
-        self.others = ways.collect();
+            auth_methods.next().map_or((None, None), |(plugin, secret)| (Some(plugin), secret));
+        self.others = auth_methods.collect();
     }
 
     /// Parses the output of `SHOW CREATE USER` and `SHOW GRANTS`. `case_sensitive` applies to
     /// column names.
     pub fn parse(created: &str, grants: &[String], case_sensitive: bool) -> Account {
         let mut account = Account { expires: "default".into(), ..Account::default() };
-        let words = words(created);
+        let words = split_sql_words(created);
         let at = |n: usize| words.get(n).map_or(("", false), |(w, q)| (w.as_str(), *q));
         let mut n = 0;
         while n < words.len() {
@@ -111,14 +111,15 @@ impl Account {
                     "VIA" | "WITH" => {
                         account.plugin = Some(at(n + 2).0.to_string());
                         if matches!(at(n + 3).0, "USING" | "AS") {
-                            account.secret = Some(secret(at(n + 4)));
+                            account.secret = Some(decode_credential(at(n + 4)));
                         }
                     }
                     _ => {}
                 },
                 ("OR", false) => {
-                    let kept = matches!(at(n + 2).0, "USING" | "AS").then(|| secret(at(n + 3)));
-                    account.others.push((at(n + 1).0.to_string(), kept));
+                    let stored =
+                        matches!(at(n + 2).0, "USING" | "AS").then(|| decode_credential(at(n + 3)));
+                    account.others.push((at(n + 1).0.to_string(), stored));
                 }
                 ("REQUIRE", false) => {
                     while let word @ ("SSL" | "X509" | "SUBJECT" | "ISSUER" | "CIPHER" | "NONE"
@@ -162,7 +163,7 @@ impl Account {
 
 /// Returns a plugin's stored credential from a word of a statement, decoding an unquoted `0x…` hex
 /// literal.
-fn secret((word, quoted): (&str, bool)) -> String {
+fn decode_credential((word, quoted): (&str, bool)) -> String {
     let digits = word.strip_prefix("0x").filter(|_| !quoted);
     let byte =
         |at: usize| digits.and_then(|digits| u8::from_str_radix(digits.get(at..at + 2)?, 16).ok());
@@ -228,13 +229,14 @@ pub(super) fn covers_all_privileges(
     privileges: &BTreeSet<String>,
     client: &super::Client,
 ) -> bool {
-    const OF_TABLES: &str = "SELECT,INSERT,UPDATE,DELETE,CREATE,DROP,REFERENCES,INDEX,ALTER,CREATE VIEW,SHOW VIEW,TRIGGER";
-    const OF_DATABASES: &str =
+    const TABLE_PRIVILEGES: &str = "SELECT,INSERT,UPDATE,DELETE,CREATE,DROP,REFERENCES,INDEX,ALTER,CREATE VIEW,SHOW VIEW,TRIGGER";
+    const DATABASE_PRIVILEGES: &str =
         "CREATE TEMPORARY TABLES,LOCK TABLES,EXECUTE,CREATE ROUTINE,ALTER ROUTINE,EVENT";
     let has = |names: &str| names.split(',').all(|name| privileges.contains(name));
     let is_mariadb_since = |major, minor| client.is_mariadb() && client.is_at_least(major, minor);
-    let on_tables = has(OF_TABLES) && (has("DELETE HISTORY") || !is_mariadb_since(10, 3));
-    let on_database = has(OF_DATABASES) && (has("SHOW CREATE ROUTINE") || !is_mariadb_since(11, 3));
+    let on_tables = has(TABLE_PRIVILEGES) && (has("DELETE HISTORY") || !is_mariadb_since(10, 3));
+    let on_database =
+        has(DATABASE_PRIVILEGES) && (has("SHOW CREATE ROUTINE") || !is_mariadb_since(11, 3));
     on != "*.*" && on_tables && (on_database || !on.ends_with(".*"))
 }
 
@@ -309,7 +311,7 @@ pub fn asked(priv_: &Value, case_sensitive: bool) -> Result<Grants, ModuleError>
         Ok(())
     };
     match priv_.reveal() {
-        Value::Map(map) => from_map(map, &mut add)?,
+        Value::Map(map) => add_grants_from_map(map, &mut add)?,
         other => {
             for part in other.to_string().trim().split('/').filter(|p| !p.trim().is_empty()) {
                 let Some((on, privileges)) = part.trim().rsplit_once(':') else {
@@ -327,7 +329,7 @@ pub fn asked(priv_: &Value, case_sensitive: bool) -> Result<Grants, ModuleError>
 
 /// Calls `add` with each object and its comma-separated privileges in the dictionary form of
 /// `priv`.
-fn from_map(
+fn add_grants_from_map(
     map: &Map,
     add: &mut impl FnMut(&str, &str) -> Result<(), ModuleError>,
 ) -> Result<(), ModuleError> {

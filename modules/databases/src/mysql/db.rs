@@ -95,7 +95,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let login = args.login(first, args.check_implicit_admin);
     let client = login.open(host)?;
-    let there = |name: &str, host: &mut Host| match host.remembered("database", name) {
+    let exists = |name: &str, host: &mut Host| match host.remembered("database", name) {
         Some(known) => Ok(!matches!(known, Value::Null)),
         None => {
             let sql = format!(
@@ -110,11 +110,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         State::Present | State::Absent => {
             for name in &args.name {
                 let wanted = args.state == State::Present;
-                if there(name, host)? == wanted {
+                if exists(name, host)? == wanted {
                     continue;
                 }
                 let sql = if wanted {
-                    create(args, name)
+                    create_database_sql(args, name)
                 } else {
                     format!("DROP DATABASE {}", identifier(name))
                 };
@@ -126,7 +126,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 let state = |on: bool| if on { Value::str("present") } else { Value::Null };
                 let change = change.field("state", state(!wanted), state(wanted));
                 host.make_so(change, state(wanted), |host| {
-                    let output = client.tell(&format!("{sql};"), None, host)?;
+                    let output = client.execute(&format!("{sql};"), None, host)?;
                     output
                         .map(|o| o.require(&format!("error with the database {name}")))
                         .transpose()
@@ -138,9 +138,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         State::Dump | State::Import => {
             let target = args.target.clone().unwrap_or_default();
             if args.state == State::Import {
-                import(args, &target, all, &there, &client, host, &mut executed)?;
+                import(args, &target, all, &exists, &client, host, &mut executed)?;
             } else {
-                dump(args, &target, all, &there, &client, host, &mut executed)?;
+                dump(args, &target, all, &exists, &client, host, &mut executed)?;
             }
         }
     }
@@ -152,7 +152,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 }
 
 /// Returns the `CREATE DATABASE` statement, with the task's encoding and collation.
-fn create(args: &Args, name: &str) -> String {
+fn create_database_sql(args: &Args, name: &str) -> String {
     let mut sql = format!("CREATE DATABASE {}", identifier(name));
     if !args.encoding.is_empty() {
         sql += &format!(" CHARACTER SET {}", literal(&args.encoding));
@@ -179,7 +179,7 @@ fn import(
     args: &Args,
     target: &Path,
     all: bool,
-    there: &dyn Fn(&str, &mut Host) -> Result<bool, ModuleError>,
+    exists: &dyn Fn(&str, &mut Host) -> Result<bool, ModuleError>,
     client: &super::Client,
     host: &mut Host,
     executed: &mut Vec<String>,
@@ -198,8 +198,8 @@ fn import(
         program.push(format!("--default-character-set={}", args.encoding));
     }
     if !all {
-        if !there(name, host)? {
-            let sql = create(args, name);
+        if !exists(name, host)? {
+            let sql = create_database_sql(args, name);
             let change = Change::new(Action::Create, "database", name).field(
                 "state",
                 Value::Null,
@@ -207,7 +207,7 @@ fn import(
             );
             host.make_so(change, Value::str("present"), |host| {
                 client
-                    .tell(&format!("{sql};"), None, host)?
+                    .execute(&format!("{sql};"), None, host)?
                     .map(|o| o.require("cannot create the database"))
                     .transpose()
                     .map(|_| ())
@@ -228,13 +228,13 @@ fn dump(
     args: &Args,
     target: &Path,
     all: bool,
-    there: &dyn Fn(&str, &mut Host) -> Result<bool, ModuleError>,
+    exists: &dyn Fn(&str, &mut Host) -> Result<bool, ModuleError>,
     client: &super::Client,
     host: &mut Host,
     executed: &mut Vec<String>,
 ) -> Result<(), ModuleError> {
     for name in args.name.iter().filter(|_| !all) {
-        if !there(name, host)? {
+        if !exists(name, host)? {
             return Err(ModuleError::failed(format!("Cannot dump database(s) {name}: not found")));
         }
     }
@@ -250,9 +250,9 @@ fn dump(
     flag(!args.encoding.is_empty(), &format!("--default-character-set={}", args.encoding));
     flag(args.master_data > 0, &format!("--master-data={}", args.master_data));
     program.extend(args.ignore_tables.iter().map(|table| format!("--ignore-table={table}")));
-    if let Some(more) = &args.dump_extra_args {
+    if let Some(extra_args) = &args.dump_extra_args {
         program.extend(
-            host::processes::command::words(more)
+            host::processes::command::words(extra_args)
                 .map_err(|why| ModuleError::failed(format!("dump_extra_args: {why}")))?,
         );
     }
@@ -269,12 +269,12 @@ fn dump(
     run_dump_or_import(args, "dump", &script, target, &program, client, host, executed)
 }
 
-/// Records a dump or import (`word`) and runs it: the shell `script` gets `target` as `$0` and
+/// Records a dump or import (`operation`) and runs it: the shell `script` gets `target` as `$0` and
 /// `program`, with the login, as its arguments. An import first checks that the dump is complete.
-#[expect(clippy::too_many_arguments, reason = "it joins what both directions have found out")]
+#[expect(clippy::too_many_arguments, reason = "shared by dump and import")]
 fn run_dump_or_import(
     args: &Args,
-    word: &str,
+    operation: &str,
     script: &str,
     target: &Path,
     program: &[String],
@@ -282,29 +282,36 @@ fn run_dump_or_import(
     host: &mut Host,
     executed: &mut Vec<String>,
 ) -> Result<(), ModuleError> {
-    let shown = format!("{word} {} {}", args.name.join(" "), target.display());
-    host.unpredicted(Change::new(Action::Run, "command", shown));
+    let description = format!("{operation} {} {}", args.name.join(" "), target.display());
+    host.unpredicted(Change::new(Action::Run, "command", description));
     executed.push(program.join(" "));
-    let place = args.chdir.as_ref().map_or(target.to_path_buf(), |folder| folder.join(target));
-    let place = if host.is_live() { host.resolve(&place)? } else { place };
+    let dump_path = args.chdir.as_ref().map_or(target.to_path_buf(), |folder| folder.join(target));
+    let dump_path = if host.is_live() { host.resolve(&dump_path)? } else { dump_path };
     if host.is_live() && args.state == State::Import {
         // The server would not roll back the statements that ran before a truncated dump ends.
-        host.require_whole_dump(&place, compression_commands(target).map(|(_, unpack)| unpack))?;
+        host.require_whole_dump(
+            &dump_path,
+            compression_commands(target).map(|(_, unpack)| unpack),
+        )?;
     }
     let done = client.with(host, |host, file| {
-        let mut argv =
-            vec!["sh".to_string(), "-c".into(), script.to_string(), place.display().to_string()];
+        let mut argv = vec![
+            "sh".to_string(),
+            "-c".into(),
+            script.to_string(),
+            dump_path.display().to_string(),
+        ];
         argv.push(program.first().cloned().unwrap_or_default());
         argv.push(format!("--defaults-file={}", file.display()));
         argv.extend(program.iter().skip(1).cloned());
         let command = Command { cwd: args.chdir.clone(), ..Command::new(argv).whole() };
-        host.perform(&command)?.map(|o| o.require(&format!("the {word} failed"))).transpose()
+        host.perform(&command)?.map(|o| o.require(&format!("the {operation} failed"))).transpose()
     })?;
-    let said = done.map(|output| output.errors()).unwrap_or_default();
-    let mut errors = said.lines().filter(|line| line.starts_with("ERROR "));
+    let stderr = done.map(|output| output.errors()).unwrap_or_default();
+    let mut errors = stderr.lines().filter(|line| line.starts_with("ERROR "));
     if let Some(first) = errors.next().filter(|_| args.force) {
         host.warn(format!(
-            "the {word} continued after {} errors, the first of them: {first}",
+            "the {operation} continued after {} errors, the first of them: {first}",
             errors.count() + 1
         ));
     }
@@ -329,7 +336,7 @@ mod tests {
         )
         .unwrap();
         assert_eq!(
-            create(&args, "a`b"),
+            create_database_sql(&args, "a`b"),
             "CREATE DATABASE `a``b` CHARACTER SET 'utf8mb4' COLLATE 'utf8mb4_bin'"
         );
         assert_eq!(compression_commands(Path::new("/x/a.sql.gz")).unwrap().1, "gzip -dc");

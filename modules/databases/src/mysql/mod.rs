@@ -89,11 +89,11 @@ impl Login {
                 version: String::new(),
                 is_pending: false,
             };
-            let answer = match client.options.contains(GAP) {
+            let version_output = match client.options.contains(GAP) {
                 true => Err(ModuleError::Unknown("the password of the login".into())),
-                false => client.ask("SELECT VERSION() AS v", None, host),
+                false => client.query("SELECT VERSION() AS v", None, host),
             };
-            let output = match answer {
+            let output = match version_output {
                 Err(ModuleError::Unknown(_)) if host.supposes() => {
                     Output { code: 1, ..Output::default() }
                 }
@@ -180,7 +180,7 @@ impl Client {
     }
 
     /// Runs statements that change nothing, in plans too.
-    pub(crate) fn ask(
+    pub(crate) fn query(
         &self,
         sql: &str,
         database: Option<&str>,
@@ -197,12 +197,12 @@ impl Client {
     /// Runs read-only statements and returns their result tables. Fails if the server reports an
     /// error.
     pub(crate) fn read(&self, sql: &str, host: &mut Host) -> Result<Vec<Table>, ModuleError> {
-        let output = self.ask(sql, None, host)?.require("the server rejected a query")?;
+        let output = self.query(sql, None, host)?.require("the server rejected a query")?;
         Ok(tables(&output.text()))
     }
 
     /// Runs statements as part of a recorded change. Returns `None` in a plan.
-    pub(crate) fn tell(
+    pub(crate) fn execute(
         &self,
         sql: &str,
         database: Option<&str>,
@@ -234,14 +234,14 @@ impl Client {
 
     /// Returns a client that logs in with this user and password if the current login has stopped
     /// working, otherwise a copy of this one.
-    pub(crate) fn renewed(
+    pub(crate) fn with_updated_login(
         &self,
         user: &str,
         password: Option<&str>,
         host: &mut Host,
     ) -> Result<Client, ModuleError> {
         let Some(password) = password.filter(|_| host.is_live()) else { return Ok(self.clone()) };
-        if self.ask("SELECT 1", None, host)?.success() {
+        if self.query("SELECT 1", None, host)?.success() {
             return Ok(self.clone());
         }
         // If an option appears twice, the last value wins.

@@ -23,14 +23,14 @@ type AuthMethod = (String, Option<String>);
 /// An account's desired authentication: the `IDENTIFIED` clause and the resulting methods.
 struct DesiredAuth {
     clause: String,
-    ways: Vec<AuthMethod>,
+    auth_methods: Vec<AuthMethod>,
 }
 
 /// Adds to `steps` the `CREATE USER` for a new account, or the `ALTER USER` if an existing one's
 /// password or plugin has to change.
 pub(super) fn password(
     args: &Args,
-    who: &str,
+    account_sql: &str,
     existing: Option<&Account>,
     client: &Client,
     host: &mut Host,
@@ -39,36 +39,41 @@ pub(super) fn password(
     if existing.is_some() && args.update_password != UpdatePassword::Always {
         return Ok(());
     }
-    let now: Vec<AuthMethod> = existing.map(Account::ways).unwrap_or_default();
+    let current: Vec<AuthMethod> = existing.map(Account::auth_methods).unwrap_or_default();
     let wanted = match (&args.plugin, &args.password) {
         (Some(plugin), _) => Some(plugin_auth(args, plugin, client)),
         (None, Some(password)) if client.is_mariadb() => {
-            Some(mariadb_auth(args, password, &now, client))
+            Some(mariadb_auth(args, password, &current, client))
         }
-        (None, Some(password)) => Some(mysql_auth(args, password, &now, client, host)?),
+        (None, Some(password)) => Some(mysql_auth(args, password, &current, client, host)?),
         (None, None) => None,
     };
-    let secret = |way: Option<&AuthMethod>| {
-        Value::from(way.and_then(|(_, kept)| kept.clone())).into_secret()
+    let secret = |method: Option<&AuthMethod>| {
+        Value::from(method.and_then(|(_, stored)| stored.clone())).into_secret()
     };
     if existing.is_none() {
         let clause = wanted.as_ref().map_or("", |wanted| &wanted.clause);
-        steps.sql += &format!("CREATE USER {who}{clause};\n");
+        steps.sql += &format!("CREATE USER {account_sql}{clause};\n");
         steps.fields.push(("state", Value::Null, "present".into()));
         steps.account.expires = "default".into();
     }
     let Some(wanted) = wanted else { return Ok(()) };
     if existing.is_none() {
-        steps.fields.push(("password", Value::Null, secret(wanted.ways.first())));
+        steps.fields.push(("password", Value::Null, secret(wanted.auth_methods.first())));
     } else {
-        if is_up_to_date(args, &now, &wanted) {
+        if is_up_to_date(args, &current, &wanted) {
             return Ok(());
         }
-        steps.sql += &format!("ALTER USER {who}{};\n", wanted.clause);
-        steps.fields.push(("password", secret(now.first()), secret(wanted.ways.first())));
-        let names =
-            |ways: &[AuthMethod]| ways.iter().map(|(plugin, _)| plugin.clone()).collect::<Vec<_>>();
-        let (before, after) = (names(&now), names(&wanted.ways));
+        steps.sql += &format!("ALTER USER {account_sql}{};\n", wanted.clause);
+        steps.fields.push((
+            "password",
+            secret(current.first()),
+            secret(wanted.auth_methods.first()),
+        ));
+        let names = |auth_methods: &[AuthMethod]| {
+            auth_methods.iter().map(|(plugin, _)| plugin.clone()).collect::<Vec<_>>()
+        };
+        let (before, after) = (names(&current), names(&wanted.auth_methods));
         // Show when an authentication method is removed, because someone may depend on it.
         if before.iter().any(|plugin| !after.contains(plugin)) {
             steps.fields.push((
@@ -78,29 +83,31 @@ pub(super) fn password(
             ));
         }
     }
-    steps.account.set_auth_methods(wanted.ways);
+    steps.account.set_auth_methods(wanted.auth_methods);
     Ok(())
 }
 
 /// Returns true if the account already has the desired authentication.
-fn is_up_to_date(args: &Args, now: &[AuthMethod], wanted: &DesiredAuth) -> bool {
-    let kept = |way: &AuthMethod| way.1.clone().unwrap_or_default();
+fn is_up_to_date(args: &Args, current: &[AuthMethod], wanted: &DesiredAuth) -> bool {
+    let stored_credential = |method: &AuthMethod| method.1.clone().unwrap_or_default();
     if let (None, Some(password)) = (&args.plugin, &args.password) {
-        let fits = |way: &AuthMethod| match way.0.as_str() {
-            SHA2 => !args.encrypted && caching_sha2::is_of(password, &kept(way)),
-            NATIVE => kept(way) == native(args, password),
+        let fits = |method: &AuthMethod| match method.0.as_str() {
+            SHA2 => {
+                !args.encrypted
+                    && caching_sha2::matches_password(password, &stored_credential(method))
+            }
+            NATIVE => stored_credential(method) == desired_native_hash(args, password),
             _ => false,
         };
-        return now.iter().any(fits);
+        return current.iter().any(fits);
     }
-    match (now.first(), wanted.ways.first()) {
+    match (current.first(), wanted.auth_methods.first()) {
         // Without the expected stored credential, only the plugin could check for a match.
-        (Some(now), Some(wanted)) => {
-            now.0 == wanted.0
-                && wanted
-                    .1
-                    .as_ref()
-                    .is_some_and(|kept| now.1.as_deref().unwrap_or_default() == kept)
+        (Some(current), Some(wanted)) => {
+            current.0 == wanted.0
+                && wanted.1.as_ref().is_some_and(|stored_credential| {
+                    current.1.as_deref().unwrap_or_default() == stored_credential
+                })
         }
         _ => false,
     }
@@ -110,7 +117,7 @@ fn is_up_to_date(args: &Args, now: &[AuthMethod], wanted: &DesiredAuth) -> bool 
 /// `plugin`.
 fn plugin_auth(args: &Args, plugin: &str, client: &Client) -> DesiredAuth {
     let name = identifier(plugin);
-    let (clause, kept) = match (&args.plugin_hash_string, &args.plugin_auth_string) {
+    let (clause, stored) = match (&args.plugin_hash_string, &args.plugin_auth_string) {
         (Some(hash), _) => {
             (format!(" IDENTIFIED WITH {name} AS {}", literal(hash)), Some(hash.clone()))
         }
@@ -124,44 +131,52 @@ fn plugin_auth(args: &Args, plugin: &str, client: &Client) -> DesiredAuth {
         (None, Some(text)) => (format!(" IDENTIFIED WITH {name} BY {}", literal(text)), None),
         (None, None) => (format!(" IDENTIFIED WITH {name}"), Some(String::new())),
     };
-    DesiredAuth { clause, ways: vec![(plugin.to_string(), kept)] }
+    DesiredAuth { clause, auth_methods: vec![(plugin.to_string(), stored)] }
 }
 
 /// Returns the `IDENTIFIED` clause and resulting methods for setting a password on MariaDB. From
 /// 10.4 on, methods without a password stay, as the host's root and the package's scripts log in by
 /// socket.
-fn mariadb_auth(args: &Args, password: &str, now: &[AuthMethod], client: &Client) -> DesiredAuth {
-    let own = (NATIVE.to_string(), Some(native(args, password)));
-    let keeps = |way: &AuthMethod| {
-        PASSWORDLESS_PLUGINS.contains(&way.0.as_str()) && client.is_at_least(10, 4)
+fn mariadb_auth(
+    args: &Args,
+    password: &str,
+    current: &[AuthMethod],
+    client: &Client,
+) -> DesiredAuth {
+    let native_method = (NATIVE.to_string(), Some(desired_native_hash(args, password)));
+    let keeps = |method: &AuthMethod| {
+        PASSWORDLESS_PLUGINS.contains(&method.0.as_str()) && client.is_at_least(10, 4)
     };
-    let mut ways: Vec<AuthMethod> = Vec::new();
-    for way in now {
-        if keeps(way) {
-            ways.push(way.clone());
-        } else if !ways.contains(&own) {
-            ways.push(own.clone());
+    let mut auth_methods: Vec<AuthMethod> = Vec::new();
+    for method in current {
+        if keeps(method) {
+            auth_methods.push(method.clone());
+        } else if !auth_methods.contains(&native_method) {
+            auth_methods.push(native_method.clone());
         }
     }
-    if !ways.contains(&own) {
-        ways.push(own);
+    if !auth_methods.contains(&native_method) {
+        auth_methods.push(native_method);
     }
-    let one = |(plugin, kept): &AuthMethod| {
-        let using = kept
+    let one = |(plugin, stored): &AuthMethod| {
+        let using = stored
             .as_ref()
-            .filter(|kept| !kept.is_empty())
-            .map_or(String::new(), |kept| format!(" USING {}", literal(kept)));
+            .filter(|stored| !stored.is_empty())
+            .map_or(String::new(), |stored| format!(" USING {}", literal(stored)));
         format!("{plugin}{using}")
     };
-    let clause = match &ways[..] {
-        [(_, kept)] => {
-            format!(" IDENTIFIED BY PASSWORD {}", literal(kept.as_deref().unwrap_or_default()))
+    let clause = match &auth_methods[..] {
+        [(_, stored)] => {
+            format!(" IDENTIFIED BY PASSWORD {}", literal(stored.as_deref().unwrap_or_default()))
         }
-        ways => {
-            format!(" IDENTIFIED VIA {}", ways.iter().map(one).collect::<Vec<_>>().join(" OR "))
+        auth_methods => {
+            format!(
+                " IDENTIFIED VIA {}",
+                auth_methods.iter().map(one).collect::<Vec<_>>().join(" OR ")
+            )
         }
     };
-    DesiredAuth { clause, ways }
+    DesiredAuth { clause, auth_methods }
 }
 
 /// Returns the `IDENTIFIED` clause and resulting method for setting a password on MySQL. Uses
@@ -171,34 +186,37 @@ fn mariadb_auth(args: &Args, password: &str, now: &[AuthMethod], client: &Client
 fn mysql_auth(
     args: &Args,
     password: &str,
-    now: &[AuthMethod],
+    current: &[AuthMethod],
     client: &Client,
     host: &mut Host,
 ) -> Result<DesiredAuth, ModuleError> {
-    let is_newer = now.first().is_some_and(|(plugin, _)| plugin == SHA2);
-    if args.encrypted || !is_newer && has_native(client, host)? {
-        if !has_native(client, host)? {
+    let is_newer = current.first().is_some_and(|(plugin, _)| plugin == SHA2);
+    if args.encrypted || !is_newer && has_native_password_plugin(client, host)? {
+        if !has_native_password_plugin(client, host)? {
             return Err(Failure::new(format!(
                 "`encrypted` means a hash of {NATIVE}, which the server {} does not have",
                 client.version
             ))
             .hint(format!(
-                "give the password itself, or `plugin: {SHA2}` with `plugin_hash_string`"
+                "set the plaintext password, or `plugin: {SHA2}` with `plugin_hash_string`"
             ))
             .into());
         }
-        let hash = native(args, password);
+        let hash = desired_native_hash(args, password);
         return Ok(DesiredAuth {
             clause: format!(" IDENTIFIED WITH {NATIVE} AS {}", literal(&hash)),
-            ways: vec![(NATIVE.into(), Some(hash))],
+            auth_methods: vec![(NATIVE.into(), Some(hash))],
         });
     }
     let clause = format!(" IDENTIFIED WITH {SHA2} BY {}", literal(password));
-    Ok(DesiredAuth { clause, ways: vec![(SHA2.into(), Some(caching_sha2::kept(password)))] })
+    Ok(DesiredAuth {
+        clause,
+        auth_methods: vec![(SHA2.into(), Some(caching_sha2::authentication_string(password)))],
+    })
 }
 
 /// Returns true if the server has the plugin `mysql_native_password` active.
-fn has_native(client: &Client, host: &mut Host) -> Result<bool, ModuleError> {
+fn has_native_password_plugin(client: &Client, host: &mut Host) -> Result<bool, ModuleError> {
     if !client.is_at_least(8, 4) {
         return Ok(true);
     }
@@ -211,7 +229,7 @@ fn has_native(client: &Client, host: &mut Host) -> Result<bool, ModuleError> {
 
 /// Returns the password's `mysql_native_password` hash; with `encrypted`, the password is that hash
 /// already.
-fn native(args: &Args, password: &str) -> String {
+fn desired_native_hash(args: &Args, password: &str) -> String {
     if args.encrypted { password.to_uppercase() } else { native_hash(password) }
 }
 

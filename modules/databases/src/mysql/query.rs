@@ -52,8 +52,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         given.iter().map(|query| with_arguments(query, args)).collect::<Result<Vec<_>, _>>()?;
     let mut first = String::new();
     for (name, value) in args.session_vars.iter().flatten() {
-        first +=
-            &format!("SET SESSION {}={};\n", super::identifier(&name.to_string()), quoted(value));
+        first += &format!(
+            "SET SESSION {}={};\n",
+            super::identifier(&name.to_string()),
+            sql_literal(value)
+        );
     }
     let client = args.login(first, false).open(host)?;
     let mut reads = queries.iter().all(|query| is_read_only(query));
@@ -62,13 +65,14 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let change = || Change::new(Action::Run, "query", queries.join("; "));
     let mut output = None;
     if reads {
-        let asked = client.ask(&script(args, &queries, true), database, host)?;
+        let read_only_output = client.query(&build_script(args, &queries, true), database, host)?;
         // The query may call a function that writes. If so, run it as a write.
-        reads = asked.success() || !asked.errors().contains("READ ONLY transaction");
-        output = Some(asked).filter(|_| reads);
+        reads = read_only_output.success()
+            || !read_only_output.errors().contains("READ ONLY transaction");
+        output = Some(read_only_output).filter(|_| reads);
     }
     if !reads {
-        output = client.tell(&script(args, &queries, false), database, host)?;
+        output = client.execute(&build_script(args, &queries, false), database, host)?;
     }
     let outcome = Outcome::new().with("executed_queries", queries.clone());
     let Some(output) = output else {
@@ -92,7 +96,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             Failure::new(message).into()
         });
     }
-    let answers = answers(&tables(&output.text()));
+    let answers = statement_results(&tables(&output.text()));
     let changed = queries
         .iter()
         .zip(&answers)
@@ -101,7 +105,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         host.unpredicted(change());
     }
     let time = started.elapsed().as_secs_f64() * 1000.0 / answers.len().max(1) as f64;
-    let results = answers.iter().map(|(table, _)| Value::list(table.iter().map(|r| row(r))));
+    let results = answers.iter().map(|(table, _)| Value::list(table.iter().map(|r| row_to_map(r))));
     Ok(outcome
         .with("query_result", Value::list(results))
         .with("rowcount", Value::list(answers.iter().map(|(_, rows)| (*rows).into())))
@@ -110,7 +114,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 
 /// Joins the queries into one script, each followed by a query for its row count. `reads` puts them
 /// in a read-only transaction.
-fn script(args: &Args, queries: &[String], reads: bool) -> String {
+fn build_script(args: &Args, queries: &[String], reads: bool) -> String {
     let (begin, end) = match (reads, args.single_transaction) {
         (true, _) => ("START TRANSACTION READ ONLY;\n", ""),
         (false, true) => ("START TRANSACTION;\n", "COMMIT;\n"),
@@ -134,7 +138,7 @@ fn redacted_arguments(args: &Args) -> String {
 type Rows = Vec<Vec<(String, Option<String>)>>;
 
 /// Returns each statement's rows, and its count of rows returned or affected.
-fn answers(tables: &[Table]) -> Vec<(Rows, i64)> {
+fn statement_results(tables: &[Table]) -> Vec<(Rows, i64)> {
     let mut out = Vec::new();
     let mut rows: Option<Rows> = None;
     for table in tables {
@@ -150,12 +154,14 @@ fn answers(tables: &[Table]) -> Vec<(Rows, i64)> {
 }
 
 /// Converts a result row to a map from column name to value.
-fn row(row: &[(String, Option<String>)]) -> Value {
-    Value::map(row.iter().map(|(name, value)| (name, value.as_deref().map_or(Value::Null, typed))))
+fn row_to_map(row: &[(String, Option<String>)]) -> Value {
+    Value::map(
+        row.iter().map(|(name, value)| (name, value.as_deref().map_or(Value::Null, typed_value))),
+    )
 }
 
 /// Converts a column's text to an integer if it is exactly one, otherwise to a string.
-fn typed(text: &str) -> Value {
+fn typed_value(text: &str) -> Value {
     match text.parse::<i64>() {
         Ok(number) if number.to_string() == text => Value::Int(number),
         _ => Value::str(text),
@@ -200,7 +206,7 @@ fn with_arguments(query: &str, args: &Args) -> Result<String, ModuleError> {
             out.push('%');
             rest = tail;
         } else if let Some(tail) = after.strip_prefix('s') {
-            out += &quoted(
+            out += &sql_literal(
                 values.next().ok_or_else(|| wrong("not enough arguments for format string"))?,
             );
             rest = tail;
@@ -212,7 +218,7 @@ fn with_arguments(query: &str, args: &Args) -> Result<String, ModuleError> {
                 .as_ref()
                 .and_then(|map| map.get(name))
                 .ok_or_else(|| wrong(&format!("no argument {name}")))?;
-            out += &quoted(value);
+            out += &sql_literal(value);
             rest = tail;
         } else {
             return Err(wrong("unsupported format character; a literal % is written %%"));
@@ -222,13 +228,13 @@ fn with_arguments(query: &str, args: &Args) -> Result<String, ModuleError> {
 }
 
 /// Formats a value as an SQL literal; a list becomes `(a,b)`.
-fn quoted(value: &Value) -> String {
+fn sql_literal(value: &Value) -> String {
     match value.reveal() {
         Value::Null => "NULL".into(),
         Value::Bool(truth) => if *truth { "1" } else { "0" }.to_string(),
         Value::Int(_) | Value::Float(_) => value.reveal().to_string(),
         Value::List(items) => {
-            format!("({})", items.iter().map(quoted).collect::<Vec<_>>().join(","))
+            format!("({})", items.iter().map(sql_literal).collect::<Vec<_>>().join(","))
         }
         other => literal(&other.to_string()),
     }
@@ -277,7 +283,7 @@ mod tests {
         }
         assert!(is_ddl("create table x (a int)") && !is_ddl("insert into x values (1)"));
         assert_eq!(
-            (typed("12"), typed("012"), typed("x")),
+            (typed_value("12"), typed_value("012"), typed_value("x")),
             (Value::Int(12), Value::str("012"), Value::str("x"))
         );
     }

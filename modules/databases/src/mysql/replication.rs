@@ -96,7 +96,7 @@ struct Keywords {
 
 impl Keywords {
     /// Returns the replication keywords for this server's flavour and version.
-    fn of(client: &Client) -> Keywords {
+    fn for_server(client: &Client) -> Keywords {
         let number = |at: usize| {
             client
                 .version
@@ -124,7 +124,7 @@ impl Keywords {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let client = args.login(PLAIN_MODE.to_string(), false).open(host)?;
-    let words = Keywords::of(&client);
+    let keywords = Keywords::for_server(&client);
     // MariaDB puts the connection name in the middle of a statement; MySQL puts the channel at the
     // end.
     let connection =
@@ -140,8 +140,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         Some(planned) => Ok(planned.as_map().cloned().unwrap_or_default()),
         // The server returns an error for a named connection or channel that does not exist yet.
         None => {
-            match row(&client, &format!("SHOW {}{connection} STATUS{channel}", words.replica), host)
-            {
+            match query_first_row(
+                &client,
+                &format!("SHOW {}{connection} STATUS{channel}", keywords.replica),
+                host,
+            ) {
                 Err(ModuleError::Failed(failure))
                     if ["ERROR 1617 ", "ERROR 3074 "]
                         .iter()
@@ -162,7 +165,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             )
             .field(field, before, after);
             host.make_so(change, becomes.into(), |host| {
-                let mut output = client.tell(&format!("{sql};"), None, host)?.unwrap_or_default();
+                let mut output =
+                    client.execute(&format!("{sql};"), None, host)?.unwrap_or_default();
                 if let Some(password) = &args.primary_password {
                     // The client echoes the failed statement, so redact the password.
                     output.stderr =
@@ -171,16 +175,20 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 output.require("the server rejected the statement").map(drop)
             })
         };
-    let replica = words.replica;
+    let replica = keywords.replica;
     match args.mode {
         Mode::GetPrimary => {
             host.declare_nothing();
-            let status = row(&client, words.primary_status, host)?;
-            Ok(told(status, "Is_Primary", "Server is not configured as mysql primary"))
+            let status = query_first_row(&client, keywords.primary_status, host)?;
+            Ok(status_outcome(status, "Is_Primary", "Server is not configured as mysql primary"))
         }
         Mode::GetReplica => {
             host.declare_nothing();
-            Ok(told(status(host)?, "Is_Replica", "Server is not configured as mysql replica"))
+            Ok(status_outcome(
+                status(host)?,
+                "Is_Replica",
+                "Server is not configured as mysql replica",
+            ))
         }
         Mode::ChangePrimary | Mode::ChangeReplication => {
             let status = status(host)?;
@@ -195,19 +203,19 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 Some(_) if !status.is_empty() => password(args, &client, &status, host),
                 _ => None,
             };
-            let differing = differing(&settings, &status, password.as_deref());
+            let differing = settings_to_send(&settings, &status, password.as_deref());
             if differing.is_empty() {
                 return Ok(Outcome::new().with("queries", Value::list([])));
             }
             let list = |hide: bool| {
                 differing
                     .iter()
-                    .map(|setting| setting.sql(words.prefix, hide))
+                    .map(|setting| setting.sql(keywords.prefix, hide))
                     .collect::<Vec<_>>()
                     .join(",")
             };
             let sql =
-                |hide: bool| format!("{}{connection} TO {}{channel}", words.change, list(hide));
+                |hide: bool| format!("{}{connection} TO {}{channel}", keywords.change, list(hide));
             let before = status
                 .get("Master_Host")
                 .or_else(|| status.get("Source_Host"))
@@ -219,10 +227,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                     setting.column.map(|column| (Value::str(column), Value::str(&setting.shown))),
                 );
             }
-            let shown = args.primary_host.clone().unwrap_or_else(|| before.to_string());
-            let shown = if before.as_str() == Some(&shown) {
+            let display_name = args.primary_host.clone().unwrap_or_else(|| before.to_string());
+            let display_name = if before.as_str() == Some(&display_name) {
                 format!(
-                    "{shown} ({})",
+                    "{display_name} ({})",
                     differing
                         .iter()
                         .map(|setting| setting.name.to_lowercase())
@@ -230,9 +238,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                         .join(", ")
                 )
             } else {
-                shown
+                display_name
             };
-            run("primary", before, &shown, becomes, sql(false), host)?;
+            run("primary", before, &display_name, becomes, sql(false), host)?;
             Ok(Outcome::new().with("queries", vec![sql(true)]))
         }
         Mode::StartReplica | Mode::StopReplica => {
@@ -242,13 +250,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 if start { ("START", "Replica started") } else { ("STOP", "Replica stopped") };
             let sql = format!("{verb} {replica}{connection}{channel}");
             if status.is_empty() {
-                let failure = Failure::new("the server is no replica")
-                    .hint("`mode: changeprimary` makes it one");
+                let failure = Failure::new("the server is not a replica")
+                    .hint("configure replication first with `mode: changeprimary`");
                 if args.fail_on_error || host.may_still_come(HostObject::Other).is_some() {
                     return Err(host.premature(failure));
                 }
-                let word = if start { "started" } else { "stopped" };
-                let message = format!("Replica already {word} (Or cannot be {word})");
+                let state_name = if start { "started" } else { "stopped" };
+                let message = format!("Replica already {state_name} (Or cannot be {state_name})");
                 return Ok(Outcome::new().with("msg", message).with("queries", Value::list([])));
             }
             let threads = [
@@ -261,14 +269,14 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 .iter()
                 .filter_map(|column| status.get(*column))
                 .all(|value| value.as_str() != Some("No"));
-            let stands = threads
+            let is_stopped = threads
                 .iter()
                 .filter_map(|column| status.get(*column))
                 .all(|value| value.as_str() == Some("No"));
-            if if start { runs } else { stands } {
-                let word = if start { "started" } else { "stopped" };
+            if if start { runs } else { is_stopped } {
+                let state_name = if start { "started" } else { "stopped" };
                 return Ok(Outcome::new()
-                    .with("msg", format!("Replica already {word}"))
+                    .with("msg", format!("Replica already {state_name}"))
                     .with("queries", Value::list([])));
             }
             for column in threads
@@ -279,13 +287,20 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             {
                 status.insert(Value::str(column), Value::str(if start { "Yes" } else { "No" }));
             }
-            let word = |on: bool| if on { "started" } else { "stopped" };
-            run("state", Value::str(word(!start)), word(start), status, sql.clone(), host)?;
+            let state_name = |on: bool| if on { "started" } else { "stopped" };
+            run(
+                "state",
+                Value::str(state_name(!start)),
+                state_name(start),
+                status,
+                sql.clone(),
+                host,
+            )?;
             Ok(Outcome::new().with("msg", done).with("queries", vec![sql]))
         }
         Mode::ResetPrimary | Mode::ResetReplica | Mode::ResetReplicaAll => {
             let (sql, done) = match args.mode {
-                Mode::ResetPrimary => (words.reset_primary.to_string(), "Primary reset"),
+                Mode::ResetPrimary => (keywords.reset_primary.to_string(), "Primary reset"),
                 Mode::ResetReplica => {
                     (format!("RESET {replica}{connection}{channel}"), "Replica reset")
                 }
@@ -297,7 +312,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 sql.as_str(),
             ));
             client
-                .tell(&format!("{sql};"), None, host)?
+                .execute(&format!("{sql};"), None, host)?
                 .map(|output| output.require("the server rejected the statement"))
                 .transpose()?;
             Ok(Outcome::new().with("msg", done).with("queries", vec![sql]))
@@ -307,7 +322,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 
 /// Runs a read-only query and returns its first row as a map, with integers parsed; empty if there
 /// is no row.
-fn row(client: &Client, sql: &str, host: &mut Host) -> Result<Map, ModuleError> {
+fn query_first_row(client: &Client, sql: &str, host: &mut Host) -> Result<Map, ModuleError> {
     let tables = client.read(sql, host)?;
     let row = tables
         .into_iter()
@@ -326,7 +341,7 @@ fn row(client: &Client, sql: &str, host: &mut Host) -> Result<Map, ModuleError> 
 fn password(args: &Args, client: &Client, status: &Map, host: &mut Host) -> Option<String> {
     if !client.is_mariadb() {
         let channel = literal(args.channel.as_deref().unwrap_or_default());
-        return single(
+        return query_first_value(
             client,
             &format!(
                 "SELECT User_password FROM mysql.slave_master_info WHERE Channel_name = {channel}"
@@ -339,7 +354,7 @@ fn password(args: &Args, client: &Client, status: &Map, host: &mut Host) -> Opti
     {
         return None;
     }
-    let folder = single(client, "SELECT @@datadir", host)?;
+    let folder = query_first_value(client, "SELECT @@datadir", host)?;
     let file = match &args.connection_name {
         Some(name) => format!("master-{}.info", name.to_lowercase()),
         None => "master.info".to_string(),
@@ -349,7 +364,7 @@ fn password(args: &Args, client: &Client, status: &Map, host: &mut Host) -> Opti
 }
 
 /// Runs a read-only query and returns its first value; `None` if there is none or the query fails.
-fn single(client: &Client, sql: &str, host: &mut Host) -> Option<String> {
+fn query_first_value(client: &Client, sql: &str, host: &mut Host) -> Option<String> {
     client.read(sql, host).ok()?.first().and_then(Table::single)
 }
 
@@ -357,21 +372,21 @@ fn single(client: &Client, sql: &str, host: &mut Host) -> Option<String> {
 /// the replica's status.
 fn password_from_master_info<'a>(info: &'a str, status: &Map) -> Option<&'a str> {
     let mut lines = info.lines().skip(3);
-    let is = |column: &str, line: &str| {
+    let actual = |column: &str, line: &str| {
         status.get(column).is_some_and(|value| value.to_string() == line)
     };
-    let same = is("Master_Host", lines.next()?) && is("Master_User", lines.next()?);
+    let same = actual("Master_Host", lines.next()?) && actual("Master_User", lines.next()?);
     lines.next().filter(|_| same)
 }
 
 /// Returns a status row as return values. `flag` is true if there is a row; if not, `msg` is
 /// `otherwise`.
-fn told(status: Map, flag: &str, otherwise: &str) -> Outcome {
-    let there = !status.is_empty();
+fn status_outcome(status: Map, flag: &str, otherwise: &str) -> Outcome {
+    let has_status = !status.is_empty();
     let outcome = Outcome { returns: status, ..Outcome::new() }
-        .with(flag, there)
+        .with(flag, has_status)
         .with("queries", Value::list([]));
-    if there { outcome } else { outcome.with("msg", otherwise) }
+    if has_status { outcome } else { outcome.with("msg", otherwise) }
 }
 
 /// One option of `CHANGE MASTER`.
@@ -387,7 +402,7 @@ struct Setting {
 
 /// Returns the settings to send in `CHANGE MASTER`. Naming the primary resets the replica's log
 /// position, so the primary is omitted if it has not changed.
-fn differing<'a>(
+fn settings_to_send<'a>(
     settings: &'a [Setting],
     status: &Map,
     password: Option<&str>,
@@ -401,17 +416,17 @@ fn differing<'a>(
     let is_known =
         |setting: &Setting| setting.name == "PASSWORD" && password == Some(&setting.shown);
     let differs = |setting: &&Setting| {
-        setting.differs(status) && !is_known(setting) && !(runs && setting.moves())
+        setting.differs(status) && !is_known(setting) && !(runs && setting.is_log_position())
     };
-    let told: Vec<&Setting> = settings.iter().filter(differs).collect();
+    let changed: Vec<&Setting> = settings.iter().filter(differs).collect();
     let is_new =
-        status.is_empty() || told.iter().any(|setting| matches!(setting.name, "HOST" | "PORT"));
+        status.is_empty() || changed.iter().any(|setting| matches!(setting.name, "HOST" | "PORT"));
     // Send a log position in full, or the server would fill in the missing part. The server itself
     // rejects other attempts to move a running replica.
-    if is_new || runs && settings.iter().all(Setting::moves) {
+    if is_new || runs && settings.iter().all(Setting::is_log_position) {
         return settings.iter().collect();
     }
-    let places = told.iter().any(|setting| setting.name.contains("LOG"));
+    let places = changed.iter().any(|setting| setting.name.contains("LOG"));
     settings
         .iter()
         .filter(|setting| differs(setting) || places && setting.name.contains("LOG"))
@@ -431,19 +446,19 @@ impl Setting {
 
     /// Returns true for a log position, which a running replica advances by itself, and for the
     /// password, which no status shows.
-    fn moves(&self) -> bool {
+    fn is_log_position(&self) -> bool {
         self.column.is_none() || self.name.contains("LOG")
     }
 
     fn differs(&self, status: &Map) -> bool {
         let Some(column) = self.column else { return true };
         let renamed = column.replace("Master", "Source");
-        let is = status
+        let actual = status
             .get(column)
             .or_else(|| status.get(renamed.as_str()))
             .map(ToString::to_string)
             .unwrap_or_default();
-        !is.eq_ignore_ascii_case(&self.shown)
+        !actual.eq_ignore_ascii_case(&self.shown)
     }
 }
 
@@ -534,32 +549,32 @@ mod tests {
             let status = json!({"Slave_IO_Running": runs, "Master_Host": host, "Master_User": user, "Master_Log_File": "l.2", "Read_Master_Log_Pos": place});
             Value::from_json(&status).as_map().cloned().unwrap()
         };
-        let told_with = |given: &serde_json::Value, status: Map, password: Option<&str>| {
+        let sent_with = |given: &serde_json::Value, status: Map, password: Option<&str>| {
             let args = Args::parse("mysql_replication", Value::from_json(given).as_map().unwrap())
                 .unwrap();
-            differing(&settings(&args), &status, password)
+            settings_to_send(&settings(&args), &status, password)
                 .iter()
                 .map(|setting| setting.name)
                 .collect::<Vec<_>>()
                 .join(" ")
         };
-        let told = |given: &serde_json::Value, status: Map| told_with(given, status, None);
+        let sent = |given: &serde_json::Value, status: Map| sent_with(given, status, None);
         let all = "HOST USER PASSWORD LOG_FILE LOG_POS";
-        assert_eq!(told(&given, Map::default()), all);
-        assert_eq!(told(&given, status("Yes", "b", "u", 4)), all);
-        assert_eq!(told(&given, status("Yes", "a", "u", 99)), "");
-        assert_eq!(told(&given, status("Yes", "a", "other", 99)), "USER");
-        assert_eq!(told(&given, status("No", "a", "u", 4)), "PASSWORD");
-        assert_eq!(told(&given, status("No", "a", "u", 99)), "PASSWORD LOG_FILE LOG_POS");
-        assert_eq!(told(&json!({"primary_password": "p"}), status("Yes", "a", "u", 4)), "PASSWORD");
+        assert_eq!(sent(&given, Map::default()), all);
+        assert_eq!(sent(&given, status("Yes", "b", "u", 4)), all);
+        assert_eq!(sent(&given, status("Yes", "a", "u", 99)), "");
+        assert_eq!(sent(&given, status("Yes", "a", "other", 99)), "USER");
+        assert_eq!(sent(&given, status("No", "a", "u", 4)), "PASSWORD");
+        assert_eq!(sent(&given, status("No", "a", "u", 99)), "PASSWORD LOG_FILE LOG_POS");
+        assert_eq!(sent(&json!({"primary_password": "p"}), status("Yes", "a", "u", 4)), "PASSWORD");
         // The format that MariaDB 10.11 writes.
         let info = "33\nl.2\n4\na\nu\np\n3306\n60\n0\n\n\n";
         let with = |status: Map| {
-            told_with(&given, status.clone(), password_from_master_info(info, &status))
+            sent_with(&given, status.clone(), password_from_master_info(info, &status))
         };
         assert_eq!(with(status("No", "a", "u", 4)), "");
         assert_eq!(with(status("No", "a", "other", 4)), "USER PASSWORD");
         assert_eq!(with(status("No", "b", "u", 4)), all);
-        assert_eq!(told_with(&given, status("No", "a", "u", 4), Some("old")), "PASSWORD");
+        assert_eq!(sent_with(&given, status("No", "a", "u", 4), Some("old")), "PASSWORD");
     }
 }

@@ -17,10 +17,10 @@ pub(super) struct Steps {
 }
 
 /// Works out, without running it, the SQL that turns the account `existing` into what the task wants,
-/// with the fields that differ and the resulting account. `who` is the quoted `'user'@'host'`.
+/// with the fields that differ and the resulting account. `account_sql` is the quoted `'user'@'host'`.
 pub(super) fn steps(
     args: &Args,
-    who: &str,
+    account_sql: &str,
     existing: Option<&Account>,
     client: &Client,
     host: &mut Host,
@@ -30,7 +30,7 @@ pub(super) fn steps(
         fields: Vec::new(),
         account: existing.cloned().unwrap_or_default(),
     };
-    super::password::password(args, who, existing, client, host, &mut steps)?;
+    super::password::password(args, account_sql, existing, client, host, &mut steps)?;
     if let Some(given) = &args.tls_requires {
         let wanted: BTreeMap<String, String> =
             given.iter().map(|(k, v)| tls_requirement(&k.to_string(), v)).collect();
@@ -40,7 +40,7 @@ pub(super) fn steps(
             };
             let text = wanted.iter().map(clause).collect::<Vec<_>>().join(" AND ");
             steps.sql += &format!(
-                "ALTER USER {who} REQUIRE {};\n",
+                "ALTER USER {account_sql} REQUIRE {};\n",
                 if text.is_empty() { "NONE" } else { &text }
             );
             steps.fields.push((
@@ -51,12 +51,14 @@ pub(super) fn steps(
             steps.account.require = wanted;
         }
     }
-    limits(args, who, existing, &mut steps)?;
+    add_resource_limits(args, account_sql, existing, &mut steps)?;
     if let Some(locked) = args.locked
         && existing.map_or(locked, |t| t.locked != locked)
     {
-        steps.sql +=
-            &format!("ALTER USER {who} ACCOUNT {};\n", if locked { "LOCK" } else { "UNLOCK" });
+        steps.sql += &format!(
+            "ALTER USER {account_sql} ACCOUNT {};\n",
+            if locked { "LOCK" } else { "UNLOCK" }
+        );
         steps.fields.push(("locked", existing.map(|t| t.locked).into(), locked.into()));
         steps.account.locked = locked;
     }
@@ -64,15 +66,15 @@ pub(super) fn steps(
         let days = args.password_expire_interval.unwrap_or(0).to_string();
         let wanted =
             if expire == Expire::Interval { days.clone() } else { expire.word().to_string() };
-        let now = existing.map_or("default", |t| t.expires.as_str());
-        if now != wanted {
+        let current = existing.map_or("default", |t| t.expires.as_str());
+        if current != wanted {
             let clause = match expire {
                 Expire::Now => String::new(),
                 Expire::Never => " NEVER".into(),
                 Expire::Default => " DEFAULT".into(),
                 Expire::Interval => format!(" INTERVAL {days} DAY"),
             };
-            steps.sql += &format!("ALTER USER {who} PASSWORD EXPIRE{clause};\n");
+            steps.sql += &format!("ALTER USER {account_sql} PASSWORD EXPIRE{clause};\n");
             steps.fields.push((
                 "password_expire",
                 existing.map(|t| t.expires.clone()).into(),
@@ -82,10 +84,10 @@ pub(super) fn steps(
         }
     }
     if let Some(given) = &args.r#priv {
-        grants(args, given, who, existing, client, &mut steps)?;
+        add_grants(args, given, account_sql, existing, client, &mut steps)?;
     }
     if let Some(attributes) = &args.attributes {
-        add_attributes(args, attributes, who, client, host, &mut steps)?;
+        add_attributes(args, attributes, account_sql, client, host, &mut steps)?;
     }
     Ok(steps)
 }
@@ -108,9 +110,9 @@ fn map_value(map: Option<&BTreeMap<String, String>>) -> Value {
 }
 
 /// Adds to `steps` the `ALTER USER … WITH` for the resource limits that differ.
-fn limits(
+fn add_resource_limits(
     args: &Args,
-    who: &str,
+    account_sql: &str,
     existing: Option<&Account>,
     steps: &mut Steps,
 ) -> Result<(), ModuleError> {
@@ -131,29 +133,29 @@ fn limits(
         }
         let wanted = i64::from_value(value)
             .map_err(|why| ModuleError::failed(format!("resource_limits: {name} {why}")))?;
-        let now = existing.and_then(|t| t.limits.get(&name)).copied().unwrap_or(0);
-        if now != wanted {
+        let current = existing.and_then(|t| t.limits.get(&name)).copied().unwrap_or(0);
+        if current != wanted {
             clauses.push(format!("{name} {wanted}"));
             steps.fields.push((
                 "resource_limits",
-                format!("{name} {now}").into(),
+                format!("{name} {current}").into(),
                 format!("{name} {wanted}").into(),
             ));
             steps.account.limits.insert(name, wanted);
         }
     }
     if !clauses.is_empty() {
-        steps.sql += &format!("ALTER USER {who} WITH {};\n", clauses.join(" "));
+        steps.sql += &format!("ALTER USER {account_sql} WITH {};\n", clauses.join(" "));
     }
     Ok(())
 }
 
 /// Adds to `steps` the REVOKE and GRANT statements that apply `priv`, honouring `append_privs` and
 /// `subtract_privs`.
-fn grants(
+fn add_grants(
     args: &Args,
     given: &Value,
-    who: &str,
+    account_sql: &str,
     existing: Option<&Account>,
     client: &Client,
     steps: &mut Steps,
@@ -161,33 +163,33 @@ fn grants(
     let asked = asked(given, args.column_case_sensitive == Some(true))?;
     let empty = BTreeSet::new();
     let nothing = Grants::new();
-    let now = existing.map_or(&nothing, |t| &t.grants);
-    let mut after = now.clone();
+    let current = existing.map_or(&nothing, |t| &t.grants);
+    let mut after = current.clone();
     for (on, wanted) in &asked {
-        let is = now.get(on).unwrap_or(&empty);
+        let actual = current.get(on).unwrap_or(&empty);
         let set = after.entry(on.clone()).or_default();
         if args.subtract_privs {
             set.retain(|p| !wanted.contains(p) && !wanted.contains("ALL"));
         } else if args.append_privs {
             set.extend(wanted.iter().cloned());
-            if is.contains("ALL") {
+            if actual.contains("ALL") {
                 set.retain(|p| p == "ALL" || p == "GRANT");
             }
         } else {
             *set = wanted.clone();
         }
         *set = merge_columns(set);
-        if is.contains("ALL") && covers_all_privileges(on, set, client) {
+        if actual.contains("ALL") && covers_all_privileges(on, set, client) {
             set.retain(|p| p == "GRANT");
             set.insert("ALL".into());
         }
         // Newer servers list `ALL` as its individual privileges.
         if wanted.contains("ALL")
             && !args.subtract_privs
-            && is.len() > 25
-            && (is.contains("GRANT") || !wanted.contains("GRANT"))
+            && actual.len() > 25
+            && (actual.contains("GRANT") || !wanted.contains("GRANT"))
         {
-            *set = is.clone();
+            *set = actual.clone();
         }
     }
     if !args.append_privs && !args.subtract_privs {
@@ -199,7 +201,7 @@ fn grants(
     }
     let before = steps.sql.len();
     for (on, set) in &after {
-        let is = now.get(on).unwrap_or(&empty);
+        let actual = current.get(on).unwrap_or(&empty);
         let list = |set: &mut dyn Iterator<Item = &String>| {
             let words = set.map(|p| {
                 if p == "GRANT" { "GRANT OPTION".to_string() } else { statement_privilege(p) }
@@ -207,34 +209,34 @@ fn grants(
             words.collect::<Vec<_>>().join(", ")
         };
         let object = quoted_object(on);
-        let gone = list(&mut is.difference(set));
-        if !gone.is_empty() {
+        let removed = list(&mut actual.difference(set));
+        if !removed.is_empty() {
             // `GRANT OPTION` cannot be revoked in the same statement as `ALL`.
-            if is.difference(set).any(|p| p == "GRANT") {
-                steps.sql += &format!("REVOKE GRANT OPTION ON {object} FROM {who};\n");
+            if actual.difference(set).any(|p| p == "GRANT") {
+                steps.sql += &format!("REVOKE GRANT OPTION ON {object} FROM {account_sql};\n");
             }
-            let rest = list(&mut is.difference(set).filter(|p| *p != "GRANT"));
+            let rest = list(&mut actual.difference(set).filter(|p| *p != "GRANT"));
             if !rest.is_empty() {
-                steps.sql += &format!("REVOKE {rest} ON {object} FROM {who};\n");
+                steps.sql += &format!("REVOKE {rest} ON {object} FROM {account_sql};\n");
             }
         }
         // After `ALL` is revoked, the privileges to keep must be granted again.
-        let fresh: BTreeSet<String> = if is.contains("ALL") && !set.contains("ALL") {
+        let added: BTreeSet<String> = if actual.contains("ALL") && !set.contains("ALL") {
             set.clone()
         } else {
-            set.difference(is).cloned().collect()
+            set.difference(actual).cloned().collect()
         };
-        if fresh.is_empty() {
+        if added.is_empty() {
             continue;
         }
-        let option = if fresh.contains("GRANT") { " WITH GRANT OPTION" } else { "" };
-        let rest = list(&mut fresh.iter().filter(|p| *p != "GRANT"));
+        let option = if added.contains("GRANT") { " WITH GRANT OPTION" } else { "" };
+        let rest = list(&mut added.iter().filter(|p| *p != "GRANT"));
         let rest = if rest.is_empty() { "USAGE".to_string() } else { rest };
-        steps.sql += &format!("GRANT {rest} ON {object} TO {who}{option};\n");
+        steps.sql += &format!("GRANT {rest} ON {object} TO {account_sql}{option};\n");
     }
     if steps.sql.len() != before {
         after.retain(|_, set| !set.is_empty());
-        steps.fields.push(("privileges", grants_value(now), grants_value(&after)));
+        steps.fields.push(("privileges", grants_value(current), grants_value(&after)));
         steps.account.grants = after;
     }
     Ok(())
@@ -265,7 +267,7 @@ fn grants_value(grants: &Grants) -> Value {
 fn add_attributes(
     args: &Args,
     wanted: &Map,
-    who: &str,
+    account_sql: &str,
     client: &Client,
     host: &mut Host,
     steps: &mut Steps,
@@ -281,15 +283,15 @@ fn add_attributes(
         literal(&args.host)
     );
     let text = client.read(&sql, host)?.first().and_then(super::Table::single).unwrap_or_default();
-    let now: serde_json::Value = serde_json::from_str(&text).unwrap_or_default();
+    let current: serde_json::Value = serde_json::from_str(&text).unwrap_or_default();
     let differs = wanted.iter().any(|(k, v)| match v.reveal() {
-        Value::Null => now.get(k.to_string()).is_some(),
-        value => now.get(k.to_string()) != Some(&value.to_json()),
+        Value::Null => current.get(k.to_string()).is_some(),
+        value => current.get(k.to_string()) != Some(&value.to_json()),
     });
     if differs {
         let json = Value::from(wanted.clone()).to_json().to_string();
-        steps.sql += &format!("ALTER USER {who} ATTRIBUTE {};\n", literal(&json));
-        steps.fields.push(("attributes", Value::from_json(&now), wanted.clone().into()));
+        steps.sql += &format!("ALTER USER {account_sql} ATTRIBUTE {};\n", literal(&json));
+        steps.fields.push(("attributes", Value::from_json(&current), wanted.clone().into()));
     }
     Ok(())
 }
@@ -345,7 +347,7 @@ mod tests {
         // An account that already uses the newer plugin keeps it.
         let kept = |password: &str| Account {
             plugin: Some("caching_sha2_password".into()),
-            secret: Some(crate::mysql::password::caching_sha2::kept(password)),
+            secret: Some(crate::mysql::password::caching_sha2::authentication_string(password)),
             ..Account::default()
         };
         assert_eq!(sql(given.clone(), Some(&kept("p")), "9.1.0"), "");

@@ -121,7 +121,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         first += "USE `mysql`;\n";
     }
     let mut client = args.login(first, args.check_implicit_admin).open(host)?;
-    let hosts = hosts(args, &client, host)?;
+    let hosts = account_hosts(args, &client, host)?;
     for from in &hosts {
         converge_account(args, from, &mut client, host)?;
     }
@@ -144,7 +144,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 
 /// Returns the host parts of the accounts to manage: the task's `host`, or with `host_all` all that
 /// the user has.
-fn hosts(args: &Args, client: &Client, host: &mut Host) -> Result<Vec<String>, ModuleError> {
+fn account_hosts(
+    args: &Args,
+    client: &Client,
+    host: &mut Host,
+) -> Result<Vec<String>, ModuleError> {
     if !args.host_all {
         return Ok(vec![args.host.to_lowercase()]);
     }
@@ -158,7 +162,7 @@ fn hosts(args: &Args, client: &Client, host: &mut Host) -> Result<Vec<String>, M
 }
 
 /// Returns the quoted account name `'user'@'host'`.
-fn who(user: &str, from: &str) -> String {
+fn quoted_account(user: &str, from: &str) -> String {
     format!("{}@{}", literal(user), literal(from))
 }
 
@@ -177,20 +181,20 @@ fn read_account(
     if client.read(&sql, host)?.first().and_then(super::Table::single).as_deref() == Some("0") {
         return Ok(None);
     }
-    let who = who(&args.name, from);
-    Ok(Some(parse_account(args, &client.read(&show(&who, client), host)?)))
+    let account_sql = quoted_account(&args.name, from);
+    Ok(Some(parse_account(args, &client.read(&show_account_sql(&account_sql, client), host)?)))
 }
 
 /// Returns the SQL that shows an account: `SHOW CREATE USER` and `SHOW GRANTS`. MySQL 8 prints
 /// hashes in hex on request, which is needed because they hold binary data; older versions skip
 /// that line.
-fn show(who: &str, client: &Client) -> String {
+fn show_account_sql(account_sql: &str, client: &Client) -> String {
     let hex = if client.is_mariadb() {
         ""
     } else {
         "/*!80017 SET SESSION print_identified_with_as_hex=1 */;\n"
     };
-    format!("{hex}SHOW CREATE USER {who};\nSHOW GRANTS FOR {who};")
+    format!("{hex}SHOW CREATE USER {account_sql};\nSHOW GRANTS FOR {account_sql};")
 }
 
 /// Parses the result tables of `SHOW CREATE USER` and `SHOW GRANTS` into an account.
@@ -213,7 +217,7 @@ fn converge_account(
         Some(known) => serde_json::from_value(known.to_json()).ok(),
         None => read_account(args, from, client, host)?,
     };
-    let who = who(&args.name, from);
+    let account_sql = quoted_account(&args.name, from);
     if args.state == State::Absent {
         if let Some(existing) = &existing {
             require_administrator(args, from, existing, None, client, host)?;
@@ -222,8 +226,8 @@ fn converge_account(
                 "present",
                 Value::Null,
             );
-            let sql = format!("DROP USER {who};");
-            host.make_so(change, Value::Null, |host| tell(client, &sql, host))?;
+            let sql = format!("DROP USER {account_sql};");
+            host.make_so(change, Value::Null, |host| execute_checked(client, &sql, host))?;
         }
         return Ok(());
     }
@@ -234,7 +238,7 @@ fn converge_account(
         _ => None,
     };
     let args = elsewhere.as_ref().unwrap_or(args);
-    let steps = steps(args, &who, existing.as_ref(), client, host)?;
+    let steps = steps(args, &account_sql, existing.as_ref(), client, host)?;
     if steps.sql.is_empty() {
         return Ok(());
     }
@@ -255,20 +259,23 @@ fn converge_account(
     host.make_so(change, becomes, |host| {
         // Read the account back in the same session, because the change may affect the task's own
         // login.
-        let after =
-            match client.tell(&format!("{}{}", steps.sql, show(&who, client)), None, host)? {
-                Some(output) => Some(parse_account(
-                    args,
-                    &super::tables(&output.require("the server rejected the statement")?.text()),
-                )),
-                None => None,
-            };
-        *client = client.renewed(&args.name, args.password.as_deref(), host)?;
-        let left = super::steps::steps(args, &who, after.as_ref(), client, host)?.fields;
+        let after = match client.execute(
+            &format!("{}{}", steps.sql, show_account_sql(&account_sql, client)),
+            None,
+            host,
+        )? {
+            Some(output) => Some(parse_account(
+                args,
+                &super::tables(&output.require("the server rejected the statement")?.text()),
+            )),
+            None => None,
+        };
+        *client = client.with_updated_login(&args.name, args.password.as_deref(), host)?;
+        let left = super::steps::steps(args, &account_sql, after.as_ref(), client, host)?.fields;
         // Skip the password, whose stored form only the plugin can verify.
         match left.iter().find(|(field, ..)| *field != "password" && *field != "attributes") {
-            Some((field, is, wanted)) => Err(Failure::new(format!(
-                "the account {name} did not converge: its {field} is {is}, not {wanted}"
+            Some((field, actual, wanted)) => Err(Failure::new(format!(
+                "the account {name} did not converge: its {field} is {actual}, not {wanted}"
             ))
             .into()),
             None => Ok(()),
@@ -287,37 +294,38 @@ fn require_administrator(
     client: &Client,
     host: &mut Host,
 ) -> Result<(), ModuleError> {
-    if !existing.administers() || after.is_some_and(Account::administers) {
+    if !existing.is_administrator() || after.is_some_and(Account::is_administrator) {
         return Ok(());
     }
-    let others = format!(
+    let other_admins = format!(
         "SELECT COUNT(*) FROM mysql.user WHERE Create_user_priv='Y' AND Grant_priv='Y' AND NOT (User={} AND Host={})",
         literal(&args.name),
         literal(from)
     );
-    let mut ask = |sql: &str| {
+    let mut query_value = |sql: &str| {
         Ok::<_, ModuleError>(
             client.read(sql, host)?.first().and_then(super::Table::single).unwrap_or_default(),
         )
     };
-    let (others, own) = (ask(&others)?, ask("SELECT CURRENT_USER()")?);
+    let (other_admins, current_user) =
+        (query_value(&other_admins)?, query_value("SELECT CURRENT_USER()")?);
     let name = format!("{}@{from}", args.name);
-    if others == "0" {
+    if other_admins == "0" {
         let failure = Failure::new(format!(
-            "{name} is the last account that may manage others: nobody could do so any more"
+            "{name} is the last account that may manage others: this change would leave no administrator"
         ));
         return Err(host.premature(failure.hint("create another administrator first")));
     }
-    if own == name {
-        host.warn(format!("{name}, with which this task logs in, may not manage accounts any more: later tasks need another login"));
+    if current_user == name {
+        host.warn(format!("{name}, this task's login account, can no longer manage accounts: later tasks need another login"));
     }
     Ok(())
 }
 
 /// Runs SQL that changes something, and fails if the server rejects it.
-fn tell(client: &Client, sql: &str, host: &mut Host) -> Result<(), ModuleError> {
+fn execute_checked(client: &Client, sql: &str, host: &mut Host) -> Result<(), ModuleError> {
     client
-        .tell(sql, None, host)?
+        .execute(sql, None, host)?
         .map(|o| o.require("the server rejected the statement"))
         .transpose()
         .map(|_| ())

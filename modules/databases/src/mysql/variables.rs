@@ -52,19 +52,19 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             tables.first().and_then(|t: &Table| t.rows.first()?.get(column)?.1.clone()),
         )
     };
-    let now = match host.remembered("database variable", name) {
+    let current = match host.remembered("database variable", name) {
         Some(known) => Some(known.to_string()),
         None => read(host)?,
     };
-    if now.is_none() && args.mode != Mode::PersistOnly {
+    if current.is_none() && args.mode != Mode::PersistOnly {
         return Err(Failure::new(format!("Variable not available \"{name}\"")).into());
     }
     let Some(wanted) = &args.value else {
         host.declare_nothing();
-        return Ok(Outcome::new().with("msg", now));
+        return Ok(Outcome::new().with("msg", current));
     };
     let outcome = Outcome::new();
-    if now.as_deref().is_some_and(|now| is_equivalent(now, wanted)) {
+    if current.as_deref().is_some_and(|current| is_equivalent(current, wanted)) {
         return Ok(outcome.with("msg", "Variable is already set to requested value."));
     }
     let scope = match args.mode {
@@ -78,17 +78,17 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         format!("SET {scope} {name_of} = {}", if plain { wanted.clone() } else { literal(wanted) });
     let change = Change::new(Action::Update, "database variable", name.as_str()).field(
         "value",
-        now.clone(),
+        current.clone(),
         wanted.as_str(),
     );
     host.make_so(change, Value::str(wanted), |host| {
         client
-            .tell(&format!("{sql};"), None, host)?
+            .execute(&format!("{sql};"), None, host)?
             .map(|o| o.require("the server rejected the statement"))
             .transpose()
             .map(|_| ())
     })?;
-    let before = now.unwrap_or_else(|| "None".into());
+    let before = current.unwrap_or_else(|| "None".into());
     Ok(outcome
         .with("msg", format!("Variable change succeeded prev_value={before}"))
         .with("queries", vec![sql]))

@@ -80,14 +80,14 @@ fn read_database(
         150_000.. => "d.daticulocale",
         _ => "''",
     };
-    let question = format!(
+    let query = format!(
         "SELECT pg_catalog.pg_get_userbyid(d.datdba) AS owner, pg_catalog.pg_encoding_to_char(d.encoding) AS encoding, \
          d.datcollate AS lc_collate, d.datctype AS lc_ctype, d.datconnlimit AS conn_limit, t.spcname AS tablespace, \
          CASE {provider} WHEN 'i' THEN 'icu' WHEN 'b' THEN 'builtin' ELSE 'libc' END AS locale_provider, {icu} AS icu_locale, pg_catalog.shobj_description(d.oid, 'pg_database') AS comment \
          FROM pg_catalog.pg_database d JOIN pg_catalog.pg_tablespace t ON t.oid = d.dattablespace WHERE d.datname = {}",
         literal(name)
     );
-    client.row(&question, host)
+    client.row(&query, host)
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
@@ -223,7 +223,7 @@ fn converge_present(
         args.name.as_str(),
     );
     let mut becomes = existing.clone().unwrap_or_else(|| json!({}));
-    let made = [
+    let creation_settings = [
         ("encoding", &args.encoding, "ENCODING"),
         ("lc_collate", &args.lc_collate, "LC_COLLATE"),
         ("lc_ctype", &args.lc_ctype, "LC_CTYPE"),
@@ -238,16 +238,18 @@ fn converge_present(
                 text += &format!(" TEMPLATE {}", identifier(&args.template));
             }
             change = change.field("state", Value::Null, "present");
-            for (field, value, word) in made.iter().filter(|(_, value, _)| !value.is_empty()) {
-                text += &format!(" {word} {}", literal(value));
+            for (field, value, keyword) in
+                creation_settings.iter().filter(|(_, value, _)| !value.is_empty())
+            {
+                text += &format!(" {keyword} {}", literal(value));
                 change = change.field(field, Value::Null, value.as_str());
                 becomes[*field] = json!(value);
             }
-            for (value, word) in
+            for (value, keyword) in
                 [(&args.icu_locale, "ICU_LOCALE"), (&args.locale_provider, "LOCALE_PROVIDER")]
             {
                 if !value.is_empty() {
-                    text += &format!(" {word} {}", literal(value));
+                    text += &format!(" {keyword} {}", literal(value));
                 }
             }
             if !args.tablespace.is_empty() {
@@ -258,41 +260,42 @@ fn converge_present(
             }
             sql.push(text);
         }
-        Some(now) => {
+        Some(current) => {
             let plain = |text: &str| text.to_lowercase().replace(['-', '_'], "");
-            let fixed = made.iter().map(|(field, value, _)| (field, *value));
+            let fixed = creation_settings.iter().map(|(field, value, _)| (field, *value));
             let fixed = fixed.chain([
                 (&"icu_locale", &args.icu_locale),
                 (&"locale_provider", &args.locale_provider),
             ]);
             for (field, value) in fixed.filter(|(_, value)| !value.is_empty()) {
-                let is = now[*field].as_str().unwrap_or_default();
-                if plain(is) != plain(value) {
+                let actual = current[*field].as_str().unwrap_or_default();
+                if plain(actual) != plain(value) {
                     let message = format!(
-                        "Changing {field} is not supported. Current {field}: {is}, wanted: {value}"
+                        "Changing {field} is not supported. Current {field}: {actual}, wanted: {value}"
                     );
                     return Err(Failure::new(message)
                         .hint("drop and recreate the database")
                         .into());
                 }
             }
-            if !args.owner.is_empty() && now["owner"] != json!(args.owner) {
+            if !args.owner.is_empty() && current["owner"] != json!(args.owner) {
                 sql.push(format!("ALTER DATABASE {name} OWNER TO {}", super::role(&args.owner)));
                 change =
-                    change.field("owner", Value::from_json(&now["owner"]), args.owner.as_str());
+                    change.field("owner", Value::from_json(&current["owner"]), args.owner.as_str());
             }
-            if let Some(limit) = limit.filter(|limit| now["conn_limit"] != json!(limit)) {
+            if let Some(limit) = limit.filter(|limit| current["conn_limit"] != json!(limit)) {
                 sql.push(format!("ALTER DATABASE {name} CONNECTION LIMIT {limit}"));
-                change = change.field("conn_limit", Value::from_json(&now["conn_limit"]), limit);
+                change =
+                    change.field("conn_limit", Value::from_json(&current["conn_limit"]), limit);
             }
-            if !args.tablespace.is_empty() && now["tablespace"] != json!(args.tablespace) {
+            if !args.tablespace.is_empty() && current["tablespace"] != json!(args.tablespace) {
                 sql.push(format!(
                     "ALTER DATABASE {name} SET TABLESPACE {}",
                     identifier(&args.tablespace)
                 ));
                 change = change.field(
                     "tablespace",
-                    Value::from_json(&now["tablespace"]),
+                    Value::from_json(&current["tablespace"]),
                     args.tablespace.as_str(),
                 );
             }
@@ -326,7 +329,7 @@ fn converge_present(
 
 /// Returns the extra options that make a restore stop at the first error and run in one
 /// transaction, as far as the task's `options` allow.
-fn all_or_nothing(program: &str, options: &[String]) -> Vec<&'static str> {
+fn atomic_restore_options(program: &str, options: &[String]) -> Vec<&'static str> {
     let has = |names: &[&str]| {
         options.iter().any(|option| names.iter().any(|name| option.starts_with(name)))
     };
@@ -352,11 +355,11 @@ fn dump_or_restore(
     sql: &mut Vec<String>,
 ) -> Result<Outcome, ModuleError> {
     let target = args.target.as_str();
-    let words = |text: &str, name: &str| {
+    let split_arguments = |text: &str, name: &str| {
         host::processes::command::words(text)
             .map_err(|why| ModuleError::failed(format!("{name}: {why}")))
     };
-    let mut options = words(&args.target_opts, "target_opts")?;
+    let mut options = split_arguments(&args.target_opts, "target_opts")?;
     let ends = |end: &str| target.ends_with(end);
     let packed = [(".gz", "gzip"), (".bz2", "bzip2"), (".xz", "xz")]
         .into_iter()
@@ -364,8 +367,10 @@ fn dump_or_restore(
         .map(|(_, program)| program);
     let dump = args.state == State::Dump;
     if dump {
-        options
-            .extend(words(args.dump_extra_args.as_deref().unwrap_or_default(), "dump_extra_args")?);
+        options.extend(split_arguments(
+            args.dump_extra_args.as_deref().unwrap_or_default(),
+            "dump_extra_args",
+        )?);
     }
     let format = [(".tar", "tar"), (".pgc", "custom"), (".dir", "directory")]
         .into_iter()
@@ -389,7 +394,7 @@ fn dump_or_restore(
             .filter(|_| program != "psql")
             .map(|role| format!("--role={role}")),
     );
-    let careful = if dump { Vec::new() } else { all_or_nothing(program, &options) };
+    let careful = if dump { Vec::new() } else { atomic_restore_options(program, &options) };
     let script = match (dump, packed, format) {
         (true, _, Some("directory")) => into_folder("toc.dat"),
         (true, packed, _) => {
@@ -414,12 +419,15 @@ fn dump_or_restore(
         "command",
         format!("{} {} {target}", args.state.word(), args.name),
     ));
-    let place = if host.is_live() { host.resolve(Path::new(target))? } else { target.into() };
+    let location = if host.is_live() { host.resolve(Path::new(target))? } else { target.into() };
     if host.is_live() && program == "psql" {
-        host.require_whole_dump(&place, packed.map(|program| format!("{program} -dc")).as_deref())?;
+        host.require_whole_dump(
+            &location,
+            packed.map(|program| format!("{program} -dc")).as_deref(),
+        )?;
     }
     let run = |careful: &[&str], host: &mut Host| {
-        let argv = ["sh", "-c", &script, &place.display().to_string()]
+        let argv = ["sh", "-c", &script, &location.display().to_string()]
             .map(str::to_string)
             .into_iter()
             .chain(with(careful));
@@ -435,16 +443,16 @@ fn dump_or_restore(
         output = run(&careful, host)?.unwrap_or_default();
     }
     if !output.success() && !dump {
-        let (said, code) = (output.errors(), output.code);
+        let (stderr, code) = (output.errors(), output.code);
         let message = format!(
             "restoration of the database {} failed: {}",
             args.name,
-            summarize_errors(&said).unwrap_or_else(|| said.trim().to_string())
+            summarize_errors(&stderr).unwrap_or_else(|| stderr.trim().to_string())
         );
         return Err(Failure::new(message)
             .with("rc", code)
             .with("stdout", output.text())
-            .with("stderr", said)
+            .with("stderr", stderr)
             .into());
     }
     let output =
@@ -460,11 +468,16 @@ fn dump_or_restore(
 
 /// Returns the first error line in a program's stderr, with the count if there are several; `None`
 /// if there is none.
-fn summarize_errors(said: &str) -> Option<String> {
-    let mut errors = said.lines().filter(|line| line.contains("ERROR:") || line.contains("error:"));
+fn summarize_errors(stderr: &str) -> Option<String> {
+    let mut errors =
+        stderr.lines().filter(|line| line.contains("ERROR:") || line.contains("error:"));
     let first = errors.next()?.trim();
-    let more = errors.count();
-    Some(if more == 0 { first.to_string() } else { format!("{first} (the first of {})", more + 1) })
+    let remaining = errors.count();
+    Some(if remaining == 0 {
+        first.to_string()
+    } else {
+        format!("{first} (the first of {})", remaining + 1)
+    })
 }
 
 #[cfg(test)]
@@ -474,8 +487,11 @@ mod tests {
     #[test]
     fn restorations_do_all_or_nothing_unless_told_otherwise() {
         let of = |program: &str, options: &str| {
-            all_or_nothing(program, &options.split(' ').map(str::to_string).collect::<Vec<_>>())
-                .join(" ")
+            atomic_restore_options(
+                program,
+                &options.split(' ').map(str::to_string).collect::<Vec<_>>(),
+            )
+            .join(" ")
         };
         assert_eq!(of("psql", "-q"), "--set=ON_ERROR_STOP=1 --single-transaction");
         assert_eq!(of("psql", "-v ON_ERROR_STOP=0"), "");

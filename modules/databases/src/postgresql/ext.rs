@@ -48,12 +48,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         Some(Value::Null) => None,
         Some(known) => Some(known.to_json()),
         None => {
-            let question = format!(
+            let query = format!(
                 "SELECT e.extversion AS version, n.nspname AS schema, e.extrelocatable AS moves, pg_catalog.obj_description(e.oid, 'pg_extension') AS comment \
                  FROM pg_catalog.pg_extension e JOIN pg_catalog.pg_namespace n ON n.oid = e.extnamespace WHERE e.extname = {}",
                 literal(&args.name)
             );
-            client.row(&question, host)?
+            client.row(&query, host)?
         }
     };
     let name = identifier(&args.name);
@@ -70,7 +70,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 previous.as_str(),
                 Value::Null,
             );
-            host.make_so(change, Value::Null, |host| client.tell(&sql, host))?;
+            host.make_so(change, Value::Null, |host| client.execute(&sql, host))?;
         }
         return Ok(outcome.with("prev_version", previous).with("version", "").with("queries", sql));
     }
@@ -122,14 +122,14 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
     }
     // A new extension has its own comment, so only a different comment is a change.
-    let own = |json: &Json| json["comment"].as_str().unwrap_or_default().to_string();
-    if let Some(comment) = args.comment.as_ref().filter(|c| own(&becomes) != **c) {
+    let comment_of = |json: &Json| json["comment"].as_str().unwrap_or_default().to_string();
+    if let Some(comment) = args.comment.as_ref().filter(|c| comment_of(&becomes) != **c) {
         sql.push(comment_on(&format!("EXTENSION {name}"), comment));
         change = change.field("comment", Value::from_json(&becomes["comment"]), comment.as_str());
         becomes["comment"] = json!(comment);
     }
     if !sql.is_empty() {
-        host.make_so(change, Value::from_json(&becomes), |host| client.tell(&sql, host))?;
+        host.make_so(change, Value::from_json(&becomes), |host| client.execute(&sql, host))?;
     }
     Ok(outcome
         .with("prev_version", previous)

@@ -1,6 +1,6 @@
 //! The `postgresql_membership` module: manages role memberships.
 
-use super::{identifier, leave, literal};
+use super::{identifier, literal, revoke_membership_sql};
 use crate::arguments;
 use contract::module;
 use host::Host;
@@ -45,16 +45,16 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         |row: &serde_json::Value, name: &str| row[name].as_str().unwrap_or_default().to_string();
 
     // Existing roles. Changes from earlier in this plan are applied below.
-    let there = client.rows("SELECT rolname AS name FROM pg_catalog.pg_roles", host)?;
-    let there: Vec<String> = there.iter().map(|row| text(row, "name")).collect();
+    let existing_roles = client.rows("SELECT rolname AS name FROM pg_catalog.pg_roles", host)?;
+    let existing_roles: Vec<String> = existing_roles.iter().map(|row| text(row, "name")).collect();
     let mut outcome = Outcome::new();
     let mut known = |names: &[String], host: &mut Host| -> Result<Vec<String>, ModuleError> {
         let mut known = Vec::new();
         for name in names {
-            let is_there = host
+            let exists = host
                 .remembered("database role", name)
-                .map_or(there.contains(name), |role| !matches!(role, Value::Null));
-            if is_there {
+                .map_or(existing_roles.contains(name), |role| !matches!(role, Value::Null));
+            if exists {
                 known.push(name.clone());
             } else if args.fail_on_role {
                 return Err(host.premature(Failure::new(format!("Role {name} does not exist"))));
@@ -69,13 +69,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return Ok(build_outcome(args, outcome, &groups, &members, &[], Vec::new()));
     }
 
-    let question = format!(
+    let query = format!(
         "SELECT g.rolname AS group, m.rolname AS member FROM pg_catalog.pg_auth_members a JOIN pg_catalog.pg_roles g ON g.oid = a.roleid \
          JOIN pg_catalog.pg_roles m ON m.oid = a.member WHERE m.rolname IN ({}) ORDER BY 1, 2",
         listed(&members)
     );
     let is_so: Vec<(String, String)> = client
-        .rows(&question, host)?
+        .rows(&query, host)?
         .iter()
         .map(|row| (text(row, "group"), text(row, "member")))
         .collect();
@@ -106,9 +106,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     for (group, member, grants) in &steps {
         let sql = match grants {
             true => vec![format!("GRANT {} TO {}", identifier(group), identifier(member))],
-            false => {
-                leave(&client, std::slice::from_ref(group), std::slice::from_ref(member), host)?
-            }
+            false => revoke_membership_sql(
+                &client,
+                std::slice::from_ref(group),
+                std::slice::from_ref(member),
+                host,
+            )?,
         };
         let change = Change::new(
             if *grants { Action::Create } else { Action::Delete },
@@ -116,7 +119,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             name(group, member),
         );
         let becomes = if *grants { Value::Bool(true) } else { Value::Null };
-        host.make_so(change, becomes, |host| client.tell(&sql, host))?;
+        host.make_so(change, becomes, |host| client.execute(&sql, host))?;
         queries.extend(sql);
     }
     Ok(build_outcome(args, outcome, &groups, &members, &steps, queries))
@@ -145,14 +148,14 @@ fn build_outcome(
             .collect();
         all.sort();
         all.dedup();
-        let who = |group: &String| {
+        let members_of = |group: &String| {
             steps
                 .iter()
                 .filter(|step| step.0 == *group && step.2 == grants)
                 .map(|step| step.1.clone())
                 .collect::<Vec<_>>()
         };
-        Value::map(all.into_iter().map(|group| (group.clone(), Value::from(who(group)))))
+        Value::map(all.into_iter().map(|group| (group.clone(), Value::from(members_of(group)))))
     };
     let outcome = outcome
         .with("state", args.state.word())

@@ -47,7 +47,7 @@ pub struct Login {
 }
 
 /// The prefix of the error message for a failed login.
-const REFUSED: &str = "unable to connect to database: ";
+const LOGIN_ERROR_PREFIX: &str = "unable to connect to database: ";
 
 /// A client with a tested login.
 #[derive(Debug, Clone)]
@@ -80,11 +80,11 @@ impl Login {
         }
         let mut client = self.client(database);
         client.apply_environment(host);
-        let answer = match self.password.contains(GAP) {
+        let login_output = match self.password.contains(GAP) {
             true => Err(ModuleError::Unknown("the password of the login".into())),
             false => client.query("SHOW server_version_num;", host),
         };
-        let output = match answer {
+        let output = match login_output {
             Err(ModuleError::Unknown(_)) if host.supposes() => {
                 Output { code: 1, ..Output::default() }
             }
@@ -96,8 +96,8 @@ impl Login {
             return Ok(client);
         }
         if !output.success() {
-            let message = format!("{REFUSED}{}", said(&output));
-            let hint = "as `become_user: postgres` the login of PostgreSQL's own administrator works without a password";
+            let message = format!("{LOGIN_ERROR_PREFIX}{}", psql_error_text(&output));
+            let hint = "with `become_user: postgres`, the PostgreSQL superuser can log in without a password";
             return Err(host.premature(Failure::new(message).hint(hint)));
         }
         client.version = output.text().trim().parse().unwrap_or(0);
@@ -130,9 +130,9 @@ impl Login {
         }
         // Ansible roles often set both `localhost` and a socket, and mean the socket.
         let by_socket = self.host.is_empty() || self.host == "localhost" && !self.socket.is_empty();
-        let place = if by_socket { &self.socket } else { &self.host };
-        if !place.is_empty() {
-            set("PGHOST", place);
+        let location = if by_socket { &self.socket } else { &self.host };
+        if !location.is_empty() {
+            set("PGHOST", location);
         }
         for (name, file) in &self.certificates {
             if let Some(file) = file {
@@ -155,7 +155,7 @@ impl Login {
 }
 
 /// Returns `psql`'s stderr without its `psql: error: ` prefix.
-fn said(output: &Output) -> String {
+fn psql_error_text(output: &Output) -> String {
     output.errors().trim().trim_start_matches("psql: ").trim_start_matches("error: ").to_string()
 }
 
@@ -211,15 +211,15 @@ impl Client {
 
     /// Runs a read-only query, in plans too, and returns its rows as JSON objects. Returns no rows
     /// if the plan assumes a server that does not exist yet.
-    pub(crate) fn rows(&self, question: &str, host: &mut Host) -> Result<Vec<Json>, ModuleError> {
+    pub(crate) fn rows(&self, query: &str, host: &mut Host) -> Result<Vec<Json>, ModuleError> {
         if self.is_pending {
             return Ok(Vec::new());
         }
-        let output = self.query(&as_json(question), host)?;
+        let output = self.query(&as_json(query), host)?;
         if !output.success() {
             return Err(host.premature(Failure::new(format!(
-                "the server refuses a question: {}",
-                said(&output)
+                "the server rejected a query: {}",
+                psql_error_text(&output)
             ))));
         }
         let json: Json = serde_json::from_slice(&output.stdout).unwrap_or_default();
@@ -227,27 +227,31 @@ impl Client {
     }
 
     /// Runs a read-only query and returns its first row, if any.
-    pub(crate) fn row(&self, question: &str, host: &mut Host) -> Result<Option<Json>, ModuleError> {
-        Ok(self.rows(question, host)?.into_iter().next())
+    pub(crate) fn row(&self, query: &str, host: &mut Host) -> Result<Option<Json>, ModuleError> {
+        Ok(self.rows(query, host)?.into_iter().next())
     }
 
     /// Runs statements in one transaction, as part of a recorded change. Does nothing in a plan.
-    pub(crate) fn tell(&self, statements: &[String], host: &mut Host) -> Result<(), ModuleError> {
+    pub(crate) fn execute(
+        &self,
+        statements: &[String],
+        host: &mut Host,
+    ) -> Result<(), ModuleError> {
         let body: String = statements.iter().map(|s| format!("{s};\n")).collect();
         self.perform(&format!("BEGIN;\n{body}COMMIT;"), host).map(drop)
     }
 
-    /// Runs statements in one transaction, then returns the first row of the query `question`. Uses
+    /// Runs statements in one transaction, then returns the first row of `query`. Uses
     /// one connection, as the statements may change the login.
     pub(crate) fn execute_and_query(
         &self,
         statements: &[String],
-        question: &str,
+        query: &str,
         host: &mut Host,
     ) -> Result<Option<Json>, ModuleError> {
         let body: String = statements.iter().map(|s| format!("{s};\n")).collect();
-        let said = self.perform(&format!("BEGIN;\n{body}COMMIT;\n{}", as_json(question)), host)?;
-        let json: Json = serde_json::from_str(said.trim()).unwrap_or_default();
+        let stdout = self.perform(&format!("BEGIN;\n{body}COMMIT;\n{}", as_json(query)), host)?;
+        let json: Json = serde_json::from_str(stdout.trim()).unwrap_or_default();
         Ok(json.as_array().and_then(|rows| rows.first()).cloned())
     }
 
@@ -267,12 +271,12 @@ impl Client {
     fn perform(&self, sql: &str, host: &mut Host) -> Result<String, ModuleError> {
         match host.perform(&self.command(sql))? {
             Some(output) if !output.success() => {
-                let said = said(&output);
-                let error = said.lines().find_map(|line| {
+                let stderr = psql_error_text(&output);
+                let error = stderr.lines().find_map(|line| {
                     line.split_once("ERROR:").map(|(_, error)| error.trim().to_string())
                 });
-                Err(Failure::new(format!("the server rejected the statement: {said}"))
-                    .with("msg", error.unwrap_or(said))
+                Err(Failure::new(format!("the server rejected the statement: {stderr}"))
+                    .with("msg", error.unwrap_or(stderr))
                     .into())
             }
             output => Ok(output.unwrap_or_default().text()),
@@ -291,28 +295,28 @@ impl Client {
 }
 
 /// Wraps a query so that it returns all its rows as one JSON array.
-fn as_json(question: &str) -> String {
-    format!("SELECT coalesce(json_agg(row_to_json(t)), '[]') FROM ({question}) t;")
+fn as_json(query: &str) -> String {
+    format!("SELECT coalesce(json_agg(row_to_json(t)), '[]') FROM ({query}) t;")
 }
 
 /// Returns, without running them, the REVOKE statements that take `members` out of `groups`. From
 /// version 16 on there is one per grantor, as a plain `REVOKE` ends only the membership that the
 /// current user granted and merely warns if there is none
 /// (<https://www.postgresql.org/docs/16/sql-revoke.html>).
-pub(crate) fn leave(
+pub(crate) fn revoke_membership_sql(
     client: &Client,
     groups: &[String],
     members: &[String],
     host: &mut Host,
 ) -> Result<Vec<String>, ModuleError> {
-    let all = |names: &[String], how: fn(&str) -> String| {
-        names.iter().map(|name| how(name)).collect::<Vec<_>>().join(", ")
+    let all = |names: &[String], quote_with: fn(&str) -> String| {
+        names.iter().map(|name| quote_with(name)).collect::<Vec<_>>().join(", ")
     };
     let plain = format!("REVOKE {} FROM {}", all(groups, identifier), all(members, role));
     if client.version < 160_000 {
         return Ok(vec![plain]);
     }
-    let question = format!(
+    let query = format!(
         "SELECT pg_catalog.format('REVOKE %I FROM %I GRANTED BY %I', g.rolname, m.rolname, pg_catalog.pg_get_userbyid(a.grantor)) AS sql \
          FROM pg_catalog.pg_auth_members a JOIN pg_catalog.pg_roles g ON g.oid = a.roleid JOIN pg_catalog.pg_roles m ON m.oid = a.member \
          WHERE g.rolname IN ({}) AND m.rolname IN ({}) ORDER BY 1",
@@ -320,7 +324,7 @@ pub(crate) fn leave(
         all(members, literal)
     );
     let found: Vec<String> = client
-        .rows(&question, host)?
+        .rows(&query, host)?
         .iter()
         .filter_map(|row| row["sql"].as_str().map(str::to_string))
         .collect();
@@ -348,7 +352,7 @@ pub(crate) fn role(name: &str) -> String {
 
 /// Unquotes a name that is written as a quoted identifier, such as `"a.b"`; other names stay as
 /// they are.
-pub(crate) fn bare(name: &str) -> String {
+pub(crate) fn unquote_identifier(name: &str) -> String {
     let inner = name
         .strip_prefix('"')
         .and_then(|rest| rest.strip_suffix('"'))
@@ -372,7 +376,7 @@ mod tests {
         assert_eq!((role("public").as_str(), role("app").as_str()), ("PUBLIC", "\"app\""));
         assert_eq!(comment_on("ROLE x", ""), "COMMENT ON ROLE x IS ''");
         assert_eq!(
-            ["a.b", "\"a.b\"", "\"a\"\"b\"", "\"a\"b\""].map(bare),
+            ["a.b", "\"a.b\"", "\"a\"\"b\"", "\"a\"b\""].map(unquote_identifier),
             ["a.b", "a.b", "a\"b", "\"a\"b\""]
         );
         assert!(

@@ -1,6 +1,6 @@
 //! The `postgresql_ping` module: checks whether a server is available.
 
-use super::REFUSED;
+use super::LOGIN_ERROR_PREFIX;
 use crate::arguments;
 use contract::module;
 use host::Host;
@@ -41,7 +41,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
         Err(ModuleError::Failed(failure)) => {
             let none = Value::map::<&str>([]);
-            let why = failure.message.trim_start_matches(REFUSED).to_string();
+            let why = failure.message.trim_start_matches(LOGIN_ERROR_PREFIX).to_string();
             Ok(Outcome::new()
                 .with("is_available", false)
                 .with("server_version", none)

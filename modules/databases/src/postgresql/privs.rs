@@ -95,9 +95,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     for name in &roles {
         let known = role(name) != identifier(name)
             || host.remembered("database role", name).is_some_and(|v| !matches!(v, Value::Null));
-        let question =
+        let query =
             format!("SELECT 1 AS n FROM pg_catalog.pg_roles WHERE rolname = {}", literal(name));
-        if !known && client.row(&question, host)?.is_none() {
+        if !known && client.row(&query, host)?.is_none() {
             missing.push(name.clone());
         }
     }
@@ -119,9 +119,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
         Some(text) => split_commas(text),
     };
-    let job = Job { args, client: &client, roles: &roles, objects };
-    let sql =
-        if args.kind == Kind::DefaultPrivs { job.defaults(host)? } else { job.objects(host)? };
+    let job = PrivilegeTask { args, client: &client, roles: &roles, objects };
+    let sql = if args.kind == Kind::DefaultPrivs {
+        job.converge_defaults(host)?
+    } else {
+        job.converge_objects(host)?
+    };
     Ok(outcome.with("queries", sql))
 }
 
@@ -145,7 +148,7 @@ fn split_functions(text: &str) -> Vec<String> {
     out.into_iter().map(|w| w.trim().to_string()).filter(|w| !w.is_empty()).collect()
 }
 
-struct Job<'a> {
+struct PrivilegeTask<'a> {
     args: &'a Args,
     client: &'a Client,
     roles: &'a [String],
@@ -187,7 +190,7 @@ type ObjectAcls = (Vec<String>, Vec<String>, BTreeSet<AclEntry>);
 /// An ACL entry: object, role, privilege, and whether it has the grant option.
 type AclEntry = (String, String, String, bool);
 
-impl Job<'_> {
+impl PrivilegeTask<'_> {
     /// Returns the schema to work in: `public` by default, `None` for `not-specified`.
     fn schema(&self) -> Option<&str> {
         match self.args.schema.as_deref() {
@@ -218,7 +221,7 @@ impl Job<'_> {
 
     /// Returns the SQL query for the task's objects, with the columns `name`, `words` (the name
     /// quoted for statements) and `acl`.
-    fn question(&self) -> Result<String, ModuleError> {
+    fn objects_query(&self) -> Result<String, ModuleError> {
         let schema = || {
             self.schema()
                 .map_or("true".to_string(), |schema| format!("n.nspname = {}", literal(schema)))
@@ -227,9 +230,9 @@ impl Job<'_> {
             let list: Vec<String> = self.objects.iter().map(|name| literal(name)).collect();
             format!("{column} IN ({})", list.join(","))
         };
-        let whole = self.objects.iter().any(|name| name == "ALL_IN_SCHEMA");
+        let all_in_schema = self.objects.iter().any(|name| name == "ALL_IN_SCHEMA");
         let class = |kinds: &str, letter: &str| {
-            let which = if whole { "true".to_string() } else { names("c.relname") };
+            let which = if all_in_schema { "true".to_string() } else { names("c.relname") };
             format!(
                 "SELECT c.relname AS name, pg_catalog.format('%I.%I', n.nspname, c.relname) AS words, coalesce(c.relacl, pg_catalog.acldefault('{letter}', c.relowner)) AS acl \
                  FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace \
@@ -243,13 +246,13 @@ impl Job<'_> {
             } else {
                 format!("coalesce({acl}, pg_catalog.acldefault('{letter}', {owner}))")
             };
-            let words = if table == "pg_parameter_acl" {
+            let quoted_name = if table == "pg_parameter_acl" {
                 name.to_string()
             } else {
                 format!("'\"' || pg_catalog.replace({name}, '\"', '\"\"') || '\"'")
             };
             format!(
-                "SELECT {name} AS name, {words} AS words, {default} AS acl FROM pg_catalog.{table} WHERE {}",
+                "SELECT {name} AS name, {quoted_name} AS words, {default} AS acl FROM pg_catalog.{table} WHERE {}",
                 names(name)
             )
         };
@@ -288,26 +291,27 @@ impl Job<'_> {
                 let signature = "p.proname || '(' || pg_catalog.replace(pg_catalog.oidvectortypes(p.proargtypes), ' ', '') || ')'";
                 // Let the server resolve the signature, because types have aliases: `int` is
                 // `integer`.
-                let (name, from) = if whole {
+                let (name, from) = if all_in_schema {
                     (signature.to_string(), "pg_catalog.pg_proc p".to_string())
                 } else {
-                    let asked = self.objects.iter().map(|object| {
+                    let requested = self.objects.iter().map(|object| {
                         let (name, types) = object.split_once('(').unwrap_or((object, ")"));
-                        let place = self
+                        let schema_prefix = self
                             .schema()
                             .map_or(String::new(), |schema| format!("{}.", identifier(schema)));
-                        let function = format!("{place}{}({types}", identifier(name.trim()));
+                        let function =
+                            format!("{schema_prefix}{}({types}", identifier(name.trim()));
                         format!(
                             "({}, pg_catalog.to_regprocedure({})::oid)",
                             literal(object),
                             literal(&function)
                         )
                     });
-                    let asked = asked.collect::<Vec<_>>().join(",");
+                    let requested = requested.collect::<Vec<_>>().join(",");
                     (
                         "v.name".to_string(),
                         format!(
-                            "(VALUES {asked}) v(name, oid) JOIN pg_catalog.pg_proc p ON p.oid = v.oid"
+                            "(VALUES {requested}) v(name, oid) JOIN pg_catalog.pg_proc p ON p.oid = v.oid"
                         ),
                     )
                 };
@@ -323,18 +327,18 @@ impl Job<'_> {
                 names("g.rolname")
             ),
             Kind::DefaultPrivs => {
-                return Err(ModuleError::failed("default privileges are no objects"));
+                return Err(ModuleError::failed("default privileges are not objects"));
             }
         })
     }
 
     /// Returns the names of the task's objects that exist, the same quoted for statements, and
     /// their current ACL entries.
-    fn look(&self, host: &mut Host) -> Result<ObjectAcls, ModuleError> {
-        let question = self.question()?;
+    fn read_acls(&self, host: &mut Host) -> Result<ObjectAcls, ModuleError> {
+        let query = self.objects_query()?;
         let mut objects = self
             .client
-            .rows(&format!("SELECT name, words FROM ({question}) q ORDER BY words"), host)?;
+            .rows(&format!("SELECT name, words FROM ({query}) q ORDER BY words"), host)?;
         // Keep the task's order for the objects that it names.
         objects.sort_by_key(|object| {
             self.objects.iter().position(|name| object["name"].as_str() == Some(name))
@@ -349,7 +353,7 @@ impl Job<'_> {
             ),
             _ => format!(
                 "SELECT q.words AS name, CASE WHEN x.grantee = 0 THEN 'PUBLIC' ELSE pg_catalog.pg_get_userbyid(x.grantee) END AS role, \
-                 x.privilege_type AS privilege, x.is_grantable AS passes FROM ({question}) q, LATERAL pg_catalog.aclexplode(q.acl) x"
+                 x.privilege_type AS privilege, x.is_grantable AS passes FROM ({query}) q, LATERAL pg_catalog.aclexplode(q.acl) x"
             ),
         };
         let rows = self.client.rows(&entries, host)?;
@@ -368,34 +372,37 @@ impl Job<'_> {
 
     /// Grants or revokes the privileges on existing objects where they differ. Returns the
     /// statements, even if none had to run.
-    fn objects(&self, host: &mut Host) -> Result<Vec<String>, ModuleError> {
+    fn converge_objects(&self, host: &mut Host) -> Result<Vec<String>, ModuleError> {
         let kind = self.args.kind;
-        let whole = self.objects.iter().any(|name| name == "ALL_IN_SCHEMA");
-        let (names, words, existing) = self.look(host)?;
+        let all_in_schema = self.objects.iter().any(|name| name == "ALL_IN_SCHEMA");
+        let (names, quoted_names, existing) = self.read_acls(host)?;
         let fold = |name: &String| name.replace(' ', "");
-        if let Some(lost) =
-            self.objects.iter().find(|o| !whole && !names.iter().any(|n| fold(n) == fold(o)))
+        if let Some(missing) = self
+            .objects
+            .iter()
+            .find(|o| !all_in_schema && !names.iter().any(|n| fold(n) == fold(o)))
         {
-            return Err(
-                host.premature(Failure::new(format!("{} \"{lost}\" does not exist", kind.word())))
-            );
+            return Err(host
+                .premature(Failure::new(format!("{} \"{missing}\" does not exist", kind.word()))));
         }
         let privileges = self.privileges(kind);
-        let keys = if kind == Kind::Group { &names } else { &words };
-        let (mut todo, shown) = self.missing(&privileges, keys, &existing);
+        let keys = if kind == Kind::Group { &names } else { &quoted_names };
+        let (mut todo, differences) = self.compare_acls(&privileges, keys, &existing);
         // Return the statement even if nothing has to change.
-        todo.0 |= shown.is_empty();
+        todo.0 |= differences.is_empty();
         let roles: Vec<String> = self.roles.iter().map(|name| role(name)).collect();
         let statements = match (kind, self.args.state) {
-            (Kind::Group, State::Absent) if !shown.is_empty() && self.client.version >= 160_000 => {
-                super::leave(self.client, &names, self.roles, host)?
+            (Kind::Group, State::Absent)
+                if !differences.is_empty() && self.client.version >= 160_000 =>
+            {
+                super::revoke_membership_sql(self.client, &names, self.roles, host)?
             }
-            _ => statements(self.args, kind, &privileges, &words, &roles, todo),
+            _ => statements(self.args, kind, &privileges, &quoted_names, &roles, todo),
         };
-        if !shown.is_empty() {
-            self.apply_and_verify(statements.clone(), &shown, host, |job, host| {
-                let (_, _, existing) = job.look(host)?;
-                Ok(job.missing(&privileges, keys, &existing).1)
+        if !differences.is_empty() {
+            self.apply_and_verify(statements.clone(), &differences, host, |job, host| {
+                let (_, _, existing) = job.read_acls(host)?;
+                Ok(job.compare_acls(&privileges, keys, &existing).1)
             })?;
         }
         Ok(statements)
@@ -404,39 +411,44 @@ impl Job<'_> {
     /// Compares the ACL entries `existing` with the task, for the objects `keys`. Returns whether a
     /// grant (for `state: absent`, a revoke) is needed, whether the grant option has to be revoked,
     /// and a description of each difference.
-    fn missing(
+    fn compare_acls(
         &self,
         privileges: &[String],
         keys: &[String],
         existing: &BTreeSet<AclEntry>,
     ) -> ((bool, bool), Vec<String>) {
-        let (mut grant, mut keep_from_passing, mut shown) = (false, false, Vec::new());
+        let (mut grant, mut revoke_grant_option, mut differences) = (false, false, Vec::new());
         for key in keys {
             for name in self.roles {
                 for privilege in privileges {
-                    let who = self.role_name(name);
-                    let has = |passes: bool| {
-                        existing.contains(&(key.clone(), who.clone(), privilege.clone(), passes))
+                    let grantee = self.role_name(name);
+                    let has = |grantable: bool| {
+                        existing.contains(&(
+                            key.clone(),
+                            grantee.clone(),
+                            privilege.clone(),
+                            grantable,
+                        ))
                     };
-                    let (any, passes) = (has(true) || has(false), has(true));
+                    let (any, grantable) = (has(true) || has(false), has(true));
                     let differs = match (self.args.state, self.args.grant_option) {
                         (State::Absent, _) => any,
-                        (State::Present, Some(true)) => !passes,
+                        (State::Present, Some(true)) => !grantable,
                         (State::Present, Some(false)) => {
-                            keep_from_passing |= passes;
+                            revoke_grant_option |= grantable;
                             grant |= !any;
-                            !any || passes
+                            !any || grantable
                         }
                         (State::Present, None) => !any,
                     };
                     grant |= differs && self.args.grant_option != Some(false);
                     if differs {
-                        shown.push(format!("{privilege} on {key}: {name}"));
+                        differences.push(format!("{privilege} on {key}: {name}"));
                     }
                 }
             }
         }
-        ((grant, keep_from_passing), shown)
+        ((grant, revoke_grant_option), differences)
     }
 
     /// Records the change and runs the statements, then fails if `left` still finds a difference.
@@ -444,24 +456,24 @@ impl Job<'_> {
     fn apply_and_verify(
         &self,
         statements: Vec<String>,
-        shown: &[String],
+        differences: &[String],
         host: &mut Host,
-        left: impl FnOnce(&Job<'_>, &mut Host) -> Result<Vec<String>, ModuleError>,
+        left: impl FnOnce(&PrivilegeTask<'_>, &mut Host) -> Result<Vec<String>, ModuleError>,
     ) -> Result<(), ModuleError> {
         let name = format!("{} {}", self.args.login_db, statements.join("; "));
         if host.remembered("database privileges", &name).is_some() {
             return Ok(());
         }
         let (before, after) = if self.args.state == State::Absent {
-            (Value::from(shown.to_vec()), Value::Null)
+            (Value::from(differences.to_vec()), Value::Null)
         } else {
-            (Value::Null, Value::from(shown.to_vec()))
+            (Value::Null, Value::from(differences.to_vec()))
         };
         let action = if self.args.state == State::Absent { Action::Delete } else { Action::Create };
         let change =
             Change::new(action, "database privileges", name).field("privileges", before, after);
         host.make_so(change, Value::Bool(true), |host| {
-            self.client.tell(&statements, host)?;
+            self.client.execute(&statements, host)?;
             match left(self, host)?.first() {
                 Some(one) => Err(Failure::new(format!(
                     "privileges did not converge: {one}, though the server reported no error"
@@ -475,7 +487,7 @@ impl Job<'_> {
 
     /// Grants or revokes default privileges for future objects where they differ, and returns the
     /// statements.
-    fn defaults(&self, host: &mut Host) -> Result<Vec<String>, ModuleError> {
+    fn converge_defaults(&self, host: &mut Host) -> Result<Vec<String>, ModuleError> {
         let targets = match &self.args.target_roles {
             Some(text) => split_commas(text),
             None => vec![self.args.login_user.clone()],
@@ -523,25 +535,26 @@ impl Job<'_> {
     ) -> Result<Vec<String>, ModuleError> {
         let (letter, plural) = of;
         let schema = self.schema().filter(|_| letter != 'n');
-        let place = schema
+        let schema_filter = schema
             .map_or("d.defaclnamespace = 0".to_string(), |s| format!("n.nspname = {}", literal(s)));
-        let question = format!(
+        let query = format!(
             "SELECT {} AS name, CASE WHEN x.grantee = 0 THEN 'PUBLIC' ELSE pg_catalog.pg_get_userbyid(x.grantee) END AS role, \
              x.privilege_type AS privilege, x.is_grantable AS passes FROM pg_catalog.pg_default_acl d \
              LEFT JOIN pg_catalog.pg_namespace n ON n.oid = d.defaclnamespace, LATERAL pg_catalog.aclexplode(d.defaclacl) x \
-             WHERE d.defaclobjtype = '{letter}' AND pg_catalog.pg_get_userbyid(d.defaclrole) = {} AND {place}",
+             WHERE d.defaclobjtype = '{letter}' AND pg_catalog.pg_get_userbyid(d.defaclrole) = {} AND {schema_filter}",
             literal(plural),
             literal(target)
         );
         let keys = [plural.to_string()];
-        let existing = entries_of(&self.client.rows(&question, host)?);
-        let ((grant, stop), shown) = self.missing(privileges, &keys, &existing);
-        if shown.is_empty() {
+        let existing = entries_of(&self.client.rows(&query, host)?);
+        let ((grant, stop), differences) = self.compare_acls(privileges, &keys, &existing);
+        if differences.is_empty() {
             return Ok(Vec::new());
         }
         let roles = self.roles.iter().map(|name| role(name)).collect::<Vec<_>>().join(", ");
-        let place = schema.map_or(String::new(), |s| format!(" IN SCHEMA {}", identifier(s)));
-        let front = format!("ALTER DEFAULT PRIVILEGES FOR ROLE {}{place}", role(target));
+        let schema_filter =
+            schema.map_or(String::new(), |s| format!(" IN SCHEMA {}", identifier(s)));
+        let front = format!("ALTER DEFAULT PRIVILEGES FOR ROLE {}{schema_filter}", role(target));
         let list = privileges.join(", ");
         let mut sql = Vec::new();
         if self.args.state == State::Absent {
@@ -556,9 +569,9 @@ impl Job<'_> {
                 format!("{front} REVOKE GRANT OPTION FOR {list} ON {plural} FROM {roles}")
             }));
         }
-        self.apply_and_verify(sql.clone(), &shown, host, |job, host| {
-            let existing = entries_of(&job.client.rows(&question, host)?);
-            Ok(job.missing(privileges, &keys, &existing).1)
+        self.apply_and_verify(sql.clone(), &differences, host, |job, host| {
+            let existing = entries_of(&job.client.rows(&query, host)?);
+            Ok(job.compare_acls(privileges, &keys, &existing).1)
         })?;
         Ok(sql)
     }
@@ -579,12 +592,12 @@ fn statements(
     args: &Args,
     kind: Kind,
     privileges: &[String],
-    words: &[String],
+    quoted_names: &[String],
     roles: &[String],
     todo: (bool, bool),
 ) -> Vec<String> {
     let (grant, stop) = todo;
-    let (objects, roles, list) = (words.join(","), roles.join(","), privileges.join(","));
+    let (objects, roles, list) = (quoted_names.join(","), roles.join(","), privileges.join(","));
     let (what, option) = match kind {
         Kind::Group => (objects, "ADMIN OPTION"),
         Kind::ForeignDataWrapper => {

@@ -11,9 +11,9 @@ use protocol::value::{Map, Value};
 use std::time::Instant;
 
 /// Separates the results in `psql`'s output. No server prints this string.
-const MARK: &str = "\u{1}engine\u{1}";
+const RESULT_SEPARATOR: &str = "\u{1}engine\u{1}";
 /// The string that `psql` prints for NULL.
-const NONE: &str = "\u{2}";
+const NULL_MARKER: &str = "\u{2}";
 
 arguments! {
     pub struct Args {
@@ -53,9 +53,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         Value::List(list) => list.iter().map(ToString::to_string).collect(),
         other => vec![other.to_string()],
     };
-    let queries = given.iter().map(|query| filled(query, args)).collect::<Result<Vec<_>, _>>()?;
+    let queries =
+        given.iter().map(|query| with_arguments(query, args)).collect::<Result<Vec<_>, _>>()?;
     for query in &queries {
-        refuse_commands(query)?;
+        reject_meta_commands(query)?;
     }
     let client = args.login().open(&args.login_db, host)?;
     let mut reads = queries.iter().all(|query| is_read_only(query));
@@ -63,10 +64,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let change = || Change::new(Action::Run, "query", given.join("; "));
     let mut output = None;
     if reads {
-        let asked = host.query(&client.command(&script(args, &queries, true)))?;
+        let read_only_output = host.query(&client.command(&script(args, &queries, true)))?;
         // The query may call a function that writes. If so, run it as a write.
-        reads = asked.success() || !asked.errors().contains("read-only transaction");
-        output = Some(asked).filter(|_| reads);
+        reads = read_only_output.success()
+            || !read_only_output.errors().contains("read-only transaction");
+        output = Some(read_only_output).filter(|_| reads);
     }
     if !reads {
         output = host.perform(&client.command(&script(args, &queries, false)))?;
@@ -80,24 +82,27 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return Ok(names.into_iter().fold(outcome, |outcome, name| outcome.with_unknown(name)));
     };
     if !output.success() {
-        let message =
-            format!("Cannot execute SQL '{}': {}", given.join("; "), super::said(&output));
+        let message = format!(
+            "Cannot execute SQL '{}': {}",
+            given.join("; "),
+            super::psql_error_text(&output)
+        );
         return Err(if reads {
             host.premature(Failure::new(message))
         } else {
             Failure::new(message).into()
         });
     }
-    let answers: Vec<Answer> = Answer::all(&output.text(), &queries);
+    let answers: Vec<StatementResult> = StatementResult::all(&output.text(), &queries);
     let count: i64 = answers.iter().map(|a| a.count).sum();
-    if answers.iter().any(Answer::changes) {
+    if answers.iter().any(StatementResult::changes) {
         host.unpredicted(change());
     }
     let time = started.elapsed().as_secs_f64() * 1000.0 / answers.len().max(1) as f64;
     let last = answers.last();
     Ok(outcome
-        .with("query_result", last.map_or(Value::list([]), Answer::shown))
-        .with("query_all_results", Value::list(answers.iter().map(Answer::shown)))
+        .with("query_result", last.map_or(Value::list([]), StatementResult::rows_value))
+        .with("query_all_results", Value::list(answers.iter().map(StatementResult::rows_value)))
         .with("rowcount", count)
         .with("statusmessage", last.map(|a| a.status.clone()).unwrap_or_default())
         .with("execution_time_ms", Value::list(answers.iter().map(|_| time.into()))))
@@ -109,7 +114,7 @@ fn script(args: &Args, queries: &[String], reads: bool) -> String {
     let mut out = String::from(
         "\\set QUIET off\n\\pset format csv\n\\pset tuples_only off\n\\pset footer off\n",
     );
-    out += &format!("\\pset null '{NONE}'\n");
+    out += &format!("\\pset null '{NULL_MARKER}'\n");
     // Output before the first marker is not part of any result.
     if let Some(encoding) = &args.encoding {
         // The script is always UTF-8, so switch back; otherwise the server would misread it.
@@ -133,42 +138,42 @@ fn script(args: &Args, queries: &[String], reads: bool) -> String {
         let query = query.trim().trim_end_matches(';');
         // `\gdesc` reports the column types without running the query. Skip it for SHOW, which
         // returns text, and whose Pgpool variants cannot be described.
-        out += &format!("\\echo {MARK}\n");
+        out += &format!("\\echo {RESULT_SEPARATOR}\n");
         let upper = query.trim_start().to_uppercase();
         if !upper.starts_with("SHOW") && (is_read_only(query) || upper.contains("RETURNING")) {
             out += &format!("{query}\n\\gdesc\n");
         }
-        out += &format!("\\echo {MARK}\n{query}\n;\n");
+        out += &format!("\\echo {RESULT_SEPARATOR}\n{query}\n;\n");
     }
-    out += &format!("\\echo {MARK}\n");
+    out += &format!("\\echo {RESULT_SEPARATOR}\n");
     out + if reads || !args.autocommit { "COMMIT;\n" } else { "" }
 }
 
 /// The result of one statement.
-struct Answer {
+struct StatementResult {
     /// `None` if the statement has no result set.
     rows: Option<Vec<Value>>,
     count: i64,
     status: String,
 }
 
-impl Answer {
+impl StatementResult {
     /// Splits the output of the `psql` script into one answer for each query.
-    fn all(text: &str, queries: &[String]) -> Vec<Answer> {
-        let parts: Vec<&str> = text.split(&format!("{MARK}\n")).collect();
+    fn all(text: &str, queries: &[String]) -> Vec<StatementResult> {
+        let parts: Vec<&str> = text.split(&format!("{RESULT_SEPARATOR}\n")).collect();
         // The parts are a preamble, two for each query, and a trailer.
         let body = parts.get(1..parts.len().saturating_sub(1)).unwrap_or_default();
         let pairs = body.chunks(2).filter(|pair| pair.len() == 2);
         pairs
             .zip(queries)
-            .map(|(pair, query)| Answer::read(pair[0], pair[1], is_read_only(query)))
+            .map(|(pair, query)| StatementResult::read(pair[0], pair[1], is_read_only(query)))
             .collect()
     }
 
     /// Parses one statement's CSV output, typing its values by `types`, the output of `\gdesc`.
     /// `asks` marks a read-only query, whose output has no command tag.
-    fn read(types: &str, text: &str, asks: bool) -> Answer {
-        let types: Vec<String> = csv(types)
+    fn read(types: &str, text: &str, asks: bool) -> StatementResult {
+        let types: Vec<String> = parse_csv(types)
             .into_iter()
             .skip(1)
             .filter_map(|row| row.into_iter().nth(1).flatten())
@@ -181,7 +186,7 @@ impl Answer {
             None if is_tag(text) => ("", Some(text)),
             _ => (text, None),
         };
-        let mut rows = csv(table).into_iter();
+        let mut rows = parse_csv(table).into_iter();
         let names: Vec<String> = rows.next().unwrap_or_default().into_iter().flatten().collect();
         let has_rows = tag.is_none() || !table.is_empty();
         let rows: Vec<Value> = rows
@@ -191,7 +196,7 @@ impl Answer {
                     (
                         name,
                         value.map_or(Value::Null, |v| {
-                            typed(&v, types.get(n).map_or("text", String::as_str))
+                            typed_value(&v, types.get(n).map_or("text", String::as_str))
                         }),
                     )
                 }))
@@ -200,12 +205,12 @@ impl Answer {
         let counted = tag.and_then(|tag| tag.rsplit(' ').next()?.parse().ok());
         let count = counted.unwrap_or(rows.len() as i64);
         let status = tag.map_or_else(|| format!("SELECT {}", rows.len()), str::to_string);
-        Answer { rows: has_rows.then_some(rows), count, status }
+        StatementResult { rows: has_rows.then_some(rows), count, status }
     }
 
     /// Returns the rows as a list, or an empty dictionary for a statement that returns no result
     /// set.
-    fn shown(&self) -> Value {
+    fn rows_value(&self) -> Value {
         self.rows
             .as_ref()
             .map_or_else(|| Value::from(Map::default()), |rows| Value::list(rows.clone()))
@@ -274,7 +279,7 @@ const COMMAND_TAGS: &[&str] = &[
 
 /// Converts a column's text to a value according to its PostgreSQL type `kind`. Text that cannot be
 /// converted stays a string.
-fn typed(text: &str, kind: &str) -> Value {
+fn typed_value(text: &str, kind: &str) -> Value {
     let number = || text.parse().ok().map(Value::Int);
     let float = || text.parse().ok().map(Value::Float);
     let json = || serde_json::from_str(text).ok().map(|json| Value::from_json(&json));
@@ -304,7 +309,7 @@ fn parse_array(text: &str, kind: &str) -> Value {
     let one = |word: &str, was_quoted: bool| match word {
         "NULL" if !was_quoted => Value::Null,
         nested if !was_quoted && nested.starts_with('{') => parse_array(nested, kind),
-        word => typed(word, kind),
+        word => typed_value(word, kind),
     };
     let mut chars = inner.chars();
     while let Some(c) = chars.next() {
@@ -361,11 +366,11 @@ fn python_interval(text: &str) -> String {
 }
 
 /// Parses CSV (RFC 4180) into rows of cells, with `None` for NULL.
-fn csv(text: &str) -> Vec<Vec<Option<String>>> {
+fn parse_csv(text: &str) -> Vec<Vec<Option<String>>> {
     let mut rows = Vec::new();
     let (mut row, mut cell, mut quoted) = (Vec::new(), String::new(), false);
     let mut chars = text.chars().peekable();
-    let none = |cell: String| if cell == NONE { None } else { Some(cell) };
+    let none = |cell: String| if cell == NULL_MARKER { None } else { Some(cell) };
     while let Some(c) = chars.next() {
         match c {
             '"' if quoted && chars.peek() == Some(&'"') => {
@@ -432,7 +437,7 @@ fn is_read_only(query: &str) -> bool {
 }
 
 /// Rejects a backslash outside quotes, which `psql` would treat as a meta-command.
-fn refuse_commands(query: &str) -> Result<(), ModuleError> {
+fn reject_meta_commands(query: &str) -> Result<(), ModuleError> {
     let chars: Vec<char> = query.chars().collect();
     let mut n = 0;
     while n < chars.len() {
@@ -443,7 +448,7 @@ fn refuse_commands(query: &str) -> Result<(), ModuleError> {
         };
         n = match chars[n] {
             '\\' => {
-                return Err(Failure::new("a statement cannot hold a backslash outside quotes")
+                return Err(Failure::new("a statement cannot contain a backslash outside quotes")
                     .hint("psql meta-commands are not supported")
                     .into());
             }
@@ -472,7 +477,7 @@ fn refuse_commands(query: &str) -> Result<(), ModuleError> {
 }
 
 /// Replaces the placeholders `%s` and `%(name)s` in a query with the task's quoted arguments.
-fn filled(query: &str, args: &Args) -> Result<String, ModuleError> {
+fn with_arguments(query: &str, args: &Args) -> Result<String, ModuleError> {
     if args.positional_args.is_none() && args.named_args.is_none() {
         return Ok(query.to_string());
     }

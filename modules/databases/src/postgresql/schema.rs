@@ -1,6 +1,6 @@
 //! The `postgresql_schema` module: manages the schemas of a database.
 
-use super::{bare, comment_on, identifier, literal};
+use super::{comment_on, identifier, literal, unquote_identifier};
 use crate::arguments;
 use contract::module;
 use host::Host;
@@ -42,19 +42,19 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         &args.owner,
         args.comment.as_deref().unwrap_or_default(),
     ])?;
-    let args = &Args { name: bare(&args.name), ..args.clone() };
+    let args = &Args { name: unquote_identifier(&args.name), ..args.clone() };
     let client = args.login().open(&args.login_db, host)?;
     let key = format!("{} {}", args.login_db, args.name);
     let existing = match host.remembered("database schema", &key) {
         Some(Value::Null) => None,
         Some(known) => Some(known.to_json()),
         None => {
-            let question = format!(
+            let query = format!(
                 "SELECT pg_catalog.pg_get_userbyid(nspowner) AS owner, pg_catalog.obj_description(oid, 'pg_namespace') AS comment \
                  FROM pg_catalog.pg_namespace WHERE nspname = {}",
                 literal(&args.name)
             );
-            client.row(&question, host)?
+            client.row(&query, host)?
         }
     };
     let name = identifier(&args.name);
@@ -76,7 +76,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 "present",
                 Value::Null,
             );
-            host.make_so(change, Value::Null, |host| client.tell(&sql, host))?;
+            host.make_so(change, Value::Null, |host| client.execute(&sql, host))?;
         }
         return Ok(Outcome::new().with("schema", args.name.as_str()).with("queries", sql));
     }
@@ -104,7 +104,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         becomes["comment"] = json!(comment);
     }
     if !sql.is_empty() {
-        host.make_so(change, Value::from_json(&becomes), |host| client.tell(&sql, host))?;
+        host.make_so(change, Value::from_json(&becomes), |host| client.execute(&sql, host))?;
     }
     Ok(Outcome::new().with("schema", args.name.as_str()).with("queries", sql))
 }

@@ -75,7 +75,7 @@ const FLAGS: &[(&str, &str)] = &[
 ];
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let flags = flags(&args.role_attr_flags)?;
+    let flags = parse_flags(&args.role_attr_flags)?;
     args.refuse_suspicious(&[
         &args.name,
         args.password.as_deref().unwrap_or_default(),
@@ -97,22 +97,22 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let mut queries = Vec::new();
     let outcome = Outcome::new().with("user", args.name.as_str());
     if args.state == State::Absent {
-        let is_there = existing.is_some();
-        if is_there && args.fail_on_user {
+        let exists = existing.is_some();
+        if exists && args.fail_on_user {
             require_administrator(args, existing.as_ref(), None, &client, host)?;
         }
-        if is_there {
+        if exists {
             let sql = format!("DROP USER {}", identifier(&args.name));
             let change = Change::new(Action::Delete, "database role", args.name.as_str()).field(
                 "state",
                 "present",
                 Value::Null,
             );
-            let mut kept = None;
+            let mut drop_error = None;
             host.make_so(change, Value::Null, |host| {
-                match client.tell(std::slice::from_ref(&sql), host) {
+                match client.execute(std::slice::from_ref(&sql), host) {
                     Err(ModuleError::Failed(failure)) if !args.fail_on_user => {
-                        kept = Some(failure.message);
+                        drop_error = Some(failure.message);
                         Ok(())
                     }
                     other => other.map_err(|halt| {
@@ -121,15 +121,15 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 }
             })?;
             queries.push(sql);
-            if let Some(why) = kept {
+            if let Some(why) = drop_error {
                 host.take_back();
                 let outcome = outcome.with("queries", queries).with("user_removed", false);
-                return Ok(outcome.warn(format!("the role {} stays: {why}", args.name)));
+                return Ok(outcome.warn(format!("the role {} was not removed: {why}", args.name)));
             }
         }
-        return Ok(outcome.with("queries", queries).with("user_removed", is_there));
+        return Ok(outcome.with("queries", queries).with("user_removed", exists));
     }
-    let steps = steps(args, &flags, existing.as_ref());
+    let steps = plan_steps(args, &flags, existing.as_ref());
     if !steps.sql.is_empty() {
         require_administrator(args, existing.as_ref(), Some(&steps.becomes), &client, host)?;
         let mut change = Change::new(
@@ -140,20 +140,20 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         for (field, before, after) in &steps.fields {
             change = change.field(field, before.clone(), after.clone());
         }
-        let question = question(args, &client, host)?;
+        let query = role_query(args, &client, host)?;
         host.make_so(change, Value::from_json(&steps.becomes), |host| {
-            let after = client.execute_and_query(&steps.sql, &question, host)?;
+            let after = client.execute_and_query(&steps.sql, &query, host)?;
             let is_hidden = |field: &str| {
                 field == "password"
                     && after.as_ref().is_some_and(|after| after["hidden"] == json!(true))
             };
-            match self::steps(args, &flags, after.as_ref())
+            match self::plan_steps(args, &flags, after.as_ref())
                 .fields
                 .iter()
                 .find(|(field, ..)| !is_hidden(field))
             {
-                Some((field, is, wanted)) => Err(Failure::new(format!(
-                    "the role {} did not converge: its {field} is {is}, not {wanted}",
+                Some((field, actual, wanted)) => Err(Failure::new(format!(
+                    "the role {} did not converge: its {field} is {actual}, not {wanted}",
                     args.name
                 ))
                 .into()),
@@ -162,11 +162,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         })?;
     }
     // Redact the password in the returned queries.
-    let shown = steps.sql.iter().map(|sql| match (&args.password, sql.split_once(" PASSWORD ")) {
-        (Some(_), Some((front, _))) => format!("{front} PASSWORD ********"),
-        _ => sql.clone(),
-    });
-    Ok(outcome.with("queries", shown.collect::<Vec<_>>()))
+    let redacted_sql =
+        steps.sql.iter().map(|sql| match (&args.password, sql.split_once(" PASSWORD ")) {
+            (Some(_), Some((front, _))) => format!("{front} PASSWORD ********"),
+            _ => sql.clone(),
+        });
+    Ok(outcome.with("queries", redacted_sql.collect::<Vec<_>>()))
 }
 
 /// Fails if the change would leave no superuser who can log in, because nobody could create
@@ -184,17 +185,17 @@ fn require_administrator(
         return Ok(());
     }
     let name = literal(&args.name);
-    let others = format!(
+    let other_superusers = format!(
         "(SELECT count(*) FROM pg_catalog.pg_roles WHERE rolsuper AND rolcanlogin AND rolname <> {name})"
     );
-    let Some(row) =
-        client.row(&format!("SELECT session_user = {name} AS own, {others} AS others"), host)?
+    let Some(row) = client
+        .row(&format!("SELECT session_user = {name} AS own, {other_superusers} AS others"), host)?
     else {
         return Ok(());
     };
     let failure = if row["others"] == json!(0) {
         Failure::new(format!(
-            "{} is the last superuser who may log in: nobody could manage the server any more",
+            "{} is the last superuser who may log in: this change would leave no administrator",
             args.name
         ))
     } else if after.is_none() && row["own"] == json!(true) {
@@ -206,7 +207,7 @@ fn require_administrator(
 }
 
 /// Parses `role_attr_flags` into tuples of keyword, its column in `pg_roles`, and whether it is on.
-fn flags(text: &str) -> Result<Vec<(&'static str, &'static str, bool)>, ModuleError> {
+fn parse_flags(text: &str) -> Result<Vec<(&'static str, &'static str, bool)>, ModuleError> {
     let words = text.split([',', ' ']).map(str::trim).filter(|w| !w.is_empty());
     words
         .map(|word| {
@@ -228,12 +229,12 @@ fn flags(text: &str) -> Result<Vec<(&'static str, &'static str, bool)>, ModuleEr
 
 /// Reads the role's attributes from the server; `None` if it does not exist.
 fn read_role(args: &Args, client: &Client, host: &mut Host) -> Result<Option<Json>, ModuleError> {
-    client.row(&question(args, client, host)?, host)
+    client.row(&role_query(args, client, host)?, host)
 }
 
 /// Returns the SQL query for the role's attributes. It includes the password hash only if that is
 /// to be compared and, as a check on the server shows, may be read.
-fn question(args: &Args, client: &Client, host: &mut Host) -> Result<String, ModuleError> {
+fn role_query(args: &Args, client: &Client, host: &mut Host) -> Result<String, ModuleError> {
     let compares = args.password.is_some() && !args.no_password_changes;
     // Only a superuser may read the password hashes.
     let may = "SELECT pg_catalog.has_table_privilege('pg_catalog.pg_authid', 'SELECT') AS may";
@@ -263,7 +264,7 @@ struct Steps {
 
 /// Works out, without running it, the SQL that turns the role `existing` into what the task wants,
 /// with the fields that differ and the resulting role.
-fn steps(args: &Args, flags: &[(&str, &str, bool)], existing: Option<&Json>) -> Steps {
+fn plan_steps(args: &Args, flags: &[(&str, &str, bool)], existing: Option<&Json>) -> Steps {
     let name = identifier(&args.name);
     let mut steps = Steps {
         sql: Vec::new(),
@@ -274,35 +275,39 @@ fn steps(args: &Args, flags: &[(&str, &str, bool)], existing: Option<&Json>) -> 
     };
     let mut clauses = Vec::new();
     let empty = json!({});
-    let now = existing.unwrap_or(&empty);
+    let current = existing.unwrap_or(&empty);
     if existing.is_none() {
         steps.fields.push(("state".into(), Value::Null, "present".into()));
     }
     for (flag, column, on) in flags {
-        if now[*column] != json!(on) {
+        if current[*column] != json!(on) {
             clauses.push(format!("{}{flag}", if *on { "" } else { "NO" }));
-            steps.fields.push((flag.to_lowercase(), Value::from_json(&now[*column]), (*on).into()));
+            steps.fields.push((
+                flag.to_lowercase(),
+                Value::from_json(&current[*column]),
+                (*on).into(),
+            ));
             steps.becomes[*column] = json!(on);
         }
     }
     if let Some(limit) = args.conn_limit
-        && now["rolconnlimit"] != json!(limit)
+        && current["rolconnlimit"] != json!(limit)
     {
         clauses.push(format!("CONNECTION LIMIT {limit}"));
         steps.fields.push((
             "conn_limit".into(),
-            Value::from_json(&now["rolconnlimit"]),
+            Value::from_json(&current["rolconnlimit"]),
             limit.into(),
         ));
         steps.becomes["rolconnlimit"] = json!(limit);
     }
     if let Some(expires) = &args.expires
-        && now["expires_so"] != json!(true)
+        && current["expires_so"] != json!(true)
     {
         clauses.push(format!("VALID UNTIL {}", literal(expires)));
         steps.fields.push((
             "expires".into(),
-            Value::from_json(&now["rolvaliduntil"]),
+            Value::from_json(&current["rolvaliduntil"]),
             expires.as_str().into(),
         ));
         steps.becomes["expires_so"] = json!(true);
@@ -313,17 +318,17 @@ fn steps(args: &Args, flags: &[(&str, &str, bool)], existing: Option<&Json>) -> 
                 && !password_matches(
                     &args.name,
                     password,
-                    now["password"].as_str().unwrap_or_default(),
+                    current["password"].as_str().unwrap_or_default(),
                 ))
     {
         let sql = if password.is_empty() { "NULL".to_string() } else { literal(password) };
         clauses.push(format!("PASSWORD {sql}"));
         steps.fields.push((
             "password".into(),
-            Value::from_json(&now["password"]).into_secret(),
+            Value::from_json(&current["password"]).into_secret(),
             Value::str(password).into_secret(),
         ));
-        steps.becomes["password"] = json!(kept(&args.name, password));
+        steps.becomes["password"] = json!(placeholder_hash(&args.name, password));
     }
     let with =
         if clauses.is_empty() { String::new() } else { format!(" WITH {}", clauses.join(" ")) };
@@ -333,23 +338,23 @@ fn steps(args: &Args, flags: &[(&str, &str, bool)], existing: Option<&Json>) -> 
         Some(_) => {}
     }
     if let Some(comment) = &args.comment
-        && now["comment"].as_str().unwrap_or_default() != comment
+        && current["comment"].as_str().unwrap_or_default() != comment
     {
         steps.sql.push(comment_on(&format!("ROLE {name}"), comment));
         steps.fields.push((
             "comment".into(),
-            Value::from_json(&now["comment"]),
+            Value::from_json(&current["comment"]),
             comment.as_str().into(),
         ));
         steps.becomes["comment"] = json!(comment);
     }
-    configure(args, &name, now, &mut steps);
+    add_configuration(args, &name, current, &mut steps);
     steps
 }
 
 /// Adds to `steps` the `ALTER USER … SET` and `RESET` statements that apply `configuration`.
-fn configure(args: &Args, name: &str, now: &Json, steps: &mut Steps) {
-    let lines = now["config"].as_array().into_iter().flatten().filter_map(Json::as_str);
+fn add_configuration(args: &Args, name: &str, role_row: &Json, steps: &mut Steps) {
+    let lines = role_row["config"].as_array().into_iter().flatten().filter_map(Json::as_str);
     let current: Vec<(String, String)> = lines
         .filter_map(|l| l.split_once('='))
         .map(|(k, v)| (k.to_string(), v.to_string()))
@@ -408,11 +413,11 @@ fn configure(args: &Args, name: &str, now: &Json, steps: &mut Steps) {
 
 /// Returns true if two values of a parameter are equal apart from whitespace and quotes, which the
 /// server rewrites in lists.
-fn same_setting(kept: &str, wanted: &str) -> bool {
+fn same_setting(stored: &str, wanted: &str) -> bool {
     let plain = |text: &str| {
         text.chars().filter(|c| !c.is_whitespace() && !matches!(c, '"' | '\'')).collect::<String>()
     };
-    kept == wanted || plain(kept) == plain(wanted)
+    stored == wanted || plain(stored) == plain(wanted)
 }
 
 fn md5_of(user: &str, password: &str) -> String {
@@ -429,7 +434,7 @@ fn is_hash(password: &str) -> bool {
 
 /// Returns a stand-in for the password hash that the server will store, for plans: the MD5 hash, or
 /// the password itself if it is a hash or empty.
-fn kept(user: &str, password: &str) -> String {
+fn placeholder_hash(user: &str, password: &str) -> String {
     match password {
         "" => String::new(),
         hash if is_hash(hash) => hash.to_string(),
@@ -437,22 +442,22 @@ fn kept(user: &str, password: &str) -> String {
     }
 }
 
-/// Returns true if the stored MD5 or SCRAM hash `kept` matches this password, which may itself be a
+/// Returns true if the stored MD5 or SCRAM hash `stored` matches this password, which may itself be a
 /// hash.
-fn password_matches(user: &str, password: &str, kept: &str) -> bool {
-    if password.is_empty() || kept.is_empty() || is_hash(password) {
-        return password == kept;
+fn password_matches(user: &str, password: &str, stored: &str) -> bool {
+    if password.is_empty() || stored.is_empty() || is_hash(password) {
+        return password == stored;
     }
-    if kept.starts_with("md5") {
-        return kept == md5_of(user, password);
+    if stored.starts_with("md5") {
+        return stored == md5_of(user, password);
     }
-    scram_matches(password, kept).unwrap_or(false)
+    scram_matches(password, stored).unwrap_or(false)
 }
 
 /// Checks a password against a stored `SCRAM-SHA-256$ITERATIONS:SALT$STORED:SERVER` (RFC 5803).
-/// Returns `None` if `kept` has another form.
-fn scram_matches(password: &str, kept: &str) -> Option<bool> {
-    let (front, keys) = kept.strip_prefix("SCRAM-SHA-256$")?.split_once('$')?;
+/// Returns `None` if `stored_hash` has another form.
+fn scram_matches(password: &str, stored_hash: &str) -> Option<bool> {
+    let (front, keys) = stored_hash.strip_prefix("SCRAM-SHA-256$")?.split_once('$')?;
     let (iterations, salt) = front.split_once(':')?;
     let stored = STANDARD.decode(keys.split_once(':')?.0).ok()?;
     let mut salted = [0u8; 32];
@@ -476,7 +481,7 @@ mod tests {
     fn sql(given: Json, existing: Option<Json>) -> Vec<String> {
         let args =
             Args::parse("postgresql_user", Value::from_json(&given).as_map().unwrap()).unwrap();
-        steps(&args, &flags(&args.role_attr_flags).unwrap(), existing.as_ref()).sql
+        plan_steps(&args, &parse_flags(&args.role_attr_flags).unwrap(), existing.as_ref()).sql
     }
 
     #[test]
@@ -492,7 +497,7 @@ mod tests {
         let given =
             json!({"name": "a", "password": "other", "no_password_changes": true, "comment": "x"});
         assert_eq!(sql(given, Some(existing)), [r#"COMMENT ON ROLE "a" IS 'x'"#]);
-        assert!(flags("CREATEBD").is_err());
+        assert!(parse_flags("CREATEBD").is_err());
     }
 
     #[test]

@@ -39,7 +39,7 @@ pub(super) enum Listing<'a> {
 
 /// An operation that changes a broker.
 #[derive(Debug, Clone)]
-pub(super) enum Order<'a> {
+pub(super) enum Operation<'a> {
     AddVhost(&'a str),
     DeleteVhost(&'a str),
     Trace {
@@ -73,19 +73,19 @@ pub(super) enum Order<'a> {
 }
 
 impl Broker {
-    /// Returns the task's broker: the one at `interface` if given, otherwise the one on the host.
-    pub(super) fn of(
+    /// Returns the task's broker: the one at `api` if given, otherwise the one on the host.
+    pub(super) fn for_task(
         node: &str,
-        interface: Option<Request>,
+        api: Option<Request>,
         host: &mut Host,
     ) -> Result<Broker, ModuleError> {
-        if let Some(interface) = interface {
-            return Ok(Broker::Interface(Box::new(interface)));
+        if let Some(api) = api {
+            return Ok(Broker::Interface(Box::new(api)));
         }
         if !host.has_program("rabbitmqctl") {
             return Err(host.missing_program(
                 "rabbitmqctl",
-                "install the package `rabbitmq-server`, or name the broker by `login_host`",
+                "install the package `rabbitmq-server`, or set `login_host` to use the management API",
             ));
         }
         Ok(Broker::Program(node.to_string()))
@@ -93,7 +93,7 @@ impl Broker {
 
     /// Returns a resource's name for changes, with the broker's URL appended if it is reached
     /// through the management API.
-    pub(super) fn named(&self, name: &str) -> String {
+    pub(super) fn resource_name(&self, name: &str) -> String {
         match self {
             Broker::Program(_) => name.to_string(),
             Broker::Interface(request) => format!("{name} at {}", request.url),
@@ -105,7 +105,7 @@ impl Broker {
         listing: Listing<'_>,
         host: &mut Host,
     ) -> Result<Vec<Value>, ModuleError> {
-        let (verb, options, words, path): (_, &[&str], &[&str], _) = match &listing {
+        let (verb, options, operands, path): (_, &[&str], &[&str], _) = match &listing {
             Listing::Vhosts => ("list_vhosts", &[], &["name", "tracing"], vec!["vhosts"]),
             Listing::Policies(vhost) => {
                 ("list_policies", &["-p", vhost], &[], vec!["policies", vhost])
@@ -126,16 +126,16 @@ impl Broker {
             Broker::Program(node) => {
                 let options: Vec<&str> =
                     options.iter().copied().chain(["--formatter=json"]).collect();
-                let output = host.query(&program(node, verb, &options, words))?;
+                let output = host.query(&rabbitmqctl(node, verb, &options, operands))?;
                 if !output.success() {
-                    let said =
+                    let output_text =
                         if output.stderr.is_empty() { output.text() } else { output.errors() };
                     let message =
-                        format!("the broker {node} does not answer to `{verb}`: {}", said.trim());
+                        format!("the broker {node} failed to run `{verb}`: {}", output_text.trim());
                     return Err(host.premature(Failure::new(message).with("rc", output.code)));
                 }
                 parse_listing(&output.text()).map_err(|why| {
-                    ModuleError::failed(format!("`rabbitmqctl {verb}` answers no JSON: {why}"))
+                    ModuleError::failed(format!("`rabbitmqctl {verb}` did not return JSON: {why}"))
                 })?
             }
         };
@@ -143,7 +143,7 @@ impl Broker {
     }
 
     /// Returns true if the user already has this password.
-    pub(super) fn knows(
+    pub(super) fn has_password(
         &self,
         user: &str,
         password: &str,
@@ -151,7 +151,10 @@ impl Broker {
     ) -> Result<bool, ModuleError> {
         match self {
             Broker::Program(node) => Ok(host
-                .query(&with_password(program(node, "authenticate_user", &[], &[user]), password))?
+                .query(&with_password(
+                    rabbitmqctl(node, "authenticate_user", &[], &[user]),
+                    password,
+                ))?
                 .success()),
             Broker::Interface(request) => {
                 Ok(password_matches(&api_get(request, &["users", user], host)?, password))
@@ -161,7 +164,7 @@ impl Broker {
 
     /// Returns true if the task logs in to the management API as this user.
     pub(super) fn is_login(&self, user: &str) -> bool {
-        matches!(self, Broker::Interface(request) if request.login.as_ref().is_some_and(|(own, _)| own == user))
+        matches!(self, Broker::Interface(request) if request.login.as_ref().is_some_and(|(login_user, _)| login_user == user))
     }
 
     /// Returns a copy of this broker that logs in to the management API with another password.
@@ -178,15 +181,19 @@ impl Broker {
 
     /// Runs the operations in order, as part of a recorded change. If one changes the login's own
     /// password, the rest use the new password.
-    pub(super) fn tell(&self, orders: &[Order<'_>], host: &mut Host) -> Result<(), ModuleError> {
+    pub(super) fn execute(
+        &self,
+        operations: &[Operation<'_>],
+        host: &mut Host,
+    ) -> Result<(), ModuleError> {
         let mut broker = self.clone();
-        for order in orders {
+        for operation in operations {
             match &broker {
-                Broker::Program(node) => host.carry_out_quietly(&order.commands(node))?,
-                Broker::Interface(request) => order.send(request, host)?,
+                Broker::Program(node) => host.carry_out_quietly(&operation.commands(node))?,
+                Broker::Interface(request) => operation.send(request, host)?,
             }
             // Later requests need the new password.
-            if let Order::SetPassword(user, password) = order
+            if let Operation::SetPassword(user, password) = operation
                 && broker.is_login(user)
             {
                 broker = broker.with_password(password);
@@ -196,36 +203,37 @@ impl Broker {
     }
 }
 
-impl Order<'_> {
+impl Operation<'_> {
     /// Returns the `rabbitmqctl` commands for this operation.
     fn commands(&self, node: &str) -> Vec<Command> {
-        let run =
-            |verb: &str, options: &[&str], words: &[&str]| program(node, verb, options, words);
+        let run = |verb: &str, options: &[&str], operands: &[&str]| {
+            rabbitmqctl(node, verb, options, operands)
+        };
         let one = match self {
-            Order::AddVhost(name) => run("add_vhost", &[], &[name]),
-            Order::DeleteVhost(name) => run("delete_vhost", &[], &[name]),
-            Order::Trace { vhost, on } => {
+            Operation::AddVhost(name) => run("add_vhost", &[], &[name]),
+            Operation::DeleteVhost(name) => run("delete_vhost", &[], &[name]),
+            Operation::Trace { vhost, on } => {
                 run(if *on { "trace_on" } else { "trace_off" }, &["-p", vhost], &[])
             }
-            Order::SetPolicy { vhost, name, pattern, apply_to, priority, definition } => run(
+            Operation::SetPolicy { vhost, name, pattern, apply_to, priority, definition } => run(
                 "set_policy",
                 &["-p", vhost, "--priority", priority, "--apply-to", apply_to],
                 &[name, pattern, &definition.to_string()],
             ),
-            Order::ClearPolicy { vhost, name } => run("clear_policy", &["-p", vhost], &[name]),
-            Order::AddUser(name, password) => {
+            Operation::ClearPolicy { vhost, name } => run("clear_policy", &["-p", vhost], &[name]),
+            Operation::AddUser(name, password) => {
                 let add = with_password(run("add_user", &[], &[name]), password);
                 return [add]
                     .into_iter()
                     .chain(password.is_empty().then(|| run("clear_password", &[], &[name])))
                     .collect();
             }
-            Order::DeleteUser(name) => run("delete_user", &[], &[name]),
-            Order::SetPassword(name, "") => run("clear_password", &[], &[name]),
-            Order::SetPassword(name, password) => {
+            Operation::DeleteUser(name) => run("delete_user", &[], &[name]),
+            Operation::SetPassword(name, "") => run("clear_password", &[], &[name]),
+            Operation::SetPassword(name, password) => {
                 with_password(run("change_password", &[], &[name]), password)
             }
-            Order::SetTags(name, tags) => run(
+            Operation::SetTags(name, tags) => run(
                 "set_user_tags",
                 &[],
                 &[name]
@@ -234,14 +242,14 @@ impl Order<'_> {
                     .chain(tags.iter().map(String::as_str))
                     .collect::<Vec<_>>(),
             ),
-            Order::Permit(vhost, user, [configure, write, read]) => {
+            Operation::Permit(vhost, user, [configure, write, read]) => {
                 run("set_permissions", &["-p", vhost], &[user, configure, write, read])
             }
-            Order::Forbid(vhost, user) => run("clear_permissions", &["-p", vhost], &[user]),
-            Order::PermitTopic(vhost, user, exchange, [write, read]) => {
+            Operation::Forbid(vhost, user) => run("clear_permissions", &["-p", vhost], &[user]),
+            Operation::PermitTopic(vhost, user, exchange, [write, read]) => {
                 run("set_topic_permissions", &["-p", vhost], &[user, exchange, write, read])
             }
-            Order::ForbidTopic(vhost, user, exchange) => {
+            Operation::ForbidTopic(vhost, user, exchange) => {
                 run("clear_topic_permissions", &["-p", vhost], &[user, exchange])
             }
         };
@@ -250,53 +258,53 @@ impl Order<'_> {
 
     /// Runs this operation through the management API.
     fn send(&self, to: &Request, host: &mut Host) -> Result<(), ModuleError> {
-        let mut put = |path: &[&str], body: Json| tell(to, "PUT", path, Some(body), host);
+        let mut put = |path: &[&str], body: Json| api_write(to, "PUT", path, Some(body), host);
         match self {
-            Order::AddVhost(name) => put(&["vhosts", name], json!({})),
-            Order::Trace { vhost, on } => put(&["vhosts", vhost], json!({"tracing": on})),
-            Order::SetPolicy { vhost, name, pattern, apply_to, priority, definition } => {
+            Operation::AddVhost(name) => put(&["vhosts", name], json!({})),
+            Operation::Trace { vhost, on } => put(&["vhosts", vhost], json!({"tracing": on})),
+            Operation::SetPolicy { vhost, name, pattern, apply_to, priority, definition } => {
                 let priority: i64 = priority
                     .parse()
                     .map_err(|_| Failure::new(format!("priority: {priority:?} is not a number")))?;
                 let body = json!({"pattern": pattern, "apply-to": apply_to, "priority": priority, "definition": definition});
                 put(&["policies", vhost, name], body)
             }
-            Order::Permit(vhost, user, [configure, write, read]) => put(
+            Operation::Permit(vhost, user, [configure, write, read]) => put(
                 &["permissions", vhost, user],
                 json!({"configure": configure, "write": write, "read": read}),
             ),
-            Order::PermitTopic(vhost, user, exchange, [write, read]) => put(
+            Operation::PermitTopic(vhost, user, exchange, [write, read]) => put(
                 &["topic-permissions", vhost, user],
                 json!({"exchange": exchange, "write": write, "read": read}),
             ),
-            Order::AddUser(name, password) => {
+            Operation::AddUser(name, password) => {
                 let mut body = password_body(password);
                 body["tags"] = json!("");
                 put(&["users", name], body)
             }
             // A PUT replaces the whole user, so resend the current tags.
-            Order::SetPassword(name, password) => {
+            Operation::SetPassword(name, password) => {
                 let mut body = password_body(password);
                 body["tags"] =
                     json!(tags(&Value::from_json(&api_get(to, &["users", name], host)?)).join(","));
-                tell(to, "PUT", &["users", name], Some(body), host)
+                api_write(to, "PUT", &["users", name], Some(body), host)
             }
-            Order::SetTags(name, tags) => {
+            Operation::SetTags(name, tags) => {
                 let user = api_get(to, &["users", name], host)?;
                 let tags = tags.iter().cloned().collect::<Vec<_>>().join(",");
                 let body = json!({"password_hash": user["password_hash"], "hashing_algorithm": user["hashing_algorithm"], "tags": tags});
-                tell(to, "PUT", &["users", name], Some(body), host)
+                api_write(to, "PUT", &["users", name], Some(body), host)
             }
-            Order::DeleteVhost(name) => tell(to, "DELETE", &["vhosts", name], None, host),
-            Order::ClearPolicy { vhost, name } => {
-                tell(to, "DELETE", &["policies", vhost, name], None, host)
+            Operation::DeleteVhost(name) => api_write(to, "DELETE", &["vhosts", name], None, host),
+            Operation::ClearPolicy { vhost, name } => {
+                api_write(to, "DELETE", &["policies", vhost, name], None, host)
             }
-            Order::DeleteUser(name) => tell(to, "DELETE", &["users", name], None, host),
-            Order::Forbid(vhost, user) => {
-                tell(to, "DELETE", &["permissions", vhost, user], None, host)
+            Operation::DeleteUser(name) => api_write(to, "DELETE", &["users", name], None, host),
+            Operation::Forbid(vhost, user) => {
+                api_write(to, "DELETE", &["permissions", vhost, user], None, host)
             }
-            Order::ForbidTopic(vhost, user, exchange) => {
-                tell(to, "DELETE", &["topic-permissions", vhost, user, exchange], None, host)
+            Operation::ForbidTopic(vhost, user, exchange) => {
+                api_write(to, "DELETE", &["topic-permissions", vhost, user, exchange], None, host)
             }
         }
     }
@@ -304,20 +312,20 @@ impl Order<'_> {
 
 /// Parses the JSON list that `rabbitmqctl` printed, skipping the warnings that newer versions of
 /// Erlang put before it.
-fn parse_listing(said: &str) -> Result<Json, serde_json::Error> {
-    let whole = serde_json::from_str(said);
-    let mut starts = said
+fn parse_listing(output_text: &str) -> Result<Json, serde_json::Error> {
+    let whole = serde_json::from_str(output_text);
+    let mut starts = output_text
         .match_indices('[')
         .map(|(at, _)| at)
-        .filter(|at| *at == 0 || said.as_bytes()[at - 1] == b'\n');
+        .filter(|at| *at == 0 || output_text.as_bytes()[at - 1] == b'\n');
     match whole {
-        Err(why) => starts.find_map(|at| serde_json::from_str(&said[at..]).ok()).ok_or(why),
+        Err(why) => starts.find_map(|at| serde_json::from_str(&output_text[at..]).ok()).ok_or(why),
         whole => whole,
     }
 }
 
-/// Builds a `rabbitmqctl` command. `words` follow `--`, so they are never taken for options.
-fn program(node: &str, verb: &str, options: &[&str], words: &[&str]) -> Command {
+/// Builds a `rabbitmqctl` command. `operands` follow `--`, so they are never taken for options.
+fn rabbitmqctl(node: &str, verb: &str, options: &[&str], operands: &[&str]) -> Command {
     // Omit `-n` for the default, so that `rabbitmqctl` also finds a node name set in the broker's
     // configuration.
     let node: &[&str] = if node == "rabbit" { &[] } else { &["-n", node] };
@@ -326,7 +334,7 @@ fn program(node: &str, verb: &str, options: &[&str], words: &[&str]) -> Command 
         .chain(node.iter().copied())
         .chain([verb])
         .chain(options.iter().copied());
-    Command::new(head.chain(["--"]).chain(words.iter().copied()))
+    Command::new(head.chain(["--"]).chain(operands.iter().copied()))
 }
 
 /// Passes the password to the command on stdin, which keeps it out of the process list.
@@ -355,9 +363,9 @@ pub(super) fn tags(user: &Value) -> Vec<String> {
 /// Returns true if the user's hash matches this password. The hash is a four-byte salt followed by
 /// the digest of salt and password.
 fn password_matches(user: &Json, password: &str) -> bool {
-    let kept =
+    let stored =
         STANDARD.decode(user["password_hash"].as_str().unwrap_or_default()).unwrap_or_default();
-    let Some((salt, hash)) = kept.split_at_checked(4) else { return false };
+    let Some((salt, hash)) = stored.split_at_checked(4) else { return false };
     let salted = [salt, password.as_bytes()].concat();
     match user["hashing_algorithm"].as_str().unwrap_or_default() {
         "rabbit_password_hashing_sha512" => Sha512::digest(salted).as_slice() == hash,
@@ -378,18 +386,18 @@ fn request(to: &Request, method: &str, path: &[&str], body: Option<Json>) -> Req
 
 /// Sends a GET to the management API and returns the JSON. Fails unless the status is 200.
 fn api_get(to: &Request, path: &[&str], host: &mut Host) -> Result<Json, ModuleError> {
-    let answer = host.question(&request(to, "GET", path, None))?;
-    let json = serde_json::from_slice(&answer.body).unwrap_or_default();
-    if answer.status == Some(200) {
+    let response = host.question(&request(to, "GET", path, None))?;
+    let json = serde_json::from_slice(&response.body).unwrap_or_default();
+    if response.status == Some(200) {
         Ok(json)
     } else {
-        Err(host.premature(api_failure(to, answer.status, &json)))
+        Err(host.premature(api_failure(to, response.status, &json)))
     }
 }
 
 /// Sends a request that changes something to the management API, and fails unless the status is
 /// 2xx. In a plan, sends nothing.
-fn tell(
+fn api_write(
     to: &Request,
     method: &str,
     path: &[&str],
@@ -397,10 +405,10 @@ fn tell(
     host: &mut Host,
 ) -> Result<(), ModuleError> {
     match host.tell(&request(to, method, path, body))? {
-        Some(answer) if !matches!(answer.status, Some(200..=299)) => Err(api_failure(
+        Some(response) if !matches!(response.status, Some(200..=299)) => Err(api_failure(
             to,
-            answer.status,
-            &serde_json::from_slice(&answer.body).unwrap_or_default(),
+            response.status,
+            &serde_json::from_slice(&response.body).unwrap_or_default(),
         )
         .into()),
         _ => Ok(()),
@@ -408,9 +416,13 @@ fn tell(
 }
 
 fn api_failure(to: &Request, status: Option<u16>, json: &Json) -> Failure {
-    let words =
-        ["reason", "error"].iter().find_map(|key| json[*key].as_str()).unwrap_or("no words");
-    Failure::new(format!("the broker at {} refuses it: {} {words}", to.url, status.unwrap_or(0)))
+    let reason =
+        ["reason", "error"].iter().find_map(|key| json[*key].as_str()).unwrap_or("no reason given");
+    Failure::new(format!(
+        "the broker at {} rejected the request: {} {reason}",
+        to.url,
+        status.unwrap_or(0)
+    ))
 }
 
 #[cfg(test)]

@@ -23,7 +23,7 @@ macro_rules! arguments_with_broker {
         }
         impl $name {
             /// Returns the base request for the management API, if the task sets `login_host`.
-            fn interface(&self) -> Option<host::clients::http::Request> {
+            fn management_api(&self) -> Option<host::clients::http::Request> {
                 let url = format!("{}://{}:{}", self.login_protocol.word(), self.login_host.as_ref()?, self.login_port);
                 let login = (self.login_user.clone().unwrap_or_default(), self.login_password.clone().unwrap_or_default());
                 Some(host::clients::http::Request { login: Some(login), ..host::clients::http::Request::get(&url) })
@@ -38,7 +38,7 @@ pub mod policy;
 pub mod user;
 pub mod vhost;
 
-use broker::{Broker, Listing, Order};
+use broker::{Broker, Listing, Operation};
 use host::Host;
 use host::clients::http::Request;
 use host::system::settings::Setting;
@@ -51,25 +51,25 @@ protocol::choices! { pub enum Protocol { Http = "http", Https = "https" } }
 
 /// Adds the CA file, client certificate and client key to the management API's base request, if
 /// there is one.
-fn secured(
-    interface: Option<Request>,
-    [authority, own, key]: [&Option<PathBuf>; 3],
+fn with_tls_files(
+    api: Option<Request>,
+    [authority, certificate, key]: [&Option<PathBuf>; 3],
 ) -> Option<Request> {
-    let client_certificate = own.clone().map(|own| (own, key.clone()));
-    interface.map(|request| Request { ca_path: authority.clone(), client_certificate, ..request })
+    let client_certificate = certificate.clone().map(|certificate| (certificate, key.clone()));
+    api.map(|request| Request { ca_path: authority.clone(), client_certificate, ..request })
 }
 
-/// Converges a broker setting: sends `order` if `observe` finds a value other than `wanted`.
-fn settle(
+/// Converges a broker setting: sends `operation` if `observe` finds a value other than `wanted`.
+fn converge_setting(
     broker: &Broker,
     setting: Setting<'_>,
     wanted: &Value,
     observe: impl Fn(&mut Host) -> Result<Value, ModuleError>,
-    order: Order<'_>,
+    operation: Operation<'_>,
     host: &mut Host,
 ) -> Result<(), ModuleError> {
     host.settle(setting, wanted, observe, |host, _| {
-        broker.tell(&[order], host).map(|()| Vec::new())
+        broker.execute(&[operation], host).map(|()| Vec::new())
     })
     .map(drop)
 }

@@ -49,15 +49,22 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             host.missing_program("rabbitmq-plugins", "install the package `rabbitmq-server`")
         );
     };
-    let there = enabled(&program, host)?;
+    let currently_enabled = enabled_plugins(&program, host)?;
     let (on, off): (Vec<String>, Vec<String>) = match args.state {
-        State::Disabled => {
-            (Vec::new(), args.names.iter().filter(|name| there.contains(name)).cloned().collect())
-        }
+        State::Disabled => (
+            Vec::new(),
+            args.names.iter().filter(|name| currently_enabled.contains(name)).cloned().collect(),
+        ),
         State::Enabled => {
-            let others = there.iter().filter(|name| !args.new_only && !args.names.contains(name));
+            let others = currently_enabled
+                .iter()
+                .filter(|name| !args.new_only && !args.names.contains(name));
             (
-                args.names.iter().filter(|name| !there.contains(name)).cloned().collect(),
+                args.names
+                    .iter()
+                    .filter(|name| !currently_enabled.contains(name))
+                    .cloned()
+                    .collect(),
                 others.cloned().collect(),
             )
         }
@@ -85,7 +92,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 
 /// Returns the explicitly enabled plugins, without their dependencies, taking earlier tasks of a
 /// plan into account.
-fn enabled(program: &str, host: &mut Host) -> Result<Vec<String>, ModuleError> {
+fn enabled_plugins(program: &str, host: &mut Host) -> Result<Vec<String>, ModuleError> {
     let output =
         host.query(&Command::new([program, "list", "--silent", "--enabled", "--minimal"]))?;
     let text = output.require("cannot list the plugins")?.text();

@@ -1,6 +1,6 @@
 //! The `rabbitmq_policy` module: manages RabbitMQ policies.
 
-use super::{Broker, Listing, Order, State, secured, settle, text};
+use super::{Broker, Listing, Operation, State, converge_setting, text, with_tls_files};
 use contract::module;
 use host::Host;
 use host::system::settings::Setting;
@@ -48,22 +48,29 @@ module! {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let interface = secured(args.interface(), [&args.ca_cert, &args.client_cert, &args.client_key]);
-    let broker = &Broker::of(&args.node, interface, host)?;
+    let api =
+        with_tls_files(args.management_api(), [&args.ca_cert, &args.client_cert, &args.client_key]);
+    let broker = &Broker::for_task(&args.node, api, host)?;
     let (name, vhost) = (args.name.as_str(), args.vhost.as_str());
     let observe = |host: &mut Host| {
-        if host.remembered("rabbitmq vhost", &format!("{} state", broker.named(vhost))).is_some() {
+        if host
+            .remembered("rabbitmq vhost", &format!("{} state", broker.resource_name(vhost)))
+            .is_some()
+        {
             return Ok(Value::Null);
         }
         let all = broker.list(Listing::Policies(vhost), host)?;
-        Ok(all.iter().find(|policy| text(policy, "name") == name).map_or(Value::Null, seen))
+        Ok(all
+            .iter()
+            .find(|policy| text(policy, "name") == name)
+            .map_or(Value::Null, policy_from_listing))
     };
-    let (wanted, order) = match (args.state, &args.pattern, &args.tags) {
-        (State::Absent, ..) => (Value::Null, Order::ClearPolicy { vhost, name }),
+    let (wanted, operation) = match (args.state, &args.pattern, &args.tags) {
+        (State::Absent, ..) => (Value::Null, Operation::ClearPolicy { vhost, name }),
         (State::Present, Some(pattern), Some(tags)) => {
             let (definition, apply_to, priority) =
                 (Value::from(tags.clone()), args.apply_to.word(), args.priority.as_str());
-            let order = Order::SetPolicy {
+            let operation = Operation::SetPolicy {
                 vhost,
                 name,
                 pattern,
@@ -71,7 +78,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 priority,
                 definition: definition.to_json(),
             };
-            (policy(pattern, apply_to, priority, definition), order)
+            (policy(pattern, apply_to, priority, definition), operation)
         }
         _ => {
             return Err(ModuleError::failed(
@@ -81,10 +88,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     };
     let setting = Setting {
         kind: "rabbitmq policy",
-        name: &broker.named(&format!("{vhost} {name}")),
+        name: &broker.resource_name(&format!("{vhost} {name}")),
         field: "policy",
     };
-    settle(broker, setting, &wanted, observe, order, host)?;
+    converge_setting(broker, setting, &wanted, observe, operation, host)?;
     Ok(Outcome::new().with("name", name).with("state", args.state.word()))
 }
 
@@ -101,7 +108,7 @@ fn policy(pattern: &str, apply_to: &str, priority: &str, definition: Value) -> V
 
 /// Converts a policy as the broker lists it into the map that `policy` builds; its definition may
 /// be JSON within JSON.
-fn seen(item: &Value) -> Value {
+fn policy_from_listing(item: &Value) -> Value {
     let definition = match item.get("definition") {
         Some(Value::Str(inner)) => serde_json::from_str(inner)
             .map_or_else(|_| Value::str(inner), |json| Value::from_json(&json)),

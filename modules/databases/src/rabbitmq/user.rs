@@ -1,7 +1,7 @@
 //! The `rabbitmq_user` module: manages RabbitMQ users and their permissions.
 
 use super::broker::tags;
-use super::{Broker, Listing, Order, State, text};
+use super::{Broker, Listing, Operation, State, text};
 use contract::module;
 use host::Host;
 use host::files::edit::lines;
@@ -91,9 +91,9 @@ struct Account {
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     // `rabbitmqctl` reads the password as a single line.
     args.password.iter().try_for_each(|text| lines::one(text).map(drop))?;
-    let broker = &Broker::of(&args.node, args.interface(), host)?;
+    let broker = &Broker::for_task(&args.node, args.management_api(), host)?;
     let name = args.user.as_str();
-    let shown_name = broker.named(name);
+    let shown_name = broker.resource_name(name);
     let outcome = Outcome::new().with("user", name).with("state", args.state.word());
     let existing = match host.remembered(KIND, &shown_name) {
         Some(known) => serde_json::from_value(known.to_json()).ok(),
@@ -108,12 +108,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 Value::Null,
             );
             host.make_so(change, Value::Null, |host| {
-                broker.tell(&[Order::DeleteUser(name)], host)
+                broker.execute(&[Operation::DeleteUser(name)], host)
             })?;
         }
         return Ok(outcome);
     }
-    let mut orders = Vec::new();
+    let mut operations = Vec::new();
     let (action, before) = match existing {
         Some(account) if !args.force => (Action::Update, Some(account)),
         // Deleting the login user would make it impossible to create that user again.
@@ -124,7 +124,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             (Action::Update, Some(account))
         }
         Some(_) => {
-            orders.push(Order::DeleteUser(name));
+            operations.push(Operation::DeleteUser(name));
             (Action::Update, None)
         }
         None => (Action::Create, None),
@@ -133,14 +133,14 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let password = args.password.as_deref().unwrap_or_default();
     match &before {
         None => {
-            orders.push(Order::AddUser(name, password));
+            operations.push(Operation::AddUser(name, password));
             change = change.field("state", Value::Null, "present");
         }
         Some(_)
             if args.update_password == UpdatePassword::Always
-                && (password.is_empty() || !broker.knows(name, password, host)?) =>
+                && (password.is_empty() || !broker.has_password(name, password, host)?) =>
         {
-            orders.push(Order::SetPassword(name, password));
+            operations.push(Operation::SetPassword(name, password));
             change = change.field(
                 "password",
                 Value::str("(another one)").into_secret(),
@@ -150,38 +150,48 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         Some(_) => {}
     }
     let before = before.unwrap_or_default();
-    let wanted = wanted(args, &before)?;
+    let wanted = desired_account(args, &before)?;
     let rules = |account: &Account| account.tags.contains("administrator");
     if broker.is_login(name) && rules(&before) && !rules(&wanted) {
         let message = format!(
             "{name} is this task's login user and would no longer be an administrator, so further requests as that user would fail"
         );
         return Err(Failure::new(message)
-            .hint("add `administrator` to `tags`, or log in as somebody else")
+            .hint("add `administrator` to `tags`, or log in as another user")
             .into());
     }
     for (field, old, new) in [
-        ("tags", shown(&before.tags), shown(&wanted.tags)),
-        ("permissions", shown(&before.permissions), shown(&wanted.permissions)),
-        ("topic_permissions", shown(&before.topics), shown(&wanted.topics)),
+        ("tags", serialize_to_value(&before.tags), serialize_to_value(&wanted.tags)),
+        (
+            "permissions",
+            serialize_to_value(&before.permissions),
+            serialize_to_value(&wanted.permissions),
+        ),
+        (
+            "topic_permissions",
+            serialize_to_value(&before.topics),
+            serialize_to_value(&wanted.topics),
+        ),
     ] {
         if old != new {
             change = change.field(field, old, new);
         }
     }
-    orders.extend(grants(name, &before, &wanted));
-    if orders.is_empty() {
+    operations.extend(permission_operations(name, &before, &wanted));
+    if operations.is_empty() {
         return Ok(outcome);
     }
-    host.make_so(change, shown(&wanted), |host| {
-        broker.tell(&orders, host)?;
-        let renewed = orders.iter().any(|order| matches!(order, Order::SetPassword(..)))
-            && broker.is_login(name);
-        let now = if renewed { broker.with_password(password) } else { broker.clone() };
-        match read_account(&now, name, host)? {
-            Some(now) if now == wanted => Ok(()),
-            now => Err(Failure::new(format!(
-                "the user {name} did not converge: the broker has {now:?}, not {wanted:?}"
+    host.make_so(change, serialize_to_value(&wanted), |host| {
+        broker.execute(&operations, host)?;
+        let login_changed =
+            operations.iter().any(|operation| matches!(operation, Operation::SetPassword(..)))
+                && broker.is_login(name);
+        let updated_broker =
+            if login_changed { broker.with_password(password) } else { broker.clone() };
+        match read_account(&updated_broker, name, host)? {
+            Some(actual) if actual == wanted => Ok(()),
+            actual => Err(Failure::new(format!(
+                "the user {name} did not converge: the broker has {actual:?}, not {wanted:?}"
             ))
             .into()),
         }
@@ -190,7 +200,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 }
 
 /// Serialises anything into a `Value`, by way of JSON.
-fn shown(value: &impl Serialize) -> Value {
+fn serialize_to_value(value: &impl Serialize) -> Value {
     serde_json::to_value(value).map(|json| Value::from_json(&json)).unwrap_or_default()
 }
 
@@ -225,7 +235,7 @@ fn read_account(
 
 /// Returns the account as the task wants it, keeping from `before` the permissions that the task
 /// does not replace.
-fn wanted(args: &Args, before: &Account) -> Result<Account, ModuleError> {
+fn desired_account(args: &Args, before: &Account) -> Result<Account, ModuleError> {
     let given = |map: &Map, field: &str, otherwise: &str| {
         map.get(field).map_or_else(|| otherwise.to_string(), ToString::to_string)
     };
@@ -234,8 +244,8 @@ fn wanted(args: &Args, before: &Account) -> Result<Account, ModuleError> {
         ..before.clone()
     };
     if args.permissions.is_empty() {
-        let own = [&args.configure_priv, &args.write_priv, &args.read_priv].map(Clone::clone);
-        wanted.permissions.insert(args.vhost.clone(), own);
+        let patterns = [&args.configure_priv, &args.write_priv, &args.read_priv].map(Clone::clone);
+        wanted.permissions.insert(args.vhost.clone(), patterns);
     } else {
         wanted.permissions.clear();
         for map in &args.permissions {
@@ -265,35 +275,38 @@ fn wanted(args: &Args, before: &Account) -> Result<Account, ModuleError> {
 }
 
 /// Returns the broker commands that change a user's tags and permissions from `before` to `wanted`.
-fn grants<'a>(name: &'a str, before: &'a Account, wanted: &'a Account) -> Vec<Order<'a>> {
-    let mut orders = Vec::new();
+fn permission_operations<'a>(
+    name: &'a str,
+    before: &'a Account,
+    wanted: &'a Account,
+) -> Vec<Operation<'a>> {
+    let mut operations = Vec::new();
     if before.tags != wanted.tags {
-        orders.push(Order::SetTags(name, &wanted.tags));
+        operations.push(Operation::SetTags(name, &wanted.tags));
     }
     for vhost in before.permissions.keys().filter(|vhost| !wanted.permissions.contains_key(*vhost))
     {
-        orders.push(Order::Forbid(vhost, name));
+        operations.push(Operation::Forbid(vhost, name));
     }
     for (vhost, rights) in &wanted.permissions {
         if before.permissions.get(vhost) != Some(rights) {
-            orders.push(Order::Permit(vhost, name, rights));
+            operations.push(Operation::Permit(vhost, name, rights));
         }
     }
     for (vhost, exchanges) in &before.topics {
-        let kept = wanted.topics.get(vhost);
-        for exchange in exchanges
-            .keys()
-            .filter(|exchange| kept.is_none_or(|kept| !kept.contains_key(*exchange)))
-        {
-            orders.push(Order::ForbidTopic(vhost, name, exchange));
+        let wanted_topics = wanted.topics.get(vhost);
+        for exchange in exchanges.keys().filter(|exchange| {
+            wanted_topics.is_none_or(|wanted_topics| !wanted_topics.contains_key(*exchange))
+        }) {
+            operations.push(Operation::ForbidTopic(vhost, name, exchange));
         }
     }
     for (vhost, exchanges) in &wanted.topics {
         for (exchange, rights) in exchanges {
             if before.topics.get(vhost).and_then(|known| known.get(exchange)) != Some(rights) {
-                orders.push(Order::PermitTopic(vhost, name, exchange, rights));
+                operations.push(Operation::PermitTopic(vhost, name, exchange, rights));
             }
         }
     }
-    orders
+    operations
 }

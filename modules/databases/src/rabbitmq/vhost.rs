@@ -1,6 +1,6 @@
 //! The `rabbitmq_vhost` module: manages RabbitMQ virtual hosts.
 
-use super::{Broker, Listing, Order, State, secured, settle, text};
+use super::{Broker, Listing, Operation, State, converge_setting, text, with_tls_files};
 use contract::module;
 use host::Host;
 use host::system::settings::Setting;
@@ -32,27 +32,35 @@ module! {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let interface = secured(args.interface(), [&args.ca_cert, &args.client_cert, &args.client_key]);
-    let broker = &Broker::of(&args.node, interface, host)?;
+    let api =
+        with_tls_files(args.management_api(), [&args.ca_cert, &args.client_cert, &args.client_key]);
+    let broker = &Broker::for_task(&args.node, api, host)?;
     let name = args.name.as_str();
-    let shown = broker.named(name);
-    let setting = |field| Setting { kind: "rabbitmq vhost", name: &shown, field };
+    let display_name = broker.resource_name(name);
+    let setting = |field| Setting { kind: "rabbitmq vhost", name: &display_name, field };
     let look = |host: &mut Host| {
         let all = broker.list(Listing::Vhosts, host)?;
         Ok::<_, ModuleError>(all.into_iter().find(|vhost| text(vhost, "name") == name))
     };
-    let is_there = |host: &mut Host| Ok(look(host)?.map_or(Value::Null, |_| Value::str("present")));
+    let exists = |host: &mut Host| Ok(look(host)?.map_or(Value::Null, |_| Value::str("present")));
     let outcome = Outcome::new().with("name", name).with("state", args.state.word());
     if args.state == State::Absent {
-        settle(broker, setting("state"), &Value::Null, is_there, Order::DeleteVhost(name), host)?;
+        converge_setting(
+            broker,
+            setting("state"),
+            &Value::Null,
+            exists,
+            Operation::DeleteVhost(name),
+            host,
+        )?;
         return Ok(outcome);
     }
-    settle(
+    converge_setting(
         broker,
         setting("state"),
         &Value::str("present"),
-        is_there,
-        Order::AddVhost(name),
+        exists,
+        Operation::AddVhost(name),
         host,
     )?;
     let traces = |host: &mut Host| {
@@ -60,7 +68,14 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             look(host)?.is_some_and(|vhost| vhost.get("tracing").is_some_and(Value::truthy)),
         ))
     };
-    let order = Order::Trace { vhost: name, on: args.tracing };
-    settle(broker, setting("tracing"), &Value::Bool(args.tracing), traces, order, host)?;
+    let operation = Operation::Trace { vhost: name, on: args.tracing };
+    converge_setting(
+        broker,
+        setting("tracing"),
+        &Value::Bool(args.tracing),
+        traces,
+        operation,
+        host,
+    )?;
     Ok(outcome)
 }

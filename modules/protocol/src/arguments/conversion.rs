@@ -8,13 +8,13 @@ use std::os::unix::ffi::OsStringExt;
 use std::path::PathBuf;
 
 /// Builds the message "must be a KIND, not VALUE" for a value of the wrong type.
-fn expected(kind: &str, value: &Value) -> String {
-    let shown = match value {
+fn type_mismatch(kind: &str, value: &Value) -> String {
+    let display_value = match value {
         Value::Str(s) if s.len() <= 60 => format!("{s:?}"),
         Value::Int(_) | Value::Float(_) | Value::Bool(_) => value.to_string(),
         v => format!("a {}", v.type_name()),
     };
-    format!("must be a {kind}, not {shown}")
+    format!("must be a {kind}, not {display_value}")
 }
 
 impl FromValue for String {
@@ -26,7 +26,7 @@ impl FromValue for String {
             Value::Int(_) | Value::Float(_) | Value::Bool(_) => Ok(value.reveal().to_string()),
             // Ansible also converts containers to strings, and its users expect Python's format.
             v @ (Value::List(_) | Value::Map(_)) => Ok(v.to_string()),
-            v => Err(expected("string", v)),
+            v => Err(type_mismatch("string", v)),
         }
     }
     fn blank() -> Self {
@@ -40,7 +40,7 @@ impl FromValue for PathBuf {
     const KIND: Kind = Kind::of("path");
 
     fn from_value(value: &Value) -> Result<Self, String> {
-        let text = String::from_value(value).map_err(|_| expected("path", value.reveal()))?;
+        let text = String::from_value(value).map_err(|_| type_mismatch("path", value.reveal()))?;
         if text.is_empty() {
             return Err("must be a path, not empty".into());
         }
@@ -153,7 +153,7 @@ impl FromValue for bool {
             },
             _ => {}
         }
-        Err(expected("boolean", v))
+        Err(type_mismatch("boolean", v))
     }
     fn blank() -> Self {
         false
@@ -172,7 +172,7 @@ impl FromValue for i64 {
             Value::Str(s) => s.trim().parse().ok(),
             _ => None,
         }
-        .ok_or_else(|| expected("whole number", v))
+        .ok_or_else(|| type_mismatch("whole number", v))
     }
     fn blank() -> Self {
         0
@@ -184,7 +184,7 @@ impl FromValue for u64 {
 
     fn from_value(value: &Value) -> Result<Self, String> {
         u64::try_from(i64::from_value(value)?)
-            .map_err(|_| expected("whole number of at least 0", value.reveal()))
+            .map_err(|_| type_mismatch("whole number of at least 0", value.reveal()))
     }
     fn blank() -> Self {
         0
@@ -196,7 +196,7 @@ impl FromValue for u16 {
 
     fn from_value(value: &Value) -> Result<Self, String> {
         u16::try_from(i64::from_value(value)?)
-            .map_err(|_| expected("whole number from 0 to 65535", value.reveal()))
+            .map_err(|_| type_mismatch("whole number from 0 to 65535", value.reveal()))
     }
     fn blank() -> Self {
         0
@@ -214,7 +214,7 @@ impl FromValue for f64 {
             Value::Str(s) => s.trim().parse().ok(),
             _ => None,
         }
-        .ok_or_else(|| expected("number", v))
+        .ok_or_else(|| type_mismatch("number", v))
     }
     fn blank() -> Self {
         0.0
@@ -236,7 +236,7 @@ impl FromValue for Map {
     const KIND: Kind = Kind::of("dictionary");
 
     fn from_value(value: &Value) -> Result<Self, String> {
-        value.as_map().cloned().ok_or_else(|| expected("dictionary", value.reveal()))
+        value.as_map().cloned().ok_or_else(|| type_mismatch("dictionary", value.reveal()))
     }
     fn blank() -> Self {
         Map::default()

@@ -14,17 +14,22 @@ pub(super) fn refuse_unknown(
 ) -> Result<(), ArgumentError> {
     for argument in declared.iter().filter(|argument| !argument.kind.options.is_empty()) {
         let Some((name, value)) = find(given, argument) else { continue };
-        unknown(module, name, value, argument.kind.options)
+        find_unknown_option(module, name, value, argument.kind.options)
             .map_or(Ok(()), |error| Err(ArgumentError { argument: Some(name.into()), ..error }))?;
     }
     Ok(())
 }
 
 /// Returns the error for the first undeclared suboption under `path`.
-fn unknown(module: &str, path: &str, value: &Value, options: &[Argument]) -> Option<ArgumentError> {
+fn find_unknown_option(
+    module: &str,
+    path: &str,
+    value: &Value,
+    options: &[Argument],
+) -> Option<ArgumentError> {
     let given = match value.reveal() {
         Value::List(items) => {
-            return items.iter().find_map(|item| unknown(module, path, item, options));
+            return items.iter().find_map(|item| find_unknown_option(module, path, item, options));
         }
         Value::Map(given) => given,
         // A string may be a template. Its type is checked when it is parsed.
@@ -41,7 +46,7 @@ fn unknown(module: &str, path: &str, value: &Value, options: &[Argument]) -> Opt
         let mut found = inside
             .filter_map(|option| find(given, option).map(|(name, value)| (option, name, value)));
         return found.find_map(|(option, name, value)| {
-            unknown(module, &format!("{path}.{name}"), value, option.kind.options)
+            find_unknown_option(module, &format!("{path}.{name}"), value, option.kind.options)
         });
     };
     let key = key.to_string();

@@ -36,18 +36,20 @@ impl PathNames {
 }
 
 /// Returns the value of the last pair with this name.
-fn last(pairs: &[(String, String)], name: &str) -> Option<String> {
+fn last_value(pairs: &[(String, String)], name: &str) -> Option<String> {
     pairs.iter().rev().find(|(known, _)| known == name).map(|(_, value)| value.clone())
 }
 
 /// Returns the value of a variable.
 pub(super) fn variable(name: &str) -> Option<String> {
-    NAMES.with_borrow(|names| last(&names.variables, name)).or_else(|| std::env::var(name).ok())
+    NAMES
+        .with_borrow(|names| last_value(&names.variables, name))
+        .or_else(|| std::env::var(name).ok())
 }
 
 /// Returns a user's home directory.
 pub(super) fn home(user: &str) -> Option<String> {
-    NAMES.with_borrow(|names| last(&names.homes, user)).or_else(|| home_of(user))
+    NAMES.with_borrow(|names| last_value(&names.homes, user)).or_else(|| home_of(user))
 }
 
 #[cfg(test)]

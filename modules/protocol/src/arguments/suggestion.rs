@@ -14,10 +14,10 @@ pub fn is_slip(wrong: &str, name: &str) -> bool {
     wrong.len() > 2 && distance_up_to(1, wrong, name) == Some(1)
 }
 
-/// Returns the distance if it is at most `most`. Each edit fixes at most one extra and one missing
+/// Returns the distance if it is at most `max_distance`. Each edit fixes at most one extra and one missing
 /// letter, so counting letters cheaply rules out nearly all names. This matters because a playbook
 /// may call hundreds of modules that are not installed.
-fn distance_up_to(most: usize, a: &str, b: &str) -> Option<usize> {
+fn distance_up_to(max_distance: usize, a: &str, b: &str) -> Option<usize> {
     let mut surplus = [0_isize; 32];
     for (text, sign) in [(a, 1), (b, -1)] {
         text.chars().for_each(|letter| surplus[letter as usize % 32] += sign);
@@ -25,9 +25,9 @@ fn distance_up_to(most: usize, a: &str, b: &str) -> Option<usize> {
     let (more, fewer) = surplus
         .iter()
         .fold((0, 0), |(more, fewer), count| (more + count.max(&0), fewer - count.min(&0)));
-    (more.max(fewer).unsigned_abs() <= most)
+    (more.max(fewer).unsigned_abs() <= max_distance)
         .then(|| distance(a, b))
-        .filter(|distance| *distance <= most)
+        .filter(|distance| *distance <= max_distance)
 }
 
 /// Damerau-Levenshtein distance (adjacent transpositions count once).

@@ -63,8 +63,8 @@ impl Serialize for Value {
 
 impl<'de> Deserialize<'de> for Value {
     fn deserialize<D: Deserializer<'de>>(d: D) -> Result<Value, D::Error> {
-        struct V;
-        impl<'de> Visitor<'de> for V {
+        struct ValueVisitor;
+        impl<'de> Visitor<'de> for ValueVisitor {
             type Value = Value;
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
                 f.write_str("a value")
@@ -124,6 +124,6 @@ impl<'de> Deserialize<'de> for Value {
                 Ok(Value::Map(Arc::new(map)))
             }
         }
-        d.deserialize_any(V)
+        d.deserialize_any(ValueVisitor)
     }
 }

@@ -96,7 +96,7 @@ impl<'a> Chain<'a> {
         let profile = self.profile(chosen);
         if (chosen.profile.is_some() || profile != "default") && !self.profiles.has(profile) {
             let known = self.profiles.names().join(", ");
-            let failure = Failure::new(format!("AWS has no profile `{profile}` here"))
+            let failure = Failure::new(format!("the AWS profile `{profile}` is not configured"))
                 .hint("`aws configure list-profiles` lists them");
             return Err(Box::new(if known.is_empty() {
                 failure
@@ -105,8 +105,9 @@ impl<'a> Chain<'a> {
             }));
         }
         // An explicitly chosen profile takes precedence over environment variables.
-        let of_variables = || if chosen.profile.is_none() { self.of_variables() } else { None };
-        if let Some(found) = of_variables() {
+        let environment_credentials =
+            || if chosen.profile.is_none() { self.environment_credentials() } else { None };
+        if let Some(found) = environment_credentials() {
             return Ok(found);
         }
         if let Some(found) = self.profile_credentials(profile, MAX_ROLE_CHAIN_DEPTH)? {
@@ -122,9 +123,9 @@ impl<'a> Chain<'a> {
                 profile,
             );
         }
-        let found = match instance_metadata::of_container(self.around)? {
+        let found = match instance_metadata::container_role_credentials(self.around)? {
             Some(found) => Some(found),
-            None => instance_metadata::of_instance(self.around)?,
+            None => instance_metadata::instance_role_credentials(self.around)?,
         };
         found.ok_or_else(|| {
             let failure = Failure::new("there are no credentials for AWS").note(
@@ -136,7 +137,7 @@ impl<'a> Chain<'a> {
 
     /// Returns the credentials in `AWS_ACCESS_KEY_ID` and its related environment variables, if
     /// they are set.
-    fn of_variables(&self) -> Option<Credentials> {
+    fn environment_credentials(&self) -> Option<Credentials> {
         let around = self.around;
         Some(Credentials {
             access_key: around.get("AWS_ACCESS_KEY_ID")?.to_owned(),
@@ -164,7 +165,7 @@ impl<'a> Chain<'a> {
             let first = self.source_credentials(profile, depth)?;
             let given =
                 |key: &str, name: &'static str| get(key).map(|value| (name, value.to_owned()));
-            let more: Vec<(&str, String)> = [
+            let extra: Vec<(&str, String)> = [
                 given("external_id", "ExternalId"),
                 given("role_session_name", "RoleSessionName"),
                 given("duration_seconds", "DurationSeconds"),
@@ -176,7 +177,7 @@ impl<'a> Chain<'a> {
                 let failure = Failure::new(format!("the profile `{profile}` requires an MFA code"));
                 return Err(Box::new(failure.hint("assume the role first, and export its credentials as AWS_ACCESS_KEY_ID and the related variables")));
             }
-            return self.assume_role(first, role, &more, profile).map(Some);
+            return self.assume_role(first, role, &extra, profile).map(Some);
         }
         if let (Some(access_key), Some(secret_key)) =
             (get("aws_access_key_id"), get("aws_secret_access_key"))
@@ -197,9 +198,9 @@ impl<'a> Chain<'a> {
     /// Returns the credentials with which a profile's role is assumed, by its `source_profile` or
     /// `credential_source`.
     fn source_credentials(&self, profile: &str, depth: usize) -> Result<Credentials> {
-        let none = |place: &str| {
+        let none = |source_name: &str| {
             Box::new(Failure::new(format!(
-                "{place} has no credentials to assume the role of the profile `{profile}`"
+                "{source_name} has no credentials to assume the role of the profile `{profile}`"
             )))
         };
         if let Some(source) = self.profiles.get(profile, "source_profile") {
@@ -222,12 +223,14 @@ impl<'a> Chain<'a> {
                 .ok_or_else(|| none(&format!("the profile `{source}`")));
         }
         match self.profiles.get(profile, "credential_source") {
-            Some("Environment") => self.of_variables().ok_or_else(|| none("the environment")),
-            Some("EcsContainer") => {
-                instance_metadata::of_container(self.around)?.ok_or_else(|| none("the container"))
+            Some("Environment") => {
+                self.environment_credentials().ok_or_else(|| none("the environment"))
             }
+            Some("EcsContainer") => instance_metadata::container_role_credentials(self.around)?
+                .ok_or_else(|| none("the container")),
             Some("Ec2InstanceMetadata") => {
-                instance_metadata::of_instance(self.around)?.ok_or_else(|| none("the instance"))
+                instance_metadata::instance_role_credentials(self.around)?
+                    .ok_or_else(|| none("the instance"))
             }
             _ => Err(Box::new(
                 Failure::new(format!(
@@ -254,10 +257,10 @@ impl<'a> Chain<'a> {
             return Err(failed(String::from_utf8_lossy(&output.stderr).trim().to_owned()));
         }
         // The output may contain secrets, so keep it out of the error message.
-        let said: Json = serde_json::from_slice(&output.stdout)
-            .map_err(|e| failed(format!("it printed no JSON: {e}")))?;
-        of_json(
-            &said,
+        let process_json: Json = serde_json::from_slice(&output.stdout)
+            .map_err(|e| failed(format!("its output is not JSON: {e}")))?;
+        credentials_from_json(
+            &process_json,
             ["AccessKeyId", "SecretAccessKey", "SessionToken"],
             &format!("the program of the profile `{profile}`"),
         )
@@ -275,23 +278,23 @@ impl<'a> Chain<'a> {
         }
     }
 
-    /// Calls STS `AssumeRole` with the credentials `first` and the extra parameters `more`, and
+    /// Calls STS `AssumeRole` with the credentials `first` and the extra parameters `extra`, and
     /// returns the role's credentials.
     fn assume_role(
         &self,
         first: Credentials,
         role: &str,
-        more: &[(&str, String)],
+        extra: &[(&str, String)],
         profile: &str,
     ) -> Result<Credentials> {
         let client = self.security_token_service(first, profile);
         let mut query = Query::new("AssumeRole", "2011-06-15").with("RoleArn", role);
-        if !more.iter().any(|(name, _)| *name == "RoleSessionName") {
+        if !extra.iter().any(|(name, _)| *name == "RoleSessionName") {
             query = query.with("RoleSessionName", "engine");
         }
-        self.role(
+        self.request_role_credentials(
             &client,
-            more.iter().fold(query, |query, (name, value)| query.with(*name, value)),
+            extra.iter().fold(query, |query, (name, value)| query.with(*name, value)),
             role,
         )
     }
@@ -306,7 +309,7 @@ impl<'a> Chain<'a> {
         let path = self.around.path(file);
         let token = std::fs::read_to_string(&path).map_err(|e| {
             Box::new(
-                Failure::new(format!("cannot read the web identity {}", path.display()))
+                Failure::new(format!("cannot read the web identity token {}", path.display()))
                     .note(e.to_string()),
             )
         })?;
@@ -320,24 +323,33 @@ impl<'a> Chain<'a> {
         let query = Query::new("AssumeRoleWithWebIdentity", "2011-06-15")
             .with("RoleArn", role)
             .with("WebIdentityToken", token.trim());
-        self.role(&client, query.with("RoleSessionName", session.unwrap_or("engine")), role)
+        self.request_role_credentials(
+            &client,
+            query.with("RoleSessionName", session.unwrap_or("engine")),
+            role,
+        )
     }
 
     /// Sends an STS query that assumes a role, and returns the temporary credentials in its
     /// response.
-    fn role(&self, client: &Client<'_>, query: Query, role: &str) -> Result<Credentials> {
-        let answer = client
+    fn request_role_credentials(
+        &self,
+        client: &Client<'_>,
+        query: Query,
+        role: &str,
+    ) -> Result<Credentials> {
+        let response = client
             .ask(&query)
             .map_err(|failure| Box::new(failure.note(format!("while assuming the role {role}"))))?;
-        let text = |name: &str| answer.text(&[&query.result(), "Credentials", name]);
-        let lacking = || {
+        let text = |name: &str| response.text(&[&query.result(), "Credentials", name]);
+        let missing_error = || {
             Box::new(Failure::new(format!(
                 "the response for the role {role} contains no credentials"
             )))
         };
         Ok(Credentials {
-            access_key: text("AccessKeyId").ok_or_else(lacking)?,
-            secret_key: text("SecretAccessKey").ok_or_else(lacking)?,
+            access_key: text("AccessKeyId").ok_or_else(missing_error)?,
+            secret_key: text("SecretAccessKey").ok_or_else(missing_error)?,
             token: text("SessionToken"),
             source: format!("the role {role}"),
         })
@@ -346,7 +358,11 @@ impl<'a> Chain<'a> {
 
 /// Reads credentials from JSON whose fields for access key, secret key and token are `names`;
 /// `None` if a key is missing.
-pub(super) fn of_json(json: &Json, names: [&str; 3], source: &str) -> Option<Credentials> {
+pub(super) fn credentials_from_json(
+    json: &Json,
+    names: [&str; 3],
+    source: &str,
+) -> Option<Credentials> {
     let text = |name: &str| json.get(name).and_then(Json::as_str).map(str::to_owned);
     let [access_key, secret_key, token] = names;
     Some(Credentials {

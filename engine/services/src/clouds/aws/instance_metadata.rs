@@ -3,7 +3,7 @@
 //! Sources: <https://docs.aws.amazon.com/AWSEC2/latest/UserGuide/instancedata-data-retrieval.html>,
 //! <https://docs.aws.amazon.com/sdkref/latest/guide/feature-container-credentials.html>.
 
-use super::{Credentials, credentials::of_json};
+use super::{Credentials, credentials::credentials_from_json};
 use crate::{Environment, Failure, Result};
 use host::clients::http::{self, Request};
 use std::time::Duration;
@@ -53,38 +53,42 @@ fn request(url: &str, around: &Environment) -> Request {
 
 /// Returns the credentials of the instance's role; `None` if this machine is not an EC2 instance or
 /// has no role.
-pub(super) fn of_instance(around: &Environment) -> Result<Option<Credentials>> {
+pub(super) fn instance_role_credentials(around: &Environment) -> Result<Option<Credentials>> {
     let Some(root) = instance_metadata_url(around) else { return Ok(None) };
     let mut session = request(&format!("{root}/latest/api/token"), around);
     session.method = "PUT".into();
     session.headers.push(("X-aws-ec2-metadata-token-ttl-seconds".into(), "21600".into()));
-    let Ok(answer) = http::ask(&session) else { return Ok(None) };
-    let token = (answer.status == Some(200))
-        .then(|| String::from_utf8_lossy(&answer.body).trim().to_owned());
-    let ask = |path: &str| {
+    let Ok(response) = http::ask(&session) else { return Ok(None) };
+    let token = (response.status == Some(200))
+        .then(|| String::from_utf8_lossy(&response.body).trim().to_owned());
+    let fetch = |path: &str| {
         let mut request =
             request(&format!("{root}/latest/meta-data/iam/security-credentials/{path}"), around);
         request.headers.extend(
             token.iter().map(|token| ("X-aws-ec2-metadata-token".to_owned(), token.clone())),
         );
-        http::ask(&request).ok().filter(|answer| answer.status == Some(200))
+        http::ask(&request).ok().filter(|response| response.status == Some(200))
     };
-    let Some(role) = ask("").and_then(|answer| {
-        String::from_utf8_lossy(&answer.body).lines().next().map(|name| name.trim().to_owned())
+    let Some(role) = fetch("").and_then(|response| {
+        String::from_utf8_lossy(&response.body).lines().next().map(|name| name.trim().to_owned())
     }) else {
         return Ok(None);
     };
-    let lacking = || Failure::new(format!("this instance's role `{role}` returned no credentials"));
-    let answer = ask(&role).ok_or_else(|| Box::new(lacking()))?;
-    let json = crate::json(&answer)?;
-    let found = of_json(&json, CREDENTIAL_FIELDS, &format!("this instance's role `{role}`"));
+    let missing_error =
+        || Failure::new(format!("this instance's role `{role}` returned no credentials"));
+    let response = fetch(&role).ok_or_else(|| Box::new(missing_error()))?;
+    let json = crate::json(&response)?;
+    let found =
+        credentials_from_json(&json, CREDENTIAL_FIELDS, &format!("this instance's role `{role}`"));
     found.map(Some).ok_or_else(|| {
-        Box::new(lacking().note(json.get("Code").map(ToString::to_string).unwrap_or_default()))
+        Box::new(
+            missing_error().note(json.get("Code").map(ToString::to_string).unwrap_or_default()),
+        )
     })
 }
 
 /// Returns the credentials of the container's role; `None` if it has no role.
-pub(super) fn of_container(around: &Environment) -> Result<Option<Credentials>> {
+pub(super) fn container_role_credentials(around: &Environment) -> Result<Option<Credentials>> {
     let Some(url) = container_credentials_url(around) else { return Ok(None) };
     let mut request = request(&url, around);
     let of_file = || {
@@ -100,16 +104,16 @@ pub(super) fn of_container(around: &Environment) -> Result<Option<Credentials>> 
     let failed = || {
         Failure::new("this container's role returned no credentials").note(format!("asked {url}"))
     };
-    let answer =
+    let response =
         http::ask(&request).map_err(|trouble| Box::new(failed().note(trouble.to_string())))?;
-    if answer.status != Some(200) {
+    if response.status != Some(200) {
         return Err(Box::new(failed().note(format!(
             "{} {}",
-            answer.status.unwrap_or_default(),
-            answer.reason
+            response.status.unwrap_or_default(),
+            response.reason
         ))));
     }
-    of_json(&crate::json(&answer)?, CREDENTIAL_FIELDS, "this container's role")
+    credentials_from_json(&crate::json(&response)?, CREDENTIAL_FIELDS, "this container's role")
         .map(Some)
         .ok_or_else(|| Box::new(failed()))
 }

@@ -14,7 +14,7 @@ impl Client<'_> {
     /// # Errors
     /// The service is unreachable, returns an error, or responds with invalid JSON.
     pub fn json(&self, action: &str, body: &Json) -> Result<Json> {
-        let answer = self.send(Request {
+        let response = self.send(Request {
             method: "POST".into(),
             headers: vec![
                 ("Content-Type".into(), "application/x-amz-json-1.1".into()),
@@ -23,23 +23,23 @@ impl Client<'_> {
             body: Some(body.to_string().into_bytes()),
             ..Request::get(&format!("{}/", self.endpoint))
         })?;
-        let said = crate::json(&answer)?;
-        if answer.status == Some(200) {
-            return Ok(said);
+        let response_json = crate::json(&response)?;
+        if response.status == Some(200) {
+            return Ok(response_json);
         }
         // `com.amazonaws.ssm#ParameterNotFound` and `ParameterNotFound` are the same.
         let text = |names: [&str; 2]| {
             names
                 .into_iter()
-                .find_map(|name| said.get(name))
+                .find_map(|name| response_json.get(name))
                 .and_then(Json::as_str)
                 .unwrap_or_default()
         };
         let code = text(["__type", "code"]).rsplit('#').next().unwrap_or_default();
-        Err(Box::new(self.refused(
+        Err(Box::new(self.error_response_failure(
             code,
             text(["message", "Message"]),
-            answer.status.unwrap_or_default(),
+            response.status.unwrap_or_default(),
         )))
     }
 }

@@ -48,7 +48,7 @@ impl Client<'_> {
             .iter()
             .map(|(name, value)| format!("{}={}", encoded(name), encoded(value)))
             .collect();
-        let answer = self.send(Request {
+        let response = self.send(Request {
             method: "POST".into(),
             headers: vec![(
                 "Content-Type".into(),
@@ -57,18 +57,18 @@ impl Client<'_> {
             body: Some(body.join("&").into_bytes()),
             ..Request::get(&format!("{}/", self.endpoint))
         })?;
-        let status = answer.status.unwrap_or_default();
-        let xml = Answer::read(&answer.body).map_err(|why| {
-            let start: String = String::from_utf8_lossy(&answer.body).chars().take(200).collect();
+        let status = response.status.unwrap_or_default();
+        let xml = Answer::read(&response.body).map_err(|why| {
+            let start: String = String::from_utf8_lossy(&response.body).chars().take(200).collect();
             let failure = Failure::new(format!(
                 "{} in {} answers {} no XML",
-                self.shown(),
+                self.display_name(),
                 self.region,
                 query.action
             ));
             Box::new(
                 failure
-                    .note(format!("{status} {}", answer.reason))
+                    .note(format!("{status} {}", response.reason))
                     .note(why)
                     .note(format!("the response starts with {start:?}")),
             )
@@ -78,16 +78,16 @@ impl Client<'_> {
         }
         // EC2 returns `Response/Errors/Error`; other services return `ErrorResponse/Error`.
         let error = xml.at(&["Errors", "Error"]).or_else(|| xml.at(&["Error"]));
-        let said = |name: &str| {
+        let error_field = |name: &str| {
             error
                 .and_then(|error| xml.child(error, name))
                 .map(|id| xml.content(id))
                 .unwrap_or_default()
         };
-        let code = Some(said("Code"))
+        let code = Some(error_field("Code"))
             .filter(|code| !code.is_empty())
-            .unwrap_or_else(|| format!("{status} {}", answer.reason));
-        Err(Box::new(self.refused(&code, &said("Message"), status)))
+            .unwrap_or_else(|| format!("{status} {}", response.reason));
+        Err(Box::new(self.error_response_failure(&code, &error_field("Message"), status)))
     }
 
     /// Sends a paginated query. `read` handles each page and returns the next page's token, which
@@ -104,17 +104,17 @@ impl Client<'_> {
     ) -> Result<()> {
         let mut next: Option<String> = None;
         loop {
-            let asked = match &next {
+            let page_query = match &next {
                 Some(value) => query.clone().with(token, value),
                 None => query.clone(),
             };
-            let after = read(&self.ask(&asked)?);
+            let after = read(&self.ask(&page_query)?);
             match after {
                 None => return Ok(()),
                 Some(after) if next.as_ref() == Some(&after) => {
                     return Err(Box::new(Failure::new(format!(
                         "{} keeps returning the same page",
-                        self.shown()
+                        self.display_name()
                     ))));
                 }
                 Some(after) => next = Some(after),

@@ -13,24 +13,28 @@ impl Client<'_> {
     /// # Errors
     /// The service is unreachable or returns an error.
     pub fn object(&self, bucket: &str, key: &str, by_path: bool) -> Result<Option<Vec<u8>>> {
-        let url = object_address(&self.endpoint, bucket, key, by_path);
-        let answer = self.send(Request::get(&url))?;
-        match answer.status.unwrap_or_default() {
-            200 => Ok(Some(answer.body.into_vec())),
-            404 if !String::from_utf8_lossy(&answer.body).contains("NoSuchBucket") => Ok(None),
+        let url = object_url(&self.endpoint, bucket, key, by_path);
+        let response = self.send(Request::get(&url))?;
+        match response.status.unwrap_or_default() {
+            200 => Ok(Some(response.body.into_vec())),
+            404 if !String::from_utf8_lossy(&response.body).contains("NoSuchBucket") => Ok(None),
             status => {
-                let text = String::from_utf8_lossy(&answer.body).into_owned();
+                let text = String::from_utf8_lossy(&response.body).into_owned();
                 let part = |name: &str| {
                     text.split_once(&format!("<{name}>"))
                         .and_then(|(_, rest)| rest.split_once('<'))
                         .map(|(it, _)| it.to_owned())
                 };
-                let code = part("Code").unwrap_or_else(|| format!("{status} {}", answer.reason));
-                let failure = self.refused(&code, &part("Message").unwrap_or_default(), status);
+                let code = part("Code").unwrap_or_else(|| format!("{status} {}", response.reason));
+                let failure = self.error_response_failure(
+                    &code,
+                    &part("Message").unwrap_or_default(),
+                    status,
+                );
                 let failure = failure.note(format!("asked for `{key}` in the bucket `{bucket}`"));
                 Err(Box::new(match code.as_str() {
                     "PermanentRedirect" | "AuthorizationHeaderMalformed" => {
-                        failure.hint("the bucket is in another region: name that one")
+                        failure.hint("the bucket is in another region: set the region to match")
                     }
                     _ => failure,
                 }))
@@ -39,7 +43,7 @@ impl Client<'_> {
     }
 }
 
-fn object_address(endpoint: &str, bucket: &str, key: &str, by_path: bool) -> String {
+fn object_url(endpoint: &str, bucket: &str, key: &str, by_path: bool) -> String {
     let key = key.trim_start_matches('/').split('/').map(encoded).collect::<Vec<_>>().join("/");
     match endpoint.split_once("://") {
         // The wildcard certificate does not cover bucket names that contain dots.
@@ -52,21 +56,21 @@ fn object_address(endpoint: &str, bucket: &str, key: &str, by_path: bool) -> Str
 
 #[cfg(test)]
 mod tests {
-    use super::object_address;
+    use super::object_url;
 
     #[test]
     fn addresses_of_objects() {
         let public = "https://s3.eu-west-1.amazonaws.com";
         assert_eq!(
-            object_address(public, "states", "env:/prod/a b", false),
+            object_url(public, "states", "env:/prod/a b", false),
             "https://states.s3.eu-west-1.amazonaws.com/env%3A/prod/a%20b"
         );
         assert_eq!(
-            object_address(public, "my.states", "x", false),
+            object_url(public, "my.states", "x", false),
             "https://s3.eu-west-1.amazonaws.com/my.states/x"
         );
         assert_eq!(
-            object_address("http://127.0.0.1:1", "states", "/x", true),
+            object_url("http://127.0.0.1:1", "states", "/x", true),
             "http://127.0.0.1:1/states/x"
         );
     }

@@ -44,16 +44,18 @@ pub struct Shape(pub &'static str);
 impl Shape {
     /// Converts an XML element of this shape to a dictionary with Ansible's key names. Elements
     /// that are not in the tables are left out.
-    pub fn read(self, answer: &Answer, of: Id) -> Map {
+    pub fn read(self, response: &Answer, of: Id) -> Map {
         let Some(members) = TABLES.get(self.0) else { return Map::default() };
         let mut data = Map::default();
-        for (element, id) in answer.children(of) {
+        for (element, id) in response.children(of) {
             if let Some(member) = members.get(element) {
                 let value = match member.many {
                     true => Value::list(
-                        answer.children(id).map(|(_, item)| typed_value(answer, item, member.kind)),
+                        response
+                            .children(id)
+                            .map(|(_, item)| typed_value(response, item, member.kind)),
                     ),
-                    false => typed_value(answer, id, member.kind),
+                    false => typed_value(response, id, member.kind),
                 };
                 data.insert(member.name.clone(), value);
             }
@@ -63,20 +65,20 @@ impl Shape {
 }
 
 /// Converts one XML element to a value of the type `kind`: a scalar, or the name of a shape.
-fn typed_value(answer: &Answer, id: Id, kind: &'static str) -> Value {
-    let text = || answer.content(id);
+fn typed_value(response: &Answer, id: Id, kind: &'static str) -> Value {
+    let text = || response.content(id);
     match kind {
         "text" => Value::from(text()),
         "integer" => text().trim().parse().map_or_else(|_| Value::from(text()), Value::Int),
         "number" => text().trim().parse().map_or_else(|_| Value::from(text()), Value::Float),
         "boolean" => Value::Bool(text().trim().eq_ignore_ascii_case("true")),
-        "time" => Value::from(time(text().trim())),
-        structure => Value::from(Shape(structure).read(answer, id)),
+        "time" => Value::from(format_timestamp(text().trim())),
+        structure => Value::from(Shape(structure).read(response, id)),
     }
 }
 
 /// Converts `2026-01-02T03:04:05.000Z` to Ansible's format, `2026-01-02T03:04:05+00:00`.
-fn time(text: &str) -> String {
+fn format_timestamp(text: &str) -> String {
     let Some(bare) = text.strip_suffix('Z') else { return text.to_owned() };
     match bare.split_once('.') {
         Some((seconds, fraction)) if fraction.trim_matches('0').is_empty() => {
@@ -93,10 +95,13 @@ mod tests {
 
     #[test]
     fn times_as_ansible_prints_them() {
-        assert_eq!(time("2026-01-02T03:04:05.000Z"), "2026-01-02T03:04:05+00:00");
-        assert_eq!(time("2026-01-02T03:04:05.120Z"), "2026-01-02T03:04:05.120000+00:00");
-        assert_eq!(time("2026-01-02T03:04:05Z"), "2026-01-02T03:04:05+00:00");
-        assert_eq!(time("never"), "never");
+        assert_eq!(format_timestamp("2026-01-02T03:04:05.000Z"), "2026-01-02T03:04:05+00:00");
+        assert_eq!(
+            format_timestamp("2026-01-02T03:04:05.120Z"),
+            "2026-01-02T03:04:05.120000+00:00"
+        );
+        assert_eq!(format_timestamp("2026-01-02T03:04:05Z"), "2026-01-02T03:04:05+00:00");
+        assert_eq!(format_timestamp("never"), "never");
     }
 
     #[test]

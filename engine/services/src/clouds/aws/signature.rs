@@ -32,15 +32,20 @@ pub fn encoded(text: &str) -> String {
     host::formats::percent::encode(text)
 }
 
-/// Signs a request with AWS Signature Version 4 at the Unix time `since`; without an access key it
+/// Signs a request with AWS Signature Version 4 at the Unix time `unix_time`; without an access key it
 /// stays unsigned. Its URL must be encoded already, with the parameters in any order.
-pub(super) fn signed(mut request: Request, client: &Client<'_>, since: Duration) -> Request {
+pub(super) fn sign_request(
+    mut request: Request,
+    client: &Client<'_>,
+    unix_time: Duration,
+) -> Request {
     // `AssumeRoleWithWebIdentity` is called before there is a key, and a signature would be
     // rejected.
     if client.credentials.access_key.is_empty() {
         return request;
     }
-    let instant = Timestamp::from_second(since.as_secs().cast_signed()).unwrap_or(Timestamp::MAX);
+    let instant =
+        Timestamp::from_second(unix_time.as_secs().cast_signed()).unwrap_or(Timestamp::MAX);
     let date = instant.strftime("%Y%m%d").to_string();
     let time = instant.strftime("%Y%m%dT%H%M%SZ").to_string();
     let rest = request.url.split_once("://").map_or(request.url.as_str(), |(_, rest)| rest);
@@ -136,7 +141,8 @@ mod tests {
                 "b97d918cfa904a5beff61c982a1b6f458b799221646efd99d3219ec94cdf2500",
             ),
         ] {
-            let request = signed(Request::get(url), &client, Duration::from_secs(1_440_938_160));
+            let request =
+                sign_request(Request::get(url), &client, Duration::from_secs(1_440_938_160));
             let proof = &request.headers.last().unwrap().1;
             assert!(
                 proof.ends_with(&format!("SignedHeaders=host;x-amz-date, Signature={signature}")),

@@ -31,25 +31,27 @@ static TYPES: LazyLock<HashMap<&'static str, Members>> = LazyLock::new(|| {
 
 /// Returns a type's members, inherited members first.
 fn members(of: &str) -> Vec<(&'static str, &'static str)> {
-    let Some((base, own)) = TYPES.get(of) else { return Vec::new() };
+    let Some((base, own_members)) = TYPES.get(of) else { return Vec::new() };
     let mut all = base.map(members).unwrap_or_default();
-    all.extend(own);
+    all.extend(own_members);
     all
 }
 
 /// Reads a property's value, using the type stated on its element.
-pub(super) fn property(answer: &Answer, of: Id) -> Value {
-    let kind = answer.stated_type(of).unwrap_or("string");
+pub(super) fn property(response: &Answer, of: Id) -> Value {
+    let kind = response.stated_type(of).unwrap_or("string");
     match kind.strip_prefix("ArrayOf") {
-        Some(kind) => Value::list(answer.children(of).map(|(_, item)| value(answer, item, kind))),
-        None => value(answer, of, kind),
+        Some(kind) => {
+            Value::list(response.children(of).map(|(_, item)| value(response, item, kind)))
+        }
+        None => value(response, of, kind),
     }
 }
 
 /// Reads a value of the `declared` type, unless its element states a subtype.
-fn value(answer: &Answer, of: Id, declared: &str) -> Value {
-    let kind = answer.stated_type(of).unwrap_or(declared);
-    let text = || answer.content(of);
+fn value(response: &Answer, of: Id, declared: &str) -> Value {
+    let kind = response.stated_type(of).unwrap_or(declared);
+    let text = || response.content(of);
     match kind {
         "integer" | "int" | "Int" | "long" | "Long" | "short" | "Short" | "byte" | "Byte" => {
             text().trim().parse().map_or_else(|_| Value::from(text()), Value::Int)
@@ -58,16 +60,16 @@ fn value(answer: &Answer, of: Id, declared: &str) -> Value {
             text().trim().parse().map_or_else(|_| Value::from(text()), Value::Float)
         }
         "boolean" | "Boolean" => Value::Bool(matches!(text().trim(), "true" | "1")),
-        "time" | "dateTime" => Value::from(time(text().trim())),
+        "time" | "dateTime" => Value::from(truncate_fraction(text().trim())),
         "object" | "ManagedObjectReference" => Value::from(format!(
             "vim.{}:{}",
-            answer.attribute(of, "type").unwrap_or("ManagedObject"),
+            response.attribute(of, "type").unwrap_or("ManagedObject"),
             text()
         )),
-        kind if TYPES.contains_key(kind) => Value::from(structure(answer, of, kind)),
+        kind if TYPES.contains_key(kind) => Value::from(structure(response, of, kind)),
         // A type from a newer API version: read its members as strings.
-        _ if answer.children(of).next().is_some() => Value::map(
-            answer.children(of).map(|(name, id)| (name.to_owned(), value(answer, id, "text"))),
+        _ if response.children(of).next().is_some() => Value::map(
+            response.children(of).map(|(name, id)| (name.to_owned(), value(response, id, "text"))),
         ),
         _ => Value::from(text()),
     }
@@ -75,7 +77,7 @@ fn value(answer: &Answer, of: Id, declared: &str) -> Value {
 
 /// Converts a data object to a dictionary with every member of its type; absent ones are null or an
 /// empty list.
-fn structure(answer: &Answer, of: Id, kind: &str) -> Map {
+fn structure(response: &Answer, of: Id, kind: &str) -> Map {
     let mut data = Map::default();
     let mut kinds = HashMap::new();
     for (name, kind) in members(kind) {
@@ -84,11 +86,11 @@ fn structure(answer: &Answer, of: Id, kind: &str) -> Map {
         kinds.insert(name, (single.unwrap_or(kind), single.is_some()));
     }
     let mut lists: HashMap<&str, Vec<Value>> = HashMap::new();
-    for (name, id) in answer.children(of) {
+    for (name, id) in response.children(of) {
         match kinds.get(name) {
-            Some((kind, true)) => lists.entry(name).or_default().push(value(answer, id, kind)),
-            Some((kind, false)) => drop(data.insert(Value::str(name), value(answer, id, kind))),
-            None => drop(data.insert(Value::str(name), value(answer, id, "text"))),
+            Some((kind, true)) => lists.entry(name).or_default().push(value(response, id, kind)),
+            Some((kind, false)) => drop(data.insert(Value::str(name), value(response, id, kind))),
+            None => drop(data.insert(Value::str(name), value(response, id, "text"))),
         }
     }
     data.extend(lists.into_iter().map(|(name, items)| (Value::str(name), Value::list(items))));
@@ -96,7 +98,7 @@ fn structure(answer: &Answer, of: Id, kind: &str) -> Map {
 }
 
 /// Truncates a timestamp's fraction of a second to six digits.
-fn time(text: &str) -> String {
+fn truncate_fraction(text: &str) -> String {
     let Some((seconds, rest)) = text.split_once('.') else { return text.to_owned() };
     let digits = rest.find(|c: char| !c.is_ascii_digit()).unwrap_or(rest.len());
     let (fraction, zone) = rest.split_at(digits);
@@ -134,7 +136,10 @@ mod tests {
             (&true.into(), &4000.into())
         );
         assert!(found[0]["macAddress"].is_null());
-        assert_eq!(time("2026-12-23T03:14:15.8671279Z"), "2026-12-23T03:14:15.867127Z");
-        assert_eq!(time("2026-12-23T03:14:15Z"), "2026-12-23T03:14:15Z");
+        assert_eq!(
+            truncate_fraction("2026-12-23T03:14:15.8671279Z"),
+            "2026-12-23T03:14:15.867127Z"
+        );
+        assert_eq!(truncate_fraction("2026-12-23T03:14:15Z"), "2026-12-23T03:14:15Z");
     }
 }

@@ -1,7 +1,7 @@
 //! The `x509_certificate_pipe` module: returns a certificate instead of writing a file.
 
 use super::super::certificate::{
-    self, candidate, check, is_equivalent, sources, with_certificate_details,
+    self, check, is_equivalent, sign_candidate, sources, with_certificate_details,
 };
 use super::piped;
 use contract::{arguments, module};
@@ -35,22 +35,22 @@ module! {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let own = check(&args.made)?;
-    let fresh = candidate(&args.made, own, host)?;
-    let answer = |certificate: &str| {
-        with_certificate_details(certificate.as_bytes(), sources(&args.made))
+    let self_signed = check(&args.base)?;
+    let generated = sign_candidate(&args.base, self_signed, host)?;
+    let outcome_for = |certificate: &str| {
+        with_certificate_details(certificate.as_bytes(), sources(&args.base))
             .with("certificate", certificate)
     };
-    if let (Some(content), Some(fresh), false) = (&args.own.content, &fresh, args.own.force)
-        && is_equivalent(&args.made, content.as_bytes(), fresh, host)?
+    if let (Some(content), Some(generated), false) = (&args.own.content, &generated, args.own.force)
+        && is_equivalent(&args.base, content.as_bytes(), generated, host)?
     {
-        return Ok(answer(content));
+        return Ok(outcome_for(content));
     }
     let action = if args.own.content.is_some() { Action::Update } else { Action::Create };
     host.record(Change::new(action, "certificate", args.own.provider.word()));
-    match fresh {
-        Some(fresh) if host.is_live() => Ok(answer(&String::from_utf8_lossy(&fresh))),
-        _ => Ok(sources(&args.made).with_unknown("certificate")),
+    match generated {
+        Some(generated) if host.is_live() => Ok(outcome_for(&String::from_utf8_lossy(&generated))),
+        _ => Ok(sources(&args.base).with_unknown("certificate")),
     }
 }
 

@@ -1,6 +1,6 @@
 //! The `openssl_csr_pipe` module: returns a certificate signing request instead of writing a file.
 
-use super::super::csr::{self, described, fresh, is_equivalent};
+use super::super::csr::{self, argument_outcome, generate_csr, is_equivalent};
 use super::piped;
 use contract::{arguments, module};
 use host::Host;
@@ -24,22 +24,22 @@ module! {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let outcome = described(&args.made)?;
-    let fresh = fresh(&args.made, host)?;
-    if let (Some(content), Some(fresh)) = (&args.own.content, &fresh)
-        && is_equivalent(&args.made, content.as_bytes(), fresh, host)?
+    let outcome = argument_outcome(&args.base)?;
+    let generated = generate_csr(&args.base, host)?;
+    if let (Some(content), Some(generated)) = (&args.own.content, &generated)
+        && is_equivalent(&args.base, content.as_bytes(), generated, host)?
     {
         return Ok(outcome.with("csr", content.as_str()));
     }
-    let name = args.made.common_name.clone().unwrap_or_default();
+    let name = args.base.common_name.clone().unwrap_or_default();
     host.record(Change::new(
         if args.own.content.is_some() { Action::Update } else { Action::Create },
         "request for a certificate",
         name,
     ));
-    match fresh {
-        Some(fresh) if host.is_live() => {
-            Ok(outcome.with("csr", String::from_utf8_lossy(&fresh).into_owned()))
+    match generated {
+        Some(generated) if host.is_live() => {
+            Ok(outcome.with("csr", String::from_utf8_lossy(&generated).into_owned()))
         }
         _ => Ok(outcome.with_unknown("csr")),
     }

@@ -12,7 +12,7 @@ choices! { pub enum Format { Pkcs1 = "pkcs1", Pkcs8 = "pkcs8", Raw = "raw", Auto
 
 /// The detected properties of a private key.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Seen {
+pub(crate) struct KeyProperties {
     pub kind: Option<Kind>,
     /// Size in bits.
     pub size: i64,
@@ -20,7 +20,7 @@ pub(crate) struct Seen {
     pub curve: Option<String>,
 }
 
-impl Seen {
+impl KeyProperties {
     /// Determines a private key's type, size and curve; `None` if it cannot be read. `expected`
     /// gives the type of a raw key, which cannot be derived from its bytes.
     pub(crate) fn of(
@@ -28,7 +28,7 @@ impl Seen {
         passphrase: Option<&str>,
         expected: Option<Kind>,
         host: &mut Host,
-    ) -> Result<Option<Seen>, ModuleError> {
+    ) -> Result<Option<KeyProperties>, ModuleError> {
         // A raw key does not identify its curve, so go by its length.
         let kinds = expected
             .map_or_else(|| vec![Kind::Ed25519, Kind::X448, Kind::Ed448], |kind| vec![kind]);
@@ -36,15 +36,18 @@ impl Seen {
             .into_iter()
             .find(|kind| raw_form(*kind).is_some_and(|(_, length)| key.len() == length))
         {
-            return Ok(Some(Seen { kind: Some(kind), size: 0, curve: None }));
+            return Ok(Some(KeyProperties { kind: Some(kind), size: 0, curve: None }));
         }
-        let words = ["pkey", "-noout", "-text", "-passin", "env:ENGINE_PASSPHRASE"];
-        let output =
-            host.query(&openssl(&words, Some(passphrase.unwrap_or_default()), Some(key.to_vec())))?;
-        Ok(output.success().then(|| Seen::parse(&output.text())))
+        let openssl_args = ["pkey", "-noout", "-text", "-passin", "env:ENGINE_PASSPHRASE"];
+        let output = host.query(&openssl(
+            &openssl_args,
+            Some(passphrase.unwrap_or_default()),
+            Some(key.to_vec()),
+        ))?;
+        Ok(output.success().then(|| KeyProperties::parse(&output.text())))
     }
 
-    fn parse(text: &str) -> Seen {
+    fn parse(text: &str) -> KeyProperties {
         let head = text.lines().next().unwrap_or_default();
         let has = |word: &str| text.lines().any(|l| l.trim_start().starts_with(word));
         let kind = match head.split_whitespace().next().unwrap_or_default().to_uppercase().as_str()
@@ -68,23 +71,27 @@ impl Seen {
             .lines()
             .find_map(|l| l.trim().strip_prefix("ASN1 OID: "))
             .map(|c| c.trim().to_string());
-        Seen { kind, size, curve }
+        KeyProperties { kind, size, curve }
     }
 }
 
 /// The output format and encryption of a private key.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Form<'a> {
+pub(crate) struct KeyFormat<'a> {
     pub kind: Kind,
     pub format: Format,
     /// The passphrase to encrypt with, if any.
     pub passphrase: Option<&'a str>,
 }
 
-impl<'a> Form<'a> {
+impl<'a> KeyFormat<'a> {
     /// Creates a form, treating an empty passphrase as no passphrase.
-    pub(crate) fn new(kind: Kind, format: Format, passphrase: Option<&'a str>) -> Form<'a> {
-        Form { kind, format, passphrase: passphrase.filter(|passphrase| !passphrase.is_empty()) }
+    pub(crate) fn new(kind: Kind, format: Format, passphrase: Option<&'a str>) -> KeyFormat<'a> {
+        KeyFormat {
+            kind,
+            format,
+            passphrase: passphrase.filter(|passphrase| !passphrase.is_empty()),
+        }
     }
 
     /// Fails if this key type cannot be written in the format, or if a raw key is to be encrypted.
@@ -92,13 +99,13 @@ impl<'a> Form<'a> {
         let kind = self.kind.word();
         let failure = match self.format {
             Format::Raw if raw_form(self.kind).is_none() => {
-                Failure::new(format!("format: a key of {kind} has no raw form"))
+                Failure::new(format!("format: {kind} keys have no raw form"))
             }
             Format::Raw if self.passphrase.is_some() => {
                 Failure::new("format: the raw form of a key cannot be encrypted")
             }
             Format::Pkcs1 if !has_traditional_format(self.kind) => {
-                Failure::new(format!("format: a key of {kind} cannot be written as pkcs1"))
+                Failure::new(format!("format: {kind} keys cannot be written as pkcs1"))
             }
             _ => return Ok(()),
         };
@@ -106,7 +113,7 @@ impl<'a> Form<'a> {
     }
 
     /// Returns true if a key is in this format; its encryption is not checked.
-    pub(crate) fn fits(&self, key: &[u8]) -> bool {
+    pub(crate) fn matches_key(&self, key: &[u8]) -> bool {
         let text = String::from_utf8_lossy(key);
         let traditional =
             text.contains("BEGIN RSA") || text.contains("BEGIN EC") || text.contains("BEGIN DSA");
@@ -124,20 +131,20 @@ impl<'a> Form<'a> {
     /// Converts an unencrypted key to this format, encrypting it if there is a passphrase, and
     /// returns the bytes.
     pub(crate) fn write(&self, key: Vec<u8>, host: &mut Host) -> Result<Vec<u8>, ModuleError> {
-        let mut words = vec!["pkey"];
-        words.extend(
+        let mut openssl_args = vec!["pkey"];
+        openssl_args.extend(
             (self.format != Format::Pkcs8 && has_traditional_format(self.kind))
                 .then_some("-traditional"),
         );
         let raw = raw_form(self.kind).filter(|_| self.format == Format::Raw);
         if raw.is_some() {
-            words.extend(["-outform", "DER"]);
+            openssl_args.extend(["-outform", "DER"]);
         }
         if self.passphrase.is_some() {
-            words.extend(["-aes256", "-passout", "env:ENGINE_PASSPHRASE"]);
+            openssl_args.extend(["-aes256", "-passout", "env:ENGINE_PASSPHRASE"]);
         }
         let mut written = host
-            .query(&openssl(&words, self.passphrase, Some(key)))?
+            .query(&openssl(&openssl_args, self.passphrase, Some(key)))?
             .require("openssl cannot write the key")?
             .stdout;
         if let Some((_, length)) = raw {
@@ -149,15 +156,15 @@ impl<'a> Form<'a> {
 }
 
 /// Decrypts a private key and returns it as unencrypted PKCS #8 in PEM.
-pub(crate) fn plain(
+pub(crate) fn decrypt_to_pkcs8(
     kind: Kind,
     key: &[u8],
     passphrase: Option<&str>,
     host: &mut Host,
 ) -> Result<Vec<u8>, ModuleError> {
-    let words = ["pkey", "-passin", "env:ENGINE_PASSPHRASE"];
+    let openssl_args = ["pkey", "-passin", "env:ENGINE_PASSPHRASE"];
     let output = host.query(&openssl(
-        &words,
+        &openssl_args,
         Some(passphrase.unwrap_or_default()),
         Some(from_raw(kind, key)),
     ))?;
@@ -233,8 +240,8 @@ mod tests {
             ("ED25519 Private-Key:\npriv:\n", Some(Kind::Ed25519), 0, None),
         ] {
             assert_eq!(
-                Seen::parse(text),
-                Seen { kind, size, curve: curve.map(String::from) },
+                KeyProperties::parse(text),
+                KeyProperties { kind, size, curve: curve.map(String::from) },
                 "{text}"
             );
         }

@@ -1,6 +1,6 @@
 //! The `openssl_privatekey_pipe` module: returns a private key instead of writing a file.
 
-use super::super::key::{self, Step, base_outcome, check, fingerprints, step};
+use super::super::key::{self, KeyAction, base_outcome, check, fingerprints, step};
 use super::piped;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -36,8 +36,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if !host.has_program("openssl") {
         return Err(host.missing_program("openssl", "install the package `openssl`"));
     }
-    let made = &args.made;
-    check(made)?;
+    let key_args = &args.base;
+    check(key_args)?;
     let existing = match &args.own.content {
         Some(text) if args.own.content_base64 => {
             Some(STANDARD.decode(text.trim()).map_err(|why| {
@@ -46,17 +46,20 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
         text => text.as_ref().map(|text| text.as_bytes().to_vec()),
     };
-    let step = step(made, existing.as_deref(), host)?;
-    let stays = matches!(step, Step::Stay);
+    let step = step(key_args, existing.as_deref(), host)?;
+    let stays = matches!(step, KeyAction::Stay);
     if !stays {
         let action = if existing.is_some() { Action::Update } else { Action::Create };
-        host.record(Change::new(action, "private key", made.kind.word()));
+        host.record(Change::new(action, "private key", key_args.kind.word()));
         if !host.is_live() {
-            return Ok(base_outcome(made).with_unknown("privatekey").with_unknown("fingerprint"));
+            return Ok(base_outcome(key_args)
+                .with_unknown("privatekey")
+                .with_unknown("fingerprint"));
         }
     }
-    let key = step.key(made, &existing.unwrap_or_default(), host)?;
-    let outcome = base_outcome(made).with("fingerprint", fingerprints(made, key.clone(), host)?);
+    let key = step.key(key_args, &existing.unwrap_or_default(), host)?;
+    let outcome =
+        base_outcome(key_args).with("fingerprint", fingerprints(key_args, key.clone(), host)?);
     if stays && !args.own.return_current_key {
         return Ok(outcome);
     }

@@ -12,29 +12,29 @@ use protocol::value::{Map, Value};
 const EXCLUDED_ARGUMENTS: &str = "path state force backup return_content mode owner group seuser serole setype selevel attributes unsafe_writes \
                         acme_accountkey_path acme_challenge_path acme_chain acme_directory";
 
-/// Declares `Args` for a `_pipe` module: the arguments of the file-writing module (`made`) without
+/// Declares `Args` for a `_pipe` module: the arguments of the file-writing module (`base`) without
 /// `EXCLUDED_ARGUMENTS`, plus the module's own (`own`).
 macro_rules! piped {
-    ($made:ty, $own:ty) => {
+    ($base:ty, $own:ty) => {
         #[doc = "The arguments of a task."]
         #[derive(Debug, Clone)]
         pub struct Args {
-            made: $made,
+            base: $base,
             own: $own,
         }
 
         impl protocol::arguments::Arguments for Args {
             fn declared() -> &'static [protocol::arguments::Argument] {
                 static ALL: std::sync::LazyLock<Vec<protocol::arguments::Argument>> =
-                    std::sync::LazyLock::new(|| $crate::openssl::pipe::declared::<$made, $own>());
+                    std::sync::LazyLock::new(|| $crate::openssl::pipe::declared::<$base, $own>());
                 &ALL
             }
             fn parse(
                 module: &str,
                 given: &protocol::value::Map,
             ) -> Result<Args, protocol::arguments::ArgumentError> {
-                let (made, own) = $crate::openssl::pipe::parse(module, given, Self::declared())?;
-                Ok(Args { made, own })
+                let (base, own) = $crate::openssl::pipe::parse(module, given, Self::declared())?;
+                Ok(Args { base, own })
             }
         }
     };
@@ -73,7 +73,7 @@ fn parse<M: Arguments, O: Arguments>(
             .map(|(key, value)| (key.clone(), value.clone()))
             .collect()
     };
-    let mut made = those_of(M::declared());
-    made.insert(Value::str("path"), Value::str("(none)"));
-    Ok((M::parse(module, &made)?, O::parse(module, &those_of(O::declared()))?))
+    let mut file_args = those_of(M::declared());
+    file_args.insert(Value::str("path"), Value::str("(none)"));
+    Ok((M::parse(module, &file_args)?, O::parse(module, &those_of(O::declared()))?))
 }

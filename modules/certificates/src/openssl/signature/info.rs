@@ -1,7 +1,7 @@
 //! The `openssl_signature_info` module: verifies the signature of a file.
 
 use crate::openssl::signature::has_signed;
-use crate::openssl::{content, needs};
+use crate::openssl::{content, require_input_file};
 use crate::x509::certificate::describe;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -34,7 +34,7 @@ module! {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let path = host.resolve(&args.path)?;
-    needs(&path, "file", host)?;
+    require_input_file(&path, "file", host)?;
     let certificate = match (&args.certificate_path, &args.certificate_content) {
         (Some(_), Some(_)) => {
             return Err(ModuleError::failed(

@@ -20,8 +20,8 @@ pub(crate) struct Element<'a> {
 
 impl<'a> Element<'a> {
     /// Returns an iterator over the DER elements nested in this one.
-    pub(crate) fn row(&self) -> Row<'a> {
-        Row(self.content)
+    pub(crate) fn children(&self) -> DerReader<'a> {
+        DerReader(self.content)
     }
 
     /// Decodes the content as an object identifier in dotted form, e.g. `2.5.4.3`.
@@ -53,9 +53,9 @@ impl<'a> Element<'a> {
 
 /// An iterator over consecutive DER elements. It stops at the first malformed one.
 #[derive(Debug, Clone)]
-pub(crate) struct Row<'a>(pub &'a [u8]);
+pub(crate) struct DerReader<'a>(pub &'a [u8]);
 
-impl<'a> Iterator for Row<'a> {
+impl<'a> Iterator for DerReader<'a> {
     type Item = Element<'a>;
 
     fn next(&mut self) -> Option<Element<'a>> {
@@ -63,10 +63,13 @@ impl<'a> Iterator for Row<'a> {
         let (length, head) = if first < 0x80 {
             (usize::from(first), 2)
         } else {
-            let more = rest
+            let length_bytes = rest
                 .get(..usize::from(first & 0x7f))
                 .filter(|bytes| (1..=4).contains(&bytes.len()))?;
-            (more.iter().fold(0, |all, byte| all << 8 | usize::from(*byte)), 2 + more.len())
+            (
+                length_bytes.iter().fold(0, |all, byte| all << 8 | usize::from(*byte)),
+                2 + length_bytes.len(),
+            )
         };
         let end = head.checked_add(length)?;
         let element = Element { tag, content: self.0.get(head..end)?, whole: &self.0[..end] };
@@ -75,7 +78,7 @@ impl<'a> Iterator for Row<'a> {
     }
 }
 
-impl<'a> Row<'a> {
+impl<'a> DerReader<'a> {
     /// Consumes and returns the next element if it has this tag; otherwise consumes nothing.
     pub(crate) fn take_if(&mut self, tag: u8) -> Option<Element<'a>> {
         let mut ahead = self.clone();
@@ -114,7 +117,9 @@ fn der_of_pem_or_der(given: &[u8], labels: &[&str]) -> Option<Vec<u8>> {
         }
     }
     let is_der = |bytes: &[u8]| {
-        Row(bytes).next().is_some_and(|all| all.tag == SEQUENCE && all.whole.len() == bytes.len())
+        DerReader(bytes)
+            .next()
+            .is_some_and(|all| all.tag == SEQUENCE && all.whole.len() == bytes.len())
     };
     is_der(given).then(|| given.to_vec())
 }
@@ -135,7 +140,7 @@ pub(crate) fn pem(label: &str, der: &[u8]) -> String {
 pub(crate) fn number(bytes: &[u8]) -> Value {
     // Extract nine digits at a time: a remainder that small fits in a `u64` together with a 32-bit
     // word.
-    const NINE: u64 = 1_000_000_000;
+    const BILLION: u64 = 1_000_000_000;
     let mut left: Vec<u64> = bytes
         .rchunks(4)
         .rev()
@@ -146,7 +151,7 @@ pub(crate) fn number(bytes: &[u8]) -> Value {
         let mut rest = 0;
         for word in &mut left[first..] {
             let all = rest << 32 | *word;
-            (*word, rest) = (all / NINE, all % NINE);
+            (*word, rest) = (all / BILLION, all % BILLION);
         }
         parts.push(rest);
     }
@@ -156,14 +161,14 @@ pub(crate) fn number(bytes: &[u8]) -> Value {
 }
 
 /// Returns the bit length of an unsigned big-endian integer.
-pub(super) fn size(number: &[u8]) -> i64 {
+pub(super) fn bit_length(number: &[u8]) -> i64 {
     let first = number.iter().position(|byte| *byte != 0).unwrap_or(number.len());
     let bits = number.get(first).map_or(0, |byte| 8 - byte.leading_zeros() as usize);
     (bits + 8 * number.len().saturating_sub(first + 1)) as i64
 }
 
 /// Formats bytes as colon-separated lower-case hex, e.g. `00:ff`.
-pub(crate) fn colons(bytes: &[u8]) -> String {
+pub(crate) fn colon_hex(bytes: &[u8]) -> String {
     bytes.iter().map(|byte| format!("{byte:02x}")).collect::<Vec<_>>().join(":")
 }
 
@@ -191,7 +196,7 @@ mod tests {
             number(&[0x36, 0x35, 0xc9, 0xad, 0xc5, 0xde, 0xa0, 0, 0]),
             Value::str("1000000000000000000000")
         );
-        assert_eq!((size(&[0, 1, 0]), size(&[0]), size(&[0x80])), (9, 0, 8));
+        assert_eq!((bit_length(&[0, 1, 0]), bit_length(&[0]), bit_length(&[0x80])), (9, 0, 8));
         let oid = |content| Element { tag: OID, content, whole: &[] }.oid();
         assert_eq!(
             (oid(&[0x2a, 0x86, 0x48]), oid(&[0x55, 4, 3]), oid(&[0x88, 0x37])),
@@ -201,9 +206,9 @@ mod tests {
 
     #[test]
     fn what_is_cut_short_ends_the_row() {
-        assert!(Row(&[0x30, 5, 1]).next().is_none());
-        assert!(Row(&[0x30, 0x85, 1, 1, 1, 1, 1]).next().is_none());
-        assert!(Row(&[0x30]).next().is_none());
-        assert_eq!(Row(&[2, 1, 7, 2, 1]).count(), 1);
+        assert!(DerReader(&[0x30, 5, 1]).next().is_none());
+        assert!(DerReader(&[0x30, 0x85, 1, 1, 1, 1, 1]).next().is_none());
+        assert!(DerReader(&[0x30]).next().is_none());
+        assert_eq!(DerReader(&[2, 1, 7, 2, 1]).count(), 1);
     }
 }

@@ -1,7 +1,7 @@
 //! Encodes DER, including names in task notation such as `DNS:www.example.org` (RFC 5280).
 
-use super::names::{Encoding, PARTS};
-use crate::x509::asn1::decode::{INTEGER, OID, Row, SEQUENCE};
+use super::names::{Encoding, NAME_ATTRIBUTES};
+use crate::x509::asn1::decode::{DerReader, INTEGER, OID, SEQUENCE};
 use protocol::outcome::{Failure, ModuleError};
 use protocol::value::Value;
 use std::net::IpAddr;
@@ -25,12 +25,12 @@ pub(crate) fn element(tag: u8, content: &[u8]) -> Vec<u8> {
 }
 
 /// Encodes a DER element whose content is these encoded elements, concatenated.
-pub(crate) fn holding(tag: u8, parts: impl IntoIterator<Item = Vec<u8>>) -> Vec<u8> {
+pub(crate) fn constructed(tag: u8, parts: impl IntoIterator<Item = Vec<u8>>) -> Vec<u8> {
     element(tag, &parts.into_iter().collect::<Vec<_>>().concat())
 }
 
 /// Encodes an unsigned big-endian number as a DER INTEGER.
-pub(crate) fn natural(bytes: &[u8]) -> Vec<u8> {
+pub(crate) fn unsigned_integer(bytes: &[u8]) -> Vec<u8> {
     let first = bytes.iter().position(|byte| *byte != 0).unwrap_or(bytes.len());
     let bytes = &bytes[first..];
     // Prepend a zero byte if the high bit is set, which would make the number negative.
@@ -40,7 +40,7 @@ pub(crate) fn natural(bytes: &[u8]) -> Vec<u8> {
 
 /// Encodes a dotted object identifier such as `2.5.4.3` as DER. Returns `None` if the text is not a
 /// valid one.
-pub(crate) fn identifier(text: &str) -> Option<Vec<u8>> {
+pub(crate) fn object_identifier(text: &str) -> Option<Vec<u8>> {
     let numbers =
         text.split('.').map(|number| number.parse::<u64>().ok()).collect::<Option<Vec<_>>>()?;
     let [first @ 0..=2, second, rest @ ..] = &numbers[..] else { return None };
@@ -59,7 +59,7 @@ pub(crate) fn identifier(text: &str) -> Option<Vec<u8>> {
 
 /// Encodes a time such as `20300101000000Z` as DER: UTCTime for the years 1950 to 2049, otherwise
 /// GeneralizedTime.
-pub(crate) fn moment(text: &str) -> Vec<u8> {
+pub(crate) fn encode_time(text: &str) -> Vec<u8> {
     match text.get(..4).and_then(|year| year.parse::<u16>().ok()) {
         Some(1950..=2049) => element(0x17, &text.as_bytes()[2..]),
         _ => element(0x18, text.as_bytes()),
@@ -67,12 +67,12 @@ pub(crate) fn moment(text: &str) -> Vec<u8> {
 }
 
 /// Encodes pairs of attribute (e.g. `O`, `CN`) and value as a distinguished name in DER.
-pub(crate) fn distinguished(parts: &[(String, String)]) -> Result<Vec<u8>, ModuleError> {
+pub(crate) fn distinguished_name(parts: &[(String, String)]) -> Result<Vec<u8>, ModuleError> {
     let sets = parts
         .iter()
         .map(|pair| Ok(element(SET, &part(pair)?)))
         .collect::<Result<Vec<_>, ModuleError>>()?;
-    Ok(holding(SEQUENCE, sets))
+    Ok(constructed(SEQUENCE, sets))
 }
 
 /// Encodes one attribute of a distinguished name, given by name or OID, and its value as a DER
@@ -87,33 +87,36 @@ pub(crate) fn part((name, text): &(String, String)) -> Result<Vec<u8>, ModuleErr
     ];
     let name =
         aliases.iter().find(|(alias, _)| alias == name).map_or(name.as_str(), |(_, known)| known);
-    let known = PARTS
+    let known = NAME_ATTRIBUTES
         .iter()
         .find(|(_, long, short)| *long == name || *short == name)
         .map_or(name, |known| known.0);
-    let oid = identifier(known)
+    let oid = object_identifier(known)
         .ok_or_else(|| ModuleError::failed(format!("Cannot find OID for \"{name}\"")))?;
     let tag = match known {
         "2.5.4.5" | "2.5.4.6" | "2.5.4.46" | "1.3.6.1.4.1.311.60.2.1.3" => PRINTABLE,
         "1.2.840.113549.1.9.1" | "0.9.2342.19200300.100.1.25" => ASCII,
         _ => UTF8,
     };
-    Ok(holding(SEQUENCE, [oid, element(tag, text.as_bytes())]))
+    Ok(constructed(SEQUENCE, [oid, element(tag, text.as_bytes())]))
 }
 
 /// Encodes names such as `DNS:www.example.org` as GeneralNames in a DER element with this tag.
 pub(crate) fn general_names(tag: u8, names: &[String]) -> Result<Vec<u8>, ModuleError> {
-    Ok(holding(tag, names.iter().map(|name| general(name)).collect::<Result<Vec<_>, _>>()?))
+    Ok(constructed(
+        tag,
+        names.iter().map(|name| general_name(name)).collect::<Result<Vec<_>, _>>()?,
+    ))
 }
 
 /// Encodes a name such as `DNS:www.example.org` as a GeneralName in DER.
-pub(crate) fn general(name: &str) -> Result<Vec<u8>, ModuleError> {
+pub(crate) fn general_name(name: &str) -> Result<Vec<u8>, ModuleError> {
     let (kind, text) = name.split_once(':').ok_or_else(|| {
         Failure::new(format!("Cannot parse Subject Alternative Name \"{name}\" (potentially unsupported by cryptography backend)"))
     })?;
     Ok(match kind {
         "email" | "URI" if !text.is_ascii() => {
-            return general(&Encoding::Idna.apply(Value::str(name)).to_string());
+            return general_name(&Encoding::Idna.apply(Value::str(name)).to_string());
         }
         "email" => element(0x81, text.as_bytes()),
         "DNS" => element(0x82, punycode_domain(text)?.as_bytes()),
@@ -124,19 +127,17 @@ pub(crate) fn general(name: &str) -> Result<Vec<u8>, ModuleError> {
                 .ok_or_else(|| ModuleError::failed(format!("{text:?} is not an IP address")))?,
         ),
         "RID" => {
-            let mut oid = identifier(text).ok_or_else(|| {
-                ModuleError::failed(format!("{text:?} is not an identifier such as 1.2.3"))
+            let mut oid = object_identifier(text).ok_or_else(|| {
+                ModuleError::failed(format!("{text:?} is not an OID such as 1.2.3"))
             })?;
             oid[0] = 0x88;
             oid
         }
-        "dirName" => element(0xa4, &distinguished(&directory_name(name, text)?)?),
+        "dirName" => element(0xa4, &distinguished_name(&directory_name(name, text)?)?),
         "otherName" => other_name(text)?,
         other => {
             let hint = "known are DNS, IP, URI, RID, email, dirName, otherName";
-            return Err(Failure::new(format!("names of the kind {other:?} are not known"))
-                .hint(hint)
-                .into());
+            return Err(Failure::new(format!("unknown name type {other:?}")).hint(hint).into());
         }
     })
 }
@@ -190,10 +191,11 @@ fn other_name(text: &str) -> Result<Vec<u8>, ModuleError> {
         let known = texts
             .iter()
             .find_map(|(prefix, tag)| Some(element(*tag, value.strip_prefix(prefix)?.as_bytes())));
-        let is_element =
-            |bytes: &Vec<u8>| Row(bytes).next().is_some_and(|all| all.whole.len() == bytes.len());
+        let is_element = |bytes: &Vec<u8>| {
+            DerReader(bytes).next().is_some_and(|all| all.whole.len() == bytes.len())
+        };
         let value = known.or_else(|| hex(value).ok().filter(is_element))?;
-        Some(holding(0xa0, [identifier(kind)?, element(0xa0, &value)]))
+        Some(constructed(0xa0, [object_identifier(kind)?, element(0xa0, &value)]))
     };
     let failure = || Failure::new(format!("otherName: {text:?} cannot be read"));
     read().ok_or_else(|| {
@@ -244,9 +246,9 @@ mod tests {
 
     /// Encodes a name and decodes it again.
     fn round_trip(name: &str) -> Option<String> {
-        let bytes = general(name).ok()?;
-        let element = Row(&bytes).next().filter(|element| element.whole.len() == bytes.len());
-        element.map(|element| names::one(&element))
+        let bytes = general_name(name).ok()?;
+        let element = DerReader(&bytes).next().filter(|element| element.whole.len() == bytes.len());
+        element.map(|element| names::decode_general_name(&element))
     }
 
     #[test]
@@ -298,14 +300,17 @@ mod tests {
         assert_eq!(element(4, &[7; 200])[..4], [4, 0x81, 200, 7]);
         assert_eq!(element(4, &[7; 300])[..5], [4, 0x82, 1, 44, 7]);
         assert_eq!(
-            (natural(&[0, 0x80]), natural(&[]), natural(&[5])),
+            (unsigned_integer(&[0, 0x80]), unsigned_integer(&[]), unsigned_integer(&[5])),
             (vec![2, 2, 0, 0x80], vec![2, 1, 0], vec![2, 1, 5])
         );
         assert_eq!(
-            (identifier("2.999"), identifier("1.40"), identifier("3.1")),
+            (object_identifier("2.999"), object_identifier("1.40"), object_identifier("3.1")),
             (Some(vec![6, 2, 0x88, 0x37]), None, None)
         );
-        assert_eq!((moment("20491231235959Z")[0], moment("20500101000000Z")[0]), (0x17, 0x18));
+        assert_eq!(
+            (encode_time("20491231235959Z")[0], encode_time("20500101000000Z")[0]),
+            (0x17, 0x18)
+        );
         assert!(hex("0:12").is_err() && hex("").is_err());
     }
 }

@@ -1,7 +1,7 @@
 //! Parses the X.509 extensions of certificates and CSRs (RFC 5280, section 4.2).
 
 use super::names;
-use crate::x509::asn1::decode::{BYTES, Element, INTEGER, OID, Row, colons, number};
+use crate::x509::asn1::decode::{BYTES, DerReader, Element, INTEGER, OID, colon_hex, number};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use protocol::value::Value;
@@ -16,7 +16,7 @@ struct Extension<'a> {
 /// The extensions of one certificate, CSR or CRL entry.
 pub(crate) struct Extensions<'a>(Vec<Extension<'a>>);
 
-const USAGES: [&str; 9] = [
+const KEY_USAGES: [&str; 9] = [
     "Digital Signature",
     "Non Repudiation",
     "Key Encipherment",
@@ -28,7 +28,7 @@ const USAGES: [&str; 9] = [
     "Decipher Only",
 ];
 
-const PURPOSES: &[(&str, &str)] = &[
+const EXTENDED_KEY_USAGES: &[(&str, &str)] = &[
     ("2.5.29.37.0", "Any Extended Key Usage"),
     ("1.3.6.1.5.5.7.1.2", "Biometric Info"),
     ("1.3.6.1.5.5.7.1.3", "qcStatements"),
@@ -63,8 +63,8 @@ fn sorted(mut texts: Vec<String>) -> Value {
 impl<'a> Extensions<'a> {
     /// Parses a SEQUENCE of X.509 extensions, skipping malformed ones. `None` gives an empty set.
     pub(crate) fn of(all: Option<Element<'a>>) -> Extensions<'a> {
-        let each = all.into_iter().flat_map(|all| all.row()).filter_map(|extension| {
-            let mut row = extension.row();
+        let each = all.into_iter().flat_map(|all| all.children()).filter_map(|extension| {
+            let mut row = extension.children();
             let oid = row.take_if(OID)?.oid();
             let critical = row.take_if(0x01).is_some_and(|flag| flag.content != [0]);
             Some(Extension { oid, critical, value: row.take_if(BYTES)?.content })
@@ -79,64 +79,85 @@ impl<'a> Extensions<'a> {
     /// Returns the value of the extension with this OID, if present, and whether it is marked
     /// critical.
     pub(crate) fn value(&self, oid: &str) -> (Option<Element<'a>>, bool) {
-        self.find(oid)
-            .map_or((None, false), |extension| (Row(extension.value).next(), extension.critical))
+        self.find(oid).map_or((None, false), |extension| {
+            (DerReader(extension.value).next(), extension.critical)
+        })
     }
 
     /// Returns the extensions common to certificates and CSRs as Ansible's return values
     /// (`subject_alt_name`, `key_usage` …).
-    pub(crate) fn described(&self) -> Vec<(&'static str, Value)> {
+    pub(crate) fn return_values(&self) -> Vec<(&'static str, Value)> {
         let mut out = Vec::new();
-        let mut say = |name, critical_name, oid: &str, read: &dyn Fn(Element<'a>) -> Value| {
-            let (value, critical) = self.value(oid);
-            out.extend([
-                (name, value.map_or(Value::Null, read)),
-                (critical_name, Value::Bool(critical)),
-            ]);
-        };
-        say("subject_alt_name", "subject_alt_name_critical", "2.5.29.17", &|names| {
-            names::general(names.row())
+        let mut add_extension =
+            |name, critical_name, oid: &str, read: &dyn Fn(Element<'a>) -> Value| {
+                let (value, critical) = self.value(oid);
+                out.extend([
+                    (name, value.map_or(Value::Null, read)),
+                    (critical_name, Value::Bool(critical)),
+                ]);
+            };
+        add_extension("subject_alt_name", "subject_alt_name_critical", "2.5.29.17", &|names| {
+            names::decode_general_names(names.children())
         });
-        say("key_usage", "key_usage_critical", "2.5.29.15", &|usage| {
+        add_extension("key_usage", "key_usage_critical", "2.5.29.15", &|usage| {
             let bits = usage.bits();
             let is_set =
                 |at: &usize| bits.get(at / 8).is_some_and(|byte| byte & (0x80 >> (at % 8)) != 0);
-            sorted((0..USAGES.len()).filter(is_set).map(|at| USAGES[at].to_string()).collect())
+            sorted(
+                (0..KEY_USAGES.len()).filter(is_set).map(|at| KEY_USAGES[at].to_string()).collect(),
+            )
         });
-        say("extended_key_usage", "extended_key_usage_critical", "2.5.29.37", &|purposes| {
-            let name = |oid: String| {
-                PURPOSES
-                    .iter()
-                    .find(|known| known.0 == oid)
-                    .map_or(oid, |known| known.1.to_string())
-            };
-            sorted(purposes.row().map(|purpose| name(purpose.oid())).collect())
-        });
-        say("basic_constraints", "basic_constraints_critical", "2.5.29.19", &|constraints| {
-            let mut row = constraints.row();
-            let is_authority = row.take_if(0x01).is_some_and(|flag| flag.content != [0]);
-            let mut words = vec![format!("CA:{}", if is_authority { "TRUE" } else { "FALSE" })];
-            words.extend(
-                row.take_if(INTEGER).map(|length| format!("pathlen:{}", number(length.content))),
-            );
-            words.into()
-        });
-        say("ocsp_must_staple", "ocsp_must_staple_critical", "1.3.6.1.5.5.7.1.24", &|features| {
-            // `status_request` (RFC 6066, section 1.1).
-            Value::Bool(features.row().any(|feature| feature.content == [5]))
-        });
-        let own = self.value("2.5.29.14").0.map(|name| colons(name.content));
-        out.push(("subject_key_identifier", own.into()));
+        add_extension(
+            "extended_key_usage",
+            "extended_key_usage_critical",
+            "2.5.29.37",
+            &|purposes| {
+                let name = |oid: String| {
+                    EXTENDED_KEY_USAGES
+                        .iter()
+                        .find(|known| known.0 == oid)
+                        .map_or(oid, |known| known.1.to_string())
+                };
+                sorted(purposes.children().map(|purpose| name(purpose.oid())).collect())
+            },
+        );
+        add_extension(
+            "basic_constraints",
+            "basic_constraints_critical",
+            "2.5.29.19",
+            &|constraints| {
+                let mut row = constraints.children();
+                let is_authority = row.take_if(0x01).is_some_and(|flag| flag.content != [0]);
+                let mut words = vec![format!("CA:{}", if is_authority { "TRUE" } else { "FALSE" })];
+                words.extend(
+                    row.take_if(INTEGER)
+                        .map(|length| format!("pathlen:{}", number(length.content))),
+                );
+                words.into()
+            },
+        );
+        add_extension(
+            "ocsp_must_staple",
+            "ocsp_must_staple_critical",
+            "1.3.6.1.5.5.7.1.24",
+            &|features| {
+                // `status_request` (RFC 6066, section 1.1).
+                Value::Bool(features.children().any(|feature| feature.content == [5]))
+            },
+        );
+        let subject_key_id = self.value("2.5.29.14").0.map(|name| colon_hex(name.content));
+        out.push(("subject_key_identifier", subject_key_id.into()));
         let authority = |tag: u8| {
-            self.value("2.5.29.35").0.and_then(|all| all.row().find(|part| part.tag == tag))
+            self.value("2.5.29.35").0.and_then(|all| all.children().find(|part| part.tag == tag))
         };
         out.push((
             "authority_key_identifier",
-            authority(0x80).map(|name| colons(name.content)).into(),
+            authority(0x80).map(|name| colon_hex(name.content)).into(),
         ));
         out.push((
             "authority_cert_issuer",
-            authority(0xa1).map_or(Value::Null, |names| names::general(names.row())),
+            authority(0xa1)
+                .map_or(Value::Null, |names| names::decode_general_names(names.children())),
         ));
         out.push((
             "authority_cert_serial_number",
@@ -155,10 +176,10 @@ impl<'a> Extensions<'a> {
 
     /// Returns the first URI in the Authority Information Access extension for the access method
     /// with this OID, or null.
-    pub(crate) fn authority_address(&self, method: &str) -> Value {
+    pub(crate) fn authority_info_uri(&self, method: &str) -> Value {
         let all = self.value("1.3.6.1.5.5.7.1.1").0;
-        let address = all.into_iter().flat_map(|all| all.row()).find_map(|description| {
-            let mut row = description.row();
+        let address = all.into_iter().flat_map(|all| all.children()).find_map(|description| {
+            let mut row = description.children();
             let is_meant = row.take_if(OID).is_some_and(|oid| oid.oid() == method);
             row.take_if(0x86).filter(|_| is_meant)
         });
@@ -170,10 +191,13 @@ impl<'a> Extensions<'a> {
     pub(crate) fn constraints(&self) -> Vec<(&'static str, Value)> {
         let (all, critical) = self.value("2.5.29.30");
         let trees = |tag: u8| {
-            let names = all.and_then(|all| all.row().find(|part| part.tag == tag));
+            let names = all.and_then(|all| all.children().find(|part| part.tag == tag));
             names.map_or(Value::Null, |trees| {
                 Value::list(
-                    trees.row().filter_map(|t| t.row().next()).map(|n| names::one(&n).into()),
+                    trees
+                        .children()
+                        .filter_map(|t| t.children().next())
+                        .map(|n| names::decode_general_name(&n).into()),
                 )
             })
         };

@@ -1,7 +1,7 @@
 //! Parses the components of public and private keys.
 
 use crate::x509::asn1::decode::{
-    BITS, BYTES, Element, INTEGER, OID, Row, SEQUENCE, colons, number, pem, size,
+    BITS, BYTES, DerReader, Element, INTEGER, OID, SEQUENCE, bit_length, colon_hex, number, pem,
 };
 use host::formats::digest;
 use protocol::value::Value;
@@ -34,8 +34,8 @@ pub(crate) struct PublicKey<'a> {
 impl<'a> PublicKey<'a> {
     /// Parses a SubjectPublicKeyInfo element. Returns `None` if it is malformed.
     pub(crate) fn of(key: &Element<'a>) -> Option<PublicKey<'a>> {
-        let mut row = key.row();
-        let mut algorithm = row.take_if(SEQUENCE)?.row();
+        let mut row = key.children();
+        let mut algorithm = row.take_if(SEQUENCE)?.children();
         let (oid, parameters) = (algorithm.take_if(OID)?.oid(), algorithm.next());
         Some(PublicKey {
             whole: key.whole,
@@ -60,30 +60,32 @@ impl<'a> PublicKey<'a> {
 
     /// Returns the key's public parameters as a map (`modulus`, `exponent`, `curve` …): empty for
     /// types other than RSA, DSA and ECC, null if the key is malformed.
-    pub(crate) fn numbers(&self) -> Value {
-        let integers = |row: Row<'a>| {
+    pub(crate) fn public_parameters(&self) -> Value {
+        let integers = |row: DerReader<'a>| {
             row.filter(|part| part.tag == INTEGER).map(|part| part.content).collect::<Vec<_>>()
         };
-        let inner = || Row(self.bits).next().map(|all| integers(all.row())).unwrap_or_default();
+        let inner =
+            || DerReader(self.bits).next().map(|all| integers(all.children())).unwrap_or_default();
         match self.kind().as_str() {
             "RSA" => match inner()[..] {
                 [modulus, exponent, ..] => Value::map([
                     ("modulus", number(modulus)),
                     ("exponent", number(exponent)),
-                    ("size", Value::Int(size(modulus))),
+                    ("size", Value::Int(bit_length(modulus))),
                 ]),
                 _ => Value::Null,
             },
             "DSA" => {
-                let parameters = self.parameters.map(|all| integers(all.row())).unwrap_or_default();
-                let Some(y) = Row(self.bits).next() else { return Value::Null };
+                let parameters =
+                    self.parameters.map(|all| integers(all.children())).unwrap_or_default();
+                let Some(y) = DerReader(self.bits).next() else { return Value::Null };
                 match parameters[..] {
                     [p, q, g, ..] => Value::map([
                         ("p", number(p)),
                         ("q", number(q)),
                         ("g", number(g)),
                         ("y", number(y.content)),
-                        ("size", Value::Int(size(p))),
+                        ("size", Value::Int(bit_length(p))),
                     ]),
                     _ => Value::Null,
                 }
@@ -120,7 +122,7 @@ impl<'a> PublicKey<'a> {
             .filter(|_| self.kind() == "ECC")
             .map(|curve| curve.oid())
             .unwrap_or_default();
-        let way: &dyn by::VerificationAlgorithm = match (algorithm, curve.as_str()) {
+        let verifier: &dyn by::VerificationAlgorithm = match (algorithm, curve.as_str()) {
             ("sha1WithRSAEncryption", _) => &by::RSA_PKCS1_1024_8192_SHA1_FOR_LEGACY_USE_ONLY,
             ("sha256WithRSAEncryption", _) => &by::RSA_PKCS1_1024_8192_SHA256_FOR_LEGACY_USE_ONLY,
             ("sha384WithRSAEncryption", _) => &by::RSA_PKCS1_2048_8192_SHA384,
@@ -132,7 +134,7 @@ impl<'a> PublicKey<'a> {
             ("ED25519", _) => &by::ED25519,
             _ => return None,
         };
-        Some(by::UnparsedPublicKey::new(way, self.bits).verify(message, signature).is_ok())
+        Some(by::UnparsedPublicKey::new(verifier, self.bits).verify(message, signature).is_ok())
     }
 }
 
@@ -151,13 +153,13 @@ fn kind(algorithm: &str) -> String {
 }
 
 /// Returns the secret parameters of a PKCS #8 private key (RFC 5958).
-pub(crate) fn private_numbers(key: &[u8]) -> Option<Value> {
-    let mut row = Row(key).next()?.row();
+pub(crate) fn private_parameters(key: &[u8]) -> Option<Value> {
+    let mut row = DerReader(key).next()?.children();
     row.take_if(INTEGER)?;
-    let algorithm = row.take_if(SEQUENCE)?.row().take_if(OID)?.oid();
-    let inner = Row(row.take_if(BYTES)?.content).next()?;
+    let algorithm = row.take_if(SEQUENCE)?.children().take_if(OID)?.oid();
+    let inner = DerReader(row.take_if(BYTES)?.content).next()?;
     let numbers: Vec<&[u8]> =
-        inner.row().filter(|part| part.tag == INTEGER).map(|part| part.content).collect();
+        inner.children().filter(|part| part.tag == INTEGER).map(|part| part.content).collect();
     Some(match (kind(&algorithm).as_str(), &numbers[..]) {
         // Version, modulus, public exponent, private exponent, and both primes.
         ("RSA", [_, _, _, exponent, p, q, ..]) => {
@@ -166,7 +168,7 @@ pub(crate) fn private_numbers(key: &[u8]) -> Option<Value> {
         ("DSA", _) => Value::map([("x", number(inner.content))]),
         ("ECC", _) => Value::map([(
             "multiplier",
-            number(inner.row().find(|part| part.tag == BYTES)?.content),
+            number(inner.children().find(|part| part.tag == BYTES)?.content),
         )]),
         _ => Value::map::<&str>([]),
     })
@@ -191,6 +193,6 @@ pub(crate) fn fingerprints(der: &[u8]) -> Value {
     let mut short = [[0; 32]; 2];
     Shake128::default().chain(der).finalize_xof_into(&mut short[0]);
     Shake256::default().chain(der).finalize_xof_into(&mut short[1]);
-    let [shake_128, shake_256] = short.map(|digest| Value::from(colons(&digest)));
+    let [shake_128, shake_256] = short.map(|digest| Value::from(colon_hex(&digest)));
     Value::map(usual.chain([("shake_128", shake_128), ("shake_256", shake_256)]))
 }

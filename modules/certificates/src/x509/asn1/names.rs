@@ -1,11 +1,11 @@
 //! Decodes the distinguished names and alternative names in certificates.
 
-use crate::x509::asn1::decode::{Element, OID, Row, colons};
+use crate::x509::asn1::decode::{DerReader, Element, OID, colon_hex};
 use protocol::value::Value;
 use std::net::{Ipv4Addr, Ipv6Addr};
 
 /// Attributes of distinguished names: OID, long name and short name.
-pub(super) const PARTS: &[(&str, &str, &str)] = &[
+pub(super) const NAME_ATTRIBUTES: &[(&str, &str, &str)] = &[
     ("2.5.4.3", "commonName", "CN"),
     ("2.5.4.4", "surname", "SN"),
     ("2.5.4.5", "serialNumber", "serialNumber"),
@@ -38,16 +38,16 @@ pub(super) const PARTS: &[(&str, &str, &str)] = &[
 ];
 
 /// Returns the attributes of a distinguished name in order, as pairs of OID and value.
-fn parts(name: &Element<'_>) -> Vec<(String, String)> {
-    let pairs = name.row().flat_map(|set| set.row()).filter_map(|pair| {
-        let mut row = pair.row();
-        Some((row.take_if(OID)?.oid(), text(&row.next()?)))
+fn name_attributes(name: &Element<'_>) -> Vec<(String, String)> {
+    let pairs = name.children().flat_map(|set| set.children()).filter_map(|pair| {
+        let mut row = pair.children();
+        Some((row.take_if(OID)?.oid(), decode_string(&row.next()?)))
     });
     pairs.collect()
 }
 
 /// Decodes an ASN.1 string: BMPString as UTF-16, UniversalString as UTF-32, any other as UTF-8.
-fn text(element: &Element<'_>) -> String {
+fn decode_string(element: &Element<'_>) -> String {
     match element.tag {
         // BMPString has two bytes per character, UniversalString four.
         0x1e => {
@@ -71,12 +71,12 @@ fn text(element: &Element<'_>) -> String {
 
 /// Returns a distinguished name both as a dictionary, in which the last of repeated attributes
 /// wins, and as an ordered list of pairs.
-pub(crate) fn distinguished(name: &Element<'_>) -> (Value, Value) {
+pub(crate) fn distinguished_name(name: &Element<'_>) -> (Value, Value) {
     let long = |oid: String| {
-        PARTS.iter().find(|part| part.0 == oid).map_or(oid, |part| part.1.to_string())
+        NAME_ATTRIBUTES.iter().find(|part| part.0 == oid).map_or(oid, |part| part.1.to_string())
     };
     let parts: Vec<(String, String)> =
-        parts(name).into_iter().map(|(oid, text)| (long(oid), text)).collect();
+        name_attributes(name).into_iter().map(|(oid, text)| (long(oid), text)).collect();
     let pairs = parts.iter().map(|(part, text)| Value::list([Value::str(part), Value::str(text)]));
     (Value::map(parts.iter().map(|(part, text)| (part, Value::str(text)))), Value::list(pairs))
 }
@@ -84,7 +84,10 @@ pub(crate) fn distinguished(name: &Element<'_>) -> (Value, Value) {
 /// Formats a distinguished name as one escaped string, its last attribute first (RFC 4514).
 fn rfc4514_string(name: &Element<'_>) -> String {
     let short = |oid: &str| {
-        PARTS.iter().find(|part| part.0 == oid).map_or(oid.to_string(), |part| part.2.to_string())
+        NAME_ATTRIBUTES
+            .iter()
+            .find(|part| part.0 == oid)
+            .map_or(oid.to_string(), |part| part.2.to_string())
     };
     let escaped = |text: &str| {
         let mut out = String::new();
@@ -97,7 +100,7 @@ fn rfc4514_string(name: &Element<'_>) -> String {
         }
         out
     };
-    let all = parts(name);
+    let all = name_attributes(name);
     all.iter()
         .rev()
         .map(|(oid, text)| format!("{}={}", short(oid), escaped(text)))
@@ -106,48 +109,53 @@ fn rfc4514_string(name: &Element<'_>) -> String {
 }
 
 /// Decodes GeneralNames into a list of strings such as `DNS:www.example.org`.
-pub(crate) fn general(names: Row<'_>) -> Value {
-    Value::list(names.map(|name| Value::from(one(&name))))
+pub(crate) fn decode_general_names(names: DerReader<'_>) -> Value {
+    Value::list(names.map(|name| Value::from(decode_general_name(&name))))
 }
 
 /// Decodes one GeneralName into a string such as `DNS:www.example.org`.
-pub(super) fn one(name: &Element<'_>) -> String {
+pub(super) fn decode_general_name(name: &Element<'_>) -> String {
     let text = || String::from_utf8_lossy(name.content).into_owned();
     match name.tag {
         0x81 => format!("email:{}", text()),
         0x82 => format!("DNS:{}", text()),
         0x86 => format!("URI:{}", text()),
-        0x87 => format!("IP:{}", address(name.content)),
+        0x87 => format!("IP:{}", format_ip_address(name.content)),
         0x88 => format!("RID:{}", name.oid()),
         0xa4 => format!(
             "dirName:{}",
-            name.row().next().map_or_else(String::new, |name| rfc4514_string(&name))
+            name.children().next().map_or_else(String::new, |name| rfc4514_string(&name))
         ),
         0xa0 => {
-            let mut row = name.row();
+            let mut row = name.children();
             let kind = row.take_if(OID).map(|oid| oid.oid()).unwrap_or_default();
             format!(
                 "otherName:{kind};{}",
-                row.next().map_or_else(String::new, |value| colons(value.content))
+                row.next().map_or_else(String::new, |value| colon_hex(value.content))
             )
         }
-        tag => format!("unknown:{tag:02x};{}", colons(name.content)),
+        tag => format!("unknown:{tag:02x};{}", colon_hex(name.content)),
     }
 }
 
 /// Formats bytes as an IP address, or as a network in CIDR notation if they hold address and mask.
-fn address(bytes: &[u8]) -> String {
-    let shown = |bytes: &[u8]| match (<[u8; 4]>::try_from(bytes), <[u8; 16]>::try_from(bytes)) {
-        (Ok(four), _) => Ipv4Addr::from(four).to_string(),
-        (_, Ok(sixteen)) => Ipv6Addr::from(sixteen).to_string(),
-        _ => colons(bytes),
-    };
+fn format_ip_address(bytes: &[u8]) -> String {
+    let format_address =
+        |bytes: &[u8]| match (<[u8; 4]>::try_from(bytes), <[u8; 16]>::try_from(bytes)) {
+            (Ok(four), _) => Ipv4Addr::from(four).to_string(),
+            (_, Ok(sixteen)) => Ipv6Addr::from(sixteen).to_string(),
+            _ => colon_hex(bytes),
+        };
     match bytes.len() {
         8 | 32 => {
             let (network, mask) = bytes.split_at(bytes.len() / 2);
-            format!("{}/{}", shown(network), mask.iter().map(|byte| byte.count_ones()).sum::<u32>())
+            format!(
+                "{}/{}",
+                format_address(network),
+                mask.iter().map(|byte| byte.count_ones()).sum::<u32>()
+            )
         }
-        _ => shown(bytes),
+        _ => format_address(bytes),
     }
 }
 

@@ -1,6 +1,6 @@
 //! Converts serial numbers between notations, and splits PEM bundles.
 
-use crate::x509::asn1::decode::{colons, number};
+use crate::x509::asn1::decode::{colon_hex, number};
 use protocol::value::Value;
 
 /// Converts a decimal serial number to colon-separated hex: `12345` becomes `30:39`. Returns `None`
@@ -20,7 +20,7 @@ pub fn written(digits: &str) -> Option<String> {
         bytes.extend((carry > 0).then_some(carry as u8));
     }
     bytes.reverse();
-    Some(if bytes.is_empty() { "00".into() } else { colons(&bytes) })
+    Some(if bytes.is_empty() { "00".into() } else { colon_hex(&bytes) })
 }
 
 /// Parses a serial number in colon-separated hex, such as `30:39`, into a number.

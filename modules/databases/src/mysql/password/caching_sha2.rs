@@ -62,7 +62,7 @@ fn crypt(password: &[u8], salt: &[u8], rounds: u32) -> String {
 
 /// Returns the `caching_sha2_password` authentication string for a password, with a fixed salt;
 /// empty for an empty password.
-pub(crate) fn kept(password: &str) -> String {
+pub(crate) fn authentication_string(password: &str) -> String {
     let salt = "0123456789abcdefghij";
     if password.is_empty() {
         String::new()
@@ -71,13 +71,13 @@ pub(crate) fn kept(password: &str) -> String {
     }
 }
 
-/// Returns true if the stored authentication string `kept` is a hash of this password.
-pub(super) fn is_of(password: &str, kept: &str) -> bool {
-    if password.is_empty() || kept.is_empty() {
-        return password == kept;
+/// Returns true if the stored authentication string `stored` is a hash of this password.
+pub(super) fn matches_password(password: &str, stored: &str) -> bool {
+    if password.is_empty() || stored.is_empty() {
+        return password == stored;
     }
     let read = || {
-        let (rounds, rest) = kept.strip_prefix(PREFIX)?.split_once('$')?;
+        let (rounds, rest) = stored.strip_prefix(PREFIX)?.split_once('$')?;
         let (salt, hash) = rest.as_bytes().split_at_checked(SALT_BYTES)?;
         Some(
             crypt(password.as_bytes(), salt, u32::from_str_radix(rounds, 16).ok()? * 1000)
@@ -106,10 +106,10 @@ mod tests {
         ];
         assert_eq!(crypt(b"hashcat", &salt, 5000), "bTy95Y99eAME1dwEkHOA1ndHGBWz.1bxSSRkuTXFGV/");
         assert!(
-            is_of("secret", &kept("secret"))
-                && !is_of("Secret", &kept("secret"))
-                && is_of("", "")
-                && !is_of("x", "")
+            matches_password("secret", &authentication_string("secret"))
+                && !matches_password("Secret", &authentication_string("secret"))
+                && matches_password("", "")
+                && !matches_password("x", "")
         );
     }
 }

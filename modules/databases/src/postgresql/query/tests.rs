@@ -7,19 +7,25 @@ use serde_json::json;
 #[test]
 fn answers() {
     let text = format!(
-        "x\n{MARK}\nColumn,Type\na,integer\nb,text\n{MARK}\na,b\n1,\"x,\"\"y\"\"\nz\"\n2,{NONE}\n{MARK}\n{MARK}\nINSERT 0 3\n{MARK}\nCOMMIT\n"
+        "x\n{RESULT_SEPARATOR}\nColumn,Type\na,integer\nb,text\n{RESULT_SEPARATOR}\na,b\n1,\"x,\"\"y\"\"\nz\"\n2,{NULL_MARKER}\n{RESULT_SEPARATOR}\n{RESULT_SEPARATOR}\nINSERT 0 3\n{RESULT_SEPARATOR}\nCOMMIT\n"
     );
-    let all = Answer::all(&text, &["SELECT a, b".into(), "INSERT".into()]);
+    let all = StatementResult::all(&text, &["SELECT a, b".into(), "INSERT".into()]);
     assert_eq!(all.len(), 2);
-    assert_eq!(all[0].shown().to_string(), "[{'a': 1, 'b': 'x,\"y\"\\nz'}, {'a': 2, 'b': None}]");
+    assert_eq!(
+        all[0].rows_value().to_string(),
+        "[{'a': 1, 'b': 'x,\"y\"\\nz'}, {'a': 2, 'b': None}]"
+    );
     assert_eq!((all[0].count, all[0].status.as_str(), all[0].changes()), (2, "SELECT 2", false));
     assert_eq!((all[1].count, all[1].status.as_str(), all[1].changes()), (3, "INSERT 0 3", true));
     assert_eq!(
-        (all[1].shown().to_string(), Answer::read("", "a\n", true).shown().to_string()),
+        (
+            all[1].rows_value().to_string(),
+            StatementResult::read("", "a\n", true).rows_value().to_string()
+        ),
         ("{}".into(), "[]".into())
     );
     assert_eq!(
-        Answer::read("", "privilege\nINSERT\n", true).shown().to_string(),
+        StatementResult::read("", "privilege\nINSERT\n", true).rows_value().to_string(),
         "[{'privilege': 'INSERT'}]"
     );
     for (text, kind, shown) in [
@@ -34,11 +40,11 @@ fn answers() {
         ("2024-02-03 04:05:06.7", "timestamp without time zone", "2024-02-03T04:05:06.7"),
         ("2024-02-03 04:05:06-05", "timestamp with time zone", "2024-02-03T04:05:06-05:00"),
     ] {
-        assert_eq!(typed(text, kind).to_string(), shown, "{text}");
+        assert_eq!(typed_value(text, kind).to_string(), shown, "{text}");
     }
     assert!(
-        !Answer::read("", "UPDATE 0\n", false).changes()
-            && Answer::read("", "CREATE TABLE\n", false).changes()
+        !StatementResult::read("", "UPDATE 0\n", false).changes()
+            && StatementResult::read("", "CREATE TABLE\n", false).changes()
     );
 }
 
@@ -51,7 +57,7 @@ fn commands_of_the_client_are_refused() {
         r#"SELECT "a" \q"#,
         "SELECT $$a$$ \\q",
     ] {
-        assert!(refuse_commands(query).is_err(), "{query}");
+        assert!(reject_meta_commands(query).is_err(), "{query}");
     }
     for query in [
         r"SELECT 'a\b'",
@@ -61,7 +67,7 @@ fn commands_of_the_client_are_refused() {
         "/* \\ */ SELECT $1",
         r#"SELECT "a\b""#,
     ] {
-        assert!(refuse_commands(query).is_ok(), "{query}");
+        assert!(reject_meta_commands(query).is_ok(), "{query}");
     }
 }
 
@@ -73,7 +79,7 @@ fn statements() {
     let given =
         args(json!({"query": "x = %s and y = any(%s)", "positional_args": ["it's", [1, 2]]}));
     assert_eq!(
-        filled(&given.query.to_string(), &given).unwrap(),
+        with_arguments(&given.query.to_string(), &given).unwrap(),
         "x = 'it''s' and y = any('{1, 2}')"
     );
     for (query, asks) in [
