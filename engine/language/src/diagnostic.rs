@@ -104,10 +104,10 @@ impl Diagnostic {
         self.said = Some(words.into());
         self
     }
-    /// Prefixes Ansible's wording of the error with `doing`, the step that failed.
+    /// Prefixes Ansible's wording of the error with `activity`, the step that failed.
     #[must_use]
-    pub fn said_while(mut self, doing: &str) -> Diagnostic {
-        self.said = Some(format!("{doing}: {}", self.words()));
+    pub fn said_while(mut self, activity: &str) -> Diagnostic {
+        self.said = Some(format!("{activity}: {}", self.words()));
         self
     }
     /// Returns Ansible's wording of the error, falling back to the summary.

@@ -99,12 +99,16 @@ impl Plugin {
         named: &[(String, Value)],
         answers: &mut Answers<'_>,
     ) -> Result<Value> {
-        let request = messages::call(self, args, named);
+        let request = messages::call_request(self, args, named);
         // An action can be slow, so it gets its own process and does not block other plugins.
-        let ask =
-            if self.kind == Kind::Action { process::ask_in_action_pool } else { process::ask };
-        ask(&request, &self.path, answers)
-            .map_err(|plugin_error| Box::new(plugin_error.of(self.kind, &self.name, &self.path)))
+        let ask = if self.kind == Kind::Action {
+            process::send_action_request
+        } else {
+            process::send_request
+        };
+        ask(&request, &self.path, answers).map_err(|plugin_error| {
+            Box::new(plugin_error.into_call_diagnostic(self.kind, &self.name, &self.path))
+        })
     }
 }
 
@@ -114,18 +118,19 @@ type NameCache = BTreeMap<(Kind, PathBuf), Arc<Result<Vec<String>, Diagnostic>>>
 static NAME_CACHE: Mutex<NameCache> = Mutex::new(BTreeMap::new());
 
 /// Returns the names that a filter or test file defines. This requires running Python.
-fn names(kind: Kind, path: &Path) -> Arc<Result<Vec<String>, Diagnostic>> {
+fn defined_plugin_names(kind: Kind, path: &Path) -> Arc<Result<Vec<String>, Diagnostic>> {
     let key = (kind, path.to_path_buf());
     if let Some(known) = NAME_CACHE.lock().unwrap_or_else(PoisonError::into_inner).get(&key) {
         return known.clone();
     }
     let nothing = &mut |_| Ok(None);
-    let plugin_names = match process::ask(&messages::names(kind, path), path, nothing) {
-        Ok(names) => {
-            Ok(names.as_list().unwrap_or_default().iter().map(ToString::to_string).collect())
-        }
-        Err(plugin_error) => Err(plugin_error.of_file(kind, path)),
-    };
+    let plugin_names =
+        match process::send_request(&messages::names_request(kind, path), path, nothing) {
+            Ok(names) => {
+                Ok(names.as_list().unwrap_or_default().iter().map(ToString::to_string).collect())
+            }
+            Err(plugin_error) => Err(plugin_error.into_load_diagnostic(kind, path)),
+        };
     let plugin_names = Arc::new(plugin_names);
     NAME_CACHE.lock().unwrap_or_else(PoisonError::into_inner).insert(key, plugin_names.clone());
     plugin_names
@@ -137,7 +142,7 @@ fn names(kind: Kind, path: &Path) -> Arc<Result<Vec<String>, Diagnostic>> {
 /// # Errors
 /// A file that may define the plugin cannot be loaded.
 pub fn find(kind: Kind, name: &str, native: bool) -> Result<Option<Plugin>> {
-    let Some((files, short)) = files::of(kind, name, native) else { return Ok(None) };
+    let Some((files, short)) = files::candidate_files(kind, name, native) else { return Ok(None) };
     let found = |path: &PathBuf| Some(Plugin { kind, name: short.to_owned(), path: path.clone() });
     if matches!(kind, Kind::Lookup | Kind::Action) {
         return Ok(files
@@ -146,8 +151,8 @@ pub fn find(kind: Kind, name: &str, native: bool) -> Result<Option<Plugin>> {
             .and_then(found));
     }
     let mut broken = None;
-    for path in files.iter().filter(|path| !native || files::mentions(path, short)) {
-        match names(kind, path).as_ref() {
+    for path in files.iter().filter(|path| !native || files::mentions_name(path, short)) {
+        match defined_plugin_names(kind, path).as_ref() {
             Ok(names) if names.iter().any(|known| known == short) => return Ok(found(path)),
             Ok(_) => {}
             Err(error) => broken = broken.or_else(|| Some(error.clone())),
@@ -170,7 +175,7 @@ enum PluginError {
 
 impl PluginError {
     /// Converts the failure of a plugin call to a diagnostic that names the plugin and its file.
-    fn of(self, kind: Kind, name: &str, path: &Path) -> Diagnostic {
+    fn into_call_diagnostic(self, kind: Kind, name: &str, path: &Path) -> Diagnostic {
         let what = format!("the {} `{name}`", kind.word());
         match self {
             PluginError::Raised(words, line) => {
@@ -178,31 +183,31 @@ impl PluginError {
                 let error = Diagnostic::new(ErrorKind::Template, format!("{what} failed: {words}"));
                 error.said(words).note(format!("it is in {}{line}", path.display()))
             }
-            PluginError::NoPython(words) => without_python(&what, &words, path),
+            PluginError::NoPython(words) => python_missing_error(&what, &words, path),
         }
     }
 
     /// Converts the failure to load a plugin file to a diagnostic.
-    fn of_file(self, kind: Kind, path: &Path) -> Diagnostic {
+    fn into_load_diagnostic(self, kind: Kind, path: &Path) -> Diagnostic {
         let what = format!("the {}s of `{}`", kind.word(), path.display());
         match self {
             PluginError::Raised(words, _) => {
                 Diagnostic::new(ErrorKind::Template, format!("cannot load {what}: {words}"))
             }
-            PluginError::NoPython(words) => without_python(&what, &words, path),
+            PluginError::NoPython(words) => python_missing_error(&what, &words, path),
         }
     }
 }
 
 /// Returns the error for a plugin (`what`) that cannot run because Python is missing or exited;
 /// `words` is the cause.
-fn without_python(what: &str, words: &str, path: &Path) -> Diagnostic {
+fn python_missing_error(what: &str, words: &str, path: &Path) -> Diagnostic {
     let error = Diagnostic::new(
         ErrorKind::System,
-        format!("{what} is written in Python, which does not run here"),
+        format!("{what} is written in Python, which cannot be run on this machine"),
     );
     let error = error.note(words.to_owned()).note(format!("it is in {}", path.display()));
-    error.hint("install python3 on this machine, or write it as a template; hosts need none")
+    error.hint("install python3 on this machine, or rewrite it as a template; managed hosts do not need Python")
 }
 
 #[cfg(test)]

@@ -18,14 +18,14 @@ const ESCAPE_PREFIX: &str = "\\u{";
 /// Command prefixes that GitHub, Azure and TeamCity runners interpret anywhere in a line.
 const CI_COMMAND_PREFIXES: [&str; 3] = ["##[", "##vso[", "##teamcity["];
 
-/// Returns a value on one line, truncated to `most` characters and escaped for the terminal.
-pub fn brief(value: &Value, most: usize) -> String {
+/// Returns a value on one line, truncated to `max_chars` characters and escaped for the terminal.
+pub fn brief(value: &Value, max_chars: usize) -> String {
     let text = match value {
         Value::Null => "(none)".to_string(),
         v => v.to_string(),
     };
-    let text = match text.chars().count() > most {
-        true => text.chars().take(most.saturating_sub(1)).chain(['…']).collect(),
+    let text = match text.chars().count() > max_chars {
+        true => text.chars().take(max_chars.saturating_sub(1)).chain(['…']).collect(),
         false => text,
     };
     line(&text).into_owned()
@@ -34,7 +34,7 @@ pub fn brief(value: &Value, most: usize) -> String {
 /// Escapes control characters, invisible characters and CI runner commands as `\u{…}`, keeping line
 /// breaks.
 pub fn lines(text: &str) -> Cow<'_, str> {
-    if is_plain(text, true) {
+    if needs_no_escaping(text, true) {
         return Cow::Borrowed(text);
     }
     let mut out = String::with_capacity(text.len() + 16);
@@ -44,7 +44,7 @@ pub fn lines(text: &str) -> Cow<'_, str> {
 
 /// Escapes a string as `lines` does, and replaces each line break with `↵`.
 pub fn line(text: &str) -> Cow<'_, str> {
-    if is_plain(text, false) {
+    if needs_no_escaping(text, false) {
         return Cow::Borrowed(text);
     }
     match lines(text) {
@@ -67,7 +67,7 @@ pub fn value(value: &Value) -> Cow<'_, str> {
 /// Rewrites control characters, invisible characters and CI runner commands in JSON text as JSON's
 /// `\uXXXX` escapes.
 pub fn json(text: &str) -> Cow<'_, str> {
-    if is_plain(text, true) {
+    if needs_no_escaping(text, true) {
         return Cow::Borrowed(text);
     }
     let mut out = String::with_capacity(text.len() + 16);
@@ -75,7 +75,10 @@ pub fn json(text: &str) -> Cow<'_, str> {
     for (at, c) in text.char_indices() {
         let sign = is_hidden(before, c) || starts_with_ci_command(&text[at..]);
         match sign {
-            true => c.encode_utf16(&mut [0; 2]).iter().for_each(|unit| push_unit(&mut out, *unit)),
+            true => c
+                .encode_utf16(&mut [0; 2])
+                .iter()
+                .for_each(|unit| push_utf16_escape(&mut out, *unit)),
             false => out.push(c),
         }
         before = Some(c).filter(|_| !sign);
@@ -112,7 +115,7 @@ pub fn original(shown: &str) -> String {
 
 /// Returns true if a quick check shows that the text needs no escaping; `breaks` allows line
 /// breaks.
-fn is_plain(text: &str, breaks: bool) -> bool {
+fn needs_no_escaping(text: &str, breaks: bool) -> bool {
     let plain = |b: u8| matches!(b, b' '..=b'~' | b'\t') || breaks && b == b'\n';
     // Every escape and CI runner command contains one of these pairs.
     let is_suspect = |pair: &[u8]| matches!(pair, b"u{" | b"::" | b"##");
@@ -126,7 +129,7 @@ pub fn push(out: &mut String, before: Option<char>, c: char) {
 }
 
 /// Appends a UTF-16 code unit as a JSON `\uXXXX` escape.
-fn push_unit(out: &mut String, unit: u16) {
+fn push_utf16_escape(out: &mut String, unit: u16) {
     let _ = write!(out, "\\u{unit:04x}");
 }
 
@@ -143,8 +146,8 @@ fn write_line(out: &mut String, line: &str) {
     let mut before = None;
     for (at, c) in line.char_indices() {
         let rest = &line[at..];
-        let looks_like_one = c == NEWLINE_MARKER || c == '\\' && rest.starts_with(ESCAPE_PREFIX);
-        let sign = looks_like_one
+        let looks_like_escape = c == NEWLINE_MARKER || c == '\\' && rest.starts_with(ESCAPE_PREFIX);
+        let sign = looks_like_escape
             || is_hidden(before, c)
             || at == start && is_github_command(rest)
             || starts_with_ci_command(rest);

@@ -77,7 +77,7 @@ impl Templates {
     /// Starts a rendering: clears the recorded undefined names and returns a new frame over this
     /// scope.
     fn frame(&self, scope: &Arc<dyn Scope>) -> Arc<Frame> {
-        errors::forget_misses();
+        errors::clear_misses();
         Frame::new(scope.clone(), self.environments.clone())
     }
 
@@ -100,7 +100,7 @@ impl Templates {
     /// error, located in `node`.
     pub fn value(&self, node: &Node, scope: &Arc<dyn Scope>) -> Result<Value> {
         // Most task values contain no template.
-        match node_values::constant(node) {
+        match node_values::constant_value(node) {
             Some(value) => self.report_secrets(Ok(value), scope),
             None => {
                 let render = || evaluate::node_value(node, &self.frame(scope));
@@ -115,11 +115,11 @@ impl Templates {
     /// # Errors
     /// The same as [`Templates::value`]. Also fails if the result is not a boolean.
     pub fn condition(&self, node: &Node, scope: &Arc<dyn Scope>) -> Result<Condition> {
-        let judge = || condition::condition(node, &self.frame(scope));
+        let evaluate_condition = || condition::condition(node, &self.frame(scope));
         if node.as_str().is_some() {
-            self.conditions.of(NodeKey(node.clone()), scope, judge)
+            self.conditions.of(NodeKey(node.clone()), scope, evaluate_condition)
         } else {
-            judge()
+            evaluate_condition()
         }
     }
 
@@ -147,7 +147,7 @@ impl Templates {
         condition: &str,
         variable: &dyn Fn(&str) -> Option<Kind>,
     ) -> Option<NoTruthValue> {
-        syntax::truth_values::missing(condition, variable)
+        syntax::truth_values::find_non_boolean(condition, variable)
             .filter(|_| !scope::configured::allows_broken_conditions())
     }
 
@@ -158,8 +158,8 @@ impl Templates {
     /// The text has a syntax error.
     pub fn names(&self, text: &str, place: &Place, condition: bool) -> Result<Names> {
         match condition {
-            true => condition::names(text, place),
-            false => variables::names(text, place),
+            true => condition::variables_read(text, place),
+            false => variables::variables_read(text, place),
         }
     }
 
@@ -219,13 +219,15 @@ impl Templates {
         let (frame, place) = (self.frame(scope), Place::nowhere("a plugin"));
         let mut missing = false;
         let answer = || {
-            let answer = user_plugins::answer(question, &frame)
+            let answer = user_plugins::handle_plugin_request(question, &frame)
                 .map_err(|e| Box::new(errors::diagnose(&e, &place, None, &frame)))?;
             missing = answer.is_none();
             Ok(convert::to_jinja(answer.unwrap_or(Value::Null)))
         };
-        let value =
-            self.report_secrets(evaluate::as_data(&place, &frame, || frame.run(answer)), scope)?;
+        let value = self.report_secrets(
+            evaluate::compute_as_data(&place, &frame, || frame.run(answer)),
+            scope,
+        )?;
         Ok(Some(value).filter(|_| !missing))
     }
 
@@ -240,7 +242,7 @@ impl Templates {
         module: &str,
         scope: &Arc<dyn Scope>,
     ) -> Result<Value> {
-        self.report_secrets(lookups::with(name, terms, module, &self.frame(scope)), scope)
+        self.report_secrets(lookups::with_lookup(name, terms, module, &self.frame(scope)), scope)
     }
 }
 
@@ -257,10 +259,10 @@ pub fn encoded(text: &str, encoding: &str) -> Result<Vec<u8>> {
     let wrong = |e: minijinja::Error| {
         Box::new(crate::diagnostic::Diagnostic::input(e.detail().unwrap_or("unknown encoding")))
     };
-    filters::text::charset::encoded(text, encoding).map_err(wrong)
+    filters::text::charset::encode_string(text, encoding).map_err(wrong)
 }
 
 /// Formats the controller's current local time with a `strftime` pattern.
 pub fn local_time(pattern: &str) -> String {
-    filters::dates::clock(pattern)
+    filters::dates::format_current_time(pattern)
 }

@@ -25,7 +25,7 @@ use std::sync::{Arc, Mutex};
 pub const DEFAULT_ID: &str = "default";
 
 /// The prefix of all vault-encrypted text.
-const MARK: &str = "$ANSIBLE_VAULT;";
+const VAULT_PREFIX: &str = "$ANSIBLE_VAULT;";
 
 /// A password and its vault ID.
 #[derive(Clone, PartialEq, Eq)]
@@ -65,7 +65,7 @@ impl fmt::Debug for Vault {
 
 /// Returns true if the bytes are vault-encrypted text.
 pub fn is_encrypted(bytes: &[u8]) -> bool {
-    bytes.starts_with(MARK.as_bytes())
+    bytes.starts_with(VAULT_PREFIX.as_bytes())
 }
 
 /// Encrypts with a random salt. Returns text in the Ansible Vault format, with a trailing newline.
@@ -84,7 +84,7 @@ pub fn seal_with(plain: &[u8], secret: &Secret, salt: Option<&[u8]>) -> Result<S
     if let Some(salt) = salt {
         return Ok(sealed(plain, secret, salt));
     }
-    let salt = cipher::salt().map_err(|e| {
+    let salt = cipher::random_salt().map_err(|e| {
         Box::new(Diagnostic::new(Kind::System, "cannot read random numbers").note(e.to_string()))
     })?;
     Ok(sealed(plain, secret, &salt))
@@ -138,7 +138,7 @@ impl Vault {
             return Err(Box::new(self.password_error(Vault::id_of(text).as_deref()).at(place)));
         }
         let envelope: Envelope =
-            text.parse().map_err(|why| Box::new(envelope::damaged(why).at(place)))?;
+            text.parse().map_err(|why| Box::new(envelope::corrupt_error(why).at(place)))?;
         let own = |s: &&Secret| envelope.id.as_deref() == Some(s.id.as_str());
         let others =
             self.secrets.iter().filter(|s| !(own(s) || self.only_own && envelope.id.is_some()));
@@ -150,10 +150,11 @@ impl Vault {
                 &envelope.salt,
             ) {
                 Ok(plain) => return Ok((plain.into(), secret)),
-                Err(cipher::Refused::Password) => {}
-                Err(cipher::Refused::Padding) => {
+                Err(cipher::DecryptError::Password) => {}
+                Err(cipher::DecryptError::Padding) => {
                     return Err(Box::new(
-                        envelope::damaged(envelope::Damage("its padding is wrong")).at(place),
+                        envelope::corrupt_error(envelope::Malformed("its padding is wrong"))
+                            .at(place),
                     ));
                 }
             }
@@ -199,7 +200,7 @@ impl Vault {
         const MAX_MEMBERS: usize = 64;
         const MIN_MEMBER_BYTES: usize = 8;
         let is_partly_secret = !matches!(value, Value::Secret(_)) && value.has_secret();
-        let is_worth = |member: &&Value| {
+        let is_worth_remembering = |member: &&Value| {
             (!is_partly_secret || member.has_secret())
                 && member.reveal().as_str().is_none_or(|text| text.len() >= MIN_MEMBER_BYTES)
         };
@@ -212,12 +213,12 @@ impl Vault {
             Value::List(items) => items
                 .iter()
                 .take(MAX_MEMBERS)
-                .filter(is_worth)
+                .filter(is_worth_remembering)
                 .for_each(|item| self.remember_used(item)),
             Value::Map(map) => map
                 .values()
                 .take(MAX_MEMBERS)
-                .filter(is_worth)
+                .filter(is_worth_remembering)
                 .for_each(|member| self.remember_used(member)),
             _ => {}
         }
@@ -249,13 +250,16 @@ impl Vault {
     /// The same as [`Vault::open`].
     pub fn plain(&self, source: Source) -> Result<Source> {
         if !is_encrypted(source.text().as_bytes()) {
-            let opened =
-                if sops::may_be_sealed(source.text()) { sops::variables(&source)? } else { None };
+            let opened = if sops::may_be_encrypted(source.text()) {
+                sops::decrypt_variables(&source)?
+            } else {
+                None
+            };
             return Ok(opened.unwrap_or(source));
         }
         let plain = self
-            .open(source.text(), &start(&source))
-            .map_err(|e| self.of_file(e, source.path()))?;
+            .open(source.text(), &header_place(&source))
+            .map_err(|e| self.file_decryption_error(e, source.path()))?;
         let text = std::str::from_utf8(&plain).map_err(|_| {
             Box::new(Diagnostic::input(format!(
                 "`{}` does not decrypt to UTF-8 text",
@@ -274,11 +278,13 @@ impl Vault {
             return Ok(None);
         }
         let source = Source::new(path, String::from_utf8_lossy(bytes));
-        self.open(source.text(), &start(&source)).map(Some).map_err(|e| self.of_file(e, path))
+        self.open(source.text(), &header_place(&source))
+            .map(Some)
+            .map_err(|e| self.file_decryption_error(e, path))
     }
 
     /// Adds Ansible's wording to a file's decryption error if no vault password was given.
-    fn of_file(&self, error: Box<Diagnostic>, path: &Path) -> Box<Diagnostic> {
+    fn file_decryption_error(&self, error: Box<Diagnostic>, path: &Path) -> Box<Diagnostic> {
         match self.secrets.is_empty() {
             true => Box::new(error.said(format!(
                 "A vault password or secret must be specified to decrypt {}",
@@ -304,11 +310,11 @@ impl Vault {
                 Diagnostic::input("this is encrypted, and no vault password was given").hint(hint);
             return error.said("Attempting to decrypt but no vault secrets found.");
         }
-        let error = Diagnostic::input("none of the vault passwords fits");
+        let error = Diagnostic::input("none of the vault passwords can decrypt this");
         let ids: Vec<String> = self.secrets.iter().map(|s| format!("`{}`", s.id)).collect();
         let error = match id.filter(|id| self.secrets.iter().all(|s| s.id != *id)) {
             Some(id) => error.note(format!(
-                "it is encrypted for the vault id `{id}`, which none of the passwords is for"
+                "it is encrypted for the vault id `{id}`, but no password was given for that id"
             )),
             None => error,
         };
@@ -317,12 +323,12 @@ impl Vault {
 }
 
 /// Returns the location of the `$ANSIBLE_VAULT` header at the start of a source.
-fn start(source: &Source) -> Place {
+fn header_place(source: &Source) -> Place {
     Place {
         source: source.clone(),
         line: 1,
         column: 1,
-        length: u32::try_from(MARK.len() - 1).unwrap_or_default(),
+        length: u32::try_from(VAULT_PREFIX.len() - 1).unwrap_or_default(),
     }
 }
 

@@ -99,7 +99,7 @@ fn files_go_there_and_back() {
     assert!(
         folder
             .refused(&["vault", "view", "--vault-password-file", "prod", "a.yml"])
-            .contains("none of the vault passwords fits")
+            .contains("none of the vault passwords can decrypt this")
     );
     // If one file cannot be decrypted, no file is changed.
     let before = folder.text("a.yml");

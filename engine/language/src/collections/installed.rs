@@ -41,7 +41,7 @@ pub(crate) fn folder_in_collection(
     let below: PathBuf =
         std::iter::once("ansible_collections").chain(collection.splitn(2, '.')).collect();
     let mut seen: HashSet<PathBuf> = HashSet::new();
-    let mut usual = Some(default_roots());
+    let mut defaults = Some(default_roots());
     near.iter().find_map(|near| {
         let near = absolute(near);
         let above: Vec<&Path> = near
@@ -57,7 +57,7 @@ pub(crate) fn folder_in_collection(
             .iter()
             .map(|folder| folder.join("collections"))
             .chain(enclosing_root(&near))
-            .chain(usual.take().into_iter().flatten());
+            .chain(defaults.take().into_iter().flatten());
         let folders = source.into_iter().chain(roots.map(|root| root.join(&below)));
         folders
             .map(
@@ -76,7 +76,7 @@ fn absolute(path: &Path) -> PathBuf {
 /// installed.
 fn is_checkout(collection: &str, folder: &Path) -> bool {
     #[derive(serde::Deserialize)]
-    struct Galaxy {
+    struct GalaxyManifest {
         namespace: String,
         name: String,
     }
@@ -87,7 +87,7 @@ fn is_checkout(collection: &str, folder: &Path) -> bool {
     let name = |text: &String| {
         serde_yaml::from_str(text)
             .ok()
-            .map(|Galaxy { namespace, name }| format!("{namespace}.{name}"))
+            .map(|GalaxyManifest { namespace, name }| format!("{namespace}.{name}"))
     };
     NAME_CACHE
         .lock()
@@ -107,11 +107,11 @@ pub fn collections(near: &Path) -> Vec<PathBuf> {
 }
 
 /// The process-wide collection paths from `ansible.cfg`.
-static CONFIGURED: Mutex<Vec<PathBuf>> = Mutex::new(Vec::new());
+static CONFIGURED_PATHS: Mutex<Vec<PathBuf>> = Mutex::new(Vec::new());
 
 /// Sets the directories listed in `collections_path`.
 pub fn configure(folders: Vec<PathBuf>) {
-    *CONFIGURED.lock().unwrap_or_else(PoisonError::into_inner) = folders;
+    *CONFIGURED_PATHS.lock().unwrap_or_else(PoisonError::into_inner) = folders;
 }
 
 /// Returns the collection search path: `collections` directories above `near`, the tree that
@@ -139,7 +139,8 @@ fn enclosing_root(near: &Path) -> Option<PathBuf> {
 fn default_roots() -> Vec<PathBuf> {
     let environment = std::env::var_os("ANSIBLE_COLLECTIONS_PATH").unwrap_or_default();
     let mut configured: Vec<PathBuf> = std::env::split_paths(&environment).collect();
-    configured.extend(CONFIGURED.lock().unwrap_or_else(PoisonError::into_inner).iter().cloned());
+    configured
+        .extend(CONFIGURED_PATHS.lock().unwrap_or_else(PoisonError::into_inner).iter().cloned());
     // A configured path may also point at `ansible_collections` itself.
     let root = |path: PathBuf| {
         if path.ends_with("ansible_collections") {
@@ -170,8 +171,8 @@ pub struct Installed {
 /// Returns the ansible-core used by the `ansible-…` programs in `PATH`, or else by `python3`. The
 /// result is cached.
 pub fn installed() -> Option<&'static Installed> {
-    static FOUND: OnceLock<Option<Installed>> = OnceLock::new();
-    FOUND
+    static DEFAULT_ROOTS: OnceLock<Option<Installed>> = OnceLock::new();
+    DEFAULT_ROOTS
         .get_or_init(|| {
             let path = std::env::var_os("PATH").unwrap_or_default();
             let programs = ANSIBLE_PROGRAMS
@@ -181,9 +182,9 @@ pub fn installed() -> Option<&'static Installed> {
                 programs.filter_map(|program| shebang_interpreter(&program)).collect();
             pythons.push("python3".into());
             pythons.dedup();
-            pythons
-                .into_iter()
-                .find_map(|python| package(&python).map(|package| Installed { package, python }))
+            pythons.into_iter().find_map(|python| {
+                ansible_package_dir(&python).map(|package| Installed { package, python })
+            })
         })
         .as_ref()
 }
@@ -203,7 +204,7 @@ fn shebang_interpreter(program: &Path) -> Option<PathBuf> {
 
 /// Returns the directory of the `ansible` package that this interpreter imports, or `None` if it is
 /// not installed.
-fn package(python: &Path) -> Option<PathBuf> {
+fn ansible_package_dir(python: &Path) -> Option<PathBuf> {
     let print =
         "import ansible.module_utils.basic, ansible, os; print(os.path.dirname(ansible.__file__))";
     let output = crate::python::code(python, &[], print)

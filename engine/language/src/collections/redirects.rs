@@ -1,6 +1,6 @@
 //! Module and plugin redirects: `plugin_routing` in a collection's `meta/runtime.yml`.
 
-use super::runtime::{runtime, split};
+use super::runtime::{load_runtime, split_qualified_name};
 use crate::source::Source;
 use crate::yaml::{self, Node};
 use std::collections::BTreeMap;
@@ -28,7 +28,7 @@ pub struct Route {
 pub fn follow(keys: &[&str], name: &str, near: &[PathBuf]) -> Result<Route, String> {
     let mut route = Route { name: name.to_owned(), warnings: Vec::new() };
     let mut passed = Vec::new();
-    while let Some(entry) = entry(keys, &route.name, near) {
+    while let Some(entry) = routing_entry(keys, &route.name, near) {
         if let Some(notice) = entry.get("tombstone") {
             return Err(format!(
                 "`{}` was removed{}",
@@ -48,7 +48,7 @@ pub fn follow(keys: &[&str], name: &str, near: &[PathBuf]) -> Result<Route, Stri
             ));
         }
         let Some(next) = entry.get("redirect").and_then(Node::as_str) else { break };
-        if split(next).is_none() {
+        if split_qualified_name(next).is_none() {
             return Err(format!(
                 "`{}` redirects to `{next}`, which is not a fully qualified collection name",
                 route.name
@@ -68,20 +68,20 @@ pub fn follow(keys: &[&str], name: &str, near: &[PathBuf]) -> Result<Route, Stri
 
 /// Returns true if the name's collection has a `plugin_routing` entry for it under one of `keys`.
 pub fn is_routed(keys: &[&str], name: &str, near: &[PathBuf]) -> bool {
-    entry(keys, name, near).is_some()
+    routing_entry(keys, name, near).is_some()
 }
 
 /// Returns the fully qualified name of the action plugin that implements a module, if its
 /// collection declares one.
 pub fn action_plugin(module: &str, near: &[PathBuf]) -> Option<String> {
-    Some(entry(&["modules"], module, near)?.get("action_plugin")?.as_str()?.to_owned())
+    Some(routing_entry(&["modules"], module, near)?.get("action_plugin")?.as_str()?.to_owned())
 }
 
 /// Returns the `plugin_routing` entry of a fully qualified name, under the first of `keys` that has
 /// it.
-fn entry(keys: &[&str], name: &str, near: &[PathBuf]) -> Option<Node> {
-    let (collection, short) = split(name)?;
-    let runtime = runtime(collection, near)?;
+fn routing_entry(keys: &[&str], name: &str, near: &[PathBuf]) -> Option<Node> {
+    let (collection, short) = split_qualified_name(name)?;
+    let runtime = load_runtime(collection, near)?;
     let routing = runtime.get("plugin_routing")?;
     keys.iter()
         .find_map(|key| routing.get(key)?.get(short))

@@ -39,7 +39,7 @@ pub fn playbook_file(name: &str, folder: &Path) -> PathBuf {
 
 /// Returns the file of the playbook `namespace.collection.name`, if that collection has it.
 fn collection_playbook(name: &str, folder: &Path) -> Option<PathBuf> {
-    let (collection, rest) = split(name).filter(|_| !name.contains('/'))?;
+    let (collection, rest) = split_qualified_name(name).filter(|_| !name.contains('/'))?;
     let beneath = rest.replace('.', "/");
     let near = std::env::current_dir().unwrap_or_default().join(folder).join("site.yaml");
     let folders = installed::collection_folders(collection, &near)
@@ -53,7 +53,7 @@ fn collection_playbook(name: &str, folder: &Path) -> Option<PathBuf> {
 
 /// Returns the parsed `meta/runtime.yml` of the collection `namespace.name`, cached; `None` if it
 /// is missing or unreadable.
-pub(super) fn runtime(collection: &str, near: &[PathBuf]) -> Option<Arc<Node>> {
+pub(super) fn load_runtime(collection: &str, near: &[PathBuf]) -> Option<Arc<Node>> {
     let folder = installed::folder_in_collection(collection, near, Path::new(""))?;
     let path = folder.join("meta/runtime.yml");
     let mut read = RUNTIME_CACHE.lock().unwrap_or_else(PoisonError::into_inner);
@@ -65,7 +65,7 @@ pub(super) fn runtime(collection: &str, near: &[PathBuf]) -> Option<Arc<Node>> {
 
 /// Splits a fully qualified name into `namespace.collection` and the rest; `None` if it has fewer
 /// than two dots.
-pub(super) fn split(name: &str) -> Option<(&str, &str)> {
+pub(super) fn split_qualified_name(name: &str) -> Option<(&str, &str)> {
     let (dot, _) = name.match_indices('.').nth(1)?;
     Some((&name[..dot], &name[dot + 1..]))
 }
@@ -74,7 +74,7 @@ pub(super) fn split(name: &str) -> Option<(&str, &str)> {
 /// module names are looked up in `collections`. A module that is named after the group is assumed
 /// to be in the group's collection.
 pub fn in_group(module: &str, group: &str, near: &Path, collections: &[String]) -> bool {
-    let (own_collection, name) = split(module).unzip();
+    let (own_collection, name) = split_qualified_name(module).unzip();
     in_group_with(module, group, near, collections, |collection, prefix| {
         own_collection.is_none_or(|own| own == collection)
             && is_named_after(name.unwrap_or(module), prefix)
@@ -97,13 +97,14 @@ pub fn in_group_with(
         .map(|(_, full)| (*full).to_owned())
         .collect();
     if groups.is_empty() {
-        groups = match split(group) {
+        groups = match split_qualified_name(group) {
             Some(_) => vec![group.to_owned()],
             None => collections.iter().map(|collection| format!("{collection}.{group}")).collect(),
         };
     }
     groups.iter().any(|group| {
-        split(group).is_some_and(|(collection, name)| is_native_member(collection, name))
+        split_qualified_name(group)
+            .is_some_and(|(collection, name)| is_native_member(collection, name))
             || group_contains(group, module, near, collections, MAX_GROUP_DEPTH)
     })
 }
@@ -122,20 +123,26 @@ fn group_contains(
     collections: &[String],
     steps: usize,
 ) -> bool {
-    let Some((collection, short)) = split(group).filter(|_| steps > 0) else { return false };
-    let Some(runtime) = runtime(collection, &[near.to_path_buf()]) else { return false };
+    let Some((collection, short)) = split_qualified_name(group).filter(|_| steps > 0) else {
+        return false;
+    };
+    let Some(runtime) = load_runtime(collection, &[near.to_path_buf()]) else { return false };
     let members = runtime
         .get("action_groups")
         .and_then(|groups| groups.get(short))
         .and_then(Node::as_list)
         .unwrap_or_default();
     let full = |name: &str| {
-        if split(name).is_some() { name.to_owned() } else { format!("{collection}.{name}") }
+        if split_qualified_name(name).is_some() {
+            name.to_owned()
+        } else {
+            format!("{collection}.{name}")
+        }
     };
     let same = |name: &str| {
         let name = full(name);
         name == module
-            || split(module).is_none()
+            || split_qualified_name(module).is_none()
                 && collections.iter().any(|used| name == format!("{used}.{module}"))
     };
     members.iter().any(|member| match member.as_str() {

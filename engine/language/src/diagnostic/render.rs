@@ -51,16 +51,20 @@ struct Renderer {
 impl Renderer {
     fn draw(mut self, level: &str, diagnostic: &Diagnostic) -> String {
         self.write_styled(self.mark, level);
-        self.write_styled(BOLD, &format!(": {}", visible(&diagnostic.summary).trim_end()));
+        self.write_styled(
+            BOLD,
+            &format!(": {}", escape_control_chars(&diagnostic.summary).trim_end()),
+        );
         self.out.push('\n');
         match &diagnostic.place {
             Some(place) => self.write_snippet(place, diagnostic.label.as_deref()),
-            None => {
-                diagnostic.label.iter().for_each(|label| self.write_remark(BOLD, "note", label))
-            }
+            None => diagnostic
+                .label
+                .iter()
+                .for_each(|label| self.write_labelled_line(BOLD, "note", label)),
         }
-        diagnostic.notes.iter().for_each(|note| self.write_remark(BOLD, "note", note));
-        diagnostic.hints.iter().for_each(|hint| self.write_remark(HINT, "hint", hint));
+        diagnostic.notes.iter().for_each(|note| self.write_labelled_line(BOLD, "note", note));
+        diagnostic.hints.iter().for_each(|hint| self.write_labelled_line(HINT, "hint", hint));
         self.out
     }
 
@@ -75,9 +79,9 @@ impl Renderer {
     }
 
     /// Writes a `name: text` line such as `note: …`, indenting continuation lines.
-    fn write_remark(&mut self, style: Style, name: &str, text: &str) {
+    fn write_labelled_line(&mut self, style: Style, name: &str, text: &str) {
         self.write_styled(style, name);
-        let text = visible(text);
+        let text = escape_control_chars(text);
         for (index, line) in text.trim_end().lines().enumerate() {
             self.out.push_str(if index == 0 { ": " } else { "      " });
             self.out.push_str(line);
@@ -92,9 +96,9 @@ impl Renderer {
     /// omitted if the source is secret.
     fn write_snippet(&mut self, place: &Place, label: Option<&str>) {
         self.write_styled(FRAME, "  -->");
-        let _ = writeln!(self.out, " {}", visible(&place.to_string()));
+        let _ = writeln!(self.out, " {}", escape_control_chars(&place.to_string()));
         let Some(line) = place.source.line(place.line).filter(|_| !place.source.is_secret()) else {
-            return label.iter().for_each(|label| self.write_remark(BOLD, "note", label));
+            return label.iter().for_each(|label| self.write_labelled_line(BOLD, "note", label));
         };
         let shown = SnippetLine::new(line, place.column as usize, place.length as usize);
         let number = place.line.to_string();
@@ -103,7 +107,7 @@ impl Renderer {
         self.write_styled(FRAME, &format!("   {:width$} |", "", width = number.len()));
         let _ = write!(self.out, " {}", " ".repeat(shown.start));
         let carets = "^".repeat(shown.width);
-        let label = label.map(visible).unwrap_or_default();
+        let label = label.map(escape_control_chars).unwrap_or_default();
         let label = label.trim_end();
         self.write_styled(
             self.mark,
@@ -150,12 +154,12 @@ impl SnippetLine {
         }
         let start = start.unwrap_or(columns);
         let width = end.unwrap_or(columns).saturating_sub(start).max(1);
-        SnippetLine { text, start, width }.cut()
+        SnippetLine { text, start, width }.truncate_around_highlight()
     }
 
     /// Truncates a line longer than `MAX_LINE_COLUMNS` columns around the highlighted text, marking
     /// each cut with `…`.
-    fn cut(self) -> SnippetLine {
+    fn truncate_around_highlight(self) -> SnippetLine {
         let columns = self.text.chars().count();
         if columns <= MAX_LINE_COLUMNS {
             return self;
@@ -178,7 +182,7 @@ impl SnippetLine {
 }
 
 /// Escapes terminal control characters in text that comes from files or hosts.
-fn visible(text: &str) -> String {
+fn escape_control_chars(text: &str) -> String {
     printable::lines(text).into_owned()
 }
 

@@ -73,10 +73,11 @@ pub fn moved<'t>(text: &'t str, from: &str, to: &str) -> Cow<'t, str> {
     let (mut out, mut rest, mut last) = (String::with_capacity(text.len()), text, None);
     while let Some(at) = rest.find(from) {
         let (before, after) = (&rest[..at], &rest[at + from.len()..]);
-        let is_it = !before.chars().next_back().or(last).is_some_and(|c| is_part(c) || c == '/')
-            && !after.starts_with(is_part);
+        let is_whole_path =
+            !before.chars().next_back().or(last).is_some_and(|c| is_part(c) || c == '/')
+                && !after.starts_with(is_part);
         out += before;
-        out += if is_it { to } else { from };
+        out += if is_whole_path { to } else { from };
         last = from.chars().next_back();
         rest = after;
     }

@@ -3,7 +3,7 @@
 
 /// Why bytes could not be decoded.
 #[derive(Debug, PartialEq)]
-pub(super) enum Unreadable {
+pub(super) enum DecodeError {
     /// The bytes are valid UTF-8 only up to this offset.
     Utf8(Vec<u8>, usize),
     /// The byte-order mark indicates UTF-32, which is unsupported, or UTF-16 followed by invalid
@@ -17,28 +17,28 @@ pub(super) enum Unreadable {
 ///
 /// # Errors
 /// The bytes are not valid in either encoding.
-pub(super) fn text(bytes: Vec<u8>) -> Result<String, Unreadable> {
+pub(super) fn decode_text(bytes: Vec<u8>) -> Result<String, DecodeError> {
     // The UTF-32LE byte-order mark starts with the UTF-16LE one, so check it first.
     if bytes.starts_with(&[0xff, 0xfe, 0, 0]) || bytes.starts_with(&[0, 0, 0xfe, 0xff]) {
-        return Err(Unreadable::Marked("UTF-32"));
+        return Err(DecodeError::Marked("UTF-32"));
     }
     let text = match bytes.as_slice() {
-        [0xff, 0xfe, wide @ ..] => utf16(wide, u16::from_le_bytes)?,
-        [0xfe, 0xff, wide @ ..] => utf16(wide, u16::from_be_bytes)?,
+        [0xff, 0xfe, wide @ ..] => decode_utf16(wide, u16::from_le_bytes)?,
+        [0xfe, 0xff, wide @ ..] => decode_utf16(wide, u16::from_be_bytes)?,
         _ => String::from_utf8(bytes).map_err(|error| {
-            let good = error.utf8_error().valid_up_to();
-            Unreadable::Utf8(error.into_bytes(), good)
+            let valid_len = error.utf8_error().valid_up_to();
+            DecodeError::Utf8(error.into_bytes(), valid_len)
         })?,
     };
     Ok(if text.contains('\r') && !text.contains('\n') { text.replace('\r', "\n") } else { text })
 }
 
-fn utf16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Result<String, Unreadable> {
-    let (pairs, []) = bytes.as_chunks::<2>() else { return Err(Unreadable::Marked("UTF-16")) };
+fn decode_utf16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Result<String, DecodeError> {
+    let (pairs, []) = bytes.as_chunks::<2>() else { return Err(DecodeError::Marked("UTF-16")) };
     let units = pairs.iter().map(|pair| unit(*pair));
     char::decode_utf16(units)
         .collect::<Result<String, _>>()
-        .map_err(|_| Unreadable::Marked("UTF-16"))
+        .map_err(|_| DecodeError::Marked("UTF-16"))
 }
 
 #[cfg(test)]
@@ -55,11 +55,11 @@ mod tests {
             wide(&[0xfe, 0xff], u16::to_be_bytes),
             "a: ä🦀\n".into(),
         ] {
-            assert_eq!(text(bytes).as_deref(), Ok("a: ä🦀\n"));
+            assert_eq!(decode_text(bytes).as_deref(), Ok("a: ä🦀\n"));
         }
-        assert_eq!(text(b"[web]\rone\rtwo".to_vec()).as_deref(), Ok("[web]\none\ntwo"));
+        assert_eq!(decode_text(b"[web]\rone\rtwo".to_vec()).as_deref(), Ok("[web]\none\ntwo"));
         assert_eq!(
-            text(b"a\r\nb\rc\n".to_vec()).as_deref(),
+            decode_text(b"a\r\nb\rc\n".to_vec()).as_deref(),
             Ok("a\r\nb\rc\n"),
             "other line ends stand beside it"
         );
@@ -67,17 +67,20 @@ mod tests {
 
     #[test]
     fn what_is_no_text_is_told_apart() {
-        assert_eq!(text(b"ok\xe4".to_vec()), Err(Unreadable::Utf8(b"ok\xe4".to_vec(), 2)));
+        assert_eq!(decode_text(b"ok\xe4".to_vec()), Err(DecodeError::Utf8(b"ok\xe4".to_vec(), 2)));
         assert_eq!(
-            text(b"\xff\xfea".to_vec()),
-            Err(Unreadable::Marked("UTF-16")),
+            decode_text(b"\xff\xfea".to_vec()),
+            Err(DecodeError::Marked("UTF-16")),
             "half a character"
         );
         assert_eq!(
-            text(b"\xff\xfe\x00\xd8a\0".to_vec()),
-            Err(Unreadable::Marked("UTF-16")),
+            decode_text(b"\xff\xfe\x00\xd8a\0".to_vec()),
+            Err(DecodeError::Marked("UTF-16")),
             "half a pair"
         );
-        assert_eq!(text(b"\xff\xfe\0\0a\0\0\0".to_vec()), Err(Unreadable::Marked("UTF-32")));
+        assert_eq!(
+            decode_text(b"\xff\xfe\0\0a\0\0\0".to_vec()),
+            Err(DecodeError::Marked("UTF-32"))
+        );
     }
 }

@@ -52,7 +52,7 @@ pub fn note(path: &Path, digest: String) {
 /// reread.
 pub fn so_far() -> Inputs {
     let read = INPUTS.lock().unwrap_or_else(PoisonError::into_inner);
-    let lasting = read.iter().filter(|(path, _)| path.is_file());
+    let regular_files = read.iter().filter(|(path, _)| path.is_file());
     // Prefer relative paths, because the plan may be applied in another checkout.
-    lasting.map(|(path, digest)| (super::checkout::short(path), digest.clone())).collect()
+    regular_files.map(|(path, digest)| (super::checkout::short(path), digest.clone())).collect()
 }

@@ -34,7 +34,7 @@ pub fn finished(mut child: Child, name: &str) -> io::Result<Output> {
     let is_silent = stderr.is_some();
     let (ended, waiting) = std::sync::mpsc::channel::<()>();
     std::thread::scope(|scope| {
-        let messages = scope.spawn(|| kept(stderr));
+        let messages = scope.spawn(|| read_capped_stderr(stderr));
         scope.spawn(move || {
             if waiting.recv_timeout(WAIT_NOTICE_DELAY)
                 == Err(std::sync::mpsc::RecvTimeoutError::Timeout)
@@ -42,7 +42,7 @@ pub fn finished(mut child: Child, name: &str) -> io::Result<Output> {
             {
                 let _ = writeln!(
                     io::stderr(),
-                    "still waiting for `{name}`, started {} s ago; Ctrl-C ends it",
+                    "still waiting for `{name}`, started {} s ago; press Ctrl-C to stop it",
                     WAIT_NOTICE_DELAY.as_secs()
                 );
             }
@@ -50,8 +50,8 @@ pub fn finished(mut child: Child, name: &str) -> io::Result<Output> {
         let mut printed = Vec::new();
         let read =
             stdout.map_or(Ok(0), |stdout| stdout.take(LIMIT as u64 + 1).read_to_end(&mut printed));
-        let is_too_much = printed.len() > LIMIT;
-        if is_too_much || read.is_err() {
+        let exceeds_limit = printed.len() > LIMIT;
+        if exceeds_limit || read.is_err() {
             // The child may already have exited because its stdout was closed.
             let _ = child.kill();
         }
@@ -59,7 +59,7 @@ pub fn finished(mut child: Child, name: &str) -> io::Result<Output> {
         drop(ended);
         let messages = messages.join().unwrap_or_default();
         read?;
-        match is_too_much {
+        match exceeds_limit {
             true => Err(io::Error::other(format!("it printed more than {} MiB", LIMIT >> 20))),
             false => Ok(Output { status: status?, stdout: printed, stderr: messages }),
         }
@@ -68,7 +68,7 @@ pub fn finished(mut child: Child, name: &str) -> io::Result<Output> {
 
 /// Returns the first `MAX_STDERR_BYTES` bytes of a stream, and drains the rest so that the writer
 /// does not block.
-fn kept(stream: Option<impl Read>) -> Vec<u8> {
+fn read_capped_stderr(stream: Option<impl Read>) -> Vec<u8> {
     let mut kept = Vec::new();
     if let Some(mut stream) = stream {
         let _ = stream.by_ref().take(MAX_STDERR_BYTES as u64).read_to_end(&mut kept);

@@ -54,11 +54,11 @@ static PLANNED: RwLock<Planned> =
     RwLock::new(Planned { paths: BTreeMap::new(), creators: Vec::new() });
 
 // A poisoned lock is safe to use, because every change is a single insertion.
-fn read() -> RwLockReadGuard<'static, Planned> {
+fn read_planned() -> RwLockReadGuard<'static, Planned> {
     PLANNED.read().unwrap_or_else(PoisonError::into_inner)
 }
 
-fn write() -> RwLockWriteGuard<'static, Planned> {
+fn write_planned() -> RwLockWriteGuard<'static, Planned> {
     PLANNED.write().unwrap_or_else(PoisonError::into_inner)
 }
 
@@ -70,7 +70,7 @@ fn absolute_path(path: &Path) -> PathBuf {
 
 /// Clears all planned changes of local files, for a new run.
 pub fn forget() {
-    *write() = Planned::default();
+    *write_planned() = Planned::default();
 }
 
 /// Records that a task creates a file with this content.
@@ -85,17 +85,19 @@ pub fn file_from(
     content: impl Fn() -> io::Result<Vec<u8>> + Send + Sync + 'static,
     secret: bool,
 ) {
-    write().paths.insert(absolute_path(path), State::File { content: Box::new(content), secret });
+    write_planned()
+        .paths
+        .insert(absolute_path(path), State::File { content: Box::new(content), secret });
 }
 
 /// Records that a task creates a directory.
 pub fn folder(path: &Path) {
-    write().paths.insert(absolute_path(path), State::Folder);
+    write_planned().paths.insert(absolute_path(path), State::Folder);
 }
 
 /// Records that a task removes a path recursively.
 pub fn gone(path: &Path) {
-    let (path, mut planned) = (absolute_path(path), write());
+    let (path, mut planned) = (absolute_path(path), write_planned());
     planned.paths.retain(|other, _| !other.starts_with(&path));
     let creators = planned.creators.len();
     planned.paths.insert(path, State::Gone(creators));
@@ -104,19 +106,21 @@ pub fn gone(path: &Path) {
 /// Records that the content of a path is unknown until apply because it depends on `what`, a noun
 /// phrase.
 pub fn leave_open(path: &Path, what: &str) {
-    write().paths.insert(absolute_path(path), State::Open(what.to_owned()));
+    write_planned().paths.insert(absolute_path(path), State::Open(what.to_owned()));
 }
 
 /// Records that a task called `name`, with the arguments `words`, would run and may create any
 /// local file.
 pub fn may_make(name: &str, words: &str) {
-    write().creators.push(PossibleCreator { name: name.to_owned(), words: words.to_owned() });
+    write_planned()
+        .creators
+        .push(PossibleCreator { name: name.to_owned(), words: words.to_owned() });
 }
 
 /// Returns the first of the paths that exists once the planned changes are made, or `Open` if only
 /// apply can tell. With `file`, only regular files count.
 pub fn first(paths: impl IntoIterator<Item = PathBuf>, file: bool) -> Found {
-    let planned = read();
+    let planned = read_planned();
     let mut missing = Vec::new();
     for path in paths {
         match planned.at(&path, file) {
@@ -129,7 +133,7 @@ pub fn first(paths: impl IntoIterator<Item = PathBuf>, file: bool) -> Found {
     let last = planned
         .creators
         .last()
-        .filter(|_| !missing.is_empty() && !missing.iter().any(|path| planned.is_gone(path)));
+        .filter(|_| !missing.is_empty() && !missing.iter().any(|path| planned.is_removed(path)));
     last.map_or(Found::Missing, |creator| {
         Found::Open(format!(
             "{}, which {} may make",
@@ -142,12 +146,12 @@ pub fn first(paths: impl IntoIterator<Item = PathBuf>, file: bool) -> Found {
 /// Returns whether a path exists once the planned changes are made; with `file`, only a regular
 /// file counts. A missing path is `Open` only if a task recorded by `may_make` mentions its name.
 pub fn at(path: &Path, file: bool) -> Found {
-    read().at(path, file)
+    read_planned().at(path, file)
 }
 
 /// Returns true if the plan creates a directory or changes anything in it.
 pub fn is_changed_below(folder: &Path) -> bool {
-    let planned = read();
+    let planned = read_planned();
     if planned.paths.is_empty() {
         return false;
     }
@@ -159,7 +163,7 @@ pub fn is_changed_below(folder: &Path) -> bool {
 pub(crate) fn is_affected(path: &Path) -> bool {
     // Require an extension, because a short name often matches a task's arguments by chance.
     let may_be_created = || path.extension().is_some() && matches!(at(path, false), Found::Open(_));
-    let is_below_a_change = read().nearest(&absolute_path(path)).is_some();
+    let is_below_a_change = read_planned().nearest_planned_state(&absolute_path(path)).is_some();
     is_below_a_change || is_changed_below(path) || may_be_created()
 }
 
@@ -173,7 +177,7 @@ pub fn matching(
     found: Vec<PathBuf>,
     fits: &dyn Fn(&str) -> bool,
 ) -> Result<Vec<PathBuf>, String> {
-    let planned = read();
+    let planned = read_planned();
     if planned.paths.is_empty() && planned.creators.is_empty() {
         return Ok(found);
     }
@@ -217,11 +221,11 @@ pub fn matching(
 /// # Errors
 /// The plan removes the file, or its content can no longer be read.
 pub fn content(path: &Path) -> io::Result<Option<(Vec<u8>, bool)>> {
-    let planned = read();
+    let planned = read_planned();
     if planned.paths.is_empty() {
         return Ok(None);
     }
-    match planned.nearest(&absolute_path(path)) {
+    match planned.nearest_planned_state(&absolute_path(path)) {
         Some((true, State::File { content, secret })) => Ok(Some((content()?, *secret))),
         Some((_, State::Gone(_))) => Err(io::ErrorKind::NotFound.into()),
         _ => Ok(None),
@@ -231,7 +235,7 @@ pub fn content(path: &Path) -> io::Result<Option<(Vec<u8>, bool)>> {
 impl Planned {
     /// Returns the planned state of a path, or of its nearest ancestor whose state is not `Folder`.
     /// The flag is true if the state is the path's own.
-    fn nearest(&self, path: &Path) -> Option<(bool, &State)> {
+    fn nearest_planned_state(&self, path: &Path) -> Option<(bool, &State)> {
         path.ancestors().enumerate().find_map(|(depth, at)| match self.paths.get(at)? {
             State::Folder if depth > 0 => None,
             state => Some((depth == 0, state)),
@@ -239,19 +243,23 @@ impl Planned {
     }
 
     /// Returns true if the plan removes the path and no later task may have created it again.
-    fn is_gone(&self, path: &Path) -> bool {
-        matches!(self.nearest(&absolute_path(path)), Some((_, State::Gone(creators))) if *creators == self.creators.len())
+    fn is_removed(&self, path: &Path) -> bool {
+        matches!(self.nearest_planned_state(&absolute_path(path)), Some((_, State::Gone(creators))) if *creators == self.creators.len())
     }
 
     /// Returns whether a path exists once the planned changes are made, or `Open` if only apply can
     /// tell. With `file`, only a regular file counts.
     fn at(&self, path: &Path, file: bool) -> Found {
-        let is_there = || if file { path.is_file() } else { path.exists() };
+        let exists_on_disk = || if file { path.is_file() } else { path.exists() };
         if self.paths.is_empty() && self.creators.is_empty() {
-            return if is_there() { Found::There(path.to_path_buf()) } else { Found::Missing };
+            return if exists_on_disk() {
+                Found::There(path.to_path_buf())
+            } else {
+                Found::Missing
+            };
         }
         let full = absolute_path(path);
-        let since = match self.nearest(&full) {
+        let since = match self.nearest_planned_state(&full) {
             Some((true, State::File { .. })) => return Found::There(path.to_path_buf()),
             Some((true, State::Folder)) => {
                 return if file { Found::Missing } else { Found::There(path.to_path_buf()) };
@@ -260,7 +268,7 @@ impl Planned {
                 return Found::Open(format!("{}, which depends on {what}", path.display()));
             }
             Some((_, State::Gone(creators))) => *creators,
-            _ if is_there() => return Found::There(path.to_path_buf()),
+            _ if exists_on_disk() => return Found::There(path.to_path_buf()),
             _ => 0,
         };
         let name = full.file_name().unwrap_or_default().to_string_lossy();

@@ -28,14 +28,14 @@ impl Project {
     /// Returns the project for these playbooks. Its name is the repository name followed by each
     /// playbook's path in the repository.
     pub fn of(playbooks: &[PathBuf]) -> Project {
-        let standing: Vec<PlaybookLocation> =
+        let locations: Vec<PlaybookLocation> =
             playbooks.iter().map(|playbook| PlaybookLocation::of(playbook)).collect();
         let named = |name: &dyn Fn(&PlaybookLocation) -> String| {
-            standing.iter().map(name).collect::<Vec<_>>().join(" ")
+            locations.iter().map(name).collect::<Vec<_>>().join(" ")
         };
         let by_folder = named(&|one| format!("{}{}", one.folder, one.path));
-        if standing.iter().any(|one| one.name.is_none()) {
-            let roots = standing
+        if locations.iter().any(|one| one.name.is_none()) {
+            let roots = locations
                 .iter()
                 .map(|one| one.root.display().to_string())
                 .collect::<Vec<_>>()
@@ -91,7 +91,7 @@ impl PlaybookLocation {
         let root = repository.or_else(|| path.parent()).unwrap_or(Path::new("")).to_owned();
         let folder =
             root.file_name().map(|name| format!("{}/", name.to_string_lossy())).unwrap_or_default();
-        let name = repository.and_then(|root| name_from_file(root).or_else(|| remote(root)));
+        let name = repository.and_then(|root| name_from_file(root).or_else(|| remote_url(root)));
         PlaybookLocation {
             folder,
             path: path.strip_prefix(&root).unwrap_or(&path).display().to_string(),
@@ -112,9 +112,9 @@ fn name_from_file(root: &Path) -> Option<String> {
 }
 
 /// Returns the normalised URL of the `origin` remote, or else of the only remote.
-fn remote(root: &Path) -> Option<String> {
+fn remote_url(root: &Path) -> Option<String> {
     let config = std::fs::read_to_string(git_folders(root)?.common.join("config")).ok()?;
-    let remotes = remotes(&config);
+    let remotes = parse_remotes(&config);
     let url = remotes
         .iter()
         .find(|(name, _)| name == "origin")
@@ -165,7 +165,7 @@ fn git_folders(root: &Path) -> Option<GitFolders> {
 }
 
 /// Returns the name and URL of each remote in a git configuration file.
-fn remotes(config: &str) -> Vec<(String, String)> {
+fn parse_remotes(config: &str) -> Vec<(String, String)> {
     let (mut all, mut section) = (Vec::<(String, String)>::new(), None::<String>);
     for line in ini::lines(config) {
         if let Some(head) = line.text.strip_prefix('[') {

@@ -21,7 +21,7 @@ impl Source {
     /// # Errors
     /// The bytes are not valid text. The message points at the first invalid byte.
     pub fn decoded(path: &Path, bytes: Vec<u8>) -> Result<Source> {
-        match decode::text(bytes) {
+        match decode::decode_text(bytes) {
             Ok(text) => Ok(Source::new(path, text)),
             Err(error) => Err(Box::new(encoding_error(path, &error))),
         }
@@ -93,20 +93,23 @@ fn not_found_error(path: &Path) -> Diagnostic {
 
 /// Returns the error for a file that cannot be decoded as text, pointing at the first invalid byte
 /// if possible.
-fn encoding_error(path: &Path, error: &decode::Unreadable) -> Diagnostic {
+fn encoding_error(path: &Path, error: &decode::DecodeError) -> Diagnostic {
     let diagnostic = Diagnostic::input(format!("`{}` is not UTF-8 text", path.display()));
-    let (bytes, good) = match error {
-        decode::Unreadable::Utf8(bytes, good) => (bytes, *good),
-        decode::Unreadable::Marked(encoding) => {
-            return diagnostic
-                .hint(format!("it looks like {encoding}, damaged or cut off; save it as UTF-8"));
+    let (bytes, valid_len) = match error {
+        decode::DecodeError::Utf8(bytes, valid_len) => (bytes, *valid_len),
+        decode::DecodeError::Marked(encoding) => {
+            return diagnostic.hint(format!(
+                "it looks like {encoding}, but is corrupt or truncated; save it as UTF-8"
+            ));
         }
     };
     if bytes.contains(&0) {
         return diagnostic.hint("it looks like a binary file");
     }
-    let (text, byte) =
-        (String::from_utf8_lossy(&bytes[..good]), bytes.get(good).copied().unwrap_or_default());
+    let (text, byte) = (
+        String::from_utf8_lossy(&bytes[..valid_len]),
+        bytes.get(valid_len).copied().unwrap_or_default(),
+    );
     let count = |n: usize| u32::try_from(n).unwrap_or(0);
     let line = count(text.matches('\n').count()) + 1;
     let column = count(text.rsplit('\n').next().unwrap_or_default().chars().count()) + 1;

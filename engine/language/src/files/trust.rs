@@ -38,7 +38,7 @@ pub fn found(path: &Path) -> Result<(), Vec<Diagnostic>> {
     let folder = path.parent().unwrap_or(Path::new("."));
     let owners = [std::fs::symlink_metadata(path), std::fs::metadata(path)];
     let is_own = owners.iter().flatten().all(|file| is_trusted(file.uid()));
-    if !is_open_to_all(folder) || is_own && !is_shared(folder) {
+    if !is_open_to_all(folder) || is_own && !has_sticky_bit(folder) {
         return Ok(());
     }
     let shown = path.display();
@@ -47,13 +47,13 @@ pub fn found(path: &Path) -> Result<(), Vec<Diagnostic>> {
     ));
     Err(vec![
         error
-            .note("somebody else may have put it there, or roles and variables beside it")
+            .note("another user may have created it, or the roles and variables next to it")
             .hint(format!("to use it, pass it explicitly: `… {shown}`")),
     ])
 }
 
 /// Returns true if a directory has the sticky bit, which means that several users share it.
-fn is_shared(folder: &Path) -> bool {
+fn has_sticky_bit(folder: &Path) -> bool {
     let folder = if folder.as_os_str().is_empty() { Path::new(".") } else { folder };
     std::fs::metadata(folder).is_ok_and(|folder| folder.mode() & 0o1000 != 0)
 }
@@ -74,10 +74,10 @@ fn is_trusted(owner: u32) -> bool {
 /// Returns the login name of a uid from `/etc/passwd`, or `user UID` if it has none.
 fn user_name(user: u32) -> String {
     let users = std::fs::read_to_string("/etc/passwd").unwrap_or_default();
-    let is_it = |line: &&str| line.split(':').nth(2).is_some_and(|id| id.parse() == Ok(user));
+    let has_uid = |line: &&str| line.split(':').nth(2).is_some_and(|id| id.parse() == Ok(user));
     users
         .lines()
-        .find(is_it)
+        .find(has_uid)
         .and_then(|line| line.split(':').next())
         .map_or_else(|| format!("user {user}"), str::to_owned)
 }

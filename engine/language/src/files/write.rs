@@ -8,12 +8,12 @@ use std::path::Path;
 
 /// Writes a file that only its owner may read.
 pub fn private(path: &Path, bytes: &[u8]) -> Result<()> {
-    write(path, bytes, 0o600)
+    write_atomically(path, bytes, 0o600)
 }
 
 /// Writes a file that others may read, subject to the umask.
 pub fn shared(path: &Path, bytes: &[u8]) -> Result<()> {
-    write(path, bytes, 0o666)
+    write_atomically(path, bytes, 0o666)
 }
 
 /// Opens a log file for appending, creating it if necessary. The user's own symlink is followed,
@@ -30,7 +30,7 @@ pub fn log(path: &Path) -> Result<File> {
 
 /// Replaces a file atomically through a temporary file with this mode. Writes in place to a pipe or
 /// device, or if the directory is not writable.
-fn write(path: &Path, bytes: &[u8], mode: u32) -> Result<()> {
+fn write_atomically(path: &Path, bytes: &[u8], mode: u32) -> Result<()> {
     // A pipe or a device cannot be replaced.
     if path.exists() && !path.is_file() {
         return OpenOptions::new().write(true).open(path)?.write_all(bytes);
@@ -70,7 +70,7 @@ mod tests {
         for write in [private, shared] {
             let _ = std::fs::remove_file(at("link"));
             std::os::unix::fs::symlink(at("mine"), at("link")).unwrap();
-            write(&at("link"), b"report").unwrap();
+            write_atomically(&at("link"), b"report").unwrap();
             assert_eq!(
                 (std::fs::read(at("mine")).unwrap(), std::fs::read(at("link")).unwrap()),
                 (b"mine".to_vec(), b"report".to_vec())

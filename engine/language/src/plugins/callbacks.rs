@@ -1,7 +1,7 @@
 //! Runs users' Python callback plugins in a dedicated process, sending them one event at a time.
 
 use super::process::Helper;
-use super::{PluginError, without_python};
+use super::{PluginError, python_missing_error};
 use crate::diagnostic::{Diagnostic, Kind, Result};
 use serde_json::{Map, Value as Json, json};
 use std::path::{Path, PathBuf};
@@ -25,19 +25,23 @@ pub struct Callbacks {
 
 impl Callbacks {
     /// Starts a Python process and loads the callback plugins that `given` lists under `plugins`,
-    /// each with `name`, `path` and `options`. Their output is passed to `hear`.
+    /// each with `name`, `path` and `options`. Their output is passed to `on_output`.
     ///
     /// # Errors
     /// Python cannot be run. A plugin that fails to load is only reported and skipped.
-    pub fn start(near: &Path, given: &Json, hear: &mut dyn FnMut(Said<'_>)) -> Result<Callbacks> {
+    pub fn start(
+        near: &Path,
+        given: &Json,
+        on_output: &mut dyn FnMut(Said<'_>),
+    ) -> Result<Callbacks> {
         let helper = Helper::start(near)
             .map_err(|plugin_error| Box::new(callback_error(plugin_error, near)))?;
         let mut callbacks = Callbacks { helper, near: near.to_path_buf() };
-        callbacks.send(&json!(["plugins", "", given.to_string()]), hear)?;
+        callbacks.send(&json!(["plugins", "", given.to_string()]), on_output)?;
         Ok(callbacks)
     }
 
-    /// Sends an event to the callback plugins and passes their output to `hear` until all have
+    /// Sends an event to the callback plugins and passes their output to `on_output` until all have
     /// handled it.
     ///
     /// # Errors
@@ -46,16 +50,16 @@ impl Callbacks {
         &mut self,
         event: &str,
         data: &Map<String, Json>,
-        hear: &mut dyn FnMut(Said<'_>),
+        on_output: &mut dyn FnMut(Said<'_>),
     ) -> Result<()> {
         // Sent as a JSON string, because messages use a different encoding for dictionaries.
         let data = serde_json::to_string(data).unwrap_or_default();
-        self.send(&json!(["event", event, data]), hear)
+        self.send(&json!(["event", event, data]), on_output)
     }
 
-    /// Sends a message to the Python process and passes the plugins' output to `hear` until it
+    /// Sends a message to the Python process and passes the plugins' output to `on_output` until it
     /// replies.
-    fn send(&mut self, message: &Json, hear: &mut dyn FnMut(Said<'_>)) -> Result<()> {
+    fn send(&mut self, message: &Json, on_output: &mut dyn FnMut(Said<'_>)) -> Result<()> {
         self.helper
             .send(message)
             .map_err(|plugin_error| Box::new(callback_error(plugin_error, &self.near)))?;
@@ -64,12 +68,12 @@ impl Callbacks {
                 .helper
                 .line()
                 .map_err(|plugin_error| Box::new(callback_error(plugin_error, &self.near)))?;
-            let said: Json = serde_json::from_str(&line).unwrap_or_default();
-            let text = said[1].as_str().unwrap_or_default();
-            match said[0].as_str() {
-                Some("say") => hear(Said::Text(text)),
-                Some("complain") => hear(Said::Complaint(text)),
-                Some("usual") => hear(Said::Usual),
+            let reply: Json = serde_json::from_str(&line).unwrap_or_default();
+            let text = reply[1].as_str().unwrap_or_default();
+            match reply[0].as_str() {
+                Some("say") => on_output(Said::Text(text)),
+                Some("complain") => on_output(Said::Complaint(text)),
+                Some("usual") => on_output(Said::Usual),
                 Some("value") => return Ok(()),
                 _ => {
                     return Err(Box::new(callback_error(
@@ -85,7 +89,7 @@ impl Callbacks {
 /// Converts a failure of the callback plugins' process to a diagnostic.
 fn callback_error(plugin_error: PluginError, near: &Path) -> Diagnostic {
     match plugin_error {
-        PluginError::NoPython(words) => without_python("a callback plugin", &words, near),
+        PluginError::NoPython(words) => python_missing_error("a callback plugin", &words, near),
         PluginError::Raised(words, _) => {
             Diagnostic::new(Kind::System, "callback plugins failed").note(words)
         }

@@ -31,7 +31,7 @@ static REGISTRY: Mutex<Registry> = Mutex::new(Registry {
 });
 
 /// Calls `f` with the locked, process-wide registry of plugin directories.
-fn known<T>(f: impl FnOnce(&mut Registry) -> T) -> T {
+fn with_registry<T>(f: impl FnOnce(&mut Registry) -> T) -> T {
     f(&mut REGISTRY.lock().unwrap_or_else(PoisonError::into_inner))
 }
 
@@ -39,7 +39,7 @@ fn known<T>(f: impl FnOnce(&mut Registry) -> T) -> T {
 /// subdirectories are found.
 pub fn near(base: &Path) {
     let base = std::path::absolute(base).unwrap_or_else(|_| base.to_path_buf());
-    known(|known| {
+    with_registry(|known| {
         if !known.bases.contains(&base) {
             known.generation +=
                 usize::from(Kind::ALL.iter().any(|kind| base.join(folder(*kind)).is_dir()));
@@ -50,12 +50,12 @@ pub fn near(base: &Path) {
 
 /// Returns the directories of the loaded playbooks and roles, in load order.
 pub fn bases() -> Vec<PathBuf> {
-    known(|known| known.bases.clone())
+    with_registry(|known| known.bases.clone())
 }
 
 /// Adds configured directories to the search path for this plugin type.
 pub fn also(kind: Kind, folders: impl IntoIterator<Item = PathBuf>) {
-    known(|known| {
+    with_registry(|known| {
         known.also.extend(folders.into_iter().map(|folder| (kind, folder)));
         known.generation += 1;
     });
@@ -64,7 +64,7 @@ pub fn also(kind: Kind, folders: impl IntoIterator<Item = PathBuf>) {
 /// Returns a counter that increases whenever plugin directories are added to the search path. Use
 /// it to invalidate caches.
 pub fn generation() -> usize {
-    known(|known| known.generation)
+    with_registry(|known| known.generation)
 }
 
 /// Returns the directory name for this plugin type, such as `filter_plugins`.
@@ -75,7 +75,11 @@ fn folder(kind: Kind) -> String {
 /// Returns the Python files that may define a plugin, and its short name; `None` for
 /// `ansible.builtin` or a missing collection. If the engine has a built-in with this name
 /// (`native`), the collections bundled with an installed Ansible are not searched.
-pub(super) fn of(kind: Kind, name: &str, native: bool) -> Option<(Arc<Vec<PathBuf>>, &str)> {
+pub(super) fn candidate_files(
+    kind: Kind,
+    name: &str,
+    native: bool,
+) -> Option<(Arc<Vec<PathBuf>>, &str)> {
     let short = name.strip_prefix("ansible.legacy.").unwrap_or(name);
     if !short.contains('.') {
         return Some((files_on_search_path(kind), short));
@@ -102,7 +106,7 @@ pub(super) fn of(kind: Kind, name: &str, native: bool) -> Option<(Arc<Vec<PathBu
 /// Returns the plugin files of this type outside collections, in search order. The list is cached
 /// until directories are added.
 fn files_on_search_path(kind: Kind) -> Arc<Vec<PathBuf>> {
-    known(|known| {
+    with_registry(|known| {
         if let Some((generation, files)) = known.listed.get(&kind)
             && *generation == known.generation
         {
@@ -110,14 +114,14 @@ fn files_on_search_path(kind: Kind) -> Arc<Vec<PathBuf>> {
         }
         let home = std::env::var_os("HOME")
             .map(|home| PathBuf::from(home).join(".ansible/plugins").join(kind.word()));
-        let usual =
+        let defaults =
             home.into_iter().chain([Path::new("/usr/share/ansible/plugins").join(kind.word())]);
         let near = known.bases.iter().map(|base| base.join(folder(kind)));
         let also =
             known.also.iter().filter(|(of, _)| *of == kind).map(|(_, folder)| folder.clone());
         let files = Arc::new(
             near.chain(also)
-                .chain(usual)
+                .chain(defaults)
                 .flat_map(|folder| python_files(&folder))
                 .collect::<Vec<_>>(),
         );
@@ -150,11 +154,11 @@ fn python_files(folder: &Path) -> Vec<PathBuf> {
 
 /// Returns true if a file contains the name as a quoted string or keyword argument, as any file
 /// that defines a filter of this name must.
-pub(super) fn mentions(path: &Path, name: &str) -> bool {
-    let text = known(|known| known.texts.get(path).cloned()).unwrap_or_else(|| {
+pub(super) fn mentions_name(path: &Path, name: &str) -> bool {
+    let text = with_registry(|known| known.texts.get(path).cloned()).unwrap_or_else(|| {
         let text: Arc<str> =
             String::from_utf8_lossy(&std::fs::read(path).unwrap_or_default()).into();
-        known(|known| known.texts.insert(path.to_path_buf(), text.clone()));
+        with_registry(|known| known.texts.insert(path.to_path_buf(), text.clone()));
         text
     });
     text.match_indices(name).any(|(at, _)| {

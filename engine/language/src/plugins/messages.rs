@@ -7,21 +7,21 @@ use serde_json::{Value as Json, json};
 use std::path::Path;
 
 /// Builds the request for the plugin names that a file defines.
-pub(super) fn names(kind: Kind, path: &Path) -> Json {
+pub(super) fn names_request(kind: Kind, path: &Path) -> Json {
     json!(["names", kind.word(), path.to_string_lossy()])
 }
 
 /// Builds the request that runs a plugin with these arguments.
-pub(super) fn call(plugin: &Plugin, args: &[Value], named: &[(String, Value)]) -> Json {
-    let args: Vec<Json> = args.iter().map(encoded).collect();
-    let named = encoded(&Value::map(named.iter().map(|(name, value)| (name, value.clone()))));
+pub(super) fn call_request(plugin: &Plugin, args: &[Value], named: &[(String, Value)]) -> Json {
+    let args: Vec<Json> = args.iter().map(encode_value).collect();
+    let named = encode_value(&Value::map(named.iter().map(|(name, value)| (name, value.clone()))));
     json!(["call", plugin.kind.word(), plugin.path.to_string_lossy(), plugin.name, args, named])
 }
 
 /// Encodes the reply to a plugin's request: a value, "missing" or an error.
-pub(super) fn answer(answer: &Result<Option<Value>, String>) -> Json {
+pub(super) fn encode_reply(answer: &Result<Option<Value>, String>) -> Json {
     match answer {
-        Ok(Some(value)) => json!(["answer", encoded(value)]),
+        Ok(Some(value)) => json!(["answer", encode_value(value)]),
         Ok(None) => json!(["missing"]),
         Err(words) => json!(["error", words]),
     }
@@ -35,9 +35,9 @@ pub(super) enum Answer {
 }
 
 /// Parses a line from the Python process; `None` if it is not a valid message.
-pub(super) fn said(line: &str) -> Option<Answer> {
+pub(super) fn parse_message(line: &str) -> Option<Answer> {
     let message: Json = protocol::value::json(line).ok()?;
-    let parts: Vec<Value> = message.as_array()?.iter().map(decoded).collect();
+    let parts: Vec<Value> = message.as_array()?.iter().map(decode_value).collect();
     let text = |at: usize| parts.get(at).and_then(Value::as_str).map(str::to_owned);
     let list = |at: usize| parts.get(at).and_then(Value::as_list).unwrap_or_default().to_vec();
     Some(match (text(0)?.as_str(), text(1).as_deref()) {
@@ -48,9 +48,11 @@ pub(super) fn said(line: &str) -> Option<Answer> {
         ("ask", Some("variable")) => Answer::Asks(Question::Variable(list(2))),
         ("ask", Some("names")) => Answer::Asks(Question::Names(list(2))),
         ("ask", Some("folders")) => Answer::Asks(Question::Folders(text(2)?)),
-        ("ask", Some("render")) => {
-            Answer::Asks(Question::Render(text(2)?, pairs(parts.get(3)?)?, pairs(parts.get(4)?)?))
-        }
+        ("ask", Some("render")) => Answer::Asks(Question::Render(
+            text(2)?,
+            string_keyed_entries(parts.get(3)?)?,
+            string_keyed_entries(parts.get(4)?)?,
+        )),
         ("ask", Some("action")) => {
             Answer::Asks(Question::Work(Work::Action(text(2)?), parts.get(3)?.as_map()?.clone()))
         }
@@ -62,43 +64,49 @@ pub(super) fn said(line: &str) -> Option<Answer> {
         }
         ("ask", Some(word)) => {
             let kind = Kind::ALL.into_iter().find(|kind| kind.word() == word)?;
-            Answer::Asks(Question::Call(kind, text(2)?, list(3), pairs(parts.get(4)?)?))
+            Answer::Asks(Question::Call(
+                kind,
+                text(2)?,
+                list(3),
+                string_keyed_entries(parts.get(4)?)?,
+            ))
         }
         _ => return None,
     })
 }
 
 /// Returns a dictionary's entries with their keys as strings; `None` for any other value.
-fn pairs(value: &Value) -> Option<Vec<(String, Value)>> {
+fn string_keyed_entries(value: &Value) -> Option<Vec<(String, Value)>> {
     Some(value.as_map()?.iter().map(|(name, value)| (name.to_string(), value.clone())).collect())
 }
 
 /// Encodes a value as JSON for Python, with secrets revealed, and dictionaries and non-finite
 /// floats as tagged objects.
-fn encoded(value: &Value) -> Json {
+fn encode_value(value: &Value) -> Json {
     match value.reveal() {
-        Value::List(items) => items.iter().map(encoded).collect(),
+        Value::List(items) => items.iter().map(encode_value).collect(),
         Value::Map(map) => {
-            json!({"map": map.iter().map(|(key, value)| json!([encoded(key), encoded(value)])).collect::<Vec<_>>()})
+            json!({"map": map.iter().map(|(key, value)| json!([encode_value(key), encode_value(value)])).collect::<Vec<_>>()})
         }
         Value::Float(number) if !number.is_finite() => json!({"float": number.to_string()}),
         plain => plain.to_json(),
     }
 }
 
-/// Decodes JSON from Python to a value: the inverse of `encoded`.
-fn decoded(json: &Json) -> Value {
+/// Decodes JSON from Python to a value: the inverse of `encode_value`.
+fn decode_value(json: &Json) -> Value {
     match json {
-        Json::Array(items) => Value::list(items.iter().map(decoded)),
+        Json::Array(items) => Value::list(items.iter().map(decode_value)),
         Json::Object(tagged) if tagged.contains_key("secret") => {
-            decoded(&tagged["secret"]).into_secret()
+            decode_value(&tagged["secret"]).into_secret()
         }
         Json::Object(tagged) => match (
             tagged.get("map").and_then(Json::as_array),
             tagged.get("float").and_then(Json::as_str),
         ) {
             (Some(pairs), _) => {
-                let pair = |pair: &Json| Some((decoded(pair.get(0)?), decoded(pair.get(1)?)));
+                let pair =
+                    |pair: &Json| Some((decode_value(pair.get(0)?), decode_value(pair.get(1)?)));
                 Value::from(pairs.iter().filter_map(pair).collect::<Map>())
             }
             (None, number) => {
@@ -120,9 +128,9 @@ mod tests {
             ("a".into(), Value::Bool(true)),
         ]);
         let value = Value::from(map);
-        assert_eq!(decoded(&encoded(&value)), value);
+        assert_eq!(decode_value(&encode_value(&value)), value);
         assert_eq!(
-            encoded(&Value::str("x").into_secret()),
+            encode_value(&Value::str("x").into_secret()),
             json!("x"),
             "plugins see what secrets say"
         );

@@ -25,32 +25,32 @@ pub(super) struct Helper {
 }
 
 /// The shared process, while it is idle.
-static IDLE: Mutex<Option<Helper>> = Mutex::new(None);
+static IDLE_PROCESS: Mutex<Option<Helper>> = Mutex::new(None);
 
 thread_local! {
     /// Holds the process while this thread handles a plugin's request, which may itself call
     /// another plugin.
-    static WAITING: RefCell<Option<Helper>> = const { RefCell::new(None) };
+    static WAITING_PROCESS: RefCell<Option<Helper>> = const { RefCell::new(None) };
 }
 
 /// Sends a request to the shared Python process, starting it if necessary, and returns the reply.
 /// `answers` handles the plugin's own requests in the meantime. The plugin file, `path`, is
 /// recorded as an input of the plan.
-pub(super) fn ask(
+pub(super) fn send_request(
     request: &Json,
     path: &Path,
     answers: &mut Answers<'_>,
 ) -> Result<Value, PluginError> {
     // A saved plan is valid only with the plugins that it was made with.
     let _ = crate::files::inputs::read(path);
-    if let Some(helper) = WAITING.take() {
-        let (helper, answer) = helper.converse(request, answers);
-        WAITING.set(Some(helper));
+    if let Some(helper) = WAITING_PROCESS.take() {
+        let (helper, answer) = helper.run_request(request, answers);
+        WAITING_PROCESS.set(Some(helper));
         return answer;
     }
-    let mut idle = IDLE.lock().unwrap_or_else(PoisonError::into_inner);
+    let mut idle = IDLE_PROCESS.lock().unwrap_or_else(PoisonError::into_inner);
     let helper = idle.take().map_or_else(|| Helper::start(path), Ok)?;
-    let (helper, answer) = helper.converse(request, answers);
+    let (helper, answer) = helper.run_request(request, answers);
     // Discard a process that has exited, so that the next call starts a new one.
     *idle = Some(helper).filter(|_| !matches!(answer, Err(PluginError::NoPython(_))));
     answer
@@ -59,9 +59,9 @@ pub(super) fn ask(
 /// The pool of idle action processes.
 static ACTION_POOL: Mutex<Vec<Helper>> = Mutex::new(Vec::new());
 
-/// Like `ask`, but uses a dedicated process from the pool, so that a slow action does not block
+/// Like `send_request`, but uses a dedicated process from the pool, so that a slow action does not block
 /// other plugins.
-pub(super) fn ask_in_action_pool(
+pub(super) fn send_action_request(
     request: &Json,
     path: &Path,
     answers: &mut Answers<'_>,
@@ -69,7 +69,8 @@ pub(super) fn ask_in_action_pool(
     let _ = crate::files::inputs::read(path);
     let free = || ACTION_POOL.lock().unwrap_or_else(PoisonError::into_inner);
     let idle = free().pop();
-    let (helper, answer) = idle.map_or_else(|| Helper::start(path), Ok)?.converse(request, answers);
+    let (helper, answer) =
+        idle.map_or_else(|| Helper::start(path), Ok)?.run_request(request, answers);
     if !matches!(answer, Err(PluginError::NoPython(_))) {
         free().push(helper);
     }
@@ -99,26 +100,26 @@ impl Helper {
                 writeln!(to, "{}", serde_json::json!([SCRIPT, sources])).map_err(failed)?;
                 Ok(Helper { process, to, from: BufReader::new(from) })
             }
-            _ => Err(PluginError::NoPython("it has no input and output".into())),
+            _ => Err(PluginError::NoPython("its stdin and stdout are not available".into())),
         }
     }
 
     /// Sends a request and handles the plugin's own requests until the reply arrives.
-    fn converse(
+    fn run_request(
         mut self,
         request: &Json,
         answers: &mut Answers<'_>,
     ) -> (Helper, Result<Value, PluginError>) {
         let mut received = self.exchange(request);
         while let Ok(Answer::Asks(question)) = received {
-            WAITING.set(Some(self));
+            WAITING_PROCESS.set(Some(self));
             let answer = answers(question);
             // Any nested call that took the process has put it back.
-            let Some(back) = WAITING.take() else {
+            let Some(back) = WAITING_PROCESS.take() else {
                 unreachable!("the plugin process is in use by another thread")
             };
             self = back;
-            received = self.exchange(&messages::answer(&answer));
+            received = self.exchange(&messages::encode_reply(&answer));
         }
         let answer = match received {
             Ok(Answer::Value(value)) => Ok(value),
@@ -135,13 +136,13 @@ impl Helper {
     fn exchange(&mut self, message: &Json) -> Result<Answer, PluginError> {
         self.send(message)?;
         let line = self.line()?;
-        messages::said(&line)
+        messages::parse_message(&line)
             .ok_or_else(|| PluginError::NoPython(format!("it printed `{}`", line.trim_end())))
     }
 
     /// Sends a line.
     pub(super) fn send(&mut self, message: &Json) -> Result<(), PluginError> {
-        writeln!(self.to, "{message}").and_then(|()| self.to.flush()).map_err(|_| self.ended())
+        writeln!(self.to, "{message}").and_then(|()| self.to.flush()).map_err(|_| self.exit_error())
     }
 
     /// Reads a line.
@@ -149,12 +150,12 @@ impl Helper {
         let mut line = String::new();
         match self.from.read_line(&mut line) {
             Ok(1..) => Ok(line),
-            _ => Err(self.ended()),
+            _ => Err(self.exit_error()),
         }
     }
 
     /// Waits for the Python process to exit and returns the error with its exit status.
-    fn ended(&mut self) -> PluginError {
+    fn exit_error(&mut self) -> PluginError {
         let ended = self.process.wait().map_or_else(|e| e.to_string(), |status| status.to_string());
         PluginError::NoPython(format!("Python ended ({ended})"))
     }

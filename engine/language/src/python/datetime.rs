@@ -88,7 +88,10 @@ pub(crate) fn from_epoch_micros(micros: i128) -> Option<DateTime> {
 /// Returns the Unix time of a datetime in microseconds. A naive datetime is local time.
 pub(crate) fn unix_micros(clock: DateTime, zone: Option<&Zone>) -> i128 {
     epoch_micros(clock)
-        - zone.map_or_else(|| local_zone::at_clock(clock).offset_micros(), Zone::offset_micros)
+        - zone.map_or_else(
+            || local_zone::offset_at_local_time(clock).offset_micros(),
+            Zone::offset_micros,
+        )
 }
 
 /// Returns the fraction of the second, in microseconds.

@@ -8,7 +8,7 @@ use std::cmp::Ordering;
 
 /// Compares values as Python does. Values that Python cannot compare are ordered by their string
 /// form.
-pub(crate) fn order(a: &Value, b: &Value) -> Ordering {
+pub(crate) fn compare_values(a: &Value, b: &Value) -> Ordering {
     match (a, b) {
         (Value::Int(a), Value::Int(b)) => a.cmp(b),
         _ if let Some(ordering) = order_with_big_integer(a, b) => ordering,
@@ -17,7 +17,8 @@ pub(crate) fn order(a: &Value, b: &Value) -> Ordering {
         }
         (Value::Str(a), Value::Str(b)) => a.cmp(b),
         (Value::List(a), Value::List(b)) => {
-            let first = a.iter().zip(b.iter()).map(|(x, y)| order(x, y)).find(|o| o.is_ne());
+            let first =
+                a.iter().zip(b.iter()).map(|(x, y)| compare_values(x, y)).find(|o| o.is_ne());
             first.unwrap_or_else(|| a.len().cmp(&b.len()))
         }
         (Value::Str(_), _) | (_, Value::Str(_)) => a.to_string().cmp(&b.to_string()),

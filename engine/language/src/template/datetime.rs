@@ -5,7 +5,7 @@ mod methods;
 
 use crate::python::datetime::{MICROS_PER_SECOND, Temporal, delta_parts, microsecond, parse};
 use crate::template::values::call_arguments::Call;
-use crate::template::values::errors::refuse;
+use crate::template::values::errors::template_error;
 use crate::template::values::{frame, integers};
 use minijinja::value::{DynObject, Object, ObjectRepr, from_args};
 use minijinja::{Error, ErrorKind, State, Value as JinjaValue};
@@ -16,7 +16,7 @@ use std::sync::Arc;
 
 /// Parses a plain YAML scalar that is a date, a timestamp or an integer beyond 64 bits. An invalid
 /// date stays a string.
-pub(crate) fn exact(text: &str) -> JinjaValue {
+pub(crate) fn parse_exact_scalar(text: &str) -> JinjaValue {
     let digits = text.replace('_', "");
     // YAML 1.1 writes octal with a leading zero.
     let is_octal = digits
@@ -28,17 +28,17 @@ pub(crate) fn exact(text: &str) -> JinjaValue {
     {
         return integer;
     }
-    parse::timestamp(text).map_or_else(|| JinjaValue::from(text), JinjaValue::from_object)
+    parse::parse_timestamp(text).map_or_else(|| JinjaValue::from(text), JinjaValue::from_object)
 }
 
 /// Returns the date or time that a template value holds, if any.
-pub(crate) fn of(value: &JinjaValue) -> Option<&Temporal> {
+pub(crate) fn as_temporal(value: &JinjaValue) -> Option<&Temporal> {
     value.downcast_object_ref()
 }
 
 /// Returns the name of the Python type if the value is a date or time.
 pub(crate) fn python_type(value: &JinjaValue) -> Option<&'static str> {
-    of(value).map(Temporal::type_name)
+    as_temporal(value).map(Temporal::type_name)
 }
 
 /// Converts data to a template value if it is a date or time.
@@ -60,14 +60,14 @@ pub(crate) fn read_clock() -> Result<i128, Error> {
 pub(crate) fn seconds_to_micros(seconds: f64) -> Result<i128, Error> {
     const MAX_SECONDS: f64 = 1e15;
     if seconds.is_nan() || seconds.abs() > MAX_SECONDS {
-        return Err(out_of_range());
+        return Err(out_of_range_error());
     }
     Ok(seconds.trunc() as i128 * MICROS_PER_SECOND
         + (seconds.fract() * 1e6).round_ties_even() as i128)
 }
 
-pub(crate) fn out_of_range() -> Error {
-    refuse("date value out of range")
+pub(crate) fn out_of_range_error() -> Error {
+    template_error("date value out of range")
 }
 
 impl Object for Temporal {

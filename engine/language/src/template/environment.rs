@@ -6,7 +6,7 @@ use super::rendering::{self, condition, evaluate, files, gaps, printed};
 use super::syntax::delimiters::Syntax;
 use super::syntax::rewrite::{self, Printing, rewrite};
 use super::syntax::{is_template, template_name};
-use super::values::errors::unreadable;
+use super::values::errors::syntax_diagnostic;
 use super::values::frame::{Engine, Frame};
 use super::values::undefined::{ChainableUndefined, ForeignNames, Gap, MissingElse};
 use super::values::{comparison, containers, limits, sequences, taint};
@@ -33,14 +33,14 @@ const MAX_WARNINGS: usize = 20;
 #[derive(Default)]
 pub(super) struct Environments {
     /// This list is short, because nearly all templates use the default syntax.
-    by_syntax: RwLock<Vec<(Syntax, Arc<Loaded>)>>,
+    by_syntax: RwLock<Vec<(Syntax, Arc<LoadedEnvironment>)>>,
     vault: Arc<Vault>,
     /// Each warning, and whether `take_warnings` has already returned it.
     warnings: Mutex<IndexMap<String, bool>>,
 }
 
 /// An environment and its compiled templates.
-struct Loaded {
+struct LoadedEnvironment {
     environment: Environment<'static>,
     /// The number of compiled templates.
     templates: Arc<AtomicUsize>,
@@ -86,27 +86,27 @@ impl Environments {
     /// It is a list or dictionary, or has a syntax error.
     pub(super) fn check_condition(&self, node: &Node) -> crate::diagnostic::Result<()> {
         match node.data() {
-            Data::Str(text) => condition::template(text)
+            Data::Str(text) => condition::expression_to_template(text)
                 .map_or(Ok(()), |template| self.check_text(&template, node.place())),
-            Data::Map(_) | Data::List(_) => Err(Box::new(condition::no_condition(node))),
+            Data::Map(_) | Data::List(_) => Err(Box::new(condition::not_a_string_error(node))),
             _ => Ok(()),
         }
     }
 
     fn check_text(&self, text: &str, place: &Place) -> crate::diagnostic::Result<()> {
-        let read = Syntax::of(text).and_then(|(syntax, body, _)| {
+        let read = Syntax::from_header(text).and_then(|(syntax, body, _)| {
             self.for_syntax(&syntax)?
                 .environment
-                .get_template(&template_name::of_text(body))
+                .get_template(&template_name::for_text(body))
                 .map(|_| ())
         });
-        read.map_err(|error| Box::new(unreadable(&error, place, None)))
+        read.map_err(|error| Box::new(syntax_diagnostic(&error, place, None)))
     }
 
     /// Returns the cached environment for a syntax. Creates a new one if there is none, if it has
     /// `MAX_CACHED_TEMPLATES` templates, or if plugins were added.
-    fn for_syntax(&self, syntax: &Syntax) -> Result<Arc<Loaded>, Error> {
-        let fits = |(of, loaded): &&(Syntax, Arc<Loaded>)| {
+    fn for_syntax(&self, syntax: &Syntax) -> Result<Arc<LoadedEnvironment>, Error> {
+        let fits = |(of, loaded): &&(Syntax, Arc<LoadedEnvironment>)| {
             loaded.templates.load(Ordering::Relaxed) < MAX_CACHED_TEMPLATES
                 && loaded.plugins == crate::plugins::generation()
                 && of == syntax
@@ -119,7 +119,7 @@ impl Environments {
         if let Some((_, loaded)) = all.iter().find(fits) {
             return Ok(loaded.clone());
         }
-        let loaded = Arc::new(Loaded::new(syntax)?);
+        let loaded = Arc::new(LoadedEnvironment::new(syntax)?);
         all.retain(|(of, _)| of != syntax);
         all.push((syntax.clone(), loaded.clone()));
         Ok(loaded)
@@ -132,7 +132,7 @@ impl Engine for Environments {
         let template = loaded.environment.get_template(name)?;
         // Only a loop or macro can repeat literal text enough to need an output limit.
         if name.contains("{%") {
-            limits::rendered(&template, names)
+            limits::render_bounded(&template, names)
         } else {
             template.render(names)
         }
@@ -163,25 +163,25 @@ impl Engine for Environments {
     }
 }
 
-impl Loaded {
-    fn new(syntax: &Syntax) -> Result<Loaded, Error> {
+impl LoadedEnvironment {
+    fn new(syntax: &Syntax) -> Result<LoadedEnvironment, Error> {
         let config = syntax.config()?;
         let plugins = crate::plugins::generation();
         let templates = Arc::new(AtomicUsize::new(0));
         let mut environment = Environment::new();
         environment.set_syntax(config.clone());
         environment.set_debug(true);
-        environment.set_fuel(Some(limits::STEPS));
+        environment.set_fuel(Some(limits::MAX_STEPS));
         environment.set_auto_escape_callback(|_| AutoEscape::None);
         environment.set_undefined_behavior(UndefinedBehavior::Strict);
         environment.set_unknown_method_callback(methods::call);
         environment.set_formatter(printed::print);
         let outer_syntax = syntax.clone();
         environment.set_path_join_callback(move |name, parent| {
-            let (is_apart, name) =
-                template_name::seeing(name).map_or((false, name), |name| (true, name));
+            let (is_without_context, name) = template_name::strip_no_context_prefix(name)
+                .map_or((false, name), |name| (true, name));
             match files::find(name, parent, &outer_syntax)
-                .map(|(path, text)| template_name::of_file(&path, &text))
+                .map(|(path, text)| template_name::for_file(&path, &text))
             {
                 Some(file) => {
                     let file = if template_name::has_gaps(parent) {
@@ -189,7 +189,11 @@ impl Loaded {
                     } else {
                         file
                     };
-                    Cow::Owned(if is_apart { template_name::apart(&file) } else { file })
+                    Cow::Owned(if is_without_context {
+                        template_name::without_context(&file)
+                    } else {
+                        file
+                    })
                 }
                 None => Cow::Borrowed(name),
             }
@@ -203,18 +207,19 @@ impl Loaded {
                 _ if template_name::is_file(name) => Printing::Text,
                 _ => Printing::Value,
             };
-            let sees = template_name::seeing(name).is_none();
-            rewrite(&source, &config, printing, sees, &plugins::Resolver).map(Some)
+            let with_context = template_name::strip_no_context_prefix(name).is_none();
+            rewrite(&source, &config, printing, with_context, &plugins::Resolver).map(Some)
         });
         add_functions(&mut environment);
-        Ok(Loaded { environment, templates, plugins })
+        Ok(LoadedEnvironment { environment, templates, plugins })
     }
 }
 
 /// Marks the names of files that are imported without context.
-fn imported(names: JinjaValue) -> JinjaValue {
-    let marked =
-        |name: &JinjaValue| name.as_str().map(|name| JinjaValue::from(template_name::apart(name)));
+fn mark_imported(names: JinjaValue) -> JinjaValue {
+    let marked = |name: &JinjaValue| {
+        name.as_str().map(|name| JinjaValue::from(template_name::without_context(name)))
+    };
     match names.as_object().and_then(|_| names.try_iter().ok()) {
         Some(all) => all.map(|name| marked(&name).unwrap_or(name)).collect(),
         None => marked(&names).unwrap_or(names),
@@ -223,7 +228,7 @@ fn imported(names: JinjaValue) -> JinjaValue {
 
 /// Wraps a binary operator so that it returns a `Gap` operand (a placeholder in partial rendering)
 /// instead of computing.
-fn operator(
+fn gap_aware_operator(
     compute: fn(JinjaValue, JinjaValue) -> Result<JinjaValue, Error>,
 ) -> impl Fn(JinjaValue, JinjaValue) -> Result<JinjaValue, Error> + Send + Sync + 'static {
     let is_left_out = |value: &JinjaValue| value.downcast_object_ref::<Gap>().is_some();
@@ -237,15 +242,16 @@ fn operator(
 /// Registers all filters, tests and globals, and the internal functions that rewritten templates
 /// call.
 fn add_functions(environment: &mut Environment<'static>) {
-    environment.add_function(rewrite::FRESH, containers::fresh);
-    environment.add_function(rewrite::ADD, operator(operators::add));
-    environment.add_function(rewrite::SUBTRACT, operator(operators::subtract));
-    environment.add_function(rewrite::MULTIPLY, operator(operators::multiply));
-    environment.add_function(rewrite::DIVIDE, operator(operators::divide));
-    environment.add_function(rewrite::DIVIDE_FLOORED, operator(operators::divide_floored));
-    environment.add_function(rewrite::POWER, operator(operators::power));
-    environment.add_function(rewrite::MODULO, operator(operators::modulo));
-    environment.add_function(rewrite::CONCATENATE, operator(operators::concatenate));
+    environment.add_function(rewrite::FRESH, containers::into_mutable);
+    environment.add_function(rewrite::ADD, gap_aware_operator(operators::add));
+    environment.add_function(rewrite::SUBTRACT, gap_aware_operator(operators::subtract));
+    environment.add_function(rewrite::MULTIPLY, gap_aware_operator(operators::multiply));
+    environment.add_function(rewrite::DIVIDE, gap_aware_operator(operators::divide));
+    environment
+        .add_function(rewrite::DIVIDE_FLOORED, gap_aware_operator(operators::divide_floored));
+    environment.add_function(rewrite::POWER, gap_aware_operator(operators::power));
+    environment.add_function(rewrite::MODULO, gap_aware_operator(operators::modulo));
+    environment.add_function(rewrite::CONCATENATE, gap_aware_operator(operators::concatenate));
     environment.add_function(rewrite::NEGATE, operators::negate);
     environment.add_function(rewrite::COMPARE, operators::compare_in_chain);
     environment.add_function(rewrite::PREVIOUS_OPERAND, operators::previous_operand);
@@ -267,7 +273,7 @@ fn add_functions(environment: &mut Environment<'static>) {
     environment.add_filter(rewrite::NONE_AS_EMPTY, |value: JinjaValue| {
         if value.is_none() { JinjaValue::from("") } else { value }
     });
-    environment.add_function(rewrite::IMPORTED, imported);
+    environment.add_function(rewrite::IMPORTED, mark_imported);
     environment.add_global(rewrite::FOREIGN, JinjaValue::from_object(ForeignNames));
     environment.add_global(rewrite::MISSING_ELSE, JinjaValue::from_object(MissingElse));
     environment.add_function(rewrite::CHAIN, ChainableUndefined::begin);
@@ -282,11 +288,11 @@ fn add_functions(environment: &mut Environment<'static>) {
         taint::keep_encrypted(false);
         value
     });
-    environment.add_function(rewrite::ALONE, printed::alone);
-    environment.add_function(rewrite::RENDERED, evaluate::nested);
-    filters::add(environment);
+    environment.add_function(rewrite::ALONE, printed::record_single_expression);
+    environment.add_function(rewrite::RENDERED, evaluate::render_nested);
+    filters::register_filters(environment);
     jinja_tests::add(environment);
-    plugins::add(environment);
-    globals::add(environment);
-    gaps::add(environment);
+    plugins::register_dispatchers(environment);
+    globals::register_globals(environment);
+    gaps::register_functions(environment);
 }

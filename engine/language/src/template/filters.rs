@@ -10,11 +10,11 @@ mod numbers;
 pub(crate) mod passwords;
 pub(crate) mod text;
 
-use super::scope::omit::{OMIT, holds_omitted, without_omitted};
+use super::scope::omit::{OMIT, contains_omitted, without_omitted};
 use super::values::call_arguments::{Call, DataFilter, ValueFilter};
 use super::values::convert::{argument, text_of, to_jinja};
-use super::values::errors::of_plugin;
-use super::values::undefined::{ChainableUndefined, gap};
+use super::values::errors::plugin_error;
+use super::values::undefined::{ChainableUndefined, first_gap};
 use containers::{dicts, json_query, keys, lists, random, select, sets};
 use formats::{certificates, json, masking, vaults, yaml};
 use minijinja::value::{Rest, ValueKind, ValueOrKwargs};
@@ -88,18 +88,18 @@ fn takes_as_string(filter: &str, input: &JinjaValue) -> bool {
 }
 
 /// Returns the names of all filters.
-pub(crate) fn names() -> impl Iterator<Item = &'static str> {
+pub(crate) fn filter_names() -> impl Iterator<Item = &'static str> {
     let on_data = DATA_FILTERS.iter().flat_map(|t| t.iter().map(|(n, _)| *n));
     on_data.chain(VALUE_FILTERS.iter().flat_map(|t| t.iter().map(|(n, _)| *n)))
 }
 
 /// Attributes an error to the filter `ansible.builtin.NAME`.
-fn failed(name: &str, error: Error) -> Error {
-    of_plugin("filter", &format!("ansible.builtin.{name}"), error)
+fn filter_error(name: &str, error: Error) -> Error {
+    plugin_error("filter", &format!("ansible.builtin.{name}"), error)
 }
 
 /// Registers all built-in filters in a Jinja environment.
-pub(crate) fn add(environment: &mut Environment<'static>) {
+pub(crate) fn register_filters(environment: &mut Environment<'static>) {
     for (name, filter) in DATA_FILTERS.iter().flat_map(|t| t.iter()) {
         let filter = *filter;
         environment.add_filter(
@@ -109,27 +109,28 @@ pub(crate) fn add(environment: &mut Environment<'static>) {
                 if call.is_undefined() {
                     return Ok(ChainableUndefined::plain(call.value));
                 }
-                if let Some(gap) = gap(&call) {
+                if let Some(gap) = first_gap(&call) {
                     return Ok(gap);
                 }
-                arguments::refuse_unknown(name, &call).map_err(|e| failed(name, e))?;
+                arguments::reject_unknown_keywords(name, &call)
+                    .map_err(|e| filter_error(name, e))?;
                 let value = argument(&call.value)?;
                 let value = if takes_as_string(name, &call.value) {
                     Value::from(text_of(&call.value)?)
                 } else {
                     value
                 };
-                let filtered = filter(&value, &call).map_err(|e| failed(name, e))?;
+                let filtered = filter(&value, &call).map_err(|e| filter_error(name, e))?;
                 // If the result is a string, recompute it without the omitted values. Filters that pass
                 // `omit` through still do so.
                 let is_text = filtered.as_str().is_some_and(|text| text != OMIT);
                 let filtered = match &value {
                     Value::Str(text) if is_text && **text == *OMIT => {
-                        filter(&Value::str(""), &call).map_err(|e| failed(name, e))?
+                        filter(&Value::str(""), &call).map_err(|e| filter_error(name, e))?
                     }
-                    value if is_text && holds_omitted(value) => {
+                    value if is_text && contains_omitted(value) => {
                         filter(&without_omitted(value.clone()), &call)
-                            .map_err(|e| failed(name, e))?
+                            .map_err(|e| filter_error(name, e))?
                     }
                     _ => filtered,
                 };
@@ -149,11 +150,14 @@ pub(crate) fn add(environment: &mut Environment<'static>) {
                 if call.is_undefined() && !defines {
                     return Ok(ChainableUndefined::plain(call.value));
                 }
-                if let Some(gap) = gap(&call) {
+                if let Some(gap) = first_gap(&call) {
                     return Ok(gap);
                 }
-                arguments::refuse_unknown(name, &call).map_err(|e| failed(name, e))?;
-                filter(state, &call).map(ChainableUndefined::plain).map_err(|e| failed(name, e))
+                arguments::reject_unknown_keywords(name, &call)
+                    .map_err(|e| filter_error(name, e))?;
+                filter(state, &call)
+                    .map(ChainableUndefined::plain)
+                    .map_err(|e| filter_error(name, e))
             },
         );
     }

@@ -9,8 +9,8 @@ use super::filters::text::versions::version;
 use super::rendering::plugins;
 use super::values::call_arguments::{Call, float};
 use super::values::convert::{argument, list_of, text_of};
-use super::values::errors::{of_plugin, refuse};
-use super::values::undefined::gap;
+use super::values::errors::{plugin_error, template_error};
+use super::values::undefined::first_gap;
 use super::values::{comparison, frame, integers, sequences, taint, unicode};
 use crate::plugins::Kind;
 use minijinja::value::{Rest, ValueKind, ValueOrKwargs};
@@ -40,7 +40,7 @@ const TESTS: &[(&str, Test)] = &[
     ("falsy", |c| truthy(c).map(|t| !t)),
     ("odd", |c| has_remainder(c, &Value::Int(2), 1)),
     ("even", |c| has_remainder(c, &Value::Int(2), 0)),
-    ("divisibleby", |c| has_remainder(c, &c.needs(0, "num")?, 0)),
+    ("divisibleby", |c| has_remainder(c, &c.required_data(0, "num")?, 0)),
     ("lower", |c| text_of(&c.value).map(|t| unicode::is_lower(&t))),
     ("upper", |c| text_of(&c.value).map(|t| unicode::is_upper(&t))),
     ("sameas", |c| {
@@ -64,10 +64,10 @@ const TESTS: &[(&str, Test)] = &[
     (">=", |c| is_ordered(c, Ordering::is_ge)),
     ("in", |c| holds(c.required(0, "seq")?, &c.value)),
     ("contains", |c| holds(&c.value, c.required(0, "value")?)),
-    ("subset", |c| subset(&argument(&c.value)?, &c.needs(0, "b")?)),
-    ("issubset", |c| subset(&argument(&c.value)?, &c.needs(0, "b")?)),
-    ("superset", |c| subset(&c.needs(0, "b")?, &argument(&c.value)?)),
-    ("issuperset", |c| subset(&c.needs(0, "b")?, &argument(&c.value)?)),
+    ("subset", |c| subset(&argument(&c.value)?, &c.required_data(0, "b")?)),
+    ("issubset", |c| subset(&argument(&c.value)?, &c.required_data(0, "b")?)),
+    ("superset", |c| subset(&c.required_data(0, "b")?, &argument(&c.value)?)),
+    ("issuperset", |c| subset(&c.required_data(0, "b")?, &argument(&c.value)?)),
     ("any", |c| Ok(list_of(&argument(&c.value)?)?.iter().any(Value::truthy))),
     ("all", |c| Ok(list_of(&argument(&c.value)?)?.iter().all(Value::truthy))),
     ("nan", |c| Ok(matches!(argument(&c.value)?, Value::Float(float) if float.is_nan()))),
@@ -111,7 +111,7 @@ const TESTS: &[(&str, Test)] = &[
         let mut start = Vec::new();
         let read = std::fs::File::open(&path)
             .and_then(|f| std::io::Read::read_to_end(&mut std::io::Read::take(f, 32), &mut start));
-        read.map_err(|e| refuse(format!("cannot read {}: {e}", path.display())))?;
+        read.map_err(|e| template_error(format!("cannot read {}: {e}", path.display())))?;
         Ok(crate::vault::is_encrypted(&start))
     }),
     ("tagged_with", tagged_with),
@@ -151,12 +151,12 @@ pub(crate) fn add(environment: &mut Environment<'static>) {
                     .err()
                     .unwrap_or_else(|| Error::from(ErrorKind::UndefinedError)));
             }
-            if gap(&call).is_some() {
+            if first_gap(&call).is_some() {
                 // The result does not matter, because anything that depends on it becomes a
                 // placeholder.
                 return Ok(false);
             }
-            test(&call).map_err(|e| of_plugin("test", &format!("ansible.builtin.{name}"), e))
+            test(&call).map_err(|e| plugin_error("test", &format!("ansible.builtin.{name}"), e))
         });
     }
 }
@@ -193,10 +193,10 @@ fn has_remainder(call: &Call, divisor: &Value, remainder: u8) -> Result<bool, Er
     let (true, Some(x), Some(y)) =
         (integers::is_number(&call.value), float(&number), float(divisor))
     else {
-        return Err(refuse("a number is needed here"));
+        return Err(template_error("expected a number"));
     };
     match (integers::from_data(&number), integers::from_data(divisor)) {
-        _ if y == 0.0 => Err(refuse("division by zero")),
+        _ if y == 0.0 => Err(template_error("division by zero")),
         (Some(number), Some(divisor)) => Ok(number.mod_floor(&divisor) == BigInt::from(remainder)),
         _ => Ok((x % y).abs() == f64::from(remainder)),
     }
@@ -218,7 +218,7 @@ fn truthy(call: &Call) -> Result<bool, Error> {
 }
 
 fn equal(call: &Call) -> Result<bool, Error> {
-    call.needs(0, "other")?;
+    call.required_data(0, "other")?;
     argument(&call.value)?;
     comparison::equal(&call.value, call.required(0, "other")?)
 }
@@ -238,7 +238,10 @@ fn holds(container: &JinjaValue, item: &JinjaValue) -> Result<bool, Error> {
         Value::Map(m) => m.contains_key(&wanted),
         Value::Str(s) => s.contains(wanted.to_string().as_str()),
         other => {
-            return Err(refuse(format!("a value of type {} holds nothing", other.type_name())));
+            return Err(template_error(format!(
+                "a value of type {} holds nothing",
+                other.type_name()
+            )));
         }
     })
 }
@@ -255,7 +258,7 @@ fn result_flag(call: &Call, flag: &str) -> Result<bool, Error> {
     let value = &call.value;
     if value.kind() != ValueKind::Map {
         let kind = argument(value)?.python_type();
-        return Err(refuse(format!(
+        return Err(template_error(format!(
             "The '{flag}' test expects a dictionary, the result of a task, not {kind}"
         )));
     }
@@ -288,11 +291,11 @@ fn async_flag(call: &Call, flag: &str) -> Result<bool, Error> {
 /// Implements `ansible._protomatter.tagged_with`, which Ansible's test suites use to check whether
 /// a string is trusted as a template.
 fn tagged_with(call: &Call) -> Result<bool, Error> {
-    match call.needs(0, "tag_name")?.as_str() {
+    match call.required_data(0, "tag_name")?.as_str() {
         Some("TrustedAsTemplate") => Ok(call.value.as_str().is_some_and(|text| {
             frame::Frame::running().is_some_and(|frame| frame.is_written(text))
         })),
-        other => Err(refuse(format!(
+        other => Err(template_error(format!(
             "only the tag TrustedAsTemplate is known, not {}",
             other.unwrap_or("one that is no text")
         ))),
@@ -302,7 +305,7 @@ fn tagged_with(call: &Call) -> Result<bool, Error> {
 /// Returns the tested value as a local path. Fails if it is unknown until apply, or if earlier
 /// tasks have not finished.
 fn path(call: &Call) -> Result<PathBuf, Error> {
-    taint::known_only("the path")?;
+    taint::require_known("the path")?;
     frame::require_task_started(frame::Frame::running().as_deref())?;
     text(call).map(PathBuf::from)
 }
@@ -318,7 +321,7 @@ fn path_exists(call: &Call, file: bool) -> Result<bool, Error> {
 }
 
 fn same_file(call: &Call) -> Result<bool, Error> {
-    let other = call.needs(0, "b")?.to_string();
+    let other = call.required_data(0, "b")?.to_string();
     let (a, b) = (std::fs::canonicalize(path(call)?), std::fs::canonicalize(other));
     Ok(matches!((a, b), (Ok(a), Ok(b)) if a == b))
 }

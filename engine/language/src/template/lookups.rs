@@ -10,13 +10,14 @@ mod system;
 mod tables;
 mod url;
 
-use super::rendering::evaluate::{self, as_data, node_value};
+use super::rendering::evaluate::{self, compute_as_data, node_value};
 use super::rendering::plugins;
 use super::scope::{cache, guess};
 use super::values::call_arguments::{self, Call};
 use super::values::convert::{self, argument, to_jinja};
 use super::values::errors::{
-    diagnose, from_diagnostic, missed_variable, of_plugin, refuse, undefined_cause,
+    diagnose, from_diagnostic, plugin_error, record_missing_variable, template_error,
+    undefined_cause,
 };
 use super::values::frame::{self, Frame};
 use super::values::{containers, lazy_value, taint};
@@ -81,10 +82,10 @@ enum Implementation {
 
 impl Implementation {
     /// Runs the lookup and returns its results.
-    fn ask(&self, name: &str, request: &Request<'_>) -> std::result::Result<Vec<Value>, Error> {
+    fn run(&self, name: &str, request: &Request<'_>) -> std::result::Result<Vec<Value>, Error> {
         match self {
             Implementation::Own(lookup) => {
-                lookup(request).map_err(|e| of_plugin("lookup", name, e))
+                lookup(request).map_err(|e| plugin_error("lookup", name, e))
             }
             Implementation::User(plugin) => {
                 let found = plugins::run(plugin, name, &request.terms, request.options)?;
@@ -109,7 +110,7 @@ impl Implementation {
             {
                 Ok(())
             }
-            _ if guess::is_guess() => Err(refuse("its task has not begun")),
+            _ if guess::is_guess() => Err(template_error("its task has not started")),
             Implementation::Own(_) if !EXTERNAL_LOOKUPS.contains(&short) => Ok(()),
             // In a plan, `password` only reads files.
             _ if short != "password" && !frame.may_execute() => {
@@ -121,40 +122,44 @@ impl Implementation {
 }
 
 /// Iterates over the built-in lookups with their names.
-fn all() -> impl Iterator<Item = &'static (&'static str, Lookup)> {
+fn builtin_lookups() -> impl Iterator<Item = &'static (&'static str, Lookup)> {
     LOOKUPS.iter().flat_map(|t| t.iter())
 }
 
 /// Returns the names of all lookups.
-pub(crate) fn names() -> impl Iterator<Item = &'static str> {
-    all().map(|(name, _)| *name)
+pub(crate) fn lookup_names() -> impl Iterator<Item = &'static str> {
+    builtin_lookups().map(|(name, _)| *name)
 }
 
 /// Finds a lookup by name, preferring a user's plugin to a built-in. Fails if there is none.
 fn find(name: &str) -> std::result::Result<Implementation, Error> {
-    let native: Vec<&str> = names().collect();
+    let native: Vec<&str> = lookup_names().collect();
     let now = plugins::current_name(PluginKind::Lookup, name, &native);
     let short = now.rsplit('.').next().unwrap_or(name);
-    let own = all().find(|(n, _)| *n == short).map(|(_, lookup)| *lookup);
+    let own = builtin_lookups().find(|(n, _)| *n == short).map(|(_, lookup)| *lookup);
     if let Some(plugin) = plugins::find(PluginKind::Lookup, name, &native)? {
         return Ok(Implementation::User(plugin));
     }
     let wrong = || {
         Diagnostic::new(Kind::Template, format!("there is no lookup `{name}`"))
             .said(format!("The lookup plugin '{name}' was not found."))
-            .nearest(short, names())
+            .nearest(short, lookup_names())
     };
     own.map(Implementation::Own).ok_or_else(|| from_diagnostic(wrong()))
 }
 
 /// Implements `lookup('name', …)`, and `query('name', …)`, which always returns a list.
-pub(crate) fn function(mut call: Call, wants_list: bool) -> std::result::Result<JinjaValue, Error> {
-    cache::do_not_store();
+pub(crate) fn lookup_function(
+    mut call: Call,
+    wants_list: bool,
+) -> std::result::Result<JinjaValue, Error> {
+    cache::mark_uncacheable();
     if call.positions.is_empty() {
-        return Err(refuse("a lookup needs a name"));
+        return Err(template_error("a lookup needs a name"));
     }
     let name = argument(&call.positions.remove(0))?.to_string();
-    let frame = Frame::running().ok_or_else(|| refuse("a lookup needs a variable scope"))?;
+    let frame =
+        Frame::running().ok_or_else(|| template_error("a lookup needs a variable scope"))?;
     let wants_list = call.flag_or_none(usize::MAX, "wantlist")?.unwrap_or(wants_list);
     let errors = call.text(usize::MAX, "errors")?;
     // The `default` argument may itself be undefined.
@@ -162,15 +167,15 @@ pub(crate) fn function(mut call: Call, wants_list: bool) -> std::result::Result<
     call.named.retain(|(option, _)| !matches!(option.as_str(), "wantlist" | "errors"));
     let found = find(&name).and_then(|lookup| {
         let terms = call.all()?;
-        taint::known_only("the lookup")?;
+        taint::require_known("the lookup")?;
         lookup.require_task_started(&name, &frame)?;
-        Ok(lookup.ask(
+        Ok(lookup.run(
             &name,
             &Request {
                 frame: &frame,
                 terms,
                 options: &call,
-                folder: folder_of(frame.module().unwrap_or_default()),
+                folder: role_subdirectory(frame.module().unwrap_or_default()),
             },
         ))
     });
@@ -190,7 +195,7 @@ pub(crate) fn function(mut call: Call, wants_list: bool) -> std::result::Result<
                 && name.rsplit('.').next() == Some("vars")
                 && let Some(cause) = undefined_cause(&e) =>
         {
-            missed_variable("lookup", Some(cause));
+            record_missing_variable("lookup", Some(cause));
             return Ok(JinjaValue::UNDEFINED);
         }
         (found, _) => found?,
@@ -210,7 +215,7 @@ pub(crate) fn function(mut call: Call, wants_list: bool) -> std::result::Result<
 
 /// Guesses from a module's name which role subdirectory holds its files: `templates`, `vars` or
 /// `files`. This also applies to third-party modules.
-fn folder_of(module: &str) -> &'static str {
+fn role_subdirectory(module: &str) -> &'static str {
     match module.rsplit('.').next().unwrap_or(module) {
         name if name.contains("template") => "templates",
         name if name.contains("var") => "vars",
@@ -219,14 +224,19 @@ fn folder_of(module: &str) -> &'static str {
 }
 
 /// Implements `with_NAME: terms` for a task that uses `module`.
-pub(crate) fn with(name: &str, terms: &Node, module: &str, frame: &Arc<Frame>) -> Result<Value> {
+pub(crate) fn with_lookup(
+    name: &str,
+    terms: &Node,
+    module: &str,
+    frame: &Arc<Frame>,
+) -> Result<Value> {
     let lookup = find(name).map_err(|e| Box::new(diagnose(&e, terms.place(), None, frame)))?;
     let short = name.rsplit('.').next().unwrap_or(name);
     let value = match (short, terms.as_list()) {
-        ("first_found", Some(items)) => Value::list(defined(items, frame)?),
-        ("first_found", None) => {
-            defined(std::slice::from_ref(terms), frame)?.pop().unwrap_or_else(|| Value::list([]))
-        }
+        ("first_found", Some(items)) => Value::list(render_defined_terms(items, frame)?),
+        ("first_found", None) => render_defined_terms(std::slice::from_ref(terms), frame)?
+            .pop()
+            .unwrap_or_else(|| Value::list([])),
         _ => node_value(terms, frame)?,
     };
     let secret = matches!(value, Value::Secret(_));
@@ -242,11 +252,15 @@ pub(crate) fn with(name: &str, terms: &Node, module: &str, frame: &Arc<Frame>) -
     }
     let options = Call::default();
     let run = || {
-        let request =
-            Request { frame, terms: terms_value, options: &options, folder: folder_of(module) };
+        let request = Request {
+            frame,
+            terms: terms_value,
+            options: &options,
+            folder: role_subdirectory(module),
+        };
         let found = frame
             .run(|| {
-                lookup.require_task_started(name, frame).and_then(|()| lookup.ask(name, &request))
+                lookup.require_task_started(name, frame).and_then(|()| lookup.run(name, &request))
             })
             .map(|found| {
                 containers::List::new(found.into_iter().map(lazy_value::LazyValue::Data).collect())
@@ -255,22 +269,22 @@ pub(crate) fn with(name: &str, terms: &Node, module: &str, frame: &Arc<Frame>) -
             .map(JinjaValue::from_object)
             .map_err(|e| Box::new(diagnose(&e, terms.place(), None, frame)))
     };
-    let found = as_data(terms.place(), frame, run)?;
+    let found = compute_as_data(terms.place(), frame, run)?;
     Ok(if secret { found.into_secret() } else { found })
 }
 
 /// Renders the terms of `with_first_found`, dropping undefined ones. A file with an undefined name
 /// is treated as missing.
-fn defined(items: &[Node], frame: &Arc<Frame>) -> Result<Vec<Value>> {
+fn render_defined_terms(items: &[Node], frame: &Arc<Frame>) -> Result<Vec<Value>> {
     use super::values::containers::List;
     use super::values::lazy_value::LazyValue;
-    let slots = items.iter().map(|item| frame::pending(item, frame).resolve(None)).collect();
+    let slots = items.iter().map(|item| frame::lazy_node(item, frame).resolve(None)).collect();
     let live = JinjaValue::from_object(List::new(slots));
     let place =
         items.first().map_or_else(|| crate::source::Place::nowhere("terms"), |i| i.place().clone());
-    let kept = evaluate::as_data(&place, frame, || {
+    let kept = evaluate::compute_as_data(&place, frame, || {
         let kept = frame
-            .run(|| convert::defined(&live))
+            .run(|| convert::to_data_skipping_undefined(&live))
             .map_err(|e| Box::new(diagnose(&e, &place, None, frame)))?;
         Ok(JinjaValue::from_object(List::new(
             kept.as_list().unwrap_or_default().iter().cloned().map(LazyValue::Data).collect(),

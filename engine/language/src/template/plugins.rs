@@ -1,7 +1,7 @@
 //! Resolves filter, test and lookup names to built-ins or users' plugins.
 
 use super::rendering::plugins as user_plugins;
-use super::syntax::rewrite::{BY_NAME, PluginResolver, short};
+use super::syntax::rewrite::{BY_NAME, PluginResolver, unqualified_name};
 use super::values::call_arguments::Call;
 use super::{filters, jinja_tests, lookups};
 use crate::diagnostic::{Diagnostic, Kind as ErrorKind};
@@ -13,9 +13,9 @@ use std::sync::LazyLock;
 
 /// Returns the names of the built-in filters, tests or lookups.
 pub(super) fn native_names(kind: Kind) -> &'static [&'static str] {
-    static FILTERS: LazyLock<Vec<&str>> = LazyLock::new(|| filters::names().collect());
+    static FILTERS: LazyLock<Vec<&str>> = LazyLock::new(|| filters::filter_names().collect());
     static TESTS: LazyLock<Vec<&str>> = LazyLock::new(|| jinja_tests::names().collect());
-    static LOOKUPS: LazyLock<Vec<&str>> = LazyLock::new(|| lookups::names().collect());
+    static LOOKUPS: LazyLock<Vec<&str>> = LazyLock::new(|| lookups::lookup_names().collect());
     match kind {
         Kind::Filter => &FILTERS,
         Kind::Test => &TESTS,
@@ -28,11 +28,11 @@ pub(super) fn native_names(kind: Kind) -> &'static [&'static str] {
 /// loaded; `None` if it exists.
 pub fn missing(kind: Kind, name: &str) -> Option<Diagnostic> {
     let native = native_names(kind);
-    let name = match user_plugins::redirected(kind, name, native) {
+    let name = match user_plugins::follow_redirects(kind, name, native) {
         Ok(name) => name,
         Err(problem) => return Some(*problem),
     };
-    if native.contains(&short(&name)) {
+    if native.contains(&unqualified_name(&name)) {
         return None;
     }
     match plugins::find(kind, &name, false) {
@@ -42,7 +42,7 @@ pub fn missing(kind: Kind, name: &str) -> Option<Diagnostic> {
                 ErrorKind::Template,
                 format!("there is no {} `{name}`", kind.word()),
             );
-            Some(error.nearest(short(&name), native.iter().copied()))
+            Some(error.nearest(unqualified_name(&name), native.iter().copied()))
         }
         Err(problem) => Some(*problem),
     }
@@ -63,7 +63,7 @@ impl PluginResolver for Resolver {
 
 /// Registers the filter and the test `BY_NAME`, which dispatch to the user's plugin named by their
 /// first argument.
-pub(super) fn add(environment: &mut Environment<'static>) {
+pub(super) fn register_dispatchers(environment: &mut Environment<'static>) {
     environment.add_filter(BY_NAME, |args: Rest<ValueOrKwargs>| {
         call(Kind::Filter, Call::filter_defined(args)?)
     });

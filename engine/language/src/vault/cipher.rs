@@ -11,12 +11,12 @@ use std::fs::File;
 use std::io::{self, Read};
 use std::num::NonZeroU32;
 
-const PBKDF2_ROUNDS: NonZeroU32 = NonZeroU32::new(10_000).expect("more than none");
+const PBKDF2_ROUNDS: NonZeroU32 = NonZeroU32::new(10_000).expect("the round count is not zero");
 const BLOCK_BYTES: usize = 16;
 
 /// Why decryption failed.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum Refused {
+pub(super) enum DecryptError {
     /// The password is wrong, or the ciphertext was modified.
     Password,
     /// The plaintext has invalid padding.
@@ -52,7 +52,7 @@ impl Keys {
 }
 
 /// Returns 32 random bytes.
-pub(super) fn salt() -> io::Result<[u8; 32]> {
+pub(super) fn random_salt() -> io::Result<[u8; 32]> {
     let mut salt = [0; 32];
     File::open("/dev/urandom")?.read_exact(&mut salt)?;
     Ok(salt)
@@ -76,9 +76,9 @@ pub(super) fn decrypt(
     digest: &[u8],
     password: &[u8],
     salt: &[u8],
-) -> Result<Vec<u8>, Refused> {
+) -> Result<Vec<u8>, DecryptError> {
     let keys = Keys::new(password, salt);
-    keys.mac(text).verify_slice(digest).map_err(|_| Refused::Password)?;
+    keys.mac(text).verify_slice(digest).map_err(|_| DecryptError::Password)?;
     let mut plain = text.to_vec();
     keys.apply(&mut plain);
     let missing = plain.last().copied().map_or(0, usize::from);
@@ -86,9 +86,9 @@ pub(super) fn decrypt(
         .len()
         .checked_sub(missing)
         .filter(|_| (1..=BLOCK_BYTES).contains(&missing))
-        .ok_or(Refused::Padding)?;
+        .ok_or(DecryptError::Padding)?;
     if plain[length..].iter().any(|b| usize::from(*b) != missing) {
-        return Err(Refused::Padding);
+        return Err(DecryptError::Padding);
     }
     plain.truncate(length);
     Ok(plain)

@@ -51,7 +51,7 @@ impl Vault {
             .iter()
             .map(|secret| secret.trim())
             .filter(|secret| !secret.is_empty())
-            .flat_map(forms);
+            .flat_map(escaped_forms);
         let mut spans: Vec<_> = forms.flat_map(|form| occurrences(text, &form)).collect();
         spans.sort_by_key(|span| span.start);
         let (mut out, mut masked_until) = (String::new(), None);
@@ -67,7 +67,7 @@ impl Vault {
 
 /// Returns a secret as it is, and as it appears inside a JSON string with and without
 /// `ensure_ascii`.
-fn forms(secret: &str) -> BTreeSet<String> {
+fn escaped_forms(secret: &str) -> BTreeSet<String> {
     let quoted = serde_json::Value::from(secret).to_string();
     let json = &quoted[1..quoted.len() - 1];
     let escape = |unit: u16| {

@@ -38,7 +38,7 @@ impl Wanted {
 
     /// Obtains the password by prompt, file or script; `known` passwords decrypt an encrypted
     /// password file. An empty password is an error.
-    fn secret(&self, known: &[Secret], ask: Ask<'_>) -> Result<Secret> {
+    fn read_secret(&self, known: &[Secret], ask: Ask<'_>) -> Result<Secret> {
         let password = match self.source.as_str() {
             _ if self.is_prompt() => {
                 let words = if self.id == DEFAULT_ID {
@@ -71,7 +71,7 @@ pub fn collect(
 ) -> Result<(Vec<Secret>, Vec<Diagnostic>), Vec<Diagnostic>> {
     let (mut secrets, mut missing) = (Vec::new(), Vec::new());
     for one in wanted {
-        match one.secret(&secrets, ask) {
+        match one.read_secret(&secrets, ask) {
             Ok(secret) => secrets.push(secret),
             Err(error) => missing.push(*error),
         }

@@ -24,7 +24,7 @@ impl Redaction {
     pub fn of<'a>(values: impl IntoIterator<Item = &'a Value>, vault: &Vault) -> Redaction {
         let mut texts = Vec::new();
         for value in values {
-            collect(value, false, &mut texts);
+            collect_secret_texts(value, false, &mut texts);
         }
         let parts: Vec<String> =
             texts.iter().flat_map(|t| vault.within(t)).map(|t| t.to_string()).collect();
@@ -38,7 +38,7 @@ impl Redaction {
             .map(str::to_owned)
             .collect();
         texts.extend(lines);
-        let quoted: Vec<String> = texts.iter().flat_map(|text| quoted(text)).collect();
+        let quoted: Vec<String> = texts.iter().flat_map(|text| escaped_forms(text)).collect();
         texts.extend(quoted);
         // Longest first, so that a secret that contains another is redacted completely.
         texts.sort_by(|a, b| b.len().cmp(&a.len()).then_with(|| a.cmp(b)));
@@ -117,7 +117,7 @@ impl Redaction {
 
 /// Returns the Rust, Python, JSON and shell escaped forms of a string that differ from the
 /// original.
-fn quoted(text: &str) -> impl Iterator<Item = String> {
+fn escaped_forms(text: &str) -> impl Iterator<Item = String> {
     let between = |quoted: String| quoted[1..quoted.len() - 1].to_owned();
     let json = serde_json::Value::from(text).to_string();
     let forms = [
@@ -132,13 +132,13 @@ fn quoted(text: &str) -> impl Iterator<Item = String> {
 
 /// Appends the strings and numbers inside secret values to `texts`. `within` is true inside a
 /// secret.
-fn collect(value: &Value, within: bool, texts: &mut Vec<String>) {
+fn collect_secret_texts(value: &Value, within: bool, texts: &mut Vec<String>) {
     match value {
-        Value::Secret(inner) => collect(inner, true, texts),
-        Value::List(items) => items.iter().for_each(|v| collect(v, within, texts)),
+        Value::Secret(inner) => collect_secret_texts(inner, true, texts),
+        Value::List(items) => items.iter().for_each(|v| collect_secret_texts(v, within, texts)),
         Value::Map(map) => map.iter().for_each(|(key, value)| {
-            collect(key, false, texts);
-            collect(value, within, texts);
+            collect_secret_texts(key, false, texts);
+            collect_secret_texts(value, within, texts);
         }),
         Value::Str(text) if within && !text.trim().is_empty() => texts.push(text.trim().to_owned()),
         Value::Int(_) | Value::Float(_) if within => texts.push(value.to_string()),

@@ -20,7 +20,7 @@ pub(crate) enum Format {
 
 impl Format {
     /// Parses a SOPS format name: `yaml`, `json` or `binary`.
-    pub(crate) fn named(name: &str) -> Option<Format> {
+    pub(crate) fn from_name(name: &str) -> Option<Format> {
         match name {
             "yaml" => Some(Format::Yaml),
             "json" => Some(Format::Json),
@@ -42,12 +42,12 @@ impl Format {
 }
 
 /// Quickly checks whether text looks SOPS-encrypted. Only parsing can confirm it.
-pub(super) fn may_be_sealed(text: &str) -> bool {
+pub(super) fn may_be_encrypted(text: &str) -> bool {
     text.contains("ENC[AES256_GCM,") && text.contains("sops")
 }
 
 /// Decrypts a SOPS variables file to a secret source in JSON; `None` if it has no SOPS metadata.
-pub(super) fn variables(source: &Source) -> Result<Option<Source>> {
+pub(super) fn decrypt_variables(source: &Source) -> Result<Option<Source>> {
     let Some(file) = crate::yaml::parse(source)?
         .nodes
         .first()
@@ -73,7 +73,7 @@ pub(super) fn variables(source: &Source) -> Result<Option<Source>> {
 ///
 /// # Errors
 /// The file is not encrypted by SOPS, or no available key decrypts it.
-pub(crate) fn decrypted(
+pub(crate) fn decrypt_file(
     path: &Path,
     input: Option<Format>,
     output: Option<Format>,
@@ -102,9 +102,8 @@ pub(crate) fn decrypted(
     };
     let plain = opened(&file.unwrap_or_default(), around).map_err(named)?.revealed();
     let found = match extract {
-        Some(way) => {
-            value_at(&plain, way).ok_or_else(|| wrong(format!("there is nothing at {way}")))?
-        }
+        Some(key_path) => value_at(&plain, key_path)
+            .ok_or_else(|| wrong(format!("there is nothing at {key_path}")))?,
         None => plain,
     };
     match (&found, output.unwrap_or(input)) {
@@ -120,8 +119,8 @@ pub(crate) fn decrypted(
 }
 
 /// Returns the value at a path such as `["key"][0]`.
-fn value_at(value: &Value, way: &str) -> Option<Value> {
-    way.split(']').map(str::trim).filter(|step| !step.is_empty()).try_fold(
+fn value_at(value: &Value, key_path: &str) -> Option<Value> {
+    key_path.split(']').map(str::trim).filter(|step| !step.is_empty()).try_fold(
         value.clone(),
         |at, step| {
             let step = step.trim_start_matches('[').trim();

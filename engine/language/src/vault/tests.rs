@@ -79,11 +79,11 @@ fn writes_what_ansible_vault_writes() {
 fn says_why_it_does_not_open() {
     let wrong = Vault::new(vec![secret("dev", "falsch")]);
     let error = wrong.open(PROD, &nowhere()).unwrap_err();
-    assert_eq!(error.summary, "none of the vault passwords fits");
+    assert_eq!(error.summary, "none of the vault passwords can decrypt this");
     assert_eq!(
         error.notes,
         [
-            "it is encrypted for the vault id `prod`, which none of the passwords is for",
+            "it is encrypted for the vault id `prod`, but no password was given for that id",
             "tried `dev`"
         ]
     );

@@ -6,43 +6,43 @@ use crate::yaml::Node;
 use libyaml_safer::{Error, Mark};
 
 /// Returns the error for vault-encrypted text that is parsed as YAML without being decrypted.
-pub(super) fn encrypted(source: &Source) -> Diagnostic {
+pub(super) fn encrypted_text_error(source: &Source) -> Diagnostic {
     let place = Place { source: source.clone(), line: 1, column: 1, length: 14 };
-    Diagnostic::input("an encrypted text cannot be read as YAML here")
+    Diagnostic::input("vault-encrypted content cannot be parsed as YAML here")
         .at(&place)
         .hint("decrypt it first: `engine vault decrypt`")
 }
 
 /// Converts a YAML parser error to a located diagnostic, with a hint that fits the line.
-pub(super) fn broken(source: &Source, error: &Error) -> Diagnostic {
-    let Some(problem) = error.problem_mark() else { return unreadable(source, error) };
-    let mark = better_mark(error).unwrap_or(problem);
-    let place = at(source, mark);
+pub(super) fn syntax_error(source: &Source, error: &Error) -> Diagnostic {
+    let Some(problem) = error.problem_mark() else { return unpositioned_error(source, error) };
+    let mark = construct_start(error).unwrap_or(problem);
+    let place = mark_to_place(source, mark);
     let line = source.line(place.line).unwrap_or_default();
-    let mut complaint = Diagnostic::input(summary(error.problem())).at(&place);
+    let mut diagnostic = Diagnostic::input(reword_problem(error.problem())).at(&place);
     if let (Some(context), Some(start)) = (error.context(), error.context_mark())
         && start.line < mark.line
     {
-        complaint = complaint.note(format!("{context} that starts at line {}", start.line + 1));
+        diagnostic = diagnostic.note(format!("{context} that starts at line {}", start.line + 1));
     }
     let above = place.line.checked_sub(1).and_then(|n| source.line(n)).unwrap_or_default();
-    match advice(error, line, above) {
-        Some(hint) => complaint.hint(hint),
-        None => complaint,
+    match hint_for_error(error, line, above) {
+        Some(hint) => diagnostic.hint(hint),
+        None => diagnostic,
     }
 }
 
 /// For an unterminated construct, returns its start, which is more useful than the end of the file.
-fn better_mark(error: &Error) -> Option<Mark> {
-    let start_tells =
+fn construct_start(error: &Error) -> Option<Mark> {
+    let is_unterminated =
         matches!(error.problem(), "could not find expected ':'" | "found unexpected end of stream")
             || error.context() == Some("while scanning an alias");
-    error.context_mark().filter(|_| start_tells)
+    error.context_mark().filter(|_| is_unterminated)
 }
 
 /// Converts a parser mark to a place; a mark past the end of the file becomes the end of its last
 /// line.
-fn at(source: &Source, mark: Mark) -> Place {
+fn mark_to_place(source: &Source, mark: Mark) -> Place {
     let clamp = |n: u64| u32::try_from(n + 1).unwrap_or(u32::MAX);
     let (mut line, mut column) = (clamp(mark.line), clamp(mark.column));
     // At the end of the file, the parser points at a line that does not exist.
@@ -55,7 +55,7 @@ fn at(source: &Source, mark: Mark) -> Place {
 }
 
 /// Rewords common parser errors in plainer terms.
-fn summary(problem: &str) -> String {
+fn reword_problem(problem: &str) -> String {
     match problem {
         "mapping values are not allowed in this context" => {
             "a `key: value` pair cannot start here".into()
@@ -83,25 +83,25 @@ fn summary(problem: &str) -> String {
 }
 
 /// Returns a hint for a parser error, judging by its line and the line above.
-fn advice(error: &Error, line: &str, above: &str) -> Option<String> {
+fn hint_for_error(error: &Error, line: &str, above: &str) -> Option<String> {
     let indentation = &line[..line.len() - line.trim_start().len()];
     if indentation.contains('\t') || error.problem().contains("tab") {
         return Some("YAML is indented with spaces; replace the tab".into());
     }
-    if let Some(hint) = template_advice(line).or_else(|| template_advice(above)) {
+    if let Some(hint) = template_hint(line).or_else(|| template_hint(above)) {
         return Some(hint);
     }
     let value = line.split_once(": ").map_or("", |(_, v)| v.trim());
     Some(match error.problem() {
         "mapping values are not allowed in this context" if line.matches(": ").count() > 1 || value.ends_with(':') => {
-            format!("quote the value, it holds `: `: {}", quoted(line, value)?)
+            format!("quote the value, because it contains `: `: {}", quote_value(line, value)?)
         }
         "mapping values are not allowed in this context" => {
             "check the indentation of this line and whether the line above has its `:` or an open quote".into()
         }
         "could not find expected ':'" => "write `key: value`, with a space after the colon".into(),
         "found unexpected end of stream" => "close the quote".into(),
-        "found character that cannot start any token" => format!("quote the value: {}", quoted(line, value)?),
+        "found character that cannot start any token" => format!("quote the value: {}", quote_value(line, value)?),
         "found unknown escape character" => "in double quotes write `\\\\` for a backslash, or use single quotes".into(),
         "did not find expected key" if value.starts_with(['"', '\'']) => {
             "the value continues after its closing quote; quote the whole value".into()
@@ -113,7 +113,7 @@ fn advice(error: &Error, line: &str, above: &str) -> Option<String> {
         "did not find expected ',' or ']'" => "close the `[`, or put a comma between the items".into(),
         "did not find expected ',' or '}'" => "close the `{`, or put a comma between the pairs".into(),
         "did not find expected alphabetic or numeric character" => {
-            format!("a plain value cannot start with `*` or `&`; quote it: {}", quoted(line, value)?)
+            format!("a plain value cannot start with `*` or `&`; quote it: {}", quote_value(line, value)?)
         }
         "did not find expected <document start>" => "check the indentation: this line does not line up with the lines above".into(),
         _ => return None,
@@ -121,18 +121,18 @@ fn advice(error: &Error, line: &str, above: &str) -> Option<String> {
 }
 
 /// Suggests quoting `key: {{ x }}`, since YAML reads `{` as the start of a dictionary.
-fn template_advice(line: &str) -> Option<String> {
+fn template_hint(line: &str) -> Option<String> {
     let (_, value) = line.split_once(": ").or_else(|| line.split_once("- "))?;
     let value = value.trim();
     value
         .starts_with("{{")
-        .then(|| quoted(line, value))
+        .then(|| quote_value(line, value))
         .flatten()
         .map(|fixed| format!("quote it: {fixed}"))
 }
 
 /// Returns the line with `value` put in quotes, as a suggested fix; `None` if the value is empty.
-fn quoted(line: &str, value: &str) -> Option<String> {
+fn quote_value(line: &str, value: &str) -> Option<String> {
     let quoted = match (value.contains('"'), value.contains('\'')) {
         (false, _) if !value.contains('\\') => format!("\"{value}\""),
         (_, false) => format!("'{value}'"),
@@ -143,7 +143,7 @@ fn quoted(line: &str, value: &str) -> Option<String> {
 
 /// Returns the error for a parser failure without a position, pointing at the first character that
 /// YAML forbids if there is one.
-fn unreadable(source: &Source, error: &Error) -> Diagnostic {
+fn unpositioned_error(source: &Source, error: &Error) -> Diagnostic {
     let allowed = |c: char| matches!(c, '\t' | '\n' | '\r' | ' '..='~' | '\u{85}' | '\u{a0}'..='\u{fefe}' | '\u{ff00}'..='\u{fffd}' | '\u{10000}'..);
     for (number, line) in source.text().lines().enumerate() {
         if let Some((column, character)) = line.chars().enumerate().find(|(_, c)| !allowed(*c)) {
@@ -158,7 +158,7 @@ fn unreadable(source: &Source, error: &Error) -> Diagnostic {
                 .at(&place)
                 .label(format!("U+{:04X}", u32::from(character)))
                 .hint(format!(
-                    "remove it, or write \"\\u{:04X}\" in a double-quoted text",
+                    "remove it, or write \"\\u{:04X}\" in a double-quoted string",
                     u32::from(character)
                 ));
         }
@@ -172,23 +172,23 @@ fn unreadable(source: &Source, error: &Error) -> Diagnostic {
 }
 
 /// Returns the error for `key: {{ x }}` without quotes, or for another container as a key.
-pub(super) fn container_key(key: &Node) -> Diagnostic {
+pub(super) fn container_key_error(key: &Node) -> Diagnostic {
     let place = key.place();
     let line = place.source.line(place.line).unwrap_or_default();
     let before: String = line.chars().take(place.column as usize - 1).collect();
-    match template_advice(line).filter(|_| before.ends_with('{')) {
+    match template_hint(line).filter(|_| before.ends_with('{')) {
         Some(hint) => Diagnostic::input("a value that starts with a template must be quoted")
             .at(&Place { column: place.column - 1, length: 2, ..place.clone() })
             .label("YAML reads `{` as the start of a dictionary")
             .hint(hint),
         None => Diagnostic::input(format!("a {} cannot be a key", key.type_name()))
             .at(place)
-            .hint("quote the key to make it text"),
+            .hint("quote the key to make it a string"),
     }
 }
 
 /// Returns the warning for a duplicate key, naming where it was first used.
-pub(super) fn duplicate(key: &Node, first: &Node) -> Diagnostic {
+pub(super) fn duplicate_key_warning(key: &Node, first: &Node) -> Diagnostic {
     let name = key.as_str().map_or_else(|| key.raw().to_string(), str::to_owned);
     Diagnostic::input(format!("duplicate key `{name}`"))
         .at(key.place())
@@ -198,38 +198,38 @@ pub(super) fn duplicate(key: &Node, first: &Node) -> Diagnostic {
         .said(format!("Found duplicate mapping key '{name}'."))
 }
 
-pub(super) fn unknown_tag(tag: &str, place: &Place) -> Diagnostic {
+pub(super) fn unknown_tag_error(tag: &str, place: &Place) -> Diagnostic {
     let shown = tag
         .strip_prefix("tag:yaml.org,2002:")
         .map_or_else(|| tag.to_owned(), |name| format!("!!{name}"));
-    let complaint = Diagnostic::input(format!("unknown YAML tag `{shown}`")).at(place);
+    let diagnostic = Diagnostic::input(format!("unknown YAML tag `{shown}`")).at(place);
     match protocol::arguments::nearest(
         &shown,
         ["!vault", "!unsafe", "!!str", "!!int", "!!float", "!!bool", "!!binary"],
     ) {
-        Some(name) => complaint.hint(format!("did you mean `{name}`?")),
-        None => complaint.hint("quote the value if the `!` belongs to it"),
+        Some(name) => diagnostic.hint(format!("did you mean `{name}`?")),
+        None => diagnostic.hint("quote the value if the `!` belongs to it"),
     }
 }
 
-pub(super) fn unknown_alias<'a>(
+pub(super) fn unknown_alias_error<'a>(
     name: &str,
     known: impl Iterator<Item = &'a str>,
     place: &Place,
 ) -> Diagnostic {
-    let complaint = Diagnostic::input(format!("no anchor `&{name}` before this alias"))
+    let diagnostic = Diagnostic::input(format!("no anchor `&{name}` before this alias"))
         .at(place)
         .nearest(name, known);
-    complaint.hint("quote the value if the `*` belongs to it")
+    diagnostic.hint("quote the value if the `*` belongs to it")
 }
 
-pub(super) fn too_deep(place: &Place, limit: usize) -> Diagnostic {
+pub(super) fn too_deep_error(place: &Place, limit: usize) -> Diagnostic {
     Diagnostic::input(format!("lists and dictionaries nest more than {limit} deep")).at(place)
 }
 
-pub(super) fn too_big(place: &Place, limit: u64) -> Diagnostic {
+pub(super) fn too_big_error(place: &Place, limit: u64) -> Diagnostic {
     Diagnostic::input(format!(
-        "this file has more than {limit} values once its aliases are written out"
+        "this file has more than {limit} values after its aliases are expanded"
     ))
     .at(place)
 }

@@ -19,7 +19,7 @@ pub(super) const DEPTH_LIMIT: usize = 200;
 
 /// A node, with its size and height after aliases are expanded.
 #[derive(Clone)]
-struct Built {
+struct SizedNode {
     node: Node,
     size: u64,
     height: usize,
@@ -29,7 +29,7 @@ struct Built {
 enum Anchored {
     /// A node still being read: an alias to it would make it contain itself.
     Open,
-    Done(Built),
+    Done(SizedNode),
 }
 
 struct Composer<'a, 'r, 'b> {
@@ -46,9 +46,9 @@ struct Composer<'a, 'r, 'b> {
 /// Parses all documents in a source.
 pub(super) fn compose(source: &Source) -> Result<Documents> {
     if source.text().starts_with("$ANSIBLE_VAULT;") {
-        return Err(Box::new(advice::encrypted(source)));
+        return Err(Box::new(advice::encrypted_text_error(source)));
     }
-    let text = super::json::with_whole_characters(source.text());
+    let text = super::json::join_surrogate_pairs(source.text());
     let complete = text.is_empty() || text.ends_with('\n');
     // The parser panics if a file ends in a block scalar without a newline.
     let text = if complete { text } else { Cow::Owned(format!("{text}\n")) };
@@ -85,7 +85,7 @@ pub(super) fn compose(source: &Source) -> Result<Documents> {
 
 impl Composer<'_, '_, '_> {
     fn next(&mut self) -> Result<Event> {
-        self.parser.parse().map_err(|e| Box::new(advice::broken(self.source, &e)))
+        self.parser.parse().map_err(|e| Box::new(advice::syntax_error(self.source, &e)))
     }
 
     fn place(&self, from: Mark, to: Mark) -> Place {
@@ -99,7 +99,7 @@ impl Composer<'_, '_, '_> {
     }
 
     /// Builds the node that starts with this event, consuming the events of its contents.
-    fn node(&mut self, event: Event) -> Result<Built> {
+    fn node(&mut self, event: Event) -> Result<SizedNode> {
         let place = self.place(event.start_mark, event.end_mark);
         match event.data {
             EventData::Alias { anchor } => self.alias(&anchor, place),
@@ -111,10 +111,10 @@ impl Composer<'_, '_, '_> {
                 {
                     value.pop();
                 }
-                self.open(anchor.as_deref(), &place)?;
-                self.grow(1, &place)?;
+                self.open_anchor(anchor.as_deref(), &place)?;
+                self.count_nodes(1, &place)?;
                 let node = scalar(place, tag.as_deref(), value, style)?;
-                Ok(self.close(anchor, Built { node, size: 1, height: 0 }))
+                Ok(self.close_anchor(anchor, SizedNode { node, size: 1, height: 0 }))
             }
             EventData::SequenceStart { anchor, tag, .. } => {
                 let place = Place { length: 0, ..place };
@@ -124,7 +124,9 @@ impl Composer<'_, '_, '_> {
                 let place = Place { length: 0, ..place };
                 self.nested(anchor, &place, |composer| composer.map(place.clone(), tag.as_deref()))
             }
-            _ => Err(Box::new(Diagnostic::input("this YAML ends within a value").at(&place))),
+            _ => Err(Box::new(
+                Diagnostic::input("the YAML ends in the middle of a value").at(&place),
+            )),
         }
     }
 
@@ -134,21 +136,21 @@ impl Composer<'_, '_, '_> {
         &mut self,
         anchor: Option<String>,
         place: &Place,
-        read: impl FnOnce(&mut Self) -> Result<Built>,
-    ) -> Result<Built> {
-        self.open(anchor.as_deref(), place)?;
-        self.grow(1, place)?;
+        read: impl FnOnce(&mut Self) -> Result<SizedNode>,
+    ) -> Result<SizedNode> {
+        self.open_anchor(anchor.as_deref(), place)?;
+        self.count_nodes(1, place)?;
         self.depth += 1;
         if self.depth > DEPTH_LIMIT {
-            return Err(Box::new(advice::too_deep(place, DEPTH_LIMIT)));
+            return Err(Box::new(advice::too_deep_error(place, DEPTH_LIMIT)));
         }
         let built = read(self)?;
         self.depth -= 1;
-        Ok(self.close(anchor, built))
+        Ok(self.close_anchor(anchor, built))
     }
 
     /// Registers an anchor whose node is still being read; fails if the name is used twice.
-    fn open(&mut self, anchor: Option<&str>, place: &Place) -> Result<()> {
+    fn open_anchor(&mut self, anchor: Option<&str>, place: &Place) -> Result<()> {
         let Some(anchor) = anchor else { return Ok(()) };
         match self.anchors.insert(anchor.to_owned(), Anchored::Open) {
             None => Ok(()),
@@ -165,7 +167,7 @@ impl Composer<'_, '_, '_> {
     }
 
     /// Stores a finished node under its anchor, if it has one, and returns it.
-    fn close(&mut self, anchor: Option<String>, built: Built) -> Built {
+    fn close_anchor(&mut self, anchor: Option<String>, built: SizedNode) -> SizedNode {
         if let Some(anchor) = anchor {
             self.anchors.insert(anchor, Anchored::Done(built.clone()));
         }
@@ -174,22 +176,22 @@ impl Composer<'_, '_, '_> {
 
     /// Adds `size` to the count of nodes, in which an alias counts at each use, and fails above
     /// `NODE_LIMIT`.
-    fn grow(&mut self, size: u64, place: &Place) -> Result<()> {
+    fn count_nodes(&mut self, size: u64, place: &Place) -> Result<()> {
         self.size = self.size.saturating_add(size);
         if self.size > NODE_LIMIT {
-            return Err(Box::new(advice::too_big(place, NODE_LIMIT)));
+            return Err(Box::new(advice::too_big_error(place, NODE_LIMIT)));
         }
         Ok(())
     }
 
-    fn alias(&mut self, anchor: &str, place: Place) -> Result<Built> {
+    fn alias(&mut self, anchor: &str, place: Place) -> Result<SizedNode> {
         match self.anchors.get(anchor) {
             Some(Anchored::Done(built)) => {
                 let built = built.clone();
                 if self.depth + built.height > DEPTH_LIMIT {
-                    return Err(Box::new(advice::too_deep(&place, DEPTH_LIMIT)));
+                    return Err(Box::new(advice::too_deep_error(&place, DEPTH_LIMIT)));
                 }
-                self.grow(built.size, &place)?;
+                self.count_nodes(built.size, &place)?;
                 Ok(built)
             }
             Some(Anchored::Open) => Err(Box::new(
@@ -197,7 +199,7 @@ impl Composer<'_, '_, '_> {
                     .at(&place)
                     .label("would contain itself"),
             )),
-            None => Err(Box::new(advice::unknown_alias(
+            None => Err(Box::new(advice::unknown_alias_error(
                 anchor,
                 self.anchors.keys().map(String::as_str),
                 &place,
@@ -205,7 +207,7 @@ impl Composer<'_, '_, '_> {
         }
     }
 
-    fn list(&mut self, place: Place, tag: Option<&str>) -> Result<Built> {
+    fn list(&mut self, place: Place, tag: Option<&str>) -> Result<SizedNode> {
         let (mut items, mut size, mut height) = (Vec::new(), 1, 0);
         loop {
             let event = self.next()?;
@@ -218,14 +220,14 @@ impl Composer<'_, '_, '_> {
             items.push(item.node);
         }
         let node = Node::new(place.clone(), Data::List(items));
-        Ok(Built {
+        Ok(SizedNode {
             node: apply_tag(node, tag, &["seq", "omap", "pairs"], &place)?,
             size,
             height: height + 1,
         })
     }
 
-    fn map(&mut self, place: Place, tag: Option<&str>) -> Result<Built> {
+    fn map(&mut self, place: Place, tag: Option<&str>) -> Result<SizedNode> {
         let (mut own, mut merged, mut size, mut height) = (Vec::new(), Vec::new(), 1, 0);
         loop {
             let event = self.next()?;
@@ -239,23 +241,23 @@ impl Composer<'_, '_, '_> {
             size += key.size + value.size;
             height = height.max(key.height).max(value.height);
             if merges {
-                merge(&value.node, &mut merged)?;
+                merge_pairs(&value.node, &mut merged)?;
             } else {
                 own.push((key.node, value.node));
             }
         }
         // Merged pairs are copied into this dictionary, so they count again.
-        self.grow(merged.len() as u64, &place)?;
+        self.count_nodes(merged.len() as u64, &place)?;
         let node = Node::new(place.clone(), Data::Map(self.pairs(merged, own)?));
-        if tag.and_then(core) == Some("set") {
+        if tag.and_then(standard_tag_name) == Some("set") {
             let keys = node.as_map().unwrap_or_default().iter().map(|(k, _)| k.clone()).collect();
-            return Ok(Built {
+            return Ok(SizedNode {
                 node: Node::new(place, Data::List(keys)),
                 size,
                 height: height + 1,
             });
         }
-        Ok(Built { node: apply_tag(node, tag, &["map"], &place)?, size, height: height + 1 })
+        Ok(SizedNode { node: apply_tag(node, tag, &["map"], &place)?, size, height: height + 1 })
     }
 
     /// Puts merged pairs before the dictionary's own. For equal keys, the last value is kept at the
@@ -268,17 +270,17 @@ impl Composer<'_, '_, '_> {
         let mut pairs: IndexMap<String, (Node, Node)> =
             IndexMap::with_capacity(merged.len() + own.len());
         for (key, value) in merged {
-            pairs.insert(identity(&key)?, (key, value));
+            pairs.insert(key_identity(&key)?, (key, value));
         }
         let inherited = pairs.len();
         let mut overridden = std::collections::HashSet::new();
         for (key, value) in own {
-            let id = identity(&key)?;
+            let id = key_identity(&key)?;
             let (index, previous) = pairs.insert_full(id, (key.clone(), value));
             if let Some((first, _)) = previous
                 && (index >= inherited || !overridden.insert(index))
             {
-                self.warnings.push(advice::duplicate(&key, &first));
+                self.warnings.push(advice::duplicate_key_warning(&key, &first));
             }
         }
         Ok(pairs.into_values().collect())
@@ -290,7 +292,7 @@ fn clamp(number: u64) -> u32 {
 }
 
 /// Returns the name of a standard YAML tag: `str` for `!!str`.
-fn core(tag: &str) -> Option<&str> {
+fn standard_tag_name(tag: &str) -> Option<&str> {
     tag.strip_prefix("tag:yaml.org,2002:").or_else(|| tag.strip_prefix("!!"))
 }
 
@@ -299,8 +301,8 @@ fn apply_tag(node: Node, tag: Option<&str>, allowed: &[&str], place: &Place) -> 
     match tag {
         None | Some("!") => Ok(node),
         Some("!unsafe") => Ok(Node::new(place.clone(), Data::Unsafe(node))),
-        Some(tag) if core(tag).is_some_and(|name| allowed.contains(&name)) => Ok(node),
-        Some(tag) => Err(Box::new(advice::unknown_tag(tag, place))),
+        Some(tag) if standard_tag_name(tag).is_some_and(|name| allowed.contains(&name)) => Ok(node),
+        Some(tag) => Err(Box::new(advice::unknown_tag_error(tag, place))),
     }
 }
 
@@ -311,13 +313,13 @@ fn scalar(place: Place, tag: Option<&str>, text: String, style: ScalarStyle) -> 
         None | Some("!") => Data::Str(text.into()),
         Some("!vault" | "!vault-encrypted") => Data::Vault(text.into()),
         Some("!unsafe") => Data::Unsafe(Node::new(place.clone(), Data::Str(text.into()))),
-        Some(tag) => match core(tag) {
+        Some(tag) => match standard_tag_name(tag) {
             Some("str") => Data::Str(text.into()),
-            Some("binary") => Data::Str(binary(&text, &place)?.into()),
+            Some("binary") => Data::Str(decode_binary(&text, &place)?.into()),
             Some(kind @ ("int" | "float" | "bool" | "null" | "timestamp")) => {
                 parse_tagged_scalar(kind, &text, &place)?
             }
-            _ => return Err(Box::new(advice::unknown_tag(tag, &place))),
+            _ => return Err(Box::new(advice::unknown_tag_error(tag, &place))),
         },
     };
     Ok(Node::new(place, data))
@@ -351,7 +353,7 @@ fn parse_tagged_scalar(kind: &str, text: &str, place: &Place) -> Result<Data> {
 }
 
 /// Decodes a `!!binary` scalar from base64.
-fn binary(text: &str, place: &Place) -> Result<String> {
+fn decode_binary(text: &str, place: &Place) -> Result<String> {
     use base64::Engine;
     let compact: String = text.split_whitespace().collect();
     let refuse = |why: String| {
@@ -365,7 +367,7 @@ fn binary(text: &str, place: &Place) -> Result<String> {
 
 /// Prepends the pairs from `<<: value`. Later pairs take precedence, so the first merged dictionary
 /// wins.
-fn merge(value: &Node, into: &mut Vec<(Node, Node)>) -> Result<()> {
+fn merge_pairs(value: &Node, into: &mut Vec<(Node, Node)>) -> Result<()> {
     let refuse = |node: &Node| {
         Box::new(
             Diagnostic::input("`<<` merges dictionaries only")
@@ -388,14 +390,14 @@ fn merge(value: &Node, into: &mut Vec<(Node, Node)>) -> Result<()> {
 }
 
 /// Returns the identity used to compare keys. As in Python, `1`, `1.0` and `true` are the same key.
-fn identity(key: &Node) -> Result<String> {
+fn key_identity(key: &Node) -> Result<String> {
     Ok(match key.data() {
         Data::Null => "null".into(),
         Data::Bool(b) => format!("n{}", u8::from(*b)),
         Data::Int(i) => format!("n{i}"),
         Data::Float(f) => format!("n{f}"),
         Data::Str(s) | Data::Exact(s) | Data::Vault(s) => format!("s{s}"),
-        Data::Unsafe(inner) => return identity(inner),
-        Data::List(_) | Data::Map(_) => return Err(Box::new(advice::container_key(key))),
+        Data::Unsafe(inner) => return key_identity(inner),
+        Data::List(_) | Data::Map(_) => return Err(Box::new(advice::container_key_error(key))),
     })
 }

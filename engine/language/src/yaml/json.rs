@@ -6,7 +6,7 @@ use std::borrow::Cow;
 
 /// Rewrites the UTF-16 surrogate pair escapes in JSON as YAML's `\U…` escapes. Other text is
 /// unchanged. Python's `json.dumps` writes all emoji this way (RFC 8259, section 7).
-pub(super) fn with_whole_characters(text: &str) -> Cow<'_, str> {
+pub(super) fn join_surrogate_pairs(text: &str) -> Cow<'_, str> {
     let has_halves = text.contains("\\ud") || text.contains("\\uD");
     // Backslashes are literal in YAML block and plain scalars, so only text that is entirely JSON
     // can be rewritten.
@@ -53,7 +53,7 @@ mod tests {
 
     #[test]
     fn only_json_is_changed() {
-        let changed = |text: &str| with_whole_characters(text).into_owned();
+        let changed = |text: &str| join_surrogate_pairs(text).into_owned();
         assert_eq!(changed(r#"{"a": "x\ud83d\ude00\u00e4\n"}"#), r#"{"a": "x\U0001F600\u00e4\n"}"#);
         assert_eq!(
             changed(r#"["\\ud83d", "\uD83D\uDE00"]"#),

@@ -8,7 +8,8 @@ use std::collections::HashMap;
 use std::sync::LazyLock;
 
 /// Matches text that would be such a tag outside quotes, comments and block scalars.
-static SUSPECT: LazyLock<Option<Regex>> = LazyLock::new(|| Regex::new(r"(![^\s,\[\]{}]*),").ok());
+static TAG_BEFORE_COMMA: LazyLock<Option<Regex>> =
+    LazyLock::new(|| Regex::new(r"(![^\s,\[\]{}]*),").ok());
 
 /// Fails if the text has a tag directly followed by a comma (`[!x, y]`).
 pub(super) fn check(source: &Source, text: &str) -> Result<()> {
@@ -16,7 +17,7 @@ pub(super) fn check(source: &Source, text: &str) -> Result<()> {
     if !text.contains('!') {
         return Ok(());
     }
-    let Some(suspect) = SUSPECT.as_ref().filter(|suspect| suspect.is_match(text)) else {
+    let Some(suspect) = TAG_BEFORE_COMMA.as_ref().filter(|suspect| suspect.is_match(text)) else {
         return Ok(());
     };
     // Replacing those commas with spaces preserves all offsets. A match is a real tag if a tagged
@@ -32,7 +33,7 @@ pub(super) fn check(source: &Source, text: &str) -> Result<()> {
         // and reach such a tag. Parsing again with a space before each of those commas
         // distinguishes the two cases.
         Err(()) => match parse_error(suspect.replace_all(text, "$1 ,").as_bytes()) {
-            Some(error) => Err(Box::new(super::advice::broken(source, &error))),
+            Some(error) => Err(Box::new(super::advice::syntax_error(source, &error))),
             None => Ok(()),
         },
         Ok(Some((mark, tag))) => {

@@ -156,7 +156,7 @@ fn errors_say_where_and_what_to_do() {
         (
             "$ANSIBLE_VAULT;1.1;AES256\n3131\n",
             "1:1",
-            "an encrypted text cannot be read as YAML here",
+            "vault-encrypted content cannot be parsed as YAML here",
             "engine vault decrypt",
         ),
         ("a: [!ALPHA, b]\n", "1:5", "a value is missing after the tag `!ALPHA`", "quote the value"),

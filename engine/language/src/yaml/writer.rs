@@ -1,7 +1,7 @@
 //! Writes YAML as Ansible does: PyYAML's choice of tags and styles, laid out by libyaml's emitter.
 
 use crate::python::datetime::Temporal;
-use crate::python::order::order;
+use crate::python::order::compare_values;
 use libyaml_safer::{
     Break, Emitter, Encoding, Event, MappingStyle, ScalarStyle, SequenceStyle, VersionDirective,
 };
@@ -131,7 +131,7 @@ impl Layout {
             Value::Map(map) => {
                 let mut pairs: Vec<_> = map.iter().collect();
                 if self.sort_keys && has_comparable_keys(map) {
-                    pairs.sort_by(|a, b| order(a.0, b.0));
+                    pairs.sort_by(|a, b| compare_values(a.0, b.0));
                 }
                 pairs.into_iter().flat_map(<[&Value; 2]>::from).collect()
             }
@@ -232,7 +232,7 @@ impl Writer<'_> {
             _ => ScalarStyle::Plain,
         };
         let (is_string, tag) = (tag == "str", format!("tag:yaml.org,2002:{tag}"));
-        let may_be_plain = !is_string || !is_other_type(&text);
+        let may_be_plain = !is_string || !parses_as_non_string(&text);
         let text = if self.layout.readable_lines { text } else { self.astral.hide(text) };
         self.emitter.emit(Event::scalar(None, Some(&tag), &text, may_be_plain, is_string, style))
     }
@@ -331,9 +331,9 @@ impl AstralEscapes {
 }
 
 /// Returns true if the string, written as a plain scalar, would be parsed as another type.
-fn is_other_type(text: &str) -> bool {
+fn parses_as_non_string(text: &str) -> bool {
     use std::sync::LazyLock;
-    static OTHER: LazyLock<Option<regex::Regex>> = LazyLock::new(|| {
+    static NON_STRING_SCALAR: LazyLock<Option<regex::Regex>> = LazyLock::new(|| {
         regex::Regex::new(
             r"(?x)^(?:|~|null|Null|NULL|<<|=|yes|Yes|YES|no|No|NO|true|True|TRUE|false|False|FALSE|on|On|ON|off|Off|OFF
             |[-+]?0b[0-1_]+|[-+]?0[0-7_]+|[-+]?(?:0|[1-9][0-9_]*)|[-+]?0x[0-9a-fA-F_]+|[-+]?[1-9][0-9_]*(?::[0-5]?[0-9])+
@@ -344,12 +344,12 @@ fn is_other_type(text: &str) -> bool {
         )
         .ok()
     });
-    OTHER.as_ref().is_some_and(|r| r.is_match(text))
+    NON_STRING_SCALAR.as_ref().is_some_and(|r| r.is_match(text))
 }
 
 #[cfg(test)]
 mod tests {
-    use super::is_other_type;
+    use super::parses_as_non_string;
 
     #[test]
     fn text_that_would_be_read_as_another_type_is_known() {
@@ -362,10 +362,10 @@ mod tests {
             "2020-1-1 2:03:04.5 +1",
             "2020-01-01T02:03:04Z",
         ] {
-            assert!(is_other_type(text), "{text}");
+            assert!(parses_as_non_string(text), "{text}");
         }
         for text in ["nobody", "1.2.3", "2020-1-1", "2020-01-01T02:03", "٢٠٢٠-01-01"] {
-            assert!(!is_other_type(text), "{text}");
+            assert!(!parses_as_non_string(text), "{text}");
         }
     }
 }

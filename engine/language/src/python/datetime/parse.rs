@@ -17,7 +17,7 @@ struct Fields<'t>(Vec<(char, &'t str)>);
 /// does not exist.
 pub(crate) fn strptime(text: &str, format: &str) -> Result<Temporal, String> {
     let (mut pattern, mut codes) = (String::from("^"), Vec::new());
-    translate(format, &mut pattern, &mut codes)
+    format_to_regex(format, &mut pattern, &mut codes)
         .map_err(|directive| format!("'{directive}' is a bad directive in format '{format}'"))?;
     let regex =
         RegexBuilder::new(&pattern).case_insensitive(true).build().map_err(|e| e.to_string())?;
@@ -40,7 +40,7 @@ pub(crate) fn strptime(text: &str, format: &str) -> Result<Temporal, String> {
 
 /// Appends the regular expression for a format to `pattern`, and the directive of each group to
 /// `codes`. The error is a bad directive.
-fn translate(format: &str, pattern: &mut String, codes: &mut Vec<char>) -> Result<(), char> {
+fn format_to_regex(format: &str, pattern: &mut String, codes: &mut Vec<char>) -> Result<(), char> {
     let names = |names: &[&str], length: usize| {
         names.iter().map(|name| &name[..length.min(name.len())]).collect::<Vec<_>>().join("|")
     };
@@ -58,8 +58,8 @@ fn translate(format: &str, pattern: &mut String, codes: &mut Vec<char>) -> Resul
             continue;
         }
         let code = chars.next().ok_or('%')?;
-        if let Some(expansion) = expansion(code) {
-            translate(expansion, pattern, codes)?;
+        if let Some(expansion) = expand_directive(code) {
+            format_to_regex(expansion, pattern, codes)?;
             continue;
         }
         // Longer alternatives come first, so that fields without separators split as in Python.
@@ -89,7 +89,7 @@ fn translate(format: &str, pattern: &mut String, codes: &mut Vec<char>) -> Resul
     Ok(())
 }
 
-fn expansion(code: char) -> Option<&'static str> {
+fn expand_directive(code: char) -> Option<&'static str> {
     match code {
         'c' => Some("%a %b %d %H:%M:%S %Y"),
         'x' => Some("%m/%d/%y"),
@@ -108,10 +108,14 @@ impl Fields<'_> {
     /// Returns the last such field as a number. Names count from 1.
     fn number(&self, codes: &str) -> Option<(char, i16)> {
         let (code, text) = self.last(codes)?;
-        let is_meant = |name: &&str| name[..3].eq_ignore_ascii_case(text.get(..3).unwrap_or(text));
+        let matches_text =
+            |name: &&str| name[..3].eq_ignore_ascii_case(text.get(..3).unwrap_or(text));
         let by_name = || {
             i16::try_from(
-                MONTHS.iter().position(is_meant).or_else(|| WEEKDAYS.iter().position(is_meant))?
+                MONTHS
+                    .iter()
+                    .position(matches_text)
+                    .or_else(|| WEEKDAYS.iter().position(matches_text))?
                     + 1,
             )
             .ok()
@@ -139,7 +143,7 @@ impl Fields<'_> {
         let zone = match self.last("z") {
             Some((_, offset)) => Some(Zone {
                 abbreviation: self.last("Z").map(|(_, name)| name.into()),
-                ..zone(offset)?
+                ..parse_zone(offset)?
             }),
             None => None,
         };
@@ -198,7 +202,7 @@ fn fraction_nanos(digits: &str) -> Option<i32> {
 }
 
 /// Parses `Z`, or an offset such as `+2`, `+0200` or `-02:00:30`.
-fn zone(text: &str) -> Option<Zone> {
+fn parse_zone(text: &str) -> Option<Zone> {
     let Some(digits) = text.strip_prefix(['+', '-']) else {
         return (text == "Z").then_some(Zone::UTC);
     };
@@ -211,7 +215,7 @@ fn zone(text: &str) -> Option<Zone> {
 
 /// Parses a YAML timestamp, or the calendar forms of ISO 8601. The result is a date if the text has
 /// no time.
-pub(crate) fn timestamp(text: &str) -> Option<Temporal> {
+pub(crate) fn parse_timestamp(text: &str) -> Option<Temporal> {
     static TIMESTAMP: LazyLock<Option<Regex>> = LazyLock::new(|| {
         let date = "([0-9]{4})-?([0-9]{1,2})-?([0-9]{1,2})";
         let time = "([0-9]{1,2})(?::?([0-9]{2})(?::?([0-9]{2})(?:[.,]([0-9]*))?)?)?";
@@ -233,7 +237,7 @@ pub(crate) fn timestamp(text: &str) -> Option<Temporal> {
     )
     .ok()?;
     let zone = match group(8) {
-        Some(offset) => Some(zone(offset)?),
+        Some(offset) => Some(parse_zone(offset)?),
         None => None,
     };
     Some(Temporal::DateTime(date.to_datetime(time), zone))

@@ -54,15 +54,17 @@ pub(crate) fn strftime(clock: DateTime, zone: Option<&Zone>, format: &str) -> St
         let code = after.next();
         rest = after.as_str();
         let verbatim = || Field::Text(format!("%{}", &directive[..directive.len() - rest.len()]));
-        let field = code.and_then(|code| field(clock, code)).unwrap_or_else(verbatim);
-        out += &padded(field, code, flags, width.parse().unwrap_or(0).min(MAX_WIDTH));
+        let field = code.and_then(|code| directive_value(clock, code)).unwrap_or_else(verbatim);
+        out += &apply_padding(field, code, flags, width.parse().unwrap_or(0).min(MAX_WIDTH));
     }
     out + rest
 }
 
 /// Formats a Unix time as naive local time. The result is empty outside the years 1 to 9999.
-pub(crate) fn local(unix_micros: i128, format: &str) -> String {
-    local_zone::clock_at(unix_micros).map(|clock| strftime(clock, None, format)).unwrap_or_default()
+pub(crate) fn format_local_time(unix_micros: i128, format: &str) -> String {
+    local_zone::local_time_at(unix_micros)
+        .map(|clock| strftime(clock, None, format))
+        .unwrap_or_default()
 }
 
 fn split_while(text: &str, matches: fn(char) -> bool) -> (&str, &str) {
@@ -70,7 +72,7 @@ fn split_while(text: &str, matches: fn(char) -> bool) -> (&str, &str) {
 }
 
 /// Applies the flags and the minimum width of a directive.
-fn padded(field: Field, code: Option<char>, flags: &str, width: usize) -> String {
+fn apply_padding(field: Field, code: Option<char>, flags: &str, width: usize) -> String {
     let padding = flags.chars().rfind(|flag| "-_0".contains(*flag));
     match field {
         Field::Number(number, default_width, default_padding) => {
@@ -99,7 +101,7 @@ fn padded(field: Field, code: Option<char>, flags: &str, width: usize) -> String
 }
 
 /// Returns the value of a directive, such as `Y` for `%Y`, or `None` if there is no such directive.
-fn field(clock: DateTime, code: char) -> Option<Field> {
+fn directive_value(clock: DateTime, code: char) -> Option<Field> {
     let zeros = |number: i16, width| Field::Number(number.into(), width, '0');
     let spaces = |number: i8| Field::Number(number.into(), 2, '_');
     let text = |text: &str| Field::Text(text.into());

@@ -1,13 +1,13 @@
 //! The methods of Python's dates and times.
 
-use super::{of, out_of_range, read_clock, seconds_to_micros};
+use super::{as_temporal, out_of_range_error, read_clock, seconds_to_micros};
 use crate::python::datetime::strftime::strftime;
 use crate::python::datetime::{
     MICROS_PER_DAY, Temporal, Zone, epoch_micros, from_epoch_micros, local_zone, microsecond,
     parse, unix_micros,
 };
 use crate::template::values::call_arguments::{Call, float};
-use crate::template::values::errors::refuse;
+use crate::template::values::errors::template_error;
 use jiff::civil::DateTime;
 use minijinja::value::{Enumerator, Object, ObjectRepr};
 use minijinja::{Error, ErrorKind, Value as JinjaValue};
@@ -31,11 +31,11 @@ pub(super) fn call(this: &Temporal, method: &str, call: &Call) -> Result<JinjaVa
     };
     let (has_date, is_datetime) =
         (!matches!(this, Temporal::Time(_)), matches!(this, Temporal::DateTime(..)));
-    let text = |position, name| call.needs(position, name).map(|value| value.to_string());
+    let text = |position, name| call.required_data(position, name).map(|value| value.to_string());
     let timestamp = || {
         seconds_to_micros(
-            float(&call.needs(0, "timestamp")?)
-                .ok_or_else(|| refuse("a timestamp must be a number"))?,
+            float(&call.required_data(0, "timestamp")?)
+                .ok_or_else(|| template_error("a timestamp must be a number"))?,
         )
     };
     let weekday = i64::from(clock.weekday().to_monday_zero_offset());
@@ -49,7 +49,7 @@ pub(super) fn call(this: &Temporal, method: &str, call: &Call) -> Result<JinjaVa
             let timespec =
                 call.text(usize::from(is_datetime), "timespec")?.unwrap_or_else(|| "auto".into());
             this.isoformat(&separator, &timespec)
-                .ok_or_else(|| refuse(format!("Unknown timespec value '{timespec}'")))?
+                .ok_or_else(|| template_error(format!("Unknown timespec value '{timespec}'")))?
                 .into()
         }
         "replace" => object(replace(this, clock, call)?),
@@ -77,11 +77,11 @@ pub(super) fn call(this: &Temporal, method: &str, call: &Call) -> Result<JinjaVa
         "time" => object(Temporal::Time(clock.time())),
         "astimezone" => {
             let instant = unix_micros(clock, this.zone());
-            object(at_instant(
+            object(datetime_at_instant(
                 instant,
                 Some(
                     zone_argument(call, 0, "tz")?
-                        .unwrap_or_else(|| local_zone::at_instant(instant)),
+                        .unwrap_or_else(|| local_zone::offset_at_instant(instant)),
                 ),
             )?)
         }
@@ -90,20 +90,25 @@ pub(super) fn call(this: &Temporal, method: &str, call: &Call) -> Result<JinjaVa
         _ => object(with_type_of(
             this,
             match method {
-                "now" | "today" => at_instant(read_clock()?, zone_argument(call, 0, "tz")?)?,
+                "now" | "today" => {
+                    datetime_at_instant(read_clock()?, zone_argument(call, 0, "tz")?)?
+                }
                 "utcnow" => naive(read_clock()?)?,
-                "fromtimestamp" => at_instant(timestamp()?, zone_argument(call, 1, "tz")?)?,
+                "fromtimestamp" => {
+                    datetime_at_instant(timestamp()?, zone_argument(call, 1, "tz")?)?
+                }
                 "utcfromtimestamp" => naive(timestamp()?)?,
                 "fromordinal" => naive(
                     (i128::from(call.int(0, "ordinal")?.unwrap_or(0)) - i128::from(EPOCH_ORDINAL))
                         * MICROS_PER_DAY,
                 )?,
                 "strptime" => parse::strptime(&text(0, "date_string")?, &text(1, "format")?)
-                    .map_err(refuse)?,
+                    .map_err(template_error)?,
                 "fromisoformat" => {
                     let text = text(0, "date_string")?;
-                    parse::timestamp(&text)
-                        .ok_or_else(|| refuse(format!("Invalid isoformat string: '{text}'")))?
+                    parse::parse_timestamp(&text).ok_or_else(|| {
+                        template_error(format!("Invalid isoformat string: '{text}'"))
+                    })?
                 }
                 _ => return Err(ErrorKind::UnknownMethod.into()),
             },
@@ -124,27 +129,27 @@ fn with_type_of(model: &Temporal, value: Temporal) -> Temporal {
 fn naive(epoch_micros: i128) -> Result<Temporal, Error> {
     from_epoch_micros(epoch_micros)
         .map(|clock| Temporal::DateTime(clock, None))
-        .ok_or_else(out_of_range)
+        .ok_or_else(out_of_range_error)
 }
 
 /// Returns the datetime at a Unix time in a zone. Without a zone, it is naive local time.
-fn at_instant(unix_micros: i128, zone: Option<Zone>) -> Result<Temporal, Error> {
+fn datetime_at_instant(unix_micros: i128, zone: Option<Zone>) -> Result<Temporal, Error> {
     let clock = zone.as_ref().map_or_else(
-        || local_zone::clock_at(unix_micros),
+        || local_zone::local_time_at(unix_micros),
         |zone| from_epoch_micros(unix_micros + zone.offset_micros()),
     );
-    clock.map(|clock| Temporal::DateTime(clock, zone)).ok_or_else(out_of_range)
+    clock.map(|clock| Temporal::DateTime(clock, zone)).ok_or_else(out_of_range_error)
 }
 
 fn zone_argument(call: &Call, position: usize, name: &str) -> Result<Option<Zone>, Error> {
     let Some(value) = call.arg(position, name).filter(|value| !value.is_none()) else {
         return Ok(None);
     };
-    match of(value) {
+    match as_temporal(value) {
         Some(Temporal::Zone(zone)) => Ok(Some(zone.clone())),
-        _ => {
-            Err(refuse(format!("the argument `{name}` must be None or the `tzinfo` of a datetime")))
-        }
+        _ => Err(template_error(format!(
+            "the argument `{name}` must be None or the `tzinfo` of a datetime"
+        ))),
     }
 }
 
@@ -161,23 +166,25 @@ fn replace(this: &Temporal, clock: DateTime, call: &Call) -> Result<Temporal, Er
         return Err(ErrorKind::UnknownMethod.into());
     }
     if let Some((name, _)) = call.named.iter().find(|(name, _)| !names.contains(&name.as_str())) {
-        return Err(refuse(format!("replace() got an unexpected keyword argument '{name}'")));
+        return Err(template_error(format!(
+            "replace() got an unexpected keyword argument '{name}'"
+        )));
     }
     let position = |name: &str| names.iter().position(|own| *own == name).unwrap_or(usize::MAX);
     let field = |name: &str, current: i64| {
         call.int(position(name), name).map(|given| given.unwrap_or(current))
     };
     let small = |name: &str, current: i8| {
-        i8::try_from(field(name, current.into())?).map_err(|_| out_of_range())
+        i8::try_from(field(name, current.into())?).map_err(|_| out_of_range_error())
     };
     let year = i16::try_from(field("year", clock.year().into())?)
         .ok()
         .filter(|year| *year >= 1)
-        .ok_or_else(out_of_range)?;
+        .ok_or_else(out_of_range_error)?;
     let nanos = field("microsecond", microsecond(clock.time()).into())?
         .saturating_mul(1000)
         .try_into()
-        .map_err(|_| out_of_range())?;
+        .map_err(|_| out_of_range_error())?;
     let (month, day) = (small("month", clock.month())?, small("day", clock.day())?);
     let (hour, minute, second) = (
         small("hour", clock.hour())?,
@@ -185,7 +192,7 @@ fn replace(this: &Temporal, clock: DateTime, call: &Call) -> Result<Temporal, Er
         small("second", clock.second())?,
     );
     let replaced = DateTime::new(year, month, day, hour, minute, second, nanos)
-        .map_err(|e| refuse(e.to_string()))?;
+        .map_err(|e| template_error(e.to_string()))?;
     let replaces_zone = call.arg(position("tzinfo"), "tzinfo").is_some();
     let zone = if replaces_zone {
         zone_argument(call, position("tzinfo"), "tzinfo")?

@@ -2,7 +2,7 @@
 //! ignored.
 
 use crate::template::values::call_arguments::Call;
-use crate::template::values::errors::refuse;
+use crate::template::values::errors::template_error;
 use minijinja::Error;
 
 /// The keyword arguments of each filter, according to the Jinja and ansible-core plugin references.
@@ -108,7 +108,7 @@ const KEYWORD_ARGUMENTS: &[(&str, &[&str])] = &[
 ///
 /// # Errors
 /// The message names the unknown argument and lists the valid ones.
-pub(crate) fn refuse_unknown(filter: &str, call: &Call) -> Result<(), Error> {
+pub(crate) fn reject_unknown_keywords(filter: &str, call: &Call) -> Result<(), Error> {
     if call.named.is_empty() {
         return Ok(());
     }
@@ -124,5 +124,7 @@ pub(crate) fn refuse_unknown(filter: &str, call: &Call) -> Result<(), Error> {
     } else {
         format!("has {}", known.join(", "))
     };
-    Err(refuse(format!("{filter}() got an unexpected keyword argument '{wrong}': it {has}")))
+    Err(template_error(format!(
+        "{filter}() got an unexpected keyword argument '{wrong}': it {has}"
+    )))
 }

@@ -1,10 +1,10 @@
 //! Dates: `now`, `to_datetime` and `strftime`.
 
 use crate::python::datetime::{Temporal, Zone, from_epoch_micros, local_zone, parse, strftime};
-use crate::template::datetime::{out_of_range, read_clock, seconds_to_micros};
+use crate::template::datetime::{out_of_range_error, read_clock, seconds_to_micros};
 use crate::template::values::call_arguments::{Call, DataFilter, ValueFilter, float};
 use crate::template::values::convert::argument;
-use crate::template::values::errors::refuse;
+use crate::template::values::errors::template_error;
 use jiff::civil::DateTime;
 use minijinja::value::{Rest, ValueOrKwargs};
 use minijinja::{Error, Value as JinjaValue};
@@ -15,15 +15,15 @@ pub(crate) const FILTERS: &[(&str, DataFilter)] = &[("strftime", strftime)];
 pub(crate) const VALUE_FILTERS: &[(&str, ValueFilter)] = &[("to_datetime", |_, c| to_datetime(c))];
 
 /// Returns the wall-clock time at a Unix time, in UTC or in the controller's zone.
-fn clock_at(unix_micros: i128, utc: bool) -> Result<DateTime, Error> {
-    if utc { from_epoch_micros(unix_micros) } else { local_zone::clock_at(unix_micros) }
-        .ok_or_else(out_of_range)
+fn wall_clock_at(unix_micros: i128, utc: bool) -> Result<DateTime, Error> {
+    if utc { from_epoch_micros(unix_micros) } else { local_zone::local_time_at(unix_micros) }
+        .ok_or_else(out_of_range_error)
 }
 
 /// Implements `now(utc=False, fmt=None)`. The datetime is naive, even in UTC.
 pub(crate) fn now(args: Rest<ValueOrKwargs>) -> Result<JinjaValue, Error> {
     let call = Call::function(args)?;
-    let clock = clock_at(read_clock()?, call.flag(0, "utc")?)?;
+    let clock = wall_clock_at(read_clock()?, call.flag(0, "utc")?)?;
     Ok(match call.text(1, "fmt")?.filter(|format| !format.is_empty()) {
         Some(format) => JinjaValue::from(strftime::strftime(clock, None, &format)),
         None => JinjaValue::from_object(Temporal::DateTime(clock, None)),
@@ -31,8 +31,8 @@ pub(crate) fn now(args: Rest<ValueOrKwargs>) -> Result<JinjaValue, Error> {
 }
 
 /// Formats the controller's current local time.
-pub(crate) fn clock(format: &str) -> String {
-    strftime::local(jiff::Timestamp::now().as_microsecond().into(), format)
+pub(crate) fn format_current_time(format: &str) -> String {
+    strftime::format_local_time(jiff::Timestamp::now().as_microsecond().into(), format)
 }
 
 /// Implements `'%H:%M' | strftime(second=None, utc=False)`.
@@ -41,8 +41,8 @@ fn strftime(value: &Value, call: &Call) -> Result<Value, Error> {
         None | Some(Value::Null) => read_clock()?,
         Some(given) => {
             let invalid = || {
-                refuse(format!(
-                    "Invalid value for epoch value ({given}): seconds since 1970 are needed"
+                template_error(format!(
+                    "Invalid value for epoch value ({given}): expected seconds since 1970"
                 ))
             };
             seconds_to_micros(float(&given).ok_or_else(invalid)?)?
@@ -51,7 +51,7 @@ fn strftime(value: &Value, call: &Call) -> Result<Value, Error> {
     let utc = call.flag(1, "utc")?;
     // Ansible's local time is naive, so `%Z` and `%z` print nothing for it.
     Ok(Value::from(strftime::strftime(
-        clock_at(unix_micros, utc)?,
+        wall_clock_at(unix_micros, utc)?,
         utc.then_some(&Zone::UTC),
         &value.to_string(),
     )))
@@ -61,5 +61,5 @@ fn to_datetime(call: &Call) -> Result<JinjaValue, Error> {
     let format = call.text(0, "format")?.unwrap_or_else(|| "%Y-%m-%d %H:%M:%S".into());
     parse::strptime(&argument(&call.value)?.to_string(), &format)
         .map(JinjaValue::from_object)
-        .map_err(refuse)
+        .map_err(template_error)
 }

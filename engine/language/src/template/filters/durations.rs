@@ -1,7 +1,7 @@
 //! Filters for durations such as `1h 30m 20s`, compatible with `community.general`.
 
 use crate::template::values::call_arguments::{self, Call, DataFilter};
-use crate::template::values::errors::refuse;
+use crate::template::values::errors::template_error;
 use minijinja::Error;
 use protocol::value::Value;
 
@@ -47,8 +47,9 @@ fn unit_millis(unit: &str, call: &Call) -> Result<Option<f64>, Error> {
 
 /// Parses a duration such as `1h 30m` and returns it as a float in `unit`.
 fn convert_duration(value: &Value, call: &Call, unit: &str) -> Result<Value, Error> {
-    let unknown =
-        |unit: &str| refuse(format!("`{unit}` is not a unit of time (ms, s, m, h, d, w, mo, y)"));
+    let unknown = |unit: &str| {
+        template_error(format!("`{unit}` is not a unit of time (ms, s, m, h, d, w, mo, y)"))
+    };
     let into = unit_millis(&unit.to_lowercase(), call)?.ok_or_else(|| unknown(unit))?;
     let text = value.to_string();
     let mut total = 0.0;
@@ -61,7 +62,7 @@ fn convert_duration(value: &Value, call: &Call, unit: &str) -> Result<Value, Err
     }
     for word in &words {
         let cut = word.find(|c: char| c.is_alphabetic()).unwrap_or(word.len());
-        let wrong = || refuse(format!("cannot read `{word}` as a duration"));
+        let wrong = || template_error(format!("cannot read `{word}` as a duration"));
         let amount: f64 = word[..cut].parse().map_err(|_| wrong())?;
         let name = if cut == word.len() { unit } else { &word[cut..] };
         total += amount * unit_millis(&name.to_lowercase(), call)?.ok_or_else(|| unknown(name))?;

@@ -6,7 +6,7 @@ mod hardware;
 mod queries;
 
 use crate::template::values::call_arguments::{Call, DataFilter, int};
-use crate::template::values::errors::refuse;
+use crate::template::values::errors::template_error;
 use address::Address;
 use minijinja::Error;
 use protocol::value::Value;
@@ -21,33 +21,39 @@ pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
     }),
     ("ipv4", |v, c| query_addresses(v, c, Some(false))),
     ("ipv6", |v, c| query_addresses(v, c, Some(true))),
-    ("ipwrap", |v, _| Ok(wrapped(v))),
+    ("ipwrap", |v, _| Ok(ipwrap(v))),
     ("nthhost", nthhost),
     ("ipsubnet", ipsubnet),
     ("ipmath", |v, c| {
-        let by = c.needs(0, "amount")?;
-        let by = int(&by).ok_or_else(|| refuse(format!("ipmath adds a whole number, not {by}")))?;
-        let sum = needed(v)?
-            .moved(by.into())
-            .ok_or_else(|| refuse(format!("{v} plus {by} is not a valid address")))?;
+        let by = c.required_data(0, "amount")?;
+        let by = int(&by)
+            .ok_or_else(|| template_error(format!("ipmath requires an integer, not {by}")))?;
+        let sum = require_address(v)?
+            .offset_by(by.into())
+            .ok_or_else(|| template_error(format!("{v} plus {by} is not a valid address")))?;
         Ok(Value::from(sum.host()))
     }),
     ("next_nth_usable", |v, c| Ok(nth_usable(v, c, 1)?.map_or(Value::Null, Value::from))),
     ("previous_nth_usable", |v, c| Ok(nth_usable(v, c, -1)?.map_or(Value::Null, Value::from))),
     ("network_in_network", |v, c| {
-        Ok(Value::Bool(needed(v)?.holds(&needed(&c.needs(0, "test")?)?)))
+        Ok(Value::Bool(
+            require_address(v)?.contains_network(&require_address(&c.required_data(0, "test")?)?),
+        ))
     }),
     ("network_in_usable", |v, c| {
-        Ok(Value::Bool(usable_in(&needed(v)?, &needed(&c.needs(0, "test")?)?)))
+        Ok(Value::Bool(is_in_usable_range(
+            &require_address(v)?,
+            &require_address(&c.required_data(0, "test")?)?,
+        )))
     }),
     ("reduce_on_network", |v, c| {
-        let network = needed(&c.needs(0, "network")?)?;
-        let inside = |v: &&Value| parsed(v).is_some_and(|a| network.holds(&a));
+        let network = require_address(&c.required_data(0, "network")?)?;
+        let inside = |v: &&Value| parse_address(v).is_some_and(|a| network.contains_network(&a));
         Ok(Value::list(v.as_list().unwrap_or_default().iter().filter(inside).cloned()))
     }),
     ("cidr_merge", cidr_merge),
     ("ip4_hex", |v, c| {
-        let address = needed(v)?;
+        let address = require_address(v)?;
         let delimiter = c.text(0, "delimiter")?.unwrap_or_default();
         let bytes = [24, 16, 8, 0].map(|shift| format!("{:02x}", (address.value >> shift) & 255));
         Ok(Value::from(bytes.join(&delimiter)))
@@ -61,7 +67,7 @@ pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
 ];
 
 /// Parses a string or integer as an IP address or network; `None` if it is neither.
-fn parsed(value: &Value) -> Option<Address> {
+fn parse_address(value: &Value) -> Option<Address> {
     match value {
         Value::Int(_) | Value::Str(_) => Address::parse(&value.to_string()),
         _ => None,
@@ -69,8 +75,9 @@ fn parsed(value: &Value) -> Option<Address> {
 }
 
 /// Parses a value as an IP address or network, and fails if it is neither.
-fn needed(value: &Value) -> Result<Address, Error> {
-    parsed(value).ok_or_else(|| refuse(format!("{value} is neither an address nor a network")))
+fn require_address(value: &Value) -> Result<Address, Error> {
+    parse_address(value)
+        .ok_or_else(|| template_error(format!("{value} is neither an address nor a network")))
 }
 
 /// Implements `ipaddr`, `ipv4` and `ipv6` for one address, or for each in a list, dropping those
@@ -86,7 +93,7 @@ fn query_addresses(value: &Value, call: &Call, v6: Option<bool>) -> Result<Value
     let address = match v6 {
         _ if !value.truthy() => None,
         Some(is_v6) => Address::parse_as(&value.to_string(), is_v6),
-        None => parsed(value),
+        None => parse_address(value),
     };
     let query = call.text(0, "query")?.unwrap_or_default();
     let Some(address) = address else { return Ok(Value::Bool(false)) };
@@ -94,21 +101,21 @@ fn query_addresses(value: &Value, call: &Call, v6: Option<bool>) -> Result<Value
         .as_str()
         .filter(|text| text.contains(['.', ':']))
         .map_or_else(|| address.with_prefix(), str::to_owned);
-    queries::answer(&address, &original, &query)
+    queries::evaluate_query(&address, &original, &query)
 }
 
 /// Wraps IPv6 addresses in brackets and leaves other values unchanged.
-fn wrapped(value: &Value) -> Value {
+fn ipwrap(value: &Value) -> Value {
     match value {
-        Value::List(items) => Value::list(items.iter().map(wrapped)),
-        _ => parsed(value)
-            .map_or_else(|| value.clone(), |address| Value::from(queries::wrapped(&address))),
+        Value::List(items) => Value::list(items.iter().map(ipwrap)),
+        _ => parse_address(value)
+            .map_or_else(|| value.clone(), |address| Value::from(queries::bracket_ipv6(&address))),
     }
 }
 
 fn nthhost(value: &Value, call: &Call) -> Result<Value, Error> {
     let index = call.int(0, "query")?.unwrap_or(0);
-    Ok(parsed(value)
+    Ok(parse_address(value)
         .and_then(|a| a.nth(index))
         .map_or(Value::Bool(false), |a| Value::from(a.host())))
 }
@@ -117,27 +124,27 @@ fn nthhost(value: &Value, call: &Call) -> Result<Value, Error> {
 /// the result is not a usable address in the network.
 fn nth_usable(value: &Value, call: &Call, sign: i128) -> Result<Option<String>, Error> {
     let steps = i128::from(call.int(0, "offset")?.unwrap_or(1));
-    Ok(queries::beside(&needed(value)?, sign * steps))
+    Ok(queries::usable_at_offset(&require_address(value)?, sign * steps))
 }
 
 /// Returns true if `tested` is entirely within the usable host addresses of `network`.
-fn usable_in(network: &Address, tested: &Address) -> bool {
-    let (from, to) = network.usable().unwrap_or((network.first(), network.last()));
+fn is_in_usable_range(network: &Address, tested: &Address) -> bool {
+    let (from, to) = network.usable_bounds().unwrap_or((network.first(), network.last()));
     network.is_v6 == tested.is_v6 && from <= tested.first() && tested.last() <= to
 }
 
 /// Implements `ipsubnet`. `ipsubnet(prefix)` counts subnets, `ipsubnet(prefix, index)` returns one
 /// subnet, and `ipsubnet(network)` returns the input's position in that network.
 fn ipsubnet(value: &Value, call: &Call) -> Result<Value, Error> {
-    let Some(a) = parsed(value) else { return Ok(Value::Bool(false)) };
+    let Some(a) = parse_address(value) else { return Ok(Value::Bool(false)) };
     let query = call.text(0, "query")?.unwrap_or_default();
     if query.is_empty() {
         return Ok(Value::from(a.subnet()));
     }
     let Ok(prefix) = query.parse::<u32>() else {
-        let network = needed(&Value::from(query))?;
-        if !network.holds(&a) {
-            return Err(refuse(format!(
+        let network = require_address(&Value::from(query))?;
+        if !network.contains_network(&a) {
+            return Err(template_error(format!(
                 "{} is not in the subnet {}",
                 a.subnet(),
                 network.subnet()
@@ -154,7 +161,7 @@ fn ipsubnet(value: &Value, call: &Call) -> Result<Value, Error> {
         // Only a single address has numbered supernets.
         if let Some(index) = index.filter(|_| a.host_mask() > 0) {
             return Ok(if index == 0 {
-                Value::from(format!("{}/{prefix}", a.written(a.first())))
+                Value::from(format!("{}/{prefix}", a.format_number(a.first())))
             } else {
                 Value::Bool(false)
             });
@@ -180,19 +187,25 @@ fn ipsubnet(value: &Value, call: &Call) -> Result<Value, Error> {
 /// Merges networks into the shortest equivalent list. With `span`, returns the single network that
 /// contains them all.
 fn cidr_merge(value: &Value, call: &Call) -> Result<Value, Error> {
-    let mut all =
-        value.as_list().unwrap_or_default().iter().map(needed).collect::<Result<Vec<_>, _>>()?;
+    let mut all = value
+        .as_list()
+        .unwrap_or_default()
+        .iter()
+        .map(require_address)
+        .collect::<Result<Vec<_>, _>>()?;
     all.sort_by_key(|a| (a.is_v6, a.first(), a.prefix));
     match call.text(0, "action")?.as_deref() {
         None | Some("merge") => {}
-        Some("span") => return span(&all).map(Value::from),
+        Some("span") => return spanning_network(&all).map(Value::from),
         Some(other) => {
-            return Err(refuse(format!("cidr_merge does `merge` or `span`, not `{other}`")));
+            return Err(template_error(format!(
+                "the cidr_merge action must be `merge` or `span`, not `{other}`"
+            )));
         }
     }
     let mut merged: Vec<Address> = Vec::new();
     for next in all {
-        if merged.last().is_some_and(|last| last.holds(&next)) {
+        if merged.last().is_some_and(|last| last.contains_network(&next)) {
             continue;
         }
         merged.push(Address { value: next.first(), is_bare: false, ..next });
@@ -200,7 +213,7 @@ fn cidr_merge(value: &Value, call: &Call) -> Result<Value, Error> {
             let wider = Address { prefix: left.prefix.saturating_sub(1), ..*left };
             let halves =
                 left.prefix == right.prefix && left.prefix > 0 && left.first() != right.first();
-            if !(halves && wider.first() == left.first() && wider.holds(right)) {
+            if !(halves && wider.first() == left.first() && wider.contains_network(right)) {
                 break;
             }
             merged.truncate(merged.len() - 2);
@@ -211,15 +224,15 @@ fn cidr_merge(value: &Value, call: &Call) -> Result<Value, Error> {
 }
 
 /// Returns the smallest network that contains all of the sorted networks, in CIDR notation.
-fn span(sorted: &[Address]) -> Result<String, Error> {
+fn spanning_network(sorted: &[Address]) -> Result<String, Error> {
     let (Some(first), Some(last)) = (sorted.first(), sorted.iter().max_by_key(|a| a.last())) else {
-        return Err(refuse("cidr_merge needs networks to span"));
+        return Err(template_error("cidr_merge needs networks to span"));
     };
     let holding = (0..=first.prefix)
         .rev()
         .map(|prefix| Address { prefix, ..*first })
-        .find(|wider| wider.holds(last));
+        .find(|wider| wider.contains_network(last));
     holding
         .map(|a| a.subnet())
-        .ok_or_else(|| refuse("cidr_merge cannot span IPv4 and IPv6 at once"))
+        .ok_or_else(|| template_error("cidr_merge cannot span IPv4 and IPv6 at once"))
 }

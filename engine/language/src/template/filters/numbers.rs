@@ -4,7 +4,7 @@ use super::containers::select::attribute;
 use crate::template::scope::guess::is_guess;
 use crate::template::values::call_arguments::{Call, DataFilter, float};
 use crate::template::values::convert::argument;
-use crate::template::values::errors::refuse;
+use crate::template::values::errors::template_error;
 use crate::template::values::frame::Frame;
 use crate::template::values::{integers, sequences, taint};
 use minijinja::Error;
@@ -22,30 +22,33 @@ pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
     ("bool", to_bool),
     ("abs", |v, _| match integers::from_data(v) {
         Some(integer) => integers::to_data(integer.abs()),
-        None => number(v).map(|f| Value::Float(f.abs())),
+        None => require_number(v).map(|f| Value::Float(f.abs())),
     }),
     ("round", round),
     ("sum", sum),
     ("log", |v, c| {
-        let x = only_number("log", v)?;
+        let x = require_number_for_filter("log", v)?;
         match c.data(0, "base")?.as_ref().and_then(float) {
-            Some(10.0) => real_result(x.log10(), [x, 10.0]),
-            Some(base) if base <= 0.0 => Err(refuse(DOMAIN_ERROR)),
-            Some(base) => real_result(x.log(base), [x, base]),
-            None => real_result(x.ln(), [x, 1.0]),
+            Some(10.0) => check_math_result(x.log10(), [x, 10.0]),
+            Some(base) if base <= 0.0 => Err(template_error(DOMAIN_ERROR)),
+            Some(base) => check_math_result(x.log(base), [x, base]),
+            None => check_math_result(x.ln(), [x, 1.0]),
         }
     }),
     ("pow", |v, c| {
-        let (x, y) = (only_number("pow", v)?, only_number("pow", &c.needs(0, "y")?)?);
-        real_result(x.powf(y), [x, y])
+        let (x, y) = (
+            require_number_for_filter("pow", v)?,
+            require_number_for_filter("pow", &c.required_data(0, "y")?)?,
+        );
+        check_math_result(x.powf(y), [x, y])
     }),
     ("root", |v, c| {
         let base = c.data(0, "base")?.as_ref().and_then(float).unwrap_or(2.0);
-        let x = only_number("root", v)?;
+        let x = require_number_for_filter("root", v)?;
         if base == 0.0 {
-            return Err(refuse("float division by zero"));
+            return Err(template_error("float division by zero"));
         }
-        real_result(if base == 2.0 { x.sqrt() } else { x.powf(1.0 / base) }, [x, base])
+        check_math_result(if base == 2.0 { x.sqrt() } else { x.powf(1.0 / base) }, [x, base])
     }),
     ("human_readable", human_readable),
     ("human_to_bytes", human_to_bytes),
@@ -54,29 +57,32 @@ pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
 const DOMAIN_ERROR: &str = "math domain error";
 
 /// Fails, as Python's `math` does, if finite operands produced an infinite result or NaN.
-fn real_result(result: f64, operands: [f64; 2]) -> Result<Value, Error> {
+fn check_math_result(result: f64, operands: [f64; 2]) -> Result<Value, Error> {
     if result.is_finite() || !operands.iter().all(|x| x.is_finite()) {
         Ok(Value::Float(result))
     } else {
-        Err(refuse(DOMAIN_ERROR))
+        Err(template_error(DOMAIN_ERROR))
     }
 }
 
 /// Converts a value to `f64`. Fails for anything but a number, including numeric strings.
-fn number(value: &Value) -> Result<f64, Error> {
+fn require_number(value: &Value) -> Result<f64, Error> {
     match value {
         Value::Str(_) if value.as_big_integer().is_none() => {
-            Err(refuse(format!("a number is needed here, not the text {value}")))
+            Err(template_error(format!("expected a number, not the string {value}")))
         }
         other => float(other)
-            .ok_or_else(|| refuse(format!("a number is needed here, not {}", other.type_name()))),
+            .ok_or_else(|| template_error(format!("expected a number, not {}", other.type_name()))),
     }
 }
 
 /// Converts a value to `f64` as `number` does, with an error that names the filter.
-fn only_number(filter: &str, value: &Value) -> Result<f64, Error> {
-    number(value).map_err(|_| {
-        refuse(format!("{filter}() can only be used on numbers, not {}", value.python_type()))
+fn require_number_for_filter(filter: &str, value: &Value) -> Result<f64, Error> {
+    require_number(value).map_err(|_| {
+        template_error(format!(
+            "{filter}() can only be used on numbers, not {}",
+            value.python_type()
+        ))
     })
 }
 
@@ -144,7 +150,7 @@ fn round(value: &Value, call: &Call) -> Result<Value, Error> {
             round_to_power_of_ten(&whole, places)
         });
     }
-    let x = number(value)?;
+    let x = require_number(value)?;
     let places = places.min(MAX_FLOAT_DECIMALS);
     match integers::from_float(x) {
         None => Ok(Value::Float(x)),
@@ -164,11 +170,11 @@ fn round(value: &Value, call: &Call) -> Result<Value, Error> {
 
 /// Rounds up or down as Jinja does: it scales the number, rounds to an integer, and scales back.
 fn round_towards(value: &Value, digits: i64, direction: fn(f64) -> f64) -> Result<f64, Error> {
-    let x = number(value)?;
+    let x = require_number(value)?;
     let digits = i32::try_from(digits)
         .ok()
         .filter(|digits| digits.abs() <= f64::MAX_10_EXP)
-        .ok_or_else(integers::too_large)?;
+        .ok_or_else(integers::too_large_error)?;
     if digits < 0 {
         let scale = 10f64.powf(digits.into());
         // An integer has no negative zero.
@@ -205,7 +211,7 @@ fn sum(_: &Value, call: &Call) -> Result<Value, Error> {
     // Python compensates for the rounding errors of adding floats (Neumaier's algorithm).
     let mut lost = 0.0;
     if call.value.is_none() {
-        return Err(refuse("'NoneType' object is not iterable"));
+        return Err(template_error("'NoneType' object is not iterable"));
     }
     for item in sequences::items(&call.value)? {
         let part =
@@ -220,7 +226,7 @@ fn sum(_: &Value, call: &Call) -> Result<Value, Error> {
                 lost += (larger - (a + b)) + smaller;
                 Value::Float(a + b)
             }
-            (a, b) => Value::Float(number(a)? + number(b)?),
+            (a, b) => Value::Float(require_number(a)? + require_number(b)?),
         };
     }
     Ok(match total {
@@ -235,7 +241,7 @@ fn human_readable(value: &Value, call: &Call) -> Result<Value, Error> {
     let bits = call.flag(0, "isbits")?;
     let wanted = call.text(1, "unit")?.map(|u| u.to_uppercase());
     let size = float(value)
-        .ok_or_else(|| refuse(format!("human_readable() failed on bad input: {value}")))?;
+        .ok_or_else(|| template_error(format!("human_readable() failed on bad input: {value}")))?;
     let base = if bits { "b" } else { "B" };
     for (i, unit) in UNITS.iter().enumerate().rev() {
         let limit = 1024f64.powi(i as i32);
@@ -255,14 +261,15 @@ fn human_readable(value: &Value, call: &Call) -> Result<Value, Error> {
             )));
         }
     }
-    Err(refuse(format!("{} is not a unit of size", wanted.unwrap_or_default())))
+    Err(template_error(format!("{} is not a unit of size", wanted.unwrap_or_default())))
 }
 
 fn human_to_bytes(value: &Value, call: &Call) -> Result<Value, Error> {
     let text = value.to_string();
     let text = text.trim();
     let cut = text.find(|c: char| !c.is_ascii_digit() && c != '.').unwrap_or(text.len());
-    let size: f64 = text[..cut].parse().map_err(|_| refuse(format!("{text} is not a size")))?;
+    let size: f64 =
+        text[..cut].parse().map_err(|_| template_error(format!("{text} is not a size")))?;
     let unit = match text[cut..].trim() {
         "" => call.text(0, "default_unit")?.unwrap_or_default(),
         unit => unit.to_owned(),
@@ -277,9 +284,9 @@ fn human_to_bytes(value: &Value, call: &Call) -> Result<Value, Error> {
     let power = UNITS
         .iter()
         .position(|u| *u == letter)
-        .ok_or_else(|| refuse(format!("{unit} is not a unit of size")))?;
+        .ok_or_else(|| template_error(format!("{unit} is not a unit of size")))?;
     integers::to_data(
         integers::from_float((size * 1024f64.powi(power as i32)).round_ties_even())
-            .ok_or_else(integers::too_large)?,
+            .ok_or_else(integers::too_large_error)?,
     )
 }

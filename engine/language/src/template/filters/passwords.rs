@@ -5,7 +5,7 @@ mod crypt;
 
 use super::containers::random::PythonRandom;
 use crate::template::values::call_arguments::{self, DataFilter};
-use crate::template::values::errors::refuse;
+use crate::template::values::errors::template_error;
 use crate::template::values::frame::use_volatile;
 use crate::template::values::limits;
 use base64::Engine;
@@ -15,16 +15,16 @@ use protocol::byte_text;
 use protocol::value::Value;
 
 pub(crate) const FILTERS: &[(&str, DataFilter)] = &[("password_hash", |v, c| {
-    let scheme = Scheme::named(&c.text(0, "hashtype")?.unwrap_or_else(|| "sha512".into()))?;
+    let scheme = Scheme::from_name(&c.text(0, "hashtype")?.unwrap_or_else(|| "sha512".into()))?;
     if let Some(size) = c.data(2, "salt_size")?.filter(|s| *s != Value::Null)
         && call_arguments::int(&size).is_none()
     {
-        return Err(refuse(format!("salt_size must be an integer, not {size}")));
+        return Err(template_error(format!("salt_size must be an integer, not {size}")));
     }
     let salt = c.text(1, "salt")?.filter(|s| !s.is_empty()).map_or_else(|| scheme.salt(), Ok)?;
     let rounds = c.int(3, "rounds")?;
     let ident = c.text(4, "ident")?;
-    hashed(scheme, &v.to_string(), &salt, rounds, ident.as_deref()).map(Value::from)
+    hash_password(scheme, &v.to_string(), &salt, rounds, ident.as_deref()).map(Value::from)
 })];
 
 /// A password hashing scheme.
@@ -47,14 +47,14 @@ const BCRYPT: GeneralPurpose = GeneralPurpose::new(
 
 impl Scheme {
     /// Looks up a scheme by its name in either the filter or the lookup.
-    pub(crate) fn named(name: &str) -> Result<Scheme, Error> {
+    pub(crate) fn from_name(name: &str) -> Result<Scheme, Error> {
         Ok(match name {
             "md5" | "md5_crypt" => Scheme::Md5,
             "sha256" | "sha256_crypt" => Scheme::Sha256,
             "sha512" | "sha512_crypt" => Scheme::Sha512,
             "blowfish" | "bcrypt" => Scheme::Bcrypt,
             other => {
-                return Err(refuse(format!(
+                return Err(template_error(format!(
                     "{other} is not in the list of supported passlib algorithms: md5, blowfish, sha256, sha512"
                 )));
             }
@@ -75,7 +75,7 @@ impl Scheme {
         let mut bytes = [0u8; 16];
         let read = std::fs::File::open("/dev/urandom")
             .and_then(|mut f| std::io::Read::read_exact(&mut f, &mut bytes));
-        read.map_err(|e| refuse(format!("cannot read /dev/urandom: {e}")))?;
+        read.map_err(|e| template_error(format!("cannot read /dev/urandom: {e}")))?;
         let text = BCRYPT.encode(bytes);
         Ok(text[..self.salt_length()].to_owned())
     }
@@ -83,30 +83,30 @@ impl Scheme {
 
 /// Returns a password's crypt(3) hash, which is deterministic for a given salt, rounds and bcrypt
 /// `ident`. Fails if any of these is invalid.
-pub(crate) fn hashed(
+pub(crate) fn hash_password(
     scheme: Scheme,
     password: &str,
     salt: &str,
     rounds: Option<i64>,
     ident: Option<&str>,
 ) -> Result<String, Error> {
-    let most = scheme.salt_length();
+    let max_length = scheme.salt_length();
     if !salt.bytes().all(|b| b.is_ascii_alphanumeric() || b"./".contains(&b)) {
-        return Err(refuse(
+        return Err(template_error(
             "Could not hash the secret: a salt has only letters, digits, `.` and `/`",
         ));
     }
-    if salt.len() > most || (scheme == Scheme::Bcrypt && salt.len() != most) {
-        let much = if scheme == Scheme::Bcrypt { "exactly" } else { "at most" };
-        return Err(refuse(format!(
-            "Could not hash the secret: the salt must have {much} {most} characters, this one has {}",
+    if salt.len() > max_length || (scheme == Scheme::Bcrypt && salt.len() != max_length) {
+        let qualifier = if scheme == Scheme::Bcrypt { "exactly" } else { "at most" };
+        return Err(template_error(format!(
+            "Could not hash the secret: the salt must have {qualifier} {max_length} characters, this one has {}",
             salt.len()
         )));
     }
-    let within = |range: std::ops::RangeInclusive<u32>, usual: u32| match rounds {
-        None => Ok(usual),
+    let within = |range: std::ops::RangeInclusive<u32>, default: u32| match rounds {
+        None => Ok(default),
         Some(given) => u32::try_from(given).ok().filter(|r| range.contains(r)).ok_or_else(|| {
-            refuse(format!(
+            template_error(format!(
                 "Could not hash the secret: the rounds must be {} to {}, not {given}",
                 range.start(),
                 range.end()
@@ -135,10 +135,13 @@ pub(crate) fn hashed(
 
 fn bcrypt(password: &str, salt: &str, rounds: u32, ident: &str) -> Result<String, Error> {
     if !matches!(ident, "2a" | "2b" | "2y") {
-        return Err(refuse(format!("there is no variant `{ident}` of bcrypt (2a, 2b, 2y)")));
+        return Err(template_error(format!(
+            "there is no variant `{ident}` of bcrypt (2a, 2b, 2y)"
+        )));
     }
     let decoded = BCRYPT.decode(salt).ok().and_then(|bytes| <[u8; 16]>::try_from(bytes).ok());
-    let salt = decoded.ok_or_else(|| refuse("the salt is not 22 characters of bcrypt's base64"))?;
+    let salt = decoded
+        .ok_or_else(|| template_error("the salt is not 22 characters of bcrypt's base64"))?;
     let mut secret = byte_text::restored(password);
     secret.push(0);
     secret.truncate(72);
@@ -148,33 +151,33 @@ fn bcrypt(password: &str, salt: &str, rounds: u32, ident: &str) -> Result<String
 
 /// Generates a random password of `length` characters from an alphabet. The result is deterministic
 /// if a seed is given.
-pub(crate) fn generated(
+pub(crate) fn generate_password(
     alphabet: &[char],
     length: usize,
     seed: Option<&Value>,
 ) -> Result<String, Error> {
     if alphabet.is_empty() {
-        return Err(refuse("there are no characters to make a password of"));
+        return Err(template_error("the character set for the password is empty"));
     }
-    limits::items(length)?;
-    let Some(seed) = seed else { return from_urandom(alphabet, length) };
-    let mut dice = PythonRandom::seeded(seed);
-    Ok((0..length).map(|_| alphabet[dice.below(alphabet.len() as u64) as usize]).collect())
+    limits::check_item_count(length)?;
+    let Some(seed) = seed else { return password_from_urandom(alphabet, length) };
+    let mut rng = PythonRandom::seeded(seed);
+    Ok((0..length).map(|_| alphabet[rng.below(alphabet.len() as u64) as usize]).collect())
 }
 
 /// Generates a password of `length` characters from an alphabet, using `/dev/urandom`.
-fn from_urandom(alphabet: &[char], length: usize) -> Result<String, Error> {
+fn password_from_urandom(alphabet: &[char], length: usize) -> Result<String, Error> {
     use_volatile("a random password");
     use std::io::Read;
     let mut source = std::fs::File::open("/dev/urandom")
-        .map_err(|e| refuse(format!("cannot open /dev/urandom: {e}")))?;
+        .map_err(|e| template_error(format!("cannot open /dev/urandom: {e}")))?;
     let limit = u32::MAX - u32::MAX % alphabet.len() as u32;
     let mut out = Vec::with_capacity(length);
     let mut word = [0u8; 4];
     while out.len() < length {
         source
             .read_exact(&mut word)
-            .map_err(|e| refuse(format!("cannot read /dev/urandom: {e}")))?;
+            .map_err(|e| template_error(format!("cannot read /dev/urandom: {e}")))?;
         let word = u32::from_ne_bytes(word);
         if word < limit {
             out.push(alphabet[word as usize % alphabet.len()]);

@@ -5,7 +5,7 @@ use crate::template::lookups;
 use crate::template::scope::omit::OMIT;
 use crate::template::values::call_arguments::Call;
 use crate::template::values::containers::{dict, list, pairs};
-use crate::template::values::errors::{self, refuse};
+use crate::template::values::errors::{self, template_error};
 use minijinja::value::{Object, ObjectRepr, Rest, ValueOrKwargs};
 use minijinja::{Environment, Error, ErrorKind, State, Value as JinjaValue};
 use std::sync::Arc;
@@ -16,7 +16,7 @@ const MAX_RANGE_ITEMS: i64 = 100_000;
 
 /// Registers the global names and functions, such as `omit`, `range` and `lookup`, in a Jinja
 /// environment.
-pub(crate) fn add(environment: &mut Environment<'static>) {
+pub(crate) fn register_globals(environment: &mut Environment<'static>) {
     environment.add_global("None", JinjaValue::from(()));
     environment.add_global("omit", OMIT);
     environment.add_function("range", range);
@@ -27,7 +27,7 @@ pub(crate) fn add(environment: &mut Environment<'static>) {
         Ok(dict(all))
     });
     environment.add_function("cycler", |items: Rest<JinjaValue>| match items.is_empty() {
-        true => Err(refuse("cycler() needs items")),
+        true => Err(template_error("cycler() needs items")),
         false => Ok(JinjaValue::from_object(Cycler { items: items.0, at: AtomicUsize::new(0) })),
     });
     environment.add_function("joiner", |separator: Option<String>| {
@@ -41,18 +41,18 @@ pub(crate) fn add(environment: &mut Environment<'static>) {
         let call = Call::function(args)?;
         let hint = call.text(0, "hint")?;
         let words = hint.unwrap_or_else(|| "Mandatory variable has not been overridden".into());
-        errors::missed_variable(
+        errors::record_missing_variable(
             "undef",
             Some(crate::diagnostic::Diagnostic::new(crate::diagnostic::Kind::Undefined, words)),
         );
         Ok(JinjaValue::UNDEFINED)
     });
     environment.add_function("lookup", |args: Rest<ValueOrKwargs>| {
-        lookups::function(Call::function(args)?, false)
+        lookups::lookup_function(Call::function(args)?, false)
     });
     for name in ["query", "q"] {
         environment.add_function(name, |args: Rest<ValueOrKwargs>| {
-            lookups::function(Call::function(args)?, true)
+            lookups::lookup_function(Call::function(args)?, true)
         });
     }
 }
@@ -62,13 +62,19 @@ fn range(args: Rest<i64>) -> Result<JinjaValue, Error> {
         [stop] => (0, *stop, 1),
         [start, stop] => (*start, *stop, 1),
         [start, stop, step] if *step != 0 => (*start, *stop, *step),
-        _ => return Err(refuse("range() takes one to three numbers, the third not zero")),
+        _ => {
+            return Err(template_error(
+                "range() takes one to three integers, and the step must not be zero",
+            ));
+        }
     };
     let mut items = Vec::new();
     let mut at = start;
     while (step > 0 && at < stop) || (step < 0 && at > stop) {
         if items.len() as i64 >= MAX_RANGE_ITEMS {
-            return Err(refuse(format!("range() makes at most {MAX_RANGE_ITEMS} numbers")));
+            return Err(template_error(format!(
+                "range() can produce at most {MAX_RANGE_ITEMS} numbers"
+            )));
         }
         items.push(JinjaValue::from(at));
         at = at.saturating_add(step);

@@ -2,7 +2,7 @@
 
 use crate::locks;
 use crate::template::values::containers::{List, list};
-use crate::template::values::errors::refuse;
+use crate::template::values::errors::template_error;
 use crate::template::values::sequences;
 use minijinja::value::{Enumerator, Object, ObjectRepr};
 use minijinja::{Error, ErrorKind, State, Value as JinjaValue};
@@ -152,7 +152,7 @@ impl Object for FilteredLoop {
             "depth0" => JinjaValue::from(0),
             "cycle" => args[index0
                 .checked_rem(args.len())
-                .ok_or_else(|| refuse("loop.cycle() needs items"))?]
+                .ok_or_else(|| template_error("loop.cycle() needs items"))?]
             .clone(),
             "changed" => JinjaValue::from(
                 progress.last_changed.replace(args.to_vec()).as_deref() != Some(args),

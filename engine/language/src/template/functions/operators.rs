@@ -2,10 +2,10 @@
 //! Python's types, results and errors.
 
 use crate::template::datetime;
-use crate::template::filters::text::printf::percent;
+use crate::template::filters::text::printf::percent_format;
 use crate::template::values::containers::{List, list};
 use crate::template::values::convert::{argument, python_type, text_of};
-use crate::template::values::errors::refuse;
+use crate::template::values::errors::template_error;
 use crate::template::values::integers::{self, is_number};
 use crate::template::values::undefined::Gap;
 use crate::template::values::{comparison, limits, sequences};
@@ -30,7 +30,7 @@ fn float_of(value: &JinjaValue) -> Result<f64, Error> {
 
 /// Returns both operands as integers, or as floats if either is a float. Returns `None` unless both
 /// are numbers or booleans.
-fn numbers(left: &JinjaValue, right: &JinjaValue) -> Result<Option<Numbers>, Error> {
+fn numeric_operands(left: &JinjaValue, right: &JinjaValue) -> Result<Option<Numbers>, Error> {
     if !is_number(left) || !is_number(right) {
         return Ok(None);
     }
@@ -50,9 +50,9 @@ fn check_operands(left: &JinjaValue, right: &JinjaValue) -> Result<(), Error> {
     Ok(())
 }
 
-fn unsupported(operator: &str, left: &JinjaValue, right: &JinjaValue) -> Error {
+fn unsupported_operands_error(operator: &str, left: &JinjaValue, right: &JinjaValue) -> Error {
     let (left, right) = (python_type(left), python_type(right));
-    refuse(format!("unsupported operand type(s) for {operator}: '{left}' and '{right}'"))
+    template_error(format!("unsupported operand type(s) for {operator}: '{left}' and '{right}'"))
 }
 
 fn is_list(value: &JinjaValue) -> bool {
@@ -65,7 +65,7 @@ fn items(value: &JinjaValue) -> Result<Vec<JinjaValue>, Error> {
 
 /// Concatenates two lists; if both are lazy, their unrendered items stay unrendered.
 fn concatenate_lists(left: &JinjaValue, right: &JinjaValue) -> Result<JinjaValue, Error> {
-    limits::items(left.len().unwrap_or(0) + right.len().unwrap_or(0))?;
+    limits::check_item_count(left.len().unwrap_or(0) + right.len().unwrap_or(0))?;
     let both = (left.downcast_object_ref::<List>(), right.downcast_object_ref::<List>());
     if let (Some(left), Some(right)) = both {
         return Ok(JinjaValue::from_object(List::new(
@@ -77,17 +77,17 @@ fn concatenate_lists(left: &JinjaValue, right: &JinjaValue) -> Result<JinjaValue
 
 /// Implements `+` for numbers, strings, lists, tuples, datetimes and timedeltas.
 pub(crate) fn add(left: JinjaValue, right: JinjaValue) -> Result<JinjaValue, Error> {
-    match numbers(&left, &right)? {
+    match numeric_operands(&left, &right)? {
         Some(Numbers::Whole(x, y)) => return integers::to_jinja(x + y),
         Some(Numbers::Float(x, y)) => return Ok(JinjaValue::from(x + y)),
         None => {}
     }
     if let (Some(x), Some(y)) = (sequences::as_bytes(&left), sequences::as_bytes(&right)) {
-        limits::text(x.len() + y.len())?;
+        limits::check_text_length(x.len() + y.len())?;
         return Ok(JinjaValue::from_bytes([x, y].concat()));
     }
     if let (Some(x), Some(y)) = (left.as_str(), right.as_str()) {
-        limits::text(x.len() + y.len())?;
+        limits::check_text_length(x.len() + y.len())?;
         return Ok(JinjaValue::from(format!("{x}{y}")));
     }
     if left.is_tuple() && right.is_tuple() {
@@ -103,11 +103,11 @@ pub(crate) fn add(left: JinjaValue, right: JinjaValue) -> Result<JinjaValue, Err
     }
     check_operands(&left, &right)?;
     match python_type(&left) {
-        sequence @ ("str" | "list" | "tuple") => Err(refuse(format!(
+        sequence @ ("str" | "list" | "tuple") => Err(template_error(format!(
             "can only concatenate {sequence} (not \"{}\") to {sequence}",
             python_type(&right)
         ))),
-        _ => Err(unsupported("+", &left, &right)),
+        _ => Err(unsupported_operands_error("+", &left, &right)),
     }
 }
 
@@ -116,12 +116,12 @@ pub(crate) fn subtract(left: JinjaValue, right: JinjaValue) -> Result<JinjaValue
     if let Some(result) = datetime::arithmetic::apply("-", &left, &right) {
         return result;
     }
-    match numbers(&left, &right)? {
+    match numeric_operands(&left, &right)? {
         Some(Numbers::Whole(x, y)) => integers::to_jinja(x - y),
         Some(Numbers::Float(x, y)) => Ok(JinjaValue::from(x - y)),
         None => {
             check_operands(&left, &right)?;
-            Err(unsupported("-", &left, &right))
+            Err(unsupported_operands_error("-", &left, &right))
         }
     }
 }
@@ -131,7 +131,7 @@ pub(crate) fn multiply(left: JinjaValue, right: JinjaValue) -> Result<JinjaValue
     if let Some(result) = datetime::arithmetic::apply("*", &left, &right) {
         return result;
     }
-    match numbers(&left, &right)? {
+    match numeric_operands(&left, &right)? {
         Some(Numbers::Whole(x, y)) => return integers::to_jinja(x * y),
         Some(Numbers::Float(x, y)) => return Ok(JinjaValue::from(x * y)),
         None => {}
@@ -142,31 +142,31 @@ pub(crate) fn multiply(left: JinjaValue, right: JinjaValue) -> Result<JinjaValue
         (true, false) => (&left, &right),
         (false, true) => (&right, &left),
         (true, true) => {
-            return Err(refuse(format!(
+            return Err(template_error(format!(
                 "can't multiply sequence by non-int of type '{}'",
                 python_type(&right)
             )));
         }
-        (false, false) => return Err(unsupported("*", &left, &right)),
+        (false, false) => return Err(unsupported_operands_error("*", &left, &right)),
     };
     let Some(times) = integers::from_jinja(times) else {
         return Err(match is_number(times) {
-            true => refuse(format!(
+            true => template_error(format!(
                 "can't multiply sequence by non-int of type '{}'",
                 python_type(times)
             )),
-            false => unsupported("*", &left, &right),
+            false => unsupported_operands_error("*", &left, &right),
         });
     };
     let times = if times.is_negative() { 0 } else { times.to_usize().unwrap_or(usize::MAX) };
     if let Some(bytes) = sequences::as_bytes(sequence) {
-        limits::text(bytes.len().saturating_mul(times))?;
+        limits::check_text_length(bytes.len().saturating_mul(times))?;
         return Ok(JinjaValue::from_bytes(bytes.repeat(times)));
     }
     if let Some(text) = sequence.as_str() {
-        return limits::repeated(text, times).map(JinjaValue::from);
+        return limits::checked_repeat(text, times).map(JinjaValue::from);
     }
-    limits::items(sequence.len().unwrap_or(0).saturating_mul(times))?;
+    limits::check_item_count(sequence.len().unwrap_or(0).saturating_mul(times))?;
     let once = items(sequence)?;
     let all = once.iter().cloned().cycle().take(once.len() * times);
     Ok(if sequence.is_tuple() {
@@ -181,14 +181,14 @@ pub(crate) fn divide(left: JinjaValue, right: JinjaValue) -> Result<JinjaValue, 
     if let Some(result) = datetime::arithmetic::apply("/", &left, &right) {
         return result;
     }
-    match numbers(&left, &right)? {
-        Some(Numbers::Whole(_, y)) if y.is_zero() => Err(refuse("division by zero")),
+    match numeric_operands(&left, &right)? {
+        Some(Numbers::Whole(_, y)) if y.is_zero() => Err(template_error("division by zero")),
         Some(Numbers::Whole(x, y)) => integers::quotient(&x, &y).map(JinjaValue::from),
-        Some(Numbers::Float(_, 0.0)) => Err(refuse("float division by zero")),
+        Some(Numbers::Float(_, 0.0)) => Err(template_error("float division by zero")),
         Some(Numbers::Float(x, y)) => Ok(JinjaValue::from(x / y)),
         None => {
             check_operands(&left, &right)?;
-            Err(unsupported("/", &left, &right))
+            Err(unsupported_operands_error("/", &left, &right))
         }
     }
 }
@@ -211,23 +211,23 @@ pub(crate) fn divide_floored(left: JinjaValue, right: JinjaValue) -> Result<Jinj
     if let Some(result) = datetime::arithmetic::apply("//", &left, &right) {
         return result;
     }
-    match numbers(&left, &right)? {
+    match numeric_operands(&left, &right)? {
         Some(Numbers::Whole(_, y)) if y.is_zero() => {
-            Err(refuse("integer division or modulo by zero"))
+            Err(template_error("integer division or modulo by zero"))
         }
         Some(Numbers::Whole(x, y)) => integers::to_jinja(x.div_floor(&y)),
-        Some(Numbers::Float(_, 0.0)) => Err(refuse("float floor division by zero")),
+        Some(Numbers::Float(_, 0.0)) => Err(template_error("float floor division by zero")),
         Some(Numbers::Float(x, y)) => Ok(JinjaValue::from(float_div_mod(x, y).0)),
         None => {
             check_operands(&left, &right)?;
-            Err(unsupported("//", &left, &right))
+            Err(unsupported_operands_error("//", &left, &right))
         }
     }
 }
 
 /// Implements `**`.
 pub(crate) fn power(left: JinjaValue, right: JinjaValue) -> Result<JinjaValue, Error> {
-    match numbers(&left, &right)? {
+    match numeric_operands(&left, &right)? {
         Some(Numbers::Whole(x, y)) if x.bits() <= 1 && y.is_positive() => {
             integers::to_jinja(if y.is_odd() { x } else { x.abs() })
         }
@@ -236,10 +236,12 @@ pub(crate) fn power(left: JinjaValue, right: JinjaValue) -> Result<JinjaValue, E
             let fits = |exponent: &u32| {
                 x.bits().saturating_sub(1) * u64::from(*exponent) <= integers::MAX_BITS
             };
-            integers::to_jinja(x.pow(y.to_u32().filter(fits).ok_or_else(integers::too_large)?))
+            integers::to_jinja(
+                x.pow(y.to_u32().filter(fits).ok_or_else(integers::too_large_error)?),
+            )
         }
         Some(Numbers::Whole(x, _)) if x.is_zero() => {
-            Err(refuse("0.0 cannot be raised to a negative power"))
+            Err(template_error("0.0 cannot be raised to a negative power"))
         }
         Some(Numbers::Whole(x, y)) => {
             Ok(JinjaValue::from(integers::to_float(&x)?.powf(integers::to_float(&y)?)))
@@ -248,15 +250,15 @@ pub(crate) fn power(left: JinjaValue, right: JinjaValue) -> Result<JinjaValue, E
             result if result.is_finite() || !x.is_finite() || !y.is_finite() => {
                 Ok(JinjaValue::from(result))
             }
-            result if result.is_nan() => Err(refuse(
+            result if result.is_nan() => Err(template_error(
                 "a negative number raised to a fractional power is complex, which is not supported",
             )),
-            _ if x == 0.0 => Err(refuse("0.0 cannot be raised to a negative power")),
-            _ => Err(refuse("the result of `**` is too large for a float")),
+            _ if x == 0.0 => Err(template_error("0.0 cannot be raised to a negative power")),
+            _ => Err(template_error("the result of `**` is too large for a float")),
         },
         None => {
             check_operands(&left, &right)?;
-            Err(unsupported("** or pow()", &left, &right))
+            Err(unsupported_operands_error("** or pow()", &left, &right))
         }
     }
 }
@@ -269,16 +271,16 @@ pub(crate) fn modulo(left: JinjaValue, right: JinjaValue) -> Result<JinjaValue, 
     if let Some(pattern) = left.as_str() {
         let args: Vec<JinjaValue> =
             if python_type(&right) == "tuple" { right.try_iter()?.collect() } else { vec![right] };
-        return percent(pattern, &args).map(JinjaValue::from);
+        return percent_format(pattern, &args).map(JinjaValue::from);
     }
-    match numbers(&left, &right)? {
-        Some(Numbers::Whole(_, y)) if y.is_zero() => Err(refuse("integer modulo by zero")),
+    match numeric_operands(&left, &right)? {
+        Some(Numbers::Whole(_, y)) if y.is_zero() => Err(template_error("integer modulo by zero")),
         Some(Numbers::Whole(x, y)) => integers::to_jinja(x.mod_floor(&y)),
-        Some(Numbers::Float(_, 0.0)) => Err(refuse("float modulo")),
+        Some(Numbers::Float(_, 0.0)) => Err(template_error("float modulo")),
         Some(Numbers::Float(x, y)) => Ok(JinjaValue::from(float_div_mod(x, y).1)),
         None => {
             check_operands(&left, &right)?;
-            Err(unsupported("%", &left, &right))
+            Err(unsupported_operands_error("%", &left, &right))
         }
     }
 }
@@ -291,7 +293,7 @@ pub(crate) fn negate(value: JinjaValue) -> Result<JinjaValue, Error> {
         None if value.downcast_object_ref::<Gap>().is_some() => Ok(value),
         None => {
             argument(&value)?;
-            Err(refuse(format!("bad operand type for unary -: '{}'", python_type(&value))))
+            Err(template_error(format!("bad operand type for unary -: '{}'", python_type(&value))))
         }
     }
 }
@@ -329,6 +331,6 @@ pub(crate) fn previous_operand() -> JinjaValue {
 /// Implements `~`: concatenates both operands as strings.
 pub(crate) fn concatenate(left: JinjaValue, right: JinjaValue) -> Result<JinjaValue, Error> {
     let (left, right) = (text_of(&left)?, text_of(&right)?);
-    limits::text(left.len() + right.len())?;
+    limits::check_text_length(left.len() + right.len())?;
     Ok(JinjaValue::from(left + &right))
 }

@@ -8,9 +8,9 @@ use minijinja::Error;
 use protocol::value::Value;
 
 pub(crate) const TESTS: &[(&str, Test)] = &[
-    ("in_network", |c| test_against_network(c, |a, network| network.holds(a))),
-    ("subnet_of", |c| test_against_network(c, |a, network| network.holds(a))),
-    ("supernet_of", |c| test_against_network(c, |network, a| network.holds(a))),
+    ("in_network", |c| test_against_network(c, |a, network| network.contains_network(a))),
+    ("subnet_of", |c| test_against_network(c, |a, network| network.contains_network(a))),
+    ("supernet_of", |c| test_against_network(c, |network, a| network.contains_network(a))),
     ("in_any_network", |c| test_network_count(c, |count| count > 0)),
     ("in_one_network", |c| test_network_count(c, |count| count == 1)),
     ("private", |c| {
@@ -56,7 +56,7 @@ fn test_bare_address(call: &Call, holds: fn(&Address) -> bool) -> Result<bool, E
 /// Returns true if the tested value and the `network` argument both parse and satisfy `holds`, in
 /// that order.
 fn test_against_network(call: &Call, holds: fn(&Address, &Address) -> bool) -> Result<bool, Error> {
-    let other = Address::parse_strict(&call.needs(0, "network")?.to_string());
+    let other = Address::parse_strict(&call.required_data(0, "network")?.to_string());
     Ok(matches!((tested_address(call)?, other), (Some(a), Some(b)) if holds(&a, &b)))
 }
 
@@ -64,14 +64,14 @@ fn test_against_network(call: &Call, holds: fn(&Address, &Address) -> bool) -> R
 /// whether `enough` accepts that count.
 fn test_network_count(call: &Call, enough: fn(usize) -> bool) -> Result<bool, Error> {
     let Some(a) = tested_address(call)? else { return Ok(false) };
-    let networks = call.needs(0, "networks")?;
+    let networks = call.required_data(0, "networks")?;
     let parsed = networks
         .as_list()
         .unwrap_or_default()
         .iter()
         .map(Value::to_string)
         .filter_map(|n| Address::parse_strict(&n));
-    Ok(enough(parsed.filter(|n| n.holds(&a)).count()))
+    Ok(enough(parsed.filter(|n| n.contains_network(&a)).count()))
 }
 
 /// Returns true if the set bits are contiguous and start at the least significant bit.

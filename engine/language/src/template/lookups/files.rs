@@ -4,12 +4,12 @@ use super::{Lookup, Request};
 use crate::files::planned::{self, Found};
 use crate::source::{Place, Source};
 use crate::template::filters::text::paths::{self, glob};
-use crate::template::filters::text::patterns::glob_regex;
+use crate::template::filters::text::patterns::glob_to_regex;
 use crate::template::rendering::evaluate::evaluate_with;
 use crate::template::scope::configured;
 use crate::template::syntax::delimiters::Syntax;
 use crate::template::values::convert::{data, text_of};
-use crate::template::values::errors::{from_diagnostic, refuse};
+use crate::template::values::errors::{from_diagnostic, template_error};
 use crate::template::values::{lazy_value, taint};
 use minijinja::Error;
 use protocol::byte_text;
@@ -33,7 +33,7 @@ fn absolute(path: &Path) -> Value {
 /// Returns the candidate paths of the file `name` on the search path for `kind` (`files`,
 /// `templates`, `vars`).
 fn candidate_paths(request: &Request<'_>, name: &str, kind: &str) -> Vec<PathBuf> {
-    let name = paths::expanded_user(name);
+    let name = paths::expand_user(name);
     let folders = request.frame.search_path(kind);
     folders
         .iter()
@@ -46,17 +46,17 @@ fn candidate_paths(request: &Request<'_>, name: &str, kind: &str) -> Vec<PathBuf
 ///
 /// # Errors
 /// In a plan, if an earlier task may create the file.
-pub(super) fn located(
+pub(super) fn find_file(
     request: &Request<'_>,
     name: &str,
     kind: &str,
 ) -> Result<Option<PathBuf>, Error> {
-    found(planned::first(candidate_paths(request, name, kind), false))
+    found_path(planned::first(candidate_paths(request, name, kind), false))
 }
 
 /// Converts a search result to the path or `None`. A result that is unknown until apply becomes an
 /// "unknown" error.
-fn found(found: Found) -> Result<Option<PathBuf>, Error> {
+fn found_path(found: Found) -> Result<Option<PathBuf>, Error> {
     match found {
         Found::There(path) => Ok(Some(path)),
         Found::Missing => Ok(None),
@@ -66,37 +66,38 @@ fn found(found: Found) -> Result<Option<PathBuf>, Error> {
 
 /// Finds a file on the search path for `kind`, and returns its path and its text, decrypted if it
 /// is vaulted.
-pub(crate) fn contents(
+pub(crate) fn read_text(
     request: &Request<'_>,
     name: &str,
     kind: &str,
 ) -> Result<(PathBuf, String), Error> {
-    let (path, bytes) = bytes(request, name, kind)?;
+    let (path, bytes) = read_bytes(request, name, kind)?;
     Ok((path, byte_text::lossless(&bytes)))
 }
 
 /// Finds a file on the search path for `kind`, and returns its path and its bytes, decrypted if it
 /// is vaulted. Secret content makes the result secret.
-pub(crate) fn bytes(
+pub(crate) fn read_bytes(
     request: &Request<'_>,
     name: &str,
     kind: &str,
 ) -> Result<(PathBuf, Vec<u8>), Error> {
-    let path = located(request, name, kind)?.ok_or_else(|| not_found(request, name, kind))?;
+    let path =
+        find_file(request, name, kind)?.ok_or_else(|| not_found_error(request, name, kind))?;
     let bytes = crate::files::inputs::read(&path)
-        .map_err(|e| refuse(format!("cannot read {}: {e}", path.display())))?;
+        .map_err(|e| template_error(format!("cannot read {}: {e}", path.display())))?;
     let plain =
         request.frame.engine().vault().content(&path, &bytes).map_err(|d| from_diagnostic(*d))?;
     let planned_secret = matches!(planned::content(&path), Ok(Some((_, true))));
     if let Some(secret) = plain.as_deref().or(planned_secret.then_some(bytes.as_slice())) {
         let text = Value::str(byte_text::lossless(secret));
         request.frame.engine().vault().remember(text.to_string().into());
-        taint::used_secret(&lazy_value::LazyValue::Data(text));
+        taint::record_secret(&lazy_value::LazyValue::Data(text));
     }
     Ok((path, plain.map_or(bytes, |plain| plain.to_vec())))
 }
 
-fn not_found(request: &Request<'_>, name: &str, kind: &str) -> Error {
+fn not_found_error(request: &Request<'_>, name: &str, kind: &str) -> Error {
     let folders = request.frame.search_path(kind);
     let error = crate::diagnostic::Diagnostic::new(
         crate::diagnostic::Kind::Template,
@@ -113,7 +114,7 @@ fn not_found(request: &Request<'_>, name: &str, kind: &str) -> Error {
 fn file(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     let (left, right) = (request.flag("lstrip", false)?, request.flag("rstrip", true)?);
     let read = |name: String| {
-        let (_, text) = contents(request, &name, "files")?;
+        let (_, text) = read_text(request, &name, "files")?;
         let text = if left { text.trim_start() } else { &text };
         Ok(Value::str(if right { text.trim_end() } else { text }))
     };
@@ -122,7 +123,7 @@ fn file(request: &Request<'_>) -> Result<Vec<Value>, Error> {
 
 /// Returns the full content of each file, decrypted if it is vaulted.
 fn unvault(request: &Request<'_>) -> Result<Vec<Value>, Error> {
-    request.texts().map(|name| Ok(Value::from(contents(request, &name, "files")?.1))).collect()
+    request.texts().map(|name| Ok(Value::from(read_text(request, &name, "files")?.1))).collect()
 }
 
 fn template(request: &Request<'_>) -> Result<Vec<Value>, Error> {
@@ -132,7 +133,7 @@ fn template(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     };
     let mut out = Vec::new();
     for name in request.texts() {
-        let (path, text) = contents(request, &name, "templates")?;
+        let (path, text) = read_text(request, &name, "templates")?;
         let mut names = template_variables(request, &name, &path);
         names.extend(own.clone());
         let frame = request.frame.with(names);
@@ -185,7 +186,7 @@ fn template_variables(
 /// Returns the files that match a pattern once the planned changes are made.
 fn planned_glob(pattern: &Path) -> Result<Vec<PathBuf>, Error> {
     let whole = std::path::absolute(pattern).unwrap_or_else(|_| pattern.to_owned());
-    let matcher = glob_regex(&whole.to_string_lossy());
+    let matcher = glob_to_regex(&whole.to_string_lossy());
     let fits = |path: &str| {
         matcher.as_ref().is_some_and(|matcher| matcher.is_match(path).unwrap_or(false))
     };
@@ -198,7 +199,7 @@ fn fileglob(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     let folders = request.frame.search_path("files");
     let mut out = Vec::new();
     for term in request.texts() {
-        let term = paths::expanded_user(&term);
+        let term = paths::expand_user(&term);
         let found = match Path::new(&term).is_absolute() {
             true => planned_glob(Path::new(&term))?,
             false => {
@@ -221,8 +222,8 @@ fn filetree(request: &Request<'_>) -> Result<Vec<Value>, Error> {
             .iter()
             .map(|place| planned::at(place, false))
             .find(|found| *found != Found::Missing);
-        if let Some(root) = found(root.unwrap_or(Found::Missing))? {
-            walk(&root, &root, &mut out)?;
+        if let Some(root) = found_path(root.unwrap_or(Found::Missing))? {
+            walk_filetree(&root, &root, &mut out)?;
         }
     }
     Ok(out)
@@ -230,9 +231,10 @@ fn filetree(request: &Request<'_>) -> Result<Vec<Value>, Error> {
 
 /// Appends a `filetree` entry to `out` for everything below `folder`, recursively, with paths
 /// relative to `root`.
-fn walk(root: &Path, folder: &Path, out: &mut Vec<Value>) -> Result<(), Error> {
+fn walk_filetree(root: &Path, folder: &Path, out: &mut Vec<Value>) -> Result<(), Error> {
     use std::os::unix::fs::MetadataExt;
-    let wrong = |e: std::io::Error| refuse(format!("cannot read {}: {e}", folder.display()));
+    let wrong =
+        |e: std::io::Error| template_error(format!("cannot read {}: {e}", folder.display()));
     let mut entries: Vec<PathBuf> =
         std::fs::read_dir(folder).map_err(wrong)?.flatten().map(|e| e.path()).collect();
     entries.sort();
@@ -264,17 +266,17 @@ fn walk(root: &Path, folder: &Path, out: &mut Vec<Value>) -> Result<(), Error> {
             ("mtime", Value::Int(status.mtime())),
         ]));
         if state == "directory" {
-            walk(root, &path, out)?;
+            walk_filetree(root, &path, out)?;
         }
     }
     Ok(())
 }
 
 /// Splits an option (a string or a list of strings) into names at the separators in `between`.
-fn names(value: Option<&Value>, between: &[char]) -> Vec<String> {
+fn split_names(value: Option<&Value>, between: &[char]) -> Vec<String> {
     match value {
         None | Some(Value::Null) => Vec::new(),
-        Some(Value::List(l)) => l.iter().flat_map(|v| names(Some(v), between)).collect(),
+        Some(Value::List(l)) => l.iter().flat_map(|v| split_names(Some(v), between)).collect(),
         Some(v) => v
             .to_string()
             .split(between)
@@ -292,8 +294,8 @@ fn first_found(request: &Request<'_>) -> Result<Vec<Value>, Error> {
         false => wanted
             .extend(paths.iter().flat_map(|p| files.iter().map(move |f| Path::new(p).join(f)))),
     };
-    let files = |files: Option<&Value>| names(files, &[',', ';']);
-    let folders = |folders: Option<&Value>| names(folders, &[',', ':', ';']);
+    let files = |files: Option<&Value>| split_names(files, &[',', ';']);
+    let folders = |folders: Option<&Value>| split_names(folders, &[',', ':', ';']);
     add(files(request.option("files")?.as_ref()), folders(request.option("paths")?.as_ref()));
     let mut flat = Vec::new();
     for term in &request.terms {
@@ -306,7 +308,7 @@ fn first_found(request: &Request<'_>) -> Result<Vec<Value>, Error> {
         match term.as_map() {
             None if !matches!(term, Value::Str(_)) => {
                 let kind = term.python_type();
-                return Err(refuse(format!(
+                return Err(template_error(format!(
                     "Invalid term supplied: a string, a mapping or a list of them is needed, not '{kind}'"
                 )));
             }
@@ -322,14 +324,14 @@ fn first_found(request: &Request<'_>) -> Result<Vec<Value>, Error> {
         for place in candidate_paths(request, &path.display().to_string(), request.folder) {
             // A candidate that a task might create, but that no task mentions, does not stop the
             // search.
-            match found(planned::at(&place, false))? {
+            match found_path(planned::at(&place, false))? {
                 Some(found) => return Ok(vec![absolute(&found)]),
                 None => missing.push(place),
             }
         }
     }
     if !skip {
-        found(planned::first(missing, false))?;
+        found_path(planned::first(missing, false))?;
     }
     match skip {
         true => Ok(Vec::new()),

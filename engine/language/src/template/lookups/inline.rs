@@ -1,18 +1,18 @@
 //! Inline options in a lookup term: `key name=value other="a b"`.
 
 use super::Request;
-use crate::template::values::errors::refuse;
+use crate::template::values::errors::template_error;
 use minijinja::Error;
 
 /// A parsed term.
-pub(crate) struct Inline {
+pub(crate) struct InlineTerm {
     /// The part of the term that is not an option.
     pub(crate) key: String,
     options: Vec<(String, String)>,
 }
 
 /// Splits a string at spaces and line breaks outside quotes. The words keep their quotes.
-fn words(text: &str) -> Vec<String> {
+fn split_words(text: &str) -> Vec<String> {
     let mut out = vec![String::new()];
     let mut quote = None;
     for c in text.chars() {
@@ -34,30 +34,32 @@ fn words(text: &str) -> Vec<String> {
     out
 }
 
-fn unquoted(text: &str) -> &str {
+fn strip_quotes(text: &str) -> &str {
     let inner = |q: char| text.strip_prefix(q).and_then(|t| t.strip_suffix(q));
     inner('"').or_else(|| inner('\'')).unwrap_or(text)
 }
 
-impl Inline {
+impl InlineTerm {
     /// Parses a lookup term into its key and its `name=value` options.
     ///
     /// # Errors
     /// An option is not listed in `known`.
-    pub(crate) fn parse(term: &str, known: &[&str]) -> Result<Inline, Error> {
+    pub(crate) fn parse(term: &str, known: &[&str]) -> Result<InlineTerm, Error> {
         let (mut key, mut options) = (Vec::new(), Vec::new());
-        for word in words(term) {
+        for word in split_words(term) {
             match word.split_once('=').filter(|(name, _)| {
                 name.chars().all(|c| c.is_alphanumeric() || c == '_') && !name.is_empty()
             }) {
                 Some((name, value)) if known.contains(&name) => {
-                    options.push((name.to_owned(), unquoted(value).to_owned()))
+                    options.push((name.to_owned(), strip_quotes(value).to_owned()))
                 }
-                Some((name, _)) => return Err(refuse(format!("{name} is not a valid option"))),
+                Some((name, _)) => {
+                    return Err(template_error(format!("{name} is not a valid option")));
+                }
                 None => key.push(word),
             }
         }
-        Ok(Inline { key: key.join(" "), options })
+        Ok(InlineTerm { key: key.join(" "), options })
     }
 
     /// Returns an option from the term, falling back to the lookup's keyword arguments.

@@ -3,7 +3,7 @@
 use super::{Lookup, Request};
 use crate::diagnostic::{Diagnostic, Kind};
 use crate::template::filters::containers::subelements::subelements;
-use crate::template::values::errors::{from_diagnostic, refuse};
+use crate::template::values::errors::{from_diagnostic, template_error};
 use minijinja::Error;
 use protocol::value::Value;
 
@@ -17,9 +17,9 @@ pub(crate) const LOOKUPS: &[(&str, Lookup)] = &[
         Ok(items.map(|(i, v)| Value::list([Value::from(i), v])).collect())
     }),
     ("together", |r| {
-        let lists: Vec<_> = r.terms.iter().map(listed).collect();
+        let lists: Vec<_> = r.terms.iter().map(items_or_single).collect();
         if lists.is_empty() {
-            return Err(refuse("with_together requires at least one element in each list"));
+            return Err(template_error("with_together requires at least one element in each list"));
         }
         let rows = lists.iter().map(Vec::len).max().unwrap_or(0);
         Ok((0..rows)
@@ -30,18 +30,18 @@ pub(crate) const LOOKUPS: &[(&str, Lookup)] = &[
     ("cartesian", nested),
     ("subelements", |r| {
         if !(2..=3).contains(&r.terms.len()) {
-            return Err(refuse("subelements lookup expects a list of two or three items"));
+            return Err(template_error("subelements lookup expects a list of two or three items"));
         }
         let (list, rest) = (&r.terms[0], &r.terms[1..]);
         let (true, Some(key)) = (matches!(list, Value::List(_) | Value::Map(_)), rest[0].as_str())
         else {
-            return Err(refuse(
+            return Err(template_error(
                 "subelements lookup expects a list of two or three items, first a dict or a list, second a string pointing to the subkey",
             ));
         };
         let flags = rest.get(1);
         if flags.is_some_and(|f| f.as_map().is_none()) {
-            return Err(refuse(
+            return Err(template_error(
                 "subelements lookup: the optional third item must be a dict with flags such as skip_missing",
             ));
         }
@@ -64,13 +64,13 @@ pub(crate) const LOOKUPS: &[(&str, Lookup)] = &[
 ];
 
 /// Returns a list's items, or any other value as a single item.
-fn listed(value: &Value) -> Vec<Value> {
+fn items_or_single(value: &Value) -> Vec<Value> {
     value.as_list().map_or_else(|| vec![value.clone()], <[Value]>::to_vec)
 }
 
 /// Flattens the terms by one level.
 fn flatten_once(terms: &[Value]) -> Vec<Value> {
-    terms.iter().flat_map(listed).collect()
+    terms.iter().flat_map(items_or_single).collect()
 }
 
 /// Flattens the terms at every depth, dropping nulls and the strings `None` and `null`.
@@ -89,7 +89,7 @@ fn flatten_all(terms: &[Value]) -> Vec<Value> {
 
 fn dict(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     let mut out = Vec::new();
-    for term in request.terms.iter().flat_map(listed) {
+    for term in request.terms.iter().flat_map(items_or_single) {
         let map = term.as_map().ok_or_else(|| {
             let error = Diagnostic::new(
                 Kind::Template,
@@ -106,11 +106,15 @@ fn dict(request: &Request<'_>) -> Result<Vec<Value>, Error> {
 
 fn nested(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     let mut rows: Vec<Vec<Value>> = vec![Vec::new()];
-    for items in request.terms.iter().map(listed) {
-        crate::template::values::limits::containers(rows.len().saturating_mul(items.len()))?;
+    for items in request.terms.iter().map(items_or_single) {
+        crate::template::values::limits::check_container_count(
+            rows.len().saturating_mul(items.len()),
+        )?;
         rows = rows
             .iter()
-            .flat_map(|row| items.iter().map(|x| row.iter().cloned().chain(listed(x)).collect()))
+            .flat_map(|row| {
+                items.iter().map(|x| row.iter().cloned().chain(items_or_single(x)).collect())
+            })
             .collect();
     }
     Ok(if request.terms.is_empty() {

@@ -2,8 +2,8 @@
 
 use super::{Lookup, Request};
 use crate::files::planned::{self, Found};
-use crate::template::filters::passwords::{Scheme, generated, hashed};
-use crate::template::values::errors::refuse;
+use crate::template::filters::passwords::{Scheme, generate_password, hash_password};
+use crate::template::values::errors::template_error;
 use crate::template::values::taint;
 use minijinja::Error;
 use protocol::value::Value;
@@ -57,11 +57,11 @@ fn password(request: &Request<'_>, term: &str) -> Result<Value, Error> {
         given.map_or_else(|| request.option(name), |g| Ok(Some(Value::str(g))))
     };
     let length = option("length")?.and_then(|l| l.to_string().parse().ok()).unwrap_or(20);
-    let chars = alphabet(option("chars")?.as_ref());
+    let chars = expand_alphabet(option("chars")?.as_ref());
     let seed = option("seed")?.filter(Value::truthy);
     let scheme = option("encrypt")?
         .filter(Value::truthy)
-        .map(|e| Scheme::named(&e.to_string()))
+        .map(|e| Scheme::from_name(&e.to_string()))
         .transpose()?;
     let ident = option("ident")?.filter(|i| *i != Value::Null).map(|i| i.to_string());
     taint::mark_secret();
@@ -70,7 +70,7 @@ fn password(request: &Request<'_>, term: &str) -> Result<Value, Error> {
         false => playbook_dir(request).join(path),
     };
     let is_kept = path != Path::new("/dev/null");
-    let _making = GENERATION_LOCK.lock().unwrap_or_else(PoisonError::into_inner);
+    let _guard = GENERATION_LOCK.lock().unwrap_or_else(PoisonError::into_inner);
     if let Found::Open(why) = planned::at(&path, true) {
         return Err(taint::unknown(&why));
     }
@@ -93,7 +93,7 @@ fn password(request: &Request<'_>, term: &str) -> Result<Value, Error> {
     let mut kept = match before {
         Some(kept) => kept,
         None => PasswordFile {
-            password: generated(&chars, length, seed.as_ref())?,
+            password: generate_password(&chars, length, seed.as_ref())?,
             ..PasswordFile::default()
         },
     };
@@ -103,11 +103,11 @@ fn password(request: &Request<'_>, term: &str) -> Result<Value, Error> {
     }
     if is_kept && !is_complete {
         write_password_file(&path, &kept)
-            .map_err(|e| refuse(format!("cannot write {}: {e}", path.display())))?;
+            .map_err(|e| template_error(format!("cannot write {}: {e}", path.display())))?;
     }
     request.frame.engine().vault().remember(kept.password.as_str().into());
     match scheme {
-        Some(scheme) => hashed(
+        Some(scheme) => hash_password(
             scheme,
             &kept.password,
             kept.salt.as_deref().unwrap_or_default(),
@@ -139,7 +139,7 @@ fn write_password_file(path: &Path, kept: &PasswordFile) -> std::io::Result<()> 
 
 /// Expands the `chars` option (a list or comma-separated string) to characters. Set names such as
 /// `digits` expand to their members; anything else is literal.
-fn alphabet(given: Option<&Value>) -> Vec<char> {
+fn expand_alphabet(given: Option<&Value>) -> Vec<char> {
     let names: Vec<String> = match given {
         None | Some(Value::Null) => {
             ["ascii_letters", "digits", ".,:-_"].map(str::to_owned).to_vec()

@@ -13,7 +13,7 @@ use super::{Lookup, Request};
 use crate::diagnostic::{Diagnostic, Kind};
 use crate::template::rendering::plugins;
 use crate::template::values::convert::argument;
-use crate::template::values::errors::{from_diagnostic, refuse};
+use crate::template::values::errors::{from_diagnostic, template_error};
 use crate::template::values::lazy_value::LazyValue;
 use crate::template::values::{frame, taint};
 use minijinja::Error;
@@ -25,29 +25,29 @@ use std::time::{Duration, Instant};
 
 /// The lookups, under their current and former names.
 pub(crate) const LOOKUPS: &[(&str, Lookup)] = &[
-    ("hashi_vault", hashi_vault::any),
+    ("hashi_vault", hashi_vault::hashi_vault_lookup),
     ("vault_list", hashi_vault::list),
     ("vault_read", hashi_vault::read),
-    ("vault_kv1_get", hashi_vault::first_version),
-    ("vault_kv2_get", hashi_vault::second_version),
+    ("vault_kv1_get", hashi_vault::kv1_get),
+    ("vault_kv2_get", hashi_vault::kv2_get),
     ("ssm_parameter", aws::parameters),
     ("aws_ssm", aws::parameters),
     ("secretsmanager_secret", aws::secrets),
     ("aws_secret", aws::secrets),
     ("gcp_secret_manager", google::secrets),
     ("azure_keyvault_secret", azure::secrets),
-    ("sops", sops::files),
-    ("passwordstore", programs::pass),
+    ("sops", sops::decrypt_files),
+    ("passwordstore", programs::passwordstore),
     ("onepassword", programs::onepassword),
     ("bitwarden", programs::bitwarden),
 ];
 
 /// The responses cached in this run, keyed by request.
-static RESPONSE_CACHE: LazyLock<Mutex<HashMap<String, Slot>>> = LazyLock::new(Mutex::default);
+static RESPONSE_CACHE: LazyLock<Mutex<HashMap<String, CacheSlot>>> = LazyLock::new(Mutex::default);
 
 /// The cache entry for one request. Its lock makes other callers wait while the request is in
 /// flight.
-type Slot = Arc<Mutex<Option<CachedResponse>>>;
+type CacheSlot = Arc<Mutex<Option<CachedResponse>>>;
 
 struct CachedResponse {
     answer: Answer,
@@ -56,16 +56,16 @@ struct CachedResponse {
 }
 
 impl CachedResponse {
-    /// Returns true if the cached response is valid for a request made at `asked`. A value is valid
+    /// Returns true if the cached response is valid for a request made at `requested_at`. A value is valid
     /// until its lease expires, and a failure only for requests that were already waiting.
-    fn counts(&self, asked: Instant) -> bool {
+    fn is_valid_at(&self, requested_at: Instant) -> bool {
         match &self.answer {
             Ok(_) => {
                 self.time_to_live.is_none_or(|time_to_live| self.since.elapsed() < time_to_live)
             }
             // Callers that were waiting would get the same error. Later callers retry, because the
             // problem may have been fixed.
-            Err(_) => asked < self.since,
+            Err(_) => requested_at < self.since,
         }
     }
 }
@@ -79,12 +79,12 @@ type Answer = Result<Value, Failure>;
 ///
 /// # Errors
 /// An earlier task, which may create the secret, has not finished.
-fn once(
+fn cached_response(
     request: &Request<'_>,
     question: &str,
     ask: impl FnOnce() -> services::Result<(Value, Option<Duration>)>,
 ) -> Result<Answer, Error> {
-    let asked = Instant::now();
+    let requested_at = Instant::now();
     let slot = RESPONSE_CACHE
         .lock()
         .unwrap_or_else(PoisonError::into_inner)
@@ -92,7 +92,7 @@ fn once(
         .or_default()
         .clone();
     let mut known = slot.lock().unwrap_or_else(PoisonError::into_inner);
-    if let Some(known) = known.as_ref().filter(|known| known.counts(asked)) {
+    if let Some(known) = known.as_ref().filter(|known| known.is_valid_at(requested_at)) {
         return Ok(track_secret(&known.answer));
     }
     frame::require_task_started(Some(request.frame))?;
@@ -109,18 +109,18 @@ fn once(
 /// response.
 fn track_secret(answer: &Answer) -> Answer {
     if let Ok(value) = answer {
-        taint::used_secret(&LazyValue::Data(value.clone()));
+        taint::record_secret(&LazyValue::Data(value.clone()));
     }
     answer.clone()
 }
 
-/// Converts a secret store's failure to a template error; `said` is Ansible's wording of it, if
+/// Converts a secret store's failure to a template error; `ansible_message` is Ansible's wording of it, if
 /// there is one.
-fn failed(failure: Failure, said: Option<String>) -> Error {
+fn store_error(failure: Failure, ansible_message: Option<String>) -> Error {
     let error = Diagnostic::new(Kind::Template, failure.summary.clone());
     let error = failure.notes.iter().fold(error, Diagnostic::note);
     let error = failure.hint.iter().fold(error, Diagnostic::hint);
-    from_diagnostic(error.said(said.unwrap_or_else(|| failure.to_string())))
+    from_diagnostic(error.said(ansible_message.unwrap_or_else(|| failure.to_string())))
 }
 
 /// Delegates to the Python lookup `name` of an installed collection, for a feature (`what`) that
@@ -128,11 +128,15 @@ fn failed(failure: Failure, said: Option<String>) -> Error {
 ///
 /// # Errors
 /// The Python lookup is not installed, or it fails.
-fn by_collection(request: &Request<'_>, name: &str, what: &str) -> Result<Vec<Value>, Error> {
+fn delegate_to_collection(
+    request: &Request<'_>,
+    name: &str,
+    what: &str,
+) -> Result<Vec<Value>, Error> {
     let plugin = plugins::installed_lookup(name)?.ok_or_else(|| {
         let failure =
-            Failure::new(format!("{what} is not supported by this program's own lookup `{name}`"));
-        failed(failure.hint("to use it, install ansible-core and the collection"), None)
+            Failure::new(format!("{what} is not supported by the built-in lookup `{name}`"));
+        store_error(failure.hint("to use it, install ansible-core and the collection"), None)
     })?;
     frame::require_task_started(Some(request.frame))?;
     taint::mark_secret();
@@ -161,13 +165,13 @@ impl<'a> Settings<'a> {
         variables: &[&str],
         environment: &[&str],
     ) -> Result<Option<Value>, Error> {
-        let says =
+        let is_set =
             |value: &Value| !matches!(value.reveal(), Value::Null) && value.as_str() != Some("");
         if let Some(text) = names.iter().find_map(|name| self.term.get(*name)) {
             return Ok(Some(Value::str(text)));
         }
         for name in names {
-            if let Some(value) = self.request.option(name)?.filter(says) {
+            if let Some(value) = self.request.option(name)?.filter(is_set) {
                 return Ok(Some(value));
             }
         }
@@ -178,7 +182,7 @@ impl<'a> Settings<'a> {
                 .lookup(name)
                 .map(|value| argument(&value))
                 .transpose()?
-                .filter(says)
+                .filter(is_set)
             {
                 return Ok(Some(value));
             }
@@ -196,10 +200,13 @@ impl<'a> Settings<'a> {
         Ok(self.value(names, variables, environment)?.map(|value| value.to_string()))
     }
 
-    fn flag(&self, name: &str, usual: bool) -> Result<bool, Error> {
-        let Some(value) = self.value(&[name], &[], &[])? else { return Ok(usual) };
+    fn flag(&self, name: &str, default: bool) -> Result<bool, Error> {
+        let Some(value) = self.value(&[name], &[], &[])? else { return Ok(default) };
         protocol::arguments::FromValue::from_value(&value).map_err(|_| {
-            refuse(format!("the option `{name}` is yes or no, not {}", value.redacted()))
+            template_error(format!(
+                "the option `{name}` must be a boolean, not {}",
+                value.redacted()
+            ))
         })
     }
 }

@@ -2,7 +2,7 @@
 
 use super::{Lookup, Request};
 use crate::template::filters::text::printf;
-use crate::template::values::errors::refuse;
+use crate::template::values::errors::template_error;
 use minijinja::Error;
 use protocol::value::Value;
 
@@ -43,7 +43,7 @@ fn sequence(request: &Request<'_>) -> Result<Vec<Value>, Error> {
                 let unknown: Vec<&str> =
                     options.iter().map(|(n, _)| *n).filter(|n| !names.contains(n)).collect();
                 if !unknown.is_empty() {
-                    return Err(refuse(format!(
+                    return Err(template_error(format!(
                         "unrecognized arguments to with_sequence: {}",
                         unknown.join(", ")
                     )));
@@ -58,7 +58,7 @@ fn sequence(request: &Request<'_>) -> Result<Vec<Value>, Error> {
 }
 
 /// Parses an integer: decimal, or with the prefix `0x`, `0o` or `0b`.
-fn number(text: &str) -> Option<i64> {
+fn parse_integer(text: &str) -> Option<i64> {
     let (sign, digits) = text.strip_prefix('-').map_or((1, text), |t| (-1, t));
     let found =
         match (digits.strip_prefix("0x"), digits.strip_prefix("0o"), digits.strip_prefix("0b")) {
@@ -72,8 +72,8 @@ fn number(text: &str) -> Option<i64> {
 
 /// Parses the integer option `name`, with an error that names it.
 fn integer_option(name: &str, text: &str) -> Result<i64, Error> {
-    number(text).ok_or_else(|| {
-        refuse(format!("option '{name}' has an invalid value: '{text}' is not an integer"))
+    parse_integer(text).ok_or_else(|| {
+        template_error(format!("option '{name}' has an invalid value: '{text}' is not an integer"))
     })
 }
 
@@ -115,29 +115,34 @@ impl Sequence {
             (_, Some(0)) => return Ok(()),
             (None, Some(count)) => self.start + count * self.stride - 1,
             (Some(end), None) => end,
-            (None, None) => return Err(refuse("must specify count or end in with_sequence")),
+            (None, None) => {
+                return Err(template_error("must specify count or end in with_sequence"));
+            }
             (Some(_), Some(_)) => {
-                return Err(refuse("can't specify both count and end in with_sequence"));
+                return Err(template_error("can't specify both count and end in with_sequence"));
             }
         };
         if self.stride == 0 {
             return Ok(());
         }
         if self.stride > 0 && end < self.start {
-            return Err(refuse("to count backwards make stride negative"));
+            return Err(template_error("to count backwards make stride negative"));
         }
         if self.stride < 0 && end > self.start {
-            return Err(refuse("to count forward don't make stride negative"));
+            return Err(template_error("to count forward don't make stride negative"));
         }
         if self.format.matches('%').count() != 1 {
-            return Err(refuse(format!("bad formatting string: {}", self.format)));
+            return Err(template_error(format!("bad formatting string: {}", self.format)));
         }
         if (end - self.start) / self.stride > MAX_SEQUENCE_LENGTH {
-            return Err(refuse("the sequence does not end within a million numbers"));
+            return Err(template_error("the sequence exceeds the limit of one million numbers"));
         }
         let mut at = self.start;
         while (self.stride > 0 && at <= end) || (self.stride < 0 && at >= end) {
-            out.push(Value::from(printf::percent(&self.format, &[minijinja::Value::from(at)])?));
+            out.push(Value::from(printf::percent_format(
+                &self.format,
+                &[minijinja::Value::from(at)],
+            )?));
             at += self.stride;
         }
         Ok(())

@@ -5,7 +5,7 @@ use crate::diagnostic::{Diagnostic, Kind};
 use crate::files::planned;
 use crate::template::filters::text::patterns;
 use crate::template::values::convert::data;
-use crate::template::values::errors::{self, from_diagnostic, refuse};
+use crate::template::values::errors::{self, from_diagnostic, template_error};
 use crate::template::values::frame::use_volatile;
 use crate::template::values::taint;
 use host::formats::command_line::{is_volatile, words};
@@ -28,22 +28,24 @@ pub(crate) const LOOKUPS: &[(&str, Lookup)] = &[
             })
             .collect()
     }),
-    ("pipe", |r| r.texts().map(|c| piped(r, &c).map(|t| Value::str(t.trim_end()))).collect()),
+    ("pipe", |r| {
+        r.texts().map(|c| run_shell_command(r, &c).map(|t| Value::str(t.trim_end()))).collect()
+    }),
     ("lines", |r| {
         let mut out = Vec::new();
         for command in r.texts() {
-            out.extend(piped(r, &command)?.lines().map(Value::str));
+            out.extend(run_shell_command(r, &command)?.lines().map(Value::str));
         }
         Ok(out)
     }),
-    ("inventory_hostnames", hostnames),
+    ("inventory_hostnames", inventory_hostnames),
     ("config", config),
 ];
 
 fn vars(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     let find = |term: &Value| {
         let Some(name) = term.as_str() else {
-            return Err(refuse(format!(
+            return Err(template_error(format!(
                 "Variable name must be 'str' not '{}'",
                 term.python_type()
             )));
@@ -59,7 +61,8 @@ fn vars(request: &Request<'_>) -> Result<Vec<Value>, Error> {
                     .unwrap_or_default(),
             ),
             (None, _)
-                if let Some(cause) = errors::latest().and_then(|miss| miss.cause_for(name)) =>
+                if let Some(cause) =
+                    errors::latest_miss().and_then(|miss| miss.cause_for(name)) =>
             {
                 Err(from_diagnostic(cause))
             }
@@ -85,18 +88,18 @@ fn varnames(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     let mut out = Vec::new();
     for term in &request.terms {
         let Some(term) = term.as_str() else {
-            return Err(refuse(format!(
+            return Err(template_error(format!(
                 "Invalid setting identifier, \"{term}\" is not a string, its a {}",
                 term.python_type()
             )));
         };
         let unusable = |e: Error| {
-            refuse(format!(
+            template_error(format!(
                 "Unable to use \"{term}\" as a search parameter: {}",
                 e.detail().unwrap_or_default()
             ))
         };
-        let pattern = patterns::pattern(term, false, false).map_err(unusable)?;
+        let pattern = patterns::compile_pattern(term, false, false).map_err(unusable)?;
         out.extend(names.iter().filter(|n| pattern.is_match(n).unwrap_or(false)).map(Value::str));
     }
     Ok(out)
@@ -104,7 +107,7 @@ fn varnames(request: &Request<'_>) -> Result<Vec<Value>, Error> {
 
 /// Runs a shell command on the controller, in the playbook's directory, and returns its stdout.
 /// Fails on a non-zero exit code.
-fn piped(request: &Request<'_>, command: &str) -> Result<String, Error> {
+fn run_shell_command(request: &Request<'_>, command: &str) -> Result<String, Error> {
     let mut shell = Command::new("/bin/sh");
     shell.arg("-c").arg(command);
     // The last search directory is the playbook's. An empty path means the working directory, so no
@@ -125,10 +128,10 @@ fn piped(request: &Request<'_>, command: &str) -> Result<String, Error> {
         shell.current_dir(folder);
     }
     let output = run_with_watchdog(&mut shell, command)
-        .map_err(|e| refuse(format!("cannot run `{command}`: {e}")))?;
+        .map_err(|e| template_error(format!("cannot run `{command}`: {e}")))?;
     if !output.status.success() {
         let words = String::from_utf8_lossy(&output.stderr);
-        return Err(refuse(format!(
+        return Err(template_error(format!(
             "lookup_plugin.pipe({command}) returned {}: {}",
             output.status.code().map_or_else(|| output.status.to_string(), |c| c.to_string()),
             words.trim_end()
@@ -163,7 +166,7 @@ fn run_with_watchdog(command: &mut Command, name: &str) -> std::io::Result<Outpu
 
 /// Implements `inventory_hostnames`: matches host patterns, including `:!` and `:&`, against the
 /// `groups` variable.
-fn hostnames(request: &Request<'_>) -> Result<Vec<Value>, Error> {
+fn inventory_hostnames(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     let groups = request.frame.lookup("groups").map(|g| data(&g)).transpose()?.unwrap_or_default();
     let all: Vec<Value> = groups.get("all").and_then(Value::as_list).unwrap_or_default().to_vec();
     let members = |name: &str| -> Vec<Value> {
@@ -195,7 +198,7 @@ fn hostnames(request: &Request<'_>) -> Result<Vec<Value>, Error> {
 
 /// Returns the hosts whose name or group matches a glob pattern.
 fn hosts_matching_glob(pattern: &str, groups: &Value, all: &[Value]) -> Vec<Value> {
-    let Some(regex) = patterns::glob_regex(pattern) else { return Vec::new() };
+    let Some(regex) = patterns::glob_to_regex(pattern) else { return Vec::new() };
     let fits = |name: &Value| regex.is_match(&name.to_string()).unwrap_or(false);
     let of_groups = groups.as_map().into_iter().flatten().filter(|(name, _)| fits(name));
     let members: Vec<Value> =
@@ -205,7 +208,7 @@ fn hosts_matching_glob(pattern: &str, groups: &Value, all: &[Value]) -> Vec<Valu
 
 /// Returns the default value of an Ansible configuration setting, or `None` if the setting is not
 /// supported.
-fn default(name: &str) -> Option<Value> {
+fn default_setting(name: &str) -> Option<Value> {
     let home = |path: &str| {
         std::env::var("HOME").map_or_else(|_| format!("~/{path}"), |home| format!("{home}/{path}"))
     };
@@ -277,22 +280,22 @@ fn parse_as_type_of(default: &Value, text: String) -> Value {
 fn config(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     let missing = request.text("on_missing")?.unwrap_or_else(|| "error".into());
     if !matches!(missing.as_str(), "error" | "skip" | "warn") {
-        return Err(refuse(format!(
+        return Err(template_error(format!(
             "Invalid value '{missing}' for config 'on_missing' for 'config' lookup plugin."
         )));
     }
     if request.option("plugin_type")?.is_some() != request.option("plugin_name")?.is_some() {
-        return Err(refuse(
+        return Err(template_error(
             "Both plugin_type and plugin_name are required, cannot use one without the other.",
         ));
     }
     if let Some(term) = request.terms.iter().find(|term| term.as_str().is_none()) {
         let kind = term.python_type();
-        return Err(refuse(format!(
+        return Err(template_error(format!(
             "Invalid setting identifier, {term} is not a <class 'str'>, its a <class '{kind}'>."
         )));
     }
-    let setting = |name: String| match default(&name) {
+    let setting = |name: String| match default_setting(&name) {
         Some(default) => {
             let variable = format!(
                 "ANSIBLE_{}",
@@ -304,7 +307,7 @@ fn config(request: &Request<'_>) -> Result<Vec<Value>, Error> {
             ))
         }
         None if missing != "error" => Ok(None),
-        None => Err(refuse(format!("No config definition exists for '{name}'."))),
+        None => Err(template_error(format!("No config definition exists for '{name}'."))),
     };
     let found: Result<Vec<Option<Value>>, Error> = request.texts().map(setting).collect();
     Ok(found?.into_iter().flatten().collect())

@@ -1,11 +1,11 @@
 //! Lookups in INI, properties and CSV files.
 
-use super::files::{bytes, contents};
-use super::inline::Inline;
+use super::files::{read_bytes, read_text};
+use super::inline::InlineTerm;
 use super::{Lookup, Request};
-use crate::template::filters::text::charset::decoded;
+use crate::template::filters::text::charset::decode_bytes;
 use crate::template::filters::text::patterns;
-use crate::template::values::errors::refuse;
+use crate::template::values::errors::template_error;
 use minijinja::Error;
 use protocol::value::Value;
 
@@ -46,7 +46,7 @@ impl Ini {
     /// Parses INI or properties text, and returns the entries of the requested section and those of
     /// `DEFAULT`.
     fn entries(&self, text: &str) -> Result<(Entries, Entries), Error> {
-        let (mut own, mut usual, mut found) = (Entries::new(), Entries::new(), self.properties);
+        let (mut own, mut defaults, mut found) = (Entries::new(), Entries::new(), self.properties);
         let mut section = if self.properties { self.section.clone() } else { String::new() };
         for line in host::formats::ini::lines(text) {
             let bare = line.text;
@@ -56,7 +56,7 @@ impl Ini {
                 continue;
             }
             let target = match section.as_str() {
-                "DEFAULT" => &mut usual,
+                "DEFAULT" => &mut defaults,
                 name if name == self.section => &mut own,
                 _ => continue,
             };
@@ -70,14 +70,14 @@ impl Ini {
                 Some((key, value)) => (self.key(key), Some(value.to_owned())),
                 None if self.allow_no_value || self.properties => (self.key(bare), None),
                 None => {
-                    return Err(refuse(format!(
+                    return Err(template_error(format!(
                         "Source contains parsing errors: {} has a line without a value: {bare}",
                         self.file
                     )));
                 }
             };
             if target.iter().any(|(k, _)| *k == key) {
-                return Err(refuse(format!(
+                return Err(template_error(format!(
                     "Duplicate option in '{}': {key} of section {section}",
                     self.file
                 )));
@@ -85,18 +85,18 @@ impl Ini {
             target.push((key, value));
         }
         match found {
-            true => Ok((own, usual)),
-            false => Err(refuse(format!("No section: '{}'", self.section))),
+            true => Ok((own, defaults)),
+            false => Err(template_error(format!("No section: '{}'", self.section))),
         }
     }
 
     /// Replaces `%(other)s` in a value with the value of another entry.
-    fn filled(&self, value: &str, entries: &Entries, depth: usize) -> Result<String, Error> {
+    fn interpolate(&self, value: &str, entries: &Entries, depth: usize) -> Result<String, Error> {
         if !self.interpolation || self.properties || !value.contains('%') {
             return Ok(value.to_owned());
         }
         if depth > 10 {
-            return Err(refuse("Value interpolation too deeply recursive"));
+            return Err(template_error("Value interpolation too deeply recursive"));
         }
         let (mut out, mut rest) = (String::new(), value);
         while let Some(at) = rest.find('%') {
@@ -111,14 +111,14 @@ impl Ini {
                 let key = self.key(name);
                 let found = entries.iter().find(|(k, _)| *k == key).and_then(|(_, v)| v.clone());
                 let found = found.ok_or_else(|| {
-                    refuse(format!(
+                    template_error(format!(
                         "Bad value substitution: there is no option '{name}' for '{value}'"
                     ))
                 })?;
-                out.push_str(&self.filled(&found, entries, depth + 1)?);
+                out.push_str(&self.interpolate(&found, entries, depth + 1)?);
                 rest = tail;
             } else {
-                return Err(refuse(format!(
+                return Err(template_error(format!(
                     "'%' must be followed by '%' or '(', found: '%{after}'"
                 )));
             }
@@ -131,9 +131,9 @@ impl Ini {
 fn ini(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     let mut out = Vec::new();
     for term in request.texts() {
-        let inline = Inline::parse(&term, &INI_OPTIONS)?;
+        let inline = InlineTerm::parse(&term, &INI_OPTIONS)?;
         if inline.key.is_empty() {
-            return Err(refuse(format!(
+            return Err(template_error(format!(
                 "No key to look up was provided as first term within string inline options: {term}"
             )));
         }
@@ -150,24 +150,28 @@ fn ini(request: &Request<'_>) -> Result<Vec<Value>, Error> {
             allow_no_value: flag("allow_no_value", false)? || flag("allow_none", false)?,
             interpolation: flag("interpolation", true)?,
         };
-        let (_, read) = bytes(request, &ini.file, "files")?;
-        let read = decoded(&read, &text("encoding", "utf-8")?)?;
-        let (own, usual) = ini.entries(&read)?;
+        let (_, read) = read_bytes(request, &ini.file, "files")?;
+        let read = decode_bytes(&read, &text("encoding", "utf-8")?)?;
+        let (own, defaults) = ini.entries(&read)?;
         let all: Entries = own
             .iter()
-            .chain(usual.iter().filter(|(k, _)| !own.iter().any(|(o, _)| o == k)))
+            .chain(defaults.iter().filter(|(k, _)| !own.iter().any(|(o, _)| o == k)))
             .cloned()
             .collect();
         if flag("re", false)? {
-            let pattern = patterns::pattern(&inline.key, !ini.case_sensitive, false)?;
+            let pattern = patterns::compile_pattern(&inline.key, !ini.case_sensitive, false)?;
             for (_, value) in all.iter().filter(|(k, _)| pattern.is_match(k).unwrap_or(false)) {
-                out.push(Value::from(ini.filled(value.as_deref().unwrap_or_default(), &all, 0)?));
+                out.push(Value::from(ini.interpolate(
+                    value.as_deref().unwrap_or_default(),
+                    &all,
+                    0,
+                )?));
             }
             continue;
         }
         let key = ini.key(&inline.key);
         match all.iter().find(|(k, _)| *k == key) {
-            Some((_, Some(value))) => out.push(Value::from(ini.filled(value, &all, 0)?)),
+            Some((_, Some(value))) => out.push(Value::from(ini.interpolate(value, &all, 0)?)),
             Some((_, None)) => {}
             None => out.push(Value::from(text("default", "")?)),
         }
@@ -177,7 +181,7 @@ fn ini(request: &Request<'_>) -> Result<Vec<Value>, Error> {
 
 /// Parses CSV into rows. Quoted fields may contain the delimiter and line breaks, and `""` is an
 /// escaped quote (RFC 4180).
-fn rows(text: &str, delimiter: char, quote: char) -> Vec<Vec<String>> {
+fn parse_csv(text: &str, delimiter: char, quote: char) -> Vec<Vec<String>> {
     let (mut rows, mut row, mut field) = (Vec::new(), Vec::new(), String::new());
     let (mut quoted, mut fresh) = (false, true);
     let mut chars = text.chars().peekable();
@@ -215,20 +219,22 @@ const CSV_OPTIONS: [&str; 7] =
     ["file", "delimiter", "encoding", "col", "keycol", "default", "quotechar"];
 
 fn csvfile(request: &Request<'_>) -> Result<Vec<Value>, Error> {
-    let missing = || refuse("Search key is required but was not found");
+    let missing = || template_error("Search key is required but was not found");
     if request.terms.is_empty() {
         return Err(missing());
     }
     let mut out = Vec::new();
     for term in request.texts() {
-        let inline = Inline::parse(&term, &CSV_OPTIONS)?;
+        let inline = InlineTerm::parse(&term, &CSV_OPTIONS)?;
         if inline.key.is_empty() {
             return Err(missing());
         }
         let column = |name: &str, other: usize| match inline.text(request, name)? {
             None => Ok(other),
             Some(text) => text.trim().parse().map_err(|_| {
-                refuse(format!("Option '{name}' has an invalid value: '{text}' is not an integer"))
+                template_error(format!(
+                    "Option '{name}' has an invalid value: '{text}' is not an integer"
+                ))
             }),
         };
         let (wanted, key) = (column("col", 1)?, column("keycol", 0)?);
@@ -240,12 +246,12 @@ fn csvfile(request: &Request<'_>) -> Result<Vec<Value>, Error> {
             })
         };
         let (delimiter, quote) = (single("delimiter", '\t')?, single("quotechar", '"')?);
-        let (_, text) = contents(
+        let (_, text) = read_text(
             request,
             &inline.text(request, "file")?.unwrap_or_else(|| "ansible.csv".into()),
             "files",
         )?;
-        let row = rows(&text, delimiter, quote)
+        let row = parse_csv(&text, delimiter, quote)
             .into_iter()
             .find(|row| row.get(key).is_some_and(|k| *k == inline.key));
         match row.and_then(|mut row| (wanted < row.len()).then(|| row.swap_remove(wanted))) {

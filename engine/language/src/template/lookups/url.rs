@@ -2,7 +2,7 @@
 
 use super::{Lookup, Request};
 use crate::template::values::convert::argument;
-use crate::template::values::errors::refuse;
+use crate::template::values::errors::template_error;
 use host::clients::http;
 use minijinja::Error;
 use protocol::byte_text;
@@ -30,7 +30,7 @@ fn url(request: &Request<'_>) -> Result<Vec<Value>, Error> {
 /// HTTP status of 300 or above.
 fn fetch(request: &Request<'_>, address: &str) -> Result<Vec<u8>, Error> {
     let failed = |why: String| {
-        refuse(format!("Failed lookup url for {}: {why}", http::without_password(address)))
+        template_error(format!("Failed lookup url for {}: {why}", http::without_password(address)))
     };
     if let Some(path) = address.strip_prefix("file://") {
         return std::fs::read(path).map_err(|e| failed(format!("<urlopen error {e}>")));
@@ -42,7 +42,7 @@ fn fetch(request: &Request<'_>, address: &str) -> Result<Vec<u8>, Error> {
     let login = text("username")?
         .map(|user| Ok::<_, Error>((user, text("password")?.unwrap_or_default())))
         .transpose()?;
-    let asked = http::Request {
+    let http_request = http::Request {
         headers: headers
             .as_map()
             .into_iter()
@@ -62,14 +62,14 @@ fn fetch(request: &Request<'_>, address: &str) -> Result<Vec<u8>, Error> {
         agent: text("http_agent")?.unwrap_or_else(|| "ansible-httpget".into()),
         ..http::Request::get(address)
     };
-    let answer = http::ask(&asked).map_err(|trouble| match trouble {
+    let answer = http::ask(&http_request).map_err(|error| match error {
         http::Trouble::Request(why) => failed(format!("<urlopen error {why}>")),
         broken @ http::Trouble::Broken { .. } => failed(broken.to_string()),
     })?;
     match answer.status {
         Some(status) if status >= 300 => {
             let address = http::without_password(address);
-            Err(refuse(format!(
+            Err(template_error(format!(
                 "Received HTTP error for {address}: HTTP Error {status}: {}",
                 answer.reason
             )))
@@ -94,7 +94,9 @@ fn flag(request: &Request<'_>, name: &str, other: bool) -> Result<bool, Error> {
     use protocol::arguments::FromValue;
     setting(request, name)?.map_or(Ok(other), |v| {
         bool::from_value(&v).map_err(|_| {
-            refuse(format!("the option `{name}` of the url lookup is yes or no, not {v}"))
+            template_error(format!(
+                "the option `{name}` of the url lookup must be a boolean, not {v}"
+            ))
         })
     })
 }

@@ -1,10 +1,10 @@
 //! Bare expressions: `when`, `that`, `until`, `changed_when`, `failed_when`.
 
-use super::evaluate::{as_data, evaluate, evaluate_expression};
+use super::evaluate::{compute_as_data, evaluate, evaluate_expression};
 use super::{partial_condition, variables};
 use crate::diagnostic::{Diagnostic, Kind, Result};
 use crate::source::Place;
-use crate::template::scope::cache::Known;
+use crate::template::scope::cache::RenderResult;
 use crate::template::scope::configured::allows_broken_conditions;
 use crate::template::syntax::free_variables::Names;
 use crate::template::syntax::{is_template, rewrite};
@@ -17,24 +17,24 @@ use std::sync::{Arc, LazyLock};
 /// Evaluates a condition to true, false or unknown until apply. A null condition is true.
 pub(crate) fn condition(node: &Node, frame: &Arc<Frame>) -> Result<Condition> {
     match node.data() {
-        Data::Bool(b) => Ok(said(*b)),
-        Data::Str(text) => expression(text, node, frame),
+        Data::Bool(b) => Ok(from_bool(*b)),
+        Data::Str(text) => evaluate_string(text, node, frame),
         Data::Null => Ok(Condition::True),
         Data::Unsafe(inner) if inner.as_str().is_some() => {
             Err(Box::new(untrusted_error(inner.as_str().unwrap_or_default(), node)))
         }
-        _ => Err(Box::new(no_condition(node))),
+        _ => Err(Box::new(not_a_string_error(node))),
     }
 }
 
 /// Returns the error for a condition that is not a string.
-pub(crate) fn no_condition(node: &Node) -> Diagnostic {
-    let error = not_boolean_error(&node_values::plain(node)).at(node.place());
+pub(crate) fn not_a_string_error(node: &Node) -> Diagnostic {
+    let error = not_boolean_error(&node_values::unrendered_value(node)).at(node.place());
     match node.data() {
         Data::Map(_) | Data::List(_) => {
             let error = error.said("Conditional expressions must be strings.");
             Diagnostic {
-                hints: vec!["write it as text, e.g. `when: size > 1`".to_owned()],
+                hints: vec!["write it as a string, e.g. `when: size > 1`".to_owned()],
                 ..error
             }
         }
@@ -43,19 +43,21 @@ pub(crate) fn no_condition(node: &Node) -> Diagnostic {
 }
 
 /// Converts a boolean to a `Condition`.
-fn said(truth: bool) -> Condition {
+fn from_bool(truth: bool) -> Condition {
     if truth { Condition::True } else { Condition::False }
 }
 
 /// Returns the variables that a condition reads.
-pub(crate) fn names(text: &str, place: &Place) -> Result<Names> {
-    template(text)
-        .map_or_else(|| Ok(Names::default()), |template| variables::names(&template, place))
+pub(crate) fn variables_read(text: &str, place: &Place) -> Result<Names> {
+    expression_to_template(text).map_or_else(
+        || Ok(Names::default()),
+        |template| variables::variables_read(&template, place),
+    )
 }
 
 /// Converts a bare expression to a `{{ … }}` template; `None` if it is empty. Text with `{% … %}`
 /// blocks is returned unchanged.
-pub(crate) fn template(text: &str) -> Option<String> {
+pub(crate) fn expression_to_template(text: &str) -> Option<String> {
     if text.contains("{%") {
         return Some(text.to_owned());
     }
@@ -68,57 +70,63 @@ pub(crate) fn template(text: &str) -> Option<String> {
 
 /// Evaluates a string condition. If parts are unknown until apply, the known parts may still
 /// determine the result.
-fn expression(text: &str, node: &Node, frame: &Arc<Frame>) -> Result<Condition> {
+fn evaluate_string(text: &str, node: &Node, frame: &Arc<Frame>) -> Result<Condition> {
     if text.contains("{%") {
-        return block(text, node, frame);
+        return evaluate_blocks(text, node, frame);
     }
-    let Some(template) = template(text) else {
+    let Some(template) = expression_to_template(text) else {
         return if allows_broken_conditions() {
             Ok(Condition::True)
         } else {
             Err(Box::new(empty_error(node)))
         };
     };
-    let value =
-        as_data(node.place(), frame, || evaluate_expression(&template, node.place(), frame))
-            .map_err(|e| Box::new(as_condition_error(*e)))?;
+    let value = compute_as_data(node.place(), frame, || {
+        evaluate_expression(&template, node.place(), frame)
+    })
+    .map_err(|e| Box::new(as_condition_error(*e)))?;
     if let Some(what) = value.first_unknown() {
         let truth = lone(&template).and_then(|inner| {
-            partial_condition::truth(inner, &mut |part| evaluate_part(part, node, frame))
+            partial_condition::evaluate_three_valued(inner, &mut |part| {
+                evaluate_part(part, node, frame)
+            })
         });
-        return Ok(truth.map_or_else(|| Condition::Unknown(what.to_owned()), said));
+        return Ok(truth.map_or_else(|| Condition::Unknown(what.to_owned()), from_bool));
     }
     match value.reveal() {
-        Value::Bool(b) => Ok(said(*b)),
+        Value::Bool(b) => Ok(from_bool(*b)),
         // `{{ name }}` may yield a condition that the user wrote elsewhere. Strings from hosts are
         // never evaluated.
-        Value::Str(said) if lone(text).is_some() => {
-            match !is_template(said)
+        Value::Str(produced) if lone(text).is_some() => {
+            match !is_template(produced)
                 && reads_variables(text, node.place())
-                && frame.is_written(said)
+                && frame.is_written(produced)
             {
-                true => condition(&Node::new(node.place().clone(), Data::Str(said.clone())), frame),
-                false => Err(Box::new(untrusted_error(said, node))),
+                true => {
+                    condition(&Node::new(node.place().clone(), Data::Str(produced.clone())), frame)
+                }
+                false => Err(Box::new(untrusted_error(produced, node))),
             }
         }
-        other if allows_broken_conditions() => Ok(said(other.truthy())),
+        other if allows_broken_conditions() => Ok(from_bool(other.truthy())),
         other => Err(Box::new(not_boolean_error(other).at(node.place()))),
     }
 }
 
 /// Evaluates a part of a condition to a boolean; `None` if it fails or is unknown until apply.
 fn evaluate_part(part: &str, node: &Node, frame: &Arc<Frame>) -> Option<bool> {
-    let template = template(part)?;
-    let value =
-        as_data(node.place(), frame, || evaluate_expression(&template, node.place(), frame))
-            .ok()?;
+    let template = expression_to_template(part)?;
+    let value = compute_as_data(node.place(), frame, || {
+        evaluate_expression(&template, node.place(), frame)
+    })
+    .ok()?;
     value.first_unknown().is_none().then(|| value.reveal().truthy())
 }
 
 /// Evaluates a condition that has `{% … %}` blocks by rendering it; it must print `True` or
 /// `False`.
-fn block(text: &str, node: &Node, frame: &Arc<Frame>) -> Result<Condition> {
-    let value = as_data(node.place(), frame, || evaluate(text, node.place(), frame))
+fn evaluate_blocks(text: &str, node: &Node, frame: &Arc<Frame>) -> Result<Condition> {
+    let value = compute_as_data(node.place(), frame, || evaluate(text, node.place(), frame))
         .map_err(|e| Box::new(as_condition_error(*e)))?;
     if let Some(what) = value.first_unknown() {
         return Ok(Condition::Unknown(what.to_owned()));
@@ -139,7 +147,7 @@ pub fn lone(text: &str) -> Option<&str> {
 /// Returns true if a template reads any variable. A string built by a template without variables is
 /// not evaluated as an expression.
 pub fn reads_variables(text: &str, place: &Place) -> bool {
-    names(text, place).is_ok_and(|names| !names.read.is_empty())
+    variables_read(text, place).is_ok_and(|names| !names.read.is_empty())
 }
 
 /// Returns the error for an empty condition.
@@ -155,7 +163,7 @@ fn untrusted_error(text: &str, node: &Node) -> Diagnostic {
         true => empty_error(node),
         false => Diagnostic::new(Kind::Template, "a string produced by a template is not evaluated as a condition")
             .said("Encountered untrusted template or expression.")
-            .hint("write the condition without `{{ }}`, or add `| bool` to read the text as a truth value")
+            .hint("write the condition without `{{ }}`, or add `| bool` to convert the string to a boolean")
             .at(node.place()),
     }
 }
@@ -194,9 +202,9 @@ fn not_boolean_error(value: &Value) -> Diagnostic {
     )
     .said(words);
     match value {
-        Value::Str(_) => error.hint("add `| bool` to read the text as a truth value"),
+        Value::Str(_) => error.hint("add `| bool` to convert the string to a boolean"),
         Value::List(_) | Value::Map(_) => {
-            error.hint("add `| length > 0` to ask whether it has entries")
+            error.hint("add `| length > 0` to test whether it is non-empty")
         }
         Value::Int(_) | Value::Float(_) => {
             error.hint("compare the number, e.g. `!= 0`, or add `| bool`")
@@ -255,7 +263,7 @@ pub enum Condition {
     Unknown(String),
 }
 
-impl Known for Condition {
+impl RenderResult for Condition {
     fn is_known(&self) -> bool {
         !matches!(self, Condition::Unknown(_))
     }

@@ -10,7 +10,7 @@ use crate::template::syntax::{is_template, template_name};
 use crate::template::values::convert::data;
 use crate::template::values::errors::{diagnose, from_diagnostic};
 use crate::template::values::frame::{Frame, Names};
-use crate::template::values::node_values::{decrypted, plain, with_secrecy};
+use crate::template::values::node_values::{decrypt_value, unrendered_value, with_secrecy};
 use crate::template::values::taint;
 use crate::yaml::{Data, Node};
 use minijinja::{Error, Value as JinjaValue};
@@ -18,7 +18,7 @@ use protocol::value::Value;
 use std::sync::Arc;
 
 /// Renders a template nested in a string of another template, such as a lookup argument.
-pub(crate) fn nested(text: &str) -> std::result::Result<JinjaValue, Error> {
+pub(crate) fn render_nested(text: &str) -> std::result::Result<JinjaValue, Error> {
     let Some(frame) = Frame::running() else { return Ok(JinjaValue::from(text)) };
     evaluate(text, &Place::nowhere("an argument of a lookup"), &frame)
         .map_err(|problem| from_diagnostic(*problem))
@@ -28,15 +28,15 @@ pub(crate) fn nested(text: &str) -> std::result::Result<JinjaValue, Error> {
 /// string.
 pub(crate) fn evaluate(text: &str, place: &Place, frame: &Arc<Frame>) -> Result<JinjaValue> {
     let (syntax, body, _) =
-        Syntax::of(text).map_err(|e| Box::new(diagnose(&e, place, None, frame)))?;
-    let value = run(
+        Syntax::from_header(text).map_err(|e| Box::new(diagnose(&e, place, None, frame)))?;
+    let value = render_by_name(
         &syntax,
-        &template_name::of_playbook(without_last_break(&syntax.normalize_newlines(body))),
+        &template_name::for_playbook(strip_trailing_newline(&syntax.normalize_newlines(body))),
         place,
         None,
         frame,
     )?;
-    Ok(with_breaks(value, body, "\n"))
+    Ok(restore_trailing_newlines(value, body, "\n"))
 }
 
 /// Renders a bare expression, whose string literals use Jinja's escapes.
@@ -57,12 +57,18 @@ pub(crate) fn evaluate_with(
     file: Option<usize>,
     frame: &Arc<Frame>,
 ) -> Result<JinjaValue> {
-    let value = run(syntax, &template_name::of_text(without_last_break(text)), place, file, frame)?;
-    Ok(with_breaks(value, text, &syntax.newline))
+    let value = render_by_name(
+        syntax,
+        &template_name::for_text(strip_trailing_newline(text)),
+        place,
+        file,
+        frame,
+    )?;
+    Ok(restore_trailing_newlines(value, text, &syntax.newline))
 }
 
 /// Removes a template's trailing newline, as Jinja does.
-pub(super) fn without_last_break(text: &str) -> &str {
+pub(super) fn strip_trailing_newline(text: &str) -> &str {
     text.strip_suffix('\n').map_or(text, |t| t.strip_suffix('\r').unwrap_or(t))
 }
 
@@ -73,7 +79,11 @@ fn count_trailing_newlines(text: &str) -> usize {
 
 /// Appends line breaks to a string result until it ends with as many as its template, as Ansible
 /// does.
-pub(super) fn with_breaks(value: JinjaValue, template: &str, newline: &str) -> JinjaValue {
+pub(super) fn restore_trailing_newlines(
+    value: JinjaValue,
+    template: &str,
+    newline: &str,
+) -> JinjaValue {
     let Some(text) = value.as_str().filter(|_| !omit::is_omitted(&value)) else { return value };
     match count_trailing_newlines(template).saturating_sub(count_trailing_newlines(text)) {
         0 => value,
@@ -83,7 +93,7 @@ pub(super) fn with_breaks(value: JinjaValue, template: &str, newline: &str) -> J
 
 /// Renders a template by its encoded `template_name`, and converts a failure to a diagnostic at
 /// `place`. For a file, `file` is how many lines precede the text.
-pub(super) fn run(
+pub(super) fn render_by_name(
     syntax: &Syntax,
     name: &str,
     place: &Place,
@@ -92,12 +102,13 @@ pub(super) fn run(
 ) -> Result<JinjaValue> {
     let names = JinjaValue::from_object(Names(frame.clone()));
     let render = || {
-        printed::value_of(|| {
+        printed::render_to_value(|| {
             defined::without_unfinished_tests(|| frame.engine().render(syntax, name, names))
         })
     };
     let folder = file.and_then(|_| place.source.path().parent());
-    let result = files::within(folder, || memory::with_place(place, || frame.run(render)));
+    let result =
+        files::with_template_dir(folder, || memory::with_place(place, || frame.run(render)));
     result.map_err(|e| match taint::is_unknown() {
         // Whatever the error was, report only that the value is unknown until apply.
         true => Box::new(Diagnostic::new(Kind::Unknown, "known only after apply")),
@@ -107,12 +118,12 @@ pub(super) fn run(
 
 /// Runs `compute` and returns its result as data. It is unknown if something unknown was used, and
 /// secret if a secret was.
-pub(crate) fn as_data(
+pub(crate) fn compute_as_data(
     place: &Place,
     frame: &Arc<Frame>,
     compute: impl FnOnce() -> Result<JinjaValue>,
 ) -> Result<Value> {
-    let (result, used) = taint::isolated(|| {
+    let (result, used) = taint::run_isolated(|| {
         compute()
             .and_then(|value| data(&value).map_err(|e| Box::new(diagnose(&e, place, None, frame))))
     });
@@ -131,8 +142,9 @@ pub(crate) fn as_data(
 pub(crate) fn node_value(node: &Node, frame: &Arc<Frame>) -> Result<Value> {
     match node.data() {
         Data::Str(text) if is_template(text) => {
-            let value = as_data(node.place(), frame, || evaluate(text, node.place(), frame))
-                .map(without_omitted)?;
+            let value =
+                compute_as_data(node.place(), frame, || evaluate(text, node.place(), frame))
+                    .map(without_omitted)?;
             Ok(with_secrecy(value, node, frame))
         }
         Data::List(items) => {
@@ -156,8 +168,8 @@ pub(crate) fn node_value(node: &Node, frame: &Arc<Frame>) -> Result<Value> {
             }
             Ok(Value::from(out))
         }
-        Data::Vault(text) => decrypted(text, node, frame),
-        _ => Ok(with_secrecy(plain(node), node, frame)),
+        Data::Vault(text) => decrypt_value(text, node, frame),
+        _ => Ok(with_secrecy(unrendered_value(node), node, frame)),
     }
 }
 

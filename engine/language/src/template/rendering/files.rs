@@ -1,11 +1,11 @@
 //! Template files, and the files that they include.
 
-use super::evaluate::{as_data, evaluate_with, without_last_break};
+use super::evaluate::{compute_as_data, evaluate_with, strip_trailing_newline};
 use crate::diagnostic::Result;
 use crate::source::{Place, Source};
 use crate::template::syntax::delimiters::Syntax;
 use crate::template::syntax::template_name;
-use crate::template::values::convert::printed;
+use crate::template::values::convert::output_text;
 use crate::template::values::errors::diagnose;
 use crate::template::values::frame::Frame;
 use crate::template::values::taint;
@@ -20,18 +20,18 @@ use std::sync::Arc;
 
 thread_local! {
     /// The directories of the template files being rendered, innermost last.
-    static FOLDERS: RefCell<Vec<PathBuf>> = const { RefCell::new(Vec::new()) };
+    static TEMPLATE_DIRS: RefCell<Vec<PathBuf>> = const { RefCell::new(Vec::new()) };
 }
 
 /// Runs `render` with `folder` as the current template's directory, which is also searched for
 /// includes.
-pub(super) fn within<T>(folder: Option<&Path>, render: impl FnOnce() -> T) -> T {
+pub(super) fn with_template_dir<T>(folder: Option<&Path>, render: impl FnOnce() -> T) -> T {
     if let Some(folder) = folder {
-        FOLDERS.with_borrow_mut(|folders| folders.push(folder.to_owned()));
+        TEMPLATE_DIRS.with_borrow_mut(|folders| folders.push(folder.to_owned()));
     }
     let result = render();
     if folder.is_some() {
-        FOLDERS.with_borrow_mut(Vec::pop);
+        TEMPLATE_DIRS.with_borrow_mut(Vec::pop);
     }
     result
 }
@@ -43,7 +43,7 @@ pub(crate) fn find(name: &str, parent: &str, syntax: &Syntax) -> Option<(PathBuf
         return None;
     }
     // Ansible searches beside the task's own template, however deep the include is nested.
-    let beside_outermost = FOLDERS.with_borrow(|folders| folders.last().cloned());
+    let beside_outermost = TEMPLATE_DIRS.with_borrow(|folders| folders.last().cloned());
     let beside_parent =
         template_name::file_of(parent).and_then(|(path, _)| path.parent().map(Path::to_owned));
     let frame = Frame::running();
@@ -57,17 +57,17 @@ pub(crate) fn find(name: &str, parent: &str, syntax: &Syntax) -> Option<(PathBuf
         if source.is_secret() {
             taint::mark_secret();
         }
-        let (_, body, _) = Syntax::of(source.text()).ok()?;
+        let (_, body, _) = Syntax::from_header(source.text()).ok()?;
         Some((
             path,
-            byte_text::escaped(without_last_break(&syntax.normalize_newlines(body)).to_owned()),
+            byte_text::escaped(strip_trailing_newline(&syntax.normalize_newlines(body)).to_owned()),
         ))
     })
 }
 
 /// Applies the options and the `#jinja2:` header of a template file. Returns its syntax, its body
 /// with normalised line endings, and the number of header lines.
-pub(super) fn body_of<'t>(
+pub(super) fn split_header<'t>(
     text: &'t str,
     options: &[(&str, String)],
 ) -> std::result::Result<(Syntax, Cow<'t, str>, usize), Error> {
@@ -90,12 +90,12 @@ pub(crate) fn render_file(
     frame: &Arc<Frame>,
 ) -> Result<Value> {
     let (syntax, body, lines) =
-        body_of(text, options).map_err(|e| Box::new(diagnose(&e, place, None, frame)))?;
-    as_data(place, frame, || {
+        split_header(text, options).map_err(|e| Box::new(diagnose(&e, place, None, frame)))?;
+    compute_as_data(place, frame, || {
         let value = evaluate_with(&syntax, &body, place, Some(lines), frame)?;
         match value.kind() {
             ValueKind::None => Ok(JinjaValue::from("")),
-            _ => printed(&value)
+            _ => output_text(&value)
                 .map(JinjaValue::from)
                 .map_err(|e| Box::new(diagnose(&e, place, Some(lines), frame))),
         }

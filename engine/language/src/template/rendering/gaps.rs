@@ -1,16 +1,16 @@
 //! Partial rendering for plans: values that are unknown until apply are replaced with [`GAP`], and
 //! the rest is shown.
 
-use super::evaluate::{run, with_breaks, without_last_break};
-use super::files::body_of;
+use super::evaluate::{render_by_name, restore_trailing_newlines, strip_trailing_newline};
+use super::files::split_header;
 use crate::source::Place;
 use crate::template::syntax::delimiters::Syntax;
 use crate::template::syntax::rewrite::{
     BEGIN_GAPS, ENCLOSED, END_GAPS, FORGET, HAS_GAPS, KEEP_GAPS, LAST_KNOWN, OPEN, UNKNOWN,
 };
 use crate::template::syntax::{is_template, template_name};
-use crate::template::values::convert::printed;
-use crate::template::values::errors::refuse;
+use crate::template::values::convert::output_text;
+use crate::template::values::errors::template_error;
 use crate::template::values::frame::Frame;
 use crate::template::values::taint::{self, Taint, Touched};
 use crate::template::values::undefined::Gap;
@@ -30,30 +30,30 @@ thread_local! {
 }
 
 /// Registers the internal functions that templates rewritten for partial rendering call.
-pub(crate) fn add(environment: &mut Environment<'static>) {
-    environment.add_function(BEGIN_GAPS, begin);
-    environment.add_function(END_GAPS, end);
-    environment.add_function(KEEP_GAPS, keep);
-    environment.add_function(HAS_GAPS, check);
-    environment.add_function(ENCLOSED, enclosed);
-    environment.add_function(OPEN, is_open);
+pub(crate) fn register_functions(environment: &mut Environment<'static>) {
+    environment.add_function(BEGIN_GAPS, begin_expression);
+    environment.add_function(END_GAPS, end_output);
+    environment.add_function(KEEP_GAPS, end_assignment);
+    environment.add_function(HAS_GAPS, check_placeholders);
+    environment.add_function(ENCLOSED, end_macro_definition);
+    environment.add_function(OPEN, end_condition);
     environment.add_function(LAST_KNOWN, || LAST_KNOWN_VALUE.replace(JinjaValue::UNDEFINED));
     environment.add_global(UNKNOWN, JinjaValue::from_object(Gap { secret: false }));
     environment.add_function(FORGET, || -> Result<bool, Error> {
-        Err(refuse("what is unknown changes a list, or leaves a loop"))
+        Err(template_error("code that depends on an unknown value modifies a list or exits a loop"))
     });
 }
 
 /// Starts tracking what an expression depends on; inside it, unknown values become placeholders
 /// instead of stopping the template. Always returns true.
-fn begin() -> bool {
+fn begin_expression() -> bool {
     let before = (taint::begin(), taint::allow_gaps(true));
     OPEN_EXPRESSIONS.with_borrow_mut(|begun| begun.push(before));
     true
 }
 
 /// Ends the innermost tracked expression and returns what it depended on.
-fn touched() -> Touched {
+fn end_tracking() -> Touched {
     let (before, within) = OPEN_EXPRESSIONS.with_borrow_mut(Vec::pop).unwrap_or_default();
     taint::allow_gaps(within);
     taint::take_since(before)
@@ -61,8 +61,8 @@ fn touched() -> Touched {
 
 /// Ends a printed expression and returns what to print: its value, `GAP` if it depends on an
 /// unknown value, or `REDACTED` if on a secret.
-fn end(_: bool, value: JinjaValue) -> JinjaValue {
-    match touched() {
+fn end_output(_: bool, value: JinjaValue) -> JinjaValue {
+    match end_tracking() {
         Touched::Nothing => value,
         // A string that already contains placeholders is printed as is. Anything else derived from
         // one becomes a placeholder.
@@ -74,8 +74,8 @@ fn end(_: bool, value: JinjaValue) -> JinjaValue {
 
 /// Ends an assigned value or macro argument: returns it, or a `Gap` placeholder if it depends on an
 /// unknown value or a secret.
-fn keep(_: bool, value: JinjaValue) -> JinjaValue {
-    match touched() {
+fn end_assignment(_: bool, value: JinjaValue) -> JinjaValue {
+    match end_tracking() {
         Touched::Nothing => value,
         Touched::Part if has_placeholders(&value) => value,
         touched => JinjaValue::from_object(Gap { secret: matches!(touched, Touched::Secret) }),
@@ -84,7 +84,7 @@ fn keep(_: bool, value: JinjaValue) -> JinjaValue {
 
 /// Ends a macro definition, discarding the unknown values that it captured, because they are
 /// tracked when the macro uses them. Always returns true.
-fn enclosed() -> bool {
+fn end_macro_definition() -> bool {
     let (before, within) = OPEN_EXPRESSIONS.with_borrow_mut(Vec::pop).unwrap_or_default();
     taint::allow_gaps(within);
     taint::forget_unknown_since(before);
@@ -93,11 +93,11 @@ fn enclosed() -> bool {
 
 /// Returns a local variable's or macro call's value unchanged, after marking the running expression
 /// as unknown or secret if the value holds a placeholder.
-fn check(value: JinjaValue) -> JinjaValue {
+fn check_placeholders(value: JinjaValue) -> JinjaValue {
     match value.downcast_object_ref::<Gap>() {
         Some(Gap { secret: true }) => taint::mark_secret(),
-        Some(_) => taint::touch_unknown("a part of the template"),
-        None if has_placeholders(&value) => taint::touch_unknown(taint::PART),
+        Some(_) => taint::mark_unknown("a part of the template"),
+        None if has_placeholders(&value) => taint::mark_unknown(taint::PARTIAL_STRING_NAME),
         None => {}
     }
     value
@@ -105,8 +105,8 @@ fn check(value: JinjaValue) -> JinjaValue {
 
 /// Ends an `if` condition or a loop's iterable. Returns true if it depends on an unknown value or a
 /// secret; otherwise stores the value for `LAST_KNOWN`.
-fn is_open(_: bool, value: JinjaValue) -> bool {
-    let is_open = !matches!(touched(), Touched::Nothing);
+fn end_condition(_: bool, value: JinjaValue) -> bool {
+    let is_open = !matches!(end_tracking(), Touched::Nothing);
     LAST_KNOWN_VALUE.set(if is_open { JinjaValue::UNDEFINED } else { value });
     is_open
 }
@@ -117,7 +117,7 @@ fn has_placeholders(value: &JinjaValue) -> bool {
 }
 
 /// Runs `render`, then discards any output expressions that an error left unfinished.
-fn without_unfinished<T>(render: impl FnOnce() -> T) -> T {
+fn without_unfinished_expressions<T>(render: impl FnOnce() -> T) -> T {
     let depth = OPEN_EXPRESSIONS.with_borrow(Vec::len);
     let result = render();
     OPEN_EXPRESSIONS.with_borrow_mut(|begun| begun.truncate(depth));
@@ -133,10 +133,10 @@ pub(crate) fn file_with_gaps(
     place: &Place,
     frame: &Arc<Frame>,
 ) -> Option<String> {
-    let (syntax, body, lines) = body_of(text, options).ok()?;
-    with_gaps(
+    let (syntax, body, lines) = split_header(text, options).ok()?;
+    render_with_gaps(
         &syntax,
-        &template_name::of_text(without_last_break(&body)),
+        &template_name::for_text(strip_trailing_newline(&body)),
         &body,
         place,
         Some(lines),
@@ -149,10 +149,10 @@ pub(crate) fn file_with_gaps(
 pub(crate) fn text_with_gaps(node: &Node, frame: &Arc<Frame>) -> Option<String> {
     let text =
         node.as_str().filter(|text| is_template(text) && !node.place().source.is_secret())?;
-    let (syntax, body, _) = Syntax::of(text).ok()?;
-    with_gaps(
+    let (syntax, body, _) = Syntax::from_header(text).ok()?;
+    render_with_gaps(
         &syntax,
-        &template_name::of_playbook(without_last_break(&syntax.normalize_newlines(body))),
+        &template_name::for_playbook(strip_trailing_newline(&syntax.normalize_newlines(body))),
         body,
         node.place(),
         None,
@@ -162,7 +162,7 @@ pub(crate) fn text_with_gaps(node: &Node, frame: &Arc<Frame>) -> Option<String> 
 
 /// Renders the template `name` with placeholders; `None` if it fails, or uses an unknown value or a
 /// secret that no placeholder covers.
-fn with_gaps(
+fn render_with_gaps(
     syntax: &Syntax,
     name: &str,
     body: &str,
@@ -171,10 +171,11 @@ fn with_gaps(
     frame: &Arc<Frame>,
 ) -> Option<String> {
     let name = template_name::with_gaps(name);
-    let (result, used) =
-        taint::isolated(|| without_unfinished(|| run(syntax, &name, place, file, frame)));
+    let (result, used) = taint::run_isolated(|| {
+        without_unfinished_expressions(|| render_by_name(syntax, &name, place, file, frame))
+    });
     if used.secret || !used.unknown.is_empty() {
         return None;
     }
-    printed(&with_breaks(result.ok()?, body, &syntax.newline)).ok()
+    output_text(&restore_trailing_newlines(result.ok()?, body, &syntax.newline)).ok()
 }

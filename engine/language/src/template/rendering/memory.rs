@@ -16,13 +16,13 @@ thread_local! {
 /// Runs `render` with `place` recorded as the location to report if memory runs out.
 pub(crate) fn with_place<T>(place: &Place, render: impl FnOnce() -> T) -> T {
     /// Restores the outer template's location, even after a panic.
-    struct Outer(*const Place);
-    impl Drop for Outer {
+    struct RestoreOuterPlace(*const Place);
+    impl Drop for RestoreOuterPlace {
         fn drop(&mut self) {
             CURRENT_TEMPLATE.set(self.0);
         }
     }
-    let _outer = Outer(CURRENT_TEMPLATE.replace(place));
+    let _outer = RestoreOuterPlace(CURRENT_TEMPLATE.replace(place));
     render()
 }
 

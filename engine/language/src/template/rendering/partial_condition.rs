@@ -4,22 +4,28 @@
 /// Evaluates a condition with `and`, `or` and `not` using three-valued logic; `None` if its known
 /// parts do not determine the result. `answer` evaluates one part, returning `None` if it is
 /// unknown.
-pub(crate) fn truth(condition: &str, answer: &mut dyn FnMut(&str) -> Option<bool>) -> Option<bool> {
-    let words = words(condition);
+pub(crate) fn evaluate_three_valued(
+    condition: &str,
+    answer: &mut dyn FnMut(&str) -> Option<bool>,
+) -> Option<bool> {
+    let words = top_level_words(condition);
     // `a if b else c` has lower precedence than all three.
     if words.iter().any(|(_, word)| matches!(*word, "if" | "else")) {
         return None;
     }
-    for (joint, decisive) in [("or", true), ("and", false)] {
-        let joints: Vec<usize> =
-            words.iter().filter(|(_, word)| *word == joint).map(|(at, _)| *at).collect();
-        if joints.is_empty() {
+    for (operator, decisive) in [("or", true), ("and", false)] {
+        let operator_offsets: Vec<usize> =
+            words.iter().filter(|(_, word)| *word == operator).map(|(at, _)| *at).collect();
+        if operator_offsets.is_empty() {
             continue;
         }
-        let starts = std::iter::once(0).chain(joints.iter().map(|at| at + joint.len()));
-        let ends = joints.iter().copied().chain([condition.len()]);
-        let answers: Vec<Option<bool>> =
-            starts.zip(ends).map(|(from, to)| part(&condition[from..to], answer)).collect();
+        let starts =
+            std::iter::once(0).chain(operator_offsets.iter().map(|at| at + operator.len()));
+        let ends = operator_offsets.iter().copied().chain([condition.len()]);
+        let answers: Vec<Option<bool>> = starts
+            .zip(ends)
+            .map(|(from, to)| evaluate_part(&condition[from..to], answer))
+            .collect();
         return match answers.contains(&Some(decisive)) {
             true => Some(decisive),
             false => answers.iter().all(Option::is_some).then_some(!decisive),
@@ -27,15 +33,15 @@ pub(crate) fn truth(condition: &str, answer: &mut dyn FnMut(&str) -> Option<bool
     }
     let inner = strip_parentheses(condition);
     match inner.strip_prefix("not").filter(|rest| rest.starts_with([' ', '('])) {
-        Some(rest) => part(rest, answer).map(|holds| !holds),
-        None if inner.len() < condition.trim().len() => part(inner, answer),
+        Some(rest) => evaluate_part(rest, answer).map(|holds| !holds),
+        None if inner.len() < condition.trim().len() => evaluate_part(inner, answer),
         None => None,
     }
 }
 
 /// Evaluates a part with `answer`. If the result is unknown, splits the part further with `truth`.
-fn part(text: &str, answer: &mut dyn FnMut(&str) -> Option<bool>) -> Option<bool> {
-    answer(text.trim()).or_else(|| truth(text, answer))
+fn evaluate_part(text: &str, answer: &mut dyn FnMut(&str) -> Option<bool>) -> Option<bool> {
+    answer(text.trim()).or_else(|| evaluate_three_valued(text, answer))
 }
 
 /// Strips parentheses that enclose the whole string.
@@ -53,7 +59,7 @@ fn strip_parentheses(text: &str) -> &str {
 }
 
 /// Returns the words outside quotes and brackets, with their offsets.
-fn words(text: &str) -> Vec<(usize, &str)> {
+fn top_level_words(text: &str) -> Vec<(usize, &str)> {
     let (mut words, mut depth, mut start) = (Vec::new(), 0_i64, None);
     for (at, c) in outside_quotes(text).chain([(text.len(), ' ')]) {
         let is_letter = c.is_alphanumeric() || matches!(c, '_' | '.');
@@ -88,7 +94,7 @@ fn outside_quotes(text: &str) -> impl Iterator<Item = (usize, char)> {
 
 #[cfg(test)]
 mod tests {
-    use super::truth;
+    use super::evaluate_three_valued;
 
     #[test]
     fn known_parts_decide() {
@@ -113,7 +119,11 @@ mod tests {
             ("(later) and (no)", Some(false)),
             ("later", None),
         ] {
-            assert_eq!(truth(condition, &mut |part| answer(part)), expected, "{condition}");
+            assert_eq!(
+                evaluate_three_valued(condition, &mut |part| answer(part)),
+                expected,
+                "{condition}"
+            );
         }
     }
 }

@@ -7,10 +7,10 @@ use crate::diagnostic::{Diagnostic, Kind as ErrorKind};
 use crate::plugins::{self, Kind, Plugin, Question};
 use crate::source::Place;
 use crate::template::scope::{cache, guess};
-use crate::template::syntax::rewrite::short;
+use crate::template::syntax::rewrite::unqualified_name;
 use crate::template::values::call_arguments::Call;
 use crate::template::values::convert::{argument, to_jinja};
-use crate::template::values::errors::{diagnose, from_diagnostic, of_plugin, refuse};
+use crate::template::values::errors::{diagnose, from_diagnostic, plugin_error, template_error};
 use crate::template::values::frame::{self, Frame};
 use crate::template::values::taint;
 use indexmap::IndexMap;
@@ -35,8 +35,9 @@ pub(crate) fn native_names(kind: Kind) -> &'static [&'static str] {
 /// # Errors
 /// The name's redirects are broken, or a file that may define the plugin cannot be loaded.
 pub(crate) fn find(kind: Kind, name: &str, native: &[&str]) -> Result<Option<Plugin>, Error> {
-    let name = &*redirected(kind, name, native).map_err(|problem| from_diagnostic(*problem))?;
-    let is_native = native.contains(&short(name));
+    let name =
+        &*follow_redirects(kind, name, native).map_err(|problem| from_diagnostic(*problem))?;
+    let is_native = native.contains(&unqualified_name(name));
     if is_native && is_of_native_collection(name) {
         return Ok(None);
     }
@@ -62,12 +63,13 @@ fn is_of_native_collection(name: &str) -> bool {
 ///
 /// # Errors
 /// The plugin was removed, or its redirects are broken.
-pub(crate) fn redirected<'n>(
+pub(crate) fn follow_redirects<'n>(
     kind: Kind,
     name: &'n str,
     native: &[&str],
 ) -> crate::diagnostic::Result<Cow<'n, str>> {
-    if name.split('.').count() < 3 || is_of_native_collection(name) && native.contains(&short(name))
+    if name.split('.').count() < 3
+        || is_of_native_collection(name) && native.contains(&unqualified_name(name))
     {
         return Ok(name.into());
     }
@@ -85,20 +87,20 @@ pub(crate) fn redirected<'n>(
 /// Returns a plugin's name after redirects. If they are broken, returns the name unchanged; the
 /// error is reported when the plugin is called.
 pub(crate) fn current_name<'n>(kind: Kind, name: &'n str, native: &[&str]) -> Cow<'n, str> {
-    redirected(kind, name, native).unwrap_or_else(|_| name.into())
+    follow_redirects(kind, name, native).unwrap_or_else(|_| name.into())
 }
 
 /// Returns true if a filter or test is dispatched through [`call`], because it is not built in or a
 /// user's plugin overrides it.
 pub(crate) fn is_of_user(kind: Kind, name: &str, native: &[&str]) -> bool {
-    !native.contains(&short(&current_name(kind, name, native)))
+    !native.contains(&unqualified_name(&current_name(kind, name, native)))
         || !matches!(find(kind, name, native), Ok(None))
 }
 
 /// Calls a user's filter or test.
 pub(crate) fn call(kind: Kind, name: &str, call: &Call) -> Result<JinjaValue, Error> {
-    let current =
-        redirected(kind, name, native_names(kind)).map_err(|problem| from_diagnostic(*problem))?;
+    let current = follow_redirects(kind, name, native_names(kind))
+        .map_err(|problem| from_diagnostic(*problem))?;
     let Some(plugin) =
         plugins::find(kind, &current, false).map_err(|problem| from_diagnostic(*problem))?
     else {
@@ -129,32 +131,35 @@ pub(crate) fn run(
     call: &Call,
 ) -> Result<Value, Error> {
     // A plugin can read anything and return a different result each time.
-    cache::do_not_store();
+    cache::mark_uncacheable();
     if guess::is_guess() {
-        return Err(refuse("its task has not begun"));
+        return Err(template_error("its task has not started"));
     }
     let named = call
         .named
         .iter()
         .map(|(name, value)| Ok((name.clone(), argument(value)?)))
         .collect::<Result<Vec<_>, Error>>()?;
-    taint::known_only(&format!("the {} `{name}`", plugin.kind.word()))?;
+    taint::require_known(&format!("the {} `{name}`", plugin.kind.word()))?;
     let frame = Frame::running();
     frame::require_task_started(frame.as_deref())?;
     let mut answers = |question| match &frame {
-        Some(frame) => answer(question, frame)
+        Some(frame) => handle_plugin_request(question, frame)
             .map_err(|e| diagnose(&e, &Place::nowhere("a plugin"), None, frame).words().to_owned()),
         None => Ok(None),
     };
     let done = plugin.call(args, &named, &mut answers);
     // If the plugin requested an unknown value, its result is unknown, whatever it returned.
-    taint::known_only(&format!("the {} `{name}`", plugin.kind.word()))?;
-    done.map_err(|problem| of_plugin(plugin.kind.word(), name, from_diagnostic(*problem)))
+    taint::require_known(&format!("the {} `{name}`", plugin.kind.word()))?;
+    done.map_err(|problem| plugin_error(plugin.kind.word(), name, from_diagnostic(*problem)))
 }
 
 /// Handles a running plugin's request for a variable, names, search directories, a filter or test
 /// call, or rendering. Returns `None` if the variable does not exist.
-pub(crate) fn answer(question: Question, frame: &Arc<Frame>) -> Result<Option<Value>, Error> {
+pub(crate) fn handle_plugin_request(
+    question: Question,
+    frame: &Arc<Frame>,
+) -> Result<Option<Value>, Error> {
     match question {
         Question::Variable(path) => {
             variable_at(&path, frame)?.map(|found| argument(&found)).transpose()
@@ -196,7 +201,9 @@ pub(crate) fn answer(question: Question, frame: &Arc<Frame>) -> Result<Option<Va
             };
             rendered.map(Some)
         }
-        Question::Work(..) => Err(refuse("only an action does work on hosts")),
+        Question::Work(..) => {
+            Err(template_error("only action plugins can run operations on hosts"))
+        }
     }
 }
 
@@ -223,7 +230,7 @@ fn call_through_template(
 ) -> Result<Value, Error> {
     let is_name = |text: &str| text.chars().all(|c| c.is_alphanumeric() || matches!(c, '_' | '.'));
     if !is_name(name) || !named.iter().all(|(name, _)| is_name(name)) {
-        return Err(refuse(format!("`{name}` is not a valid name for a {}", kind.word())));
+        return Err(template_error(format!("`{name}` is not a valid name for a {}", kind.word())));
     }
     let by_position = (1..args.len()).map(|i| format!("_arg{i}"));
     let by_name = named.iter().map(|(name, _)| format!("{name}=_arg_{name}"));

@@ -2,21 +2,21 @@
 //! that value's type.
 
 use crate::template::values::call_arguments::is_undefined;
-use crate::template::values::convert::printed;
+use crate::template::values::convert::output_text;
 use crate::template::values::limits;
 use minijinja::{Error, ErrorKind, Output, State, Value as JinjaValue};
 use std::cell::RefCell;
 
 /// The values printed to the output of one template, macro or block.
 #[derive(Default)]
-struct Values {
+struct PrintedValues {
     count: usize,
     last: Option<JinjaValue>,
     /// The length of the last value's text.
     last_bytes: usize,
 }
 
-impl Values {
+impl PrintedValues {
     /// Returns the value of the output: `None` if nothing was printed, the value if only one was,
     /// and otherwise the text.
     fn into_value(self, output: JinjaValue) -> JinjaValue {
@@ -31,21 +31,21 @@ impl Values {
 
 /// The output state of the current template.
 #[derive(Default)]
-struct Printed {
+struct OutputState {
     /// The value of a template that is one expression.
     alone: Option<JinjaValue>,
-    current: Values,
+    current: PrintedValues,
     /// The outer outputs suspended by running macros and blocks, innermost last.
-    interrupted: Vec<Values>,
+    interrupted: Vec<PrintedValues>,
     total_bytes: usize,
 }
 
 thread_local! {
-    static PRINTED: RefCell<Printed> = RefCell::default();
+    static PRINTED: RefCell<OutputState> = RefCell::default();
 }
 
 /// Renders a template. Returns the value of its only expression, or else its text.
-pub(super) fn value_of(
+pub(super) fn render_to_value(
     render: impl FnOnce() -> Result<String, Error>,
 ) -> Result<JinjaValue, Error> {
     let outer = PRINTED.take();
@@ -71,7 +71,7 @@ pub(crate) fn end_capture(output: JinjaValue) -> JinjaValue {
 
 /// Records the value of a single-expression template, so that it keeps its type, and returns an
 /// empty string to print. An undefined value is returned unchanged.
-pub(crate) fn alone(value: JinjaValue) -> JinjaValue {
+pub(crate) fn record_single_expression(value: JinjaValue) -> JinjaValue {
     if is_undefined(&value) {
         return value;
     }
@@ -95,9 +95,9 @@ pub(crate) fn print(
     if value.is_none() {
         return Ok(());
     }
-    let text = printed(value)?;
-    limits::text(PRINTED.with_borrow_mut(|p| {
-        p.current = Values {
+    let text = output_text(value)?;
+    limits::check_text_length(PRINTED.with_borrow_mut(|p| {
+        p.current = PrintedValues {
             count: p.current.count + 1,
             last: Some(value.clone()),
             last_bytes: text.len(),

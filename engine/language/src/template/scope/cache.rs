@@ -58,12 +58,12 @@ impl PartialEq for NodeKey {
 impl Eq for NodeKey {}
 
 /// A render result.
-pub(crate) trait Known: Clone {
+pub(crate) trait RenderResult: Clone {
     /// Returns false if the result is unknown until apply.
     fn is_known(&self) -> bool;
 }
 
-impl Known for Value {
+impl RenderResult for Value {
     fn is_known(&self) -> bool {
         self.first_unknown().is_none()
     }
@@ -116,7 +116,7 @@ thread_local! {
 
 /// Prevents caching of the current render, because it depends on more than variables: randomness,
 /// the time, files or programs.
-pub(crate) fn do_not_store() {
+pub(crate) fn mark_uncacheable() {
     RECORDING.with_borrow_mut(|recording| {
         recording.iter_mut().for_each(|recording| recording.is_uncacheable = true)
     });
@@ -160,7 +160,7 @@ fn is_same_scope(one: &Arc<dyn Scope>, other: &Arc<dyn Scope>) -> bool {
     std::ptr::addr_eq(Arc::as_ptr(one), Arc::as_ptr(other))
 }
 
-impl<S: Hash + Eq, T: Known> RenderCache<S, T> {
+impl<S: Hash + Eq, T: RenderResult> RenderCache<S, T> {
     /// Returns the template's cached result if every variable that it read is the same in `scope`.
     /// Otherwise calls `render` and caches the result if possible.
     pub(crate) fn of(
@@ -177,7 +177,7 @@ impl<S: Hash + Eq, T: Known> RenderCache<S, T> {
         // function.
         let known = read(&self.0)
             .get(&template)
-            .map(|known| known.of(scope).ok_or_else(|| known.is_useless()));
+            .map(|known| known.of(scope).ok_or_else(|| known.is_bypassed()));
         match known {
             Some(Ok(result)) => return Ok(result),
             Some(Err(true)) => return render(),
@@ -223,12 +223,13 @@ impl<S: Hash + Eq, T: Known> RenderCache<S, T> {
     }
 }
 
-impl<T: Known> Results<T> {
+impl<T: RenderResult> Results<T> {
     /// Returns the cached result whose dependencies match `scope`, and counts the hit or miss.
     fn of(&self, scope: &Arc<dyn Scope>) -> Option<T> {
         // Look up each variable only once, however many results it is compared with.
         let mut seen = Vec::new();
-        let found = self.results.iter().rev().find(|(reads, _)| reads.hold_in(scope, &mut seen));
+        let found =
+            self.results.iter().rev().find(|(reads, _)| reads.match_scope(scope, &mut seen));
         match found {
             Some(_) => self.misses.store(0, Ordering::Relaxed),
             None => _ = self.misses.fetch_add(1, Ordering::Relaxed),
@@ -237,7 +238,7 @@ impl<T: Known> Results<T> {
     }
 
     /// Returns true if there were so many misses that the template now bypasses the cache.
-    fn is_useless(&self) -> bool {
+    fn is_bypassed(&self) -> bool {
         self.misses.load(Ordering::Relaxed) > MAX_CONSECUTIVE_MISSES
     }
 }
@@ -245,7 +246,7 @@ impl<T: Known> Results<T> {
 impl Dependencies {
     /// Returns true if the variables have the same bindings in another scope. `seen` caches earlier
     /// lookups in that scope.
-    fn hold_in<'a>(
+    fn match_scope<'a>(
         &'a self,
         scope: &Arc<dyn Scope>,
         seen: &mut Vec<(&'a str, Option<Binding>)>,

@@ -42,7 +42,7 @@ pub fn managed(name: &str, path: &Path) -> String {
         return text;
     }
     let changed = about.map(|about| about.mtime()).unwrap_or_default();
-    strftime::local(i128::from(changed) * MICROS_PER_SECOND, &text)
+    strftime::format_local_time(i128::from(changed) * MICROS_PER_SECOND, &text)
 }
 
 /// Returns the name of a local user, or the numeric uid if there is no such user.

@@ -28,7 +28,7 @@ pub fn guessing<T>(render: impl FnOnce() -> T) -> T {
 pub(crate) fn is_guess() -> bool {
     let is_guess = IS_GUESSING.get();
     if is_guess {
-        cache::do_not_store();
+        cache::mark_uncacheable();
     }
     is_guess
 }

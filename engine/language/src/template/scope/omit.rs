@@ -17,11 +17,11 @@ fn is_omitted_data(value: &Value) -> bool {
 }
 
 /// Returns true if a value contains `omit`. Returns false if the value is `omit` itself.
-pub(crate) fn holds_omitted(value: &Value) -> bool {
+pub(crate) fn contains_omitted(value: &Value) -> bool {
     match value {
-        Value::List(l) => l.iter().any(|v| is_omitted_data(v) || holds_omitted(v)),
-        Value::Map(m) => m.values().any(|v| is_omitted_data(v) || holds_omitted(v)),
-        Value::Secret(v) => holds_omitted(v),
+        Value::List(l) => l.iter().any(|v| is_omitted_data(v) || contains_omitted(v)),
+        Value::Map(m) => m.values().any(|v| is_omitted_data(v) || contains_omitted(v)),
+        Value::Secret(v) => contains_omitted(v),
         // String concatenation can embed the sentinel.
         Value::Str(text) => text.len() > OMIT.len() && text.contains(OMIT),
         _ => false,
@@ -30,7 +30,7 @@ pub(crate) fn holds_omitted(value: &Value) -> bool {
 
 /// Removes omitted entries from containers, and the `omit` sentinel from strings.
 pub(crate) fn without_omitted(value: Value) -> Value {
-    if !holds_omitted(&value) {
+    if !contains_omitted(&value) {
         return value;
     }
     match value {

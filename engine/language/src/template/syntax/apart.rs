@@ -1,7 +1,7 @@
 //! Support for imports without context, which cannot access the importing template's variables.
 
 use super::FUNCTIONS;
-use super::walk::{Visit, in_expr, in_stmt};
+use super::walk::{Visit, walk_expr, walk_stmt};
 use minijinja::machinery::ast::{Expr, Stmt};
 use std::collections::BTreeSet;
 
@@ -12,9 +12,10 @@ const BUILTIN_NAMES: [&str; 9] =
 /// Returns the source ranges where a template reads variables that it does not set itself.
 pub(super) fn foreign_names(template: &Stmt<'_>) -> BTreeSet<(usize, usize)> {
     let mut own = OwnNames::default();
-    in_stmt(&mut own, template);
-    let mut walk = Walk { scopes: vec![BTreeSet::new()], own: own.0, foreign: BTreeSet::new() };
-    in_stmt(&mut walk, template);
+    walk_stmt(&mut own, template);
+    let mut walk =
+        ForeignNameFinder { scopes: vec![BTreeSet::new()], own: own.0, foreign: BTreeSet::new() };
+    walk_stmt(&mut walk, template);
     walk.foreign
 }
 
@@ -27,26 +28,26 @@ impl Visit for OwnNames {
         match stmt {
             Stmt::Macro(m) => _ = self.0.insert(m.name.to_owned()),
             Stmt::ForLoop(_) | Stmt::WithBlock(_) | Stmt::CallBlock(_) | Stmt::Block(_) => {}
-            other => in_stmt(self, other),
+            other => walk_stmt(self, other),
         }
     }
     fn expr(&mut self, _: &Expr<'_>) {}
     fn target(&mut self, target: &Expr<'_>) {
-        self.0.extend(names_of(target));
+        self.0.extend(bound_names(target));
     }
 }
 
 /// Returns the names that an assignment target binds.
-fn names_of(target: &Expr<'_>) -> Vec<String> {
+fn bound_names(target: &Expr<'_>) -> Vec<String> {
     match target {
         Expr::Var(v) => vec![v.id.to_owned()],
-        Expr::Tuple(t) => t.items.iter().flat_map(names_of).collect(),
-        Expr::List(l) => l.items.iter().flat_map(names_of).collect(),
+        Expr::Tuple(t) => t.items.iter().flat_map(bound_names).collect(),
+        Expr::List(l) => l.items.iter().flat_map(bound_names).collect(),
         _ => Vec::new(),
     }
 }
 
-struct Walk {
+struct ForeignNameFinder {
     /// The names bound so far in each scope, innermost last.
     scopes: Vec<BTreeSet<String>>,
     /// All names that the template sets. A macro can also access those that are set after its
@@ -56,23 +57,23 @@ struct Walk {
     foreign: BTreeSet<(usize, usize)>,
 }
 
-impl Walk {
+impl ForeignNameFinder {
     /// Runs `visit` in a nested scope in which `names` are bound.
-    fn within(&mut self, names: BTreeSet<String>, visit: impl FnOnce(&mut Walk)) {
+    fn with_scope(&mut self, names: BTreeSet<String>, visit: impl FnOnce(&mut ForeignNameFinder)) {
         self.scopes.push(names);
         visit(self);
         self.scopes.pop();
     }
 
     /// Returns true if the name is built in or bound by the template at this point.
-    fn is_known(&self, name: &str) -> bool {
+    fn is_bound(&self, name: &str) -> bool {
         BUILTIN_NAMES.contains(&name)
             || FUNCTIONS.contains(&name)
             || self.scopes.iter().any(|names| names.contains(name))
     }
 }
 
-impl Visit for Walk {
+impl Visit for ForeignNameFinder {
     fn stmt(&mut self, stmt: &Stmt<'_>) {
         match stmt {
             // The target is not bound until its value has been evaluated.
@@ -82,15 +83,17 @@ impl Visit for Walk {
             }
             Stmt::ForLoop(f) => {
                 self.expr(&f.iter);
-                self.within(names_of(&f.target).into_iter().collect(), |walk| in_stmt(walk, stmt));
+                self.with_scope(bound_names(&f.target).into_iter().collect(), |walk| {
+                    walk_stmt(walk, stmt)
+                });
             }
             Stmt::WithBlock(_) | Stmt::Block(_) | Stmt::SetBlock(_) => {
-                self.within(BTreeSet::new(), |walk| in_stmt(walk, stmt))
+                self.with_scope(BTreeSet::new(), |walk| walk_stmt(walk, stmt))
             }
             Stmt::Macro(m) => {
                 let seen =
-                    self.own.iter().cloned().chain(m.args.iter().flat_map(names_of)).collect();
-                self.within(seen, |walk| in_stmt(walk, stmt));
+                    self.own.iter().cloned().chain(m.args.iter().flat_map(bound_names)).collect();
+                self.with_scope(seen, |walk| walk_stmt(walk, stmt));
                 self.scopes
                     .iter_mut()
                     .rev()
@@ -98,10 +101,10 @@ impl Visit for Walk {
                     .for_each(|names| _ = names.insert(m.name.to_owned()));
             }
             Stmt::CallBlock(c) => self
-                .within(c.macro_decl.args.iter().flat_map(names_of).collect(), |walk| {
-                    in_stmt(walk, stmt)
+                .with_scope(c.macro_decl.args.iter().flat_map(bound_names).collect(), |walk| {
+                    walk_stmt(walk, stmt)
                 }),
-            other => in_stmt(self, other),
+            other => walk_stmt(self, other),
         }
         if let Stmt::SetBlock(s) = stmt {
             self.target(&s.target);
@@ -111,7 +114,7 @@ impl Visit for Walk {
     fn target(&mut self, target: &Expr<'_>) {
         match (target, self.scopes.last_mut()) {
             (Expr::Var(_) | Expr::Tuple(_) | Expr::List(_), Some(names)) => {
-                names.extend(names_of(target))
+                names.extend(bound_names(target))
             }
             // `{% set namespace.x = … %}` reads the namespace.
             (other, _) => self.expr(other),
@@ -120,11 +123,11 @@ impl Visit for Walk {
 
     fn expr(&mut self, expr: &Expr<'_>) {
         if let Expr::Var(v) = expr
-            && !self.is_known(v.id)
+            && !self.is_bound(v.id)
         {
             self.foreign.insert((v.span().start_offset as usize, v.span().end_offset as usize));
         }
-        in_expr(self, expr);
+        walk_expr(self, expr);
     }
 }
 

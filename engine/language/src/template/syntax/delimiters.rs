@@ -5,11 +5,11 @@ use minijinja::{Error, ErrorKind};
 use std::borrow::Cow;
 
 /// The prefix of a first line that sets template options.
-const HEADER: &str = "#jinja2:";
+const HEADER_PREFIX: &str = "#jinja2:";
 
 /// Returns true if the text starts with a complete `#jinja2:` line.
 pub(crate) fn has_header(text: &str) -> bool {
-    text.starts_with(HEADER) && text.contains('\n')
+    text.starts_with(HEADER_PREFIX) && text.contains('\n')
 }
 
 type Text = Cow<'static, str>;
@@ -49,7 +49,7 @@ impl Syntax {
     ///
     /// # Errors
     /// An option is unknown or has no value.
-    pub(crate) fn of(text: &str) -> std::result::Result<(Syntax, &str, usize), Error> {
+    pub(crate) fn from_header(text: &str) -> std::result::Result<(Syntax, &str, usize), Error> {
         Syntax::default().with_header(text)
     }
 
@@ -59,7 +59,7 @@ impl Syntax {
         mut self,
         text: &str,
     ) -> std::result::Result<(Syntax, &str, usize), Error> {
-        let Some(header) = text.strip_prefix(HEADER) else { return Ok((self, text, 0)) };
+        let Some(header) = text.strip_prefix(HEADER_PREFIX) else { return Ok((self, text, 0)) };
         let (header, body) = header.split_once('\n').unwrap_or((header, ""));
         for option in header.split(',') {
             let missing = || {

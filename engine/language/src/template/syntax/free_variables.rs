@@ -1,7 +1,7 @@
 //! Finds a template's free variables, and which of them it guards with `is defined` or `default`.
 
-use super::rewrite::{self, short};
-use super::walk::{Visit, in_expr, in_stmt};
+use super::rewrite::{self, unqualified_name};
+use super::walk::{Visit, walk_expr, walk_stmt};
 use crate::diagnostic::Result;
 use crate::plugins::Kind;
 use minijinja::Error;
@@ -25,7 +25,7 @@ pub struct Names {
 }
 
 #[derive(Default)]
-struct Walk {
+struct VariableCollector {
     names: Names,
     bound: BTreeSet<String>,
     /// The number of enclosing conditionals.
@@ -34,9 +34,9 @@ struct Walk {
     always_used: BTreeSet<String>,
 }
 
-impl Walk {
+impl VariableCollector {
     /// Runs `walk` one condition deeper, so that the variables it reads count as conditional.
-    fn in_branch(&mut self, walk: impl FnOnce(&mut Walk)) {
+    fn in_branch(&mut self, walk: impl FnOnce(&mut VariableCollector)) {
         self.conditions += 1;
         walk(self);
         self.conditions -= 1;
@@ -50,9 +50,9 @@ impl Walk {
 pub(crate) fn names(source: &str, syntax: &SyntaxConfig) -> Result<Names, Error> {
     let source = rewrite::parsable(source, syntax)?;
     let template = parse(&source, "template", syntax.clone())?;
-    let mut walk = Walk::default();
+    let mut walk = VariableCollector::default();
     walk.stmt(&template);
-    let Walk { mut names, bound, always_used, .. } = walk;
+    let VariableCollector { mut names, bound, always_used, .. } = walk;
     names.read.retain(|(name, ..)| !bound.contains(name));
     names.conditional = names
         .read
@@ -65,18 +65,18 @@ pub(crate) fn names(source: &str, syntax: &SyntaxConfig) -> Result<Names, Error>
 }
 
 /// Returns the variable that a chain of attributes starts from.
-fn root<'a>(e: &'a Expr<'_>) -> Option<&'a str> {
+fn root_variable<'a>(e: &'a Expr<'_>) -> Option<&'a str> {
     match e {
         Expr::Var(v) => Some(v.id),
-        Expr::GetAttr(g) => root(&g.expr),
-        Expr::GetItem(g) => root(&g.expr),
-        Expr::Filter(f) => f.expr.as_ref().and_then(root),
-        Expr::Slice(s) => root(&s.expr),
+        Expr::GetAttr(g) => root_variable(&g.expr),
+        Expr::GetItem(g) => root_variable(&g.expr),
+        Expr::Filter(f) => f.expr.as_ref().and_then(root_variable),
+        Expr::Slice(s) => root_variable(&s.expr),
         _ => None,
     }
 }
 
-impl Visit for Walk {
+impl Visit for VariableCollector {
     fn stmt(&mut self, stmt: &Stmt<'_>) {
         if let Stmt::Macro(m) = stmt {
             self.bound.insert(m.name.to_owned());
@@ -91,7 +91,7 @@ impl Visit for Walk {
                     .for_each(|inner| walk.stmt(inner))
             });
         }
-        in_stmt(self, stmt);
+        walk_stmt(self, stmt);
     }
 
     fn target(&mut self, target: &Expr<'_>) {
@@ -113,7 +113,7 @@ impl Visit for Walk {
         self.names.called.extend(called.map(|(kind, name, span)| {
             (kind, name.to_owned(), u32::from(span.start_line), u32::from(span.start_col) + 1)
         }));
-        let asked = match e {
+        let tested = match e {
             Expr::Var(v) => {
                 let span = v.span();
                 self.names.read.push((
@@ -126,13 +126,17 @@ impl Visit for Walk {
                 }
                 None
             }
-            Expr::Filter(f) if matches!(short(f.name), "default" | "d" | "mandatory") => {
+            Expr::Filter(f)
+                if matches!(unqualified_name(f.name), "default" | "d" | "mandatory") =>
+            {
                 f.expr.as_ref()
             }
-            Expr::Test(t) if matches!(short(t.name), "defined" | "undefined") => Some(&t.expr),
+            Expr::Test(t) if matches!(unqualified_name(t.name), "defined" | "undefined") => {
+                Some(&t.expr)
+            }
             _ => None,
         };
-        self.names.optional.extend(asked.and_then(root).map(str::to_owned));
+        self.names.optional.extend(tested.and_then(root_variable).map(str::to_owned));
         if let Expr::IfExpr(choice) = e {
             self.expr(&choice.test_expr);
             return self.in_branch(|walk| {
@@ -141,7 +145,7 @@ impl Visit for Walk {
                     .for_each(|inner| walk.expr(inner))
             });
         }
-        in_expr(self, e);
+        walk_expr(self, e);
     }
 }
 

@@ -3,7 +3,7 @@
 
 /// Escapes the backslashes in string literals inside `{{ … }}`, so that they reach filters
 /// unchanged; blocks and comments stay as they are.
-pub(crate) fn literal(template: &str) -> String {
+pub(crate) fn with_literal_backslashes(template: &str) -> String {
     let mut out = String::with_capacity(template.len() + 8);
     let mut rest = template;
     let mut raw = false;
@@ -15,8 +15,8 @@ pub(crate) fn literal(template: &str) -> String {
         let length = match end {
             _ if raw && end != "{%" => 2,
             "{#" => inside.find("#}").map_or(inside.len(), |i| i + 2),
-            "{%" => length(inside, "%}"),
-            _ => length(inside, "}}"),
+            "{%" => tag_length(inside, "%}"),
+            _ => tag_length(inside, "}}"),
         };
         let piece = &inside[..length];
         match end {
@@ -38,7 +38,7 @@ pub(crate) fn literal(template: &str) -> String {
 
 /// Returns the byte length of the tag that starts the text, including its closing delimiter `end`,
 /// which is ignored inside string literals.
-pub(crate) fn length(text: &str, end: &str) -> usize {
+pub(crate) fn tag_length(text: &str, end: &str) -> usize {
     let mut quote = None;
     let mut chars = text.char_indices().skip(2);
     while let Some((i, c)) = chars.next() {
@@ -96,7 +96,7 @@ mod tests {
             ),
             (r"{{ unclosed '\n", r"{{ unclosed '\\n"),
         ] {
-            assert_eq!(super::literal(template), wanted);
+            assert_eq!(super::with_literal_backslashes(template), wanted);
         }
     }
 }

@@ -9,14 +9,17 @@ pub(crate) const MAX_EXPRESSION_DEPTH: usize = 1000;
 
 /// Returns a template's tokens with their start and end offsets, stopping at the first invalid
 /// token.
-pub(crate) fn spots<'s>(source: &'s str, syntax: &SyntaxConfig) -> Vec<(Token<'s>, usize, usize)> {
+pub(crate) fn token_spans<'s>(
+    source: &'s str,
+    syntax: &SyntaxConfig,
+) -> Vec<(Token<'s>, usize, usize)> {
     let tokens = tokenize(source, false, syntax.clone()).map_while(Result::ok);
     tokens.map(|(t, s)| (t, s.start_offset as usize, s.end_offset as usize)).collect()
 }
 
 /// Rewrites such statements to forms that MiniJinja parses; `None` if there are none.
-pub(crate) fn repaired(source: &str, syntax: &SyntaxConfig) -> Option<String> {
-    let tokens = spots(source, syntax);
+pub(crate) fn repair_statements(source: &str, syntax: &SyntaxConfig) -> Option<String> {
+    let tokens = token_spans(source, syntax);
     let mut edits: Vec<(usize, usize, &str)> = Vec::new();
     for (i, pair) in tokens.windows(2).enumerate() {
         if matches!(pair[0].0, Token::VariableStart) {

@@ -10,7 +10,7 @@ mod operators;
 
 pub(crate) use names::*;
 
-use super::walk::{Visit, in_expr, in_stmt};
+use super::walk::{Visit, walk_expr, walk_stmt};
 use super::{apart, repair, tags};
 use crate::plugins::Kind;
 use crate::template::syntax;
@@ -81,7 +81,7 @@ pub(crate) enum Printing {
     Gaps,
 }
 
-/// Rewrites a template's source so that MiniJinja evaluates it as Jinja would. `sees` is false for
+/// Rewrites a template's source so that MiniJinja evaluates it as Jinja would. `with_context` is false for
 /// a template imported without context.
 ///
 /// # Errors
@@ -90,14 +90,14 @@ pub(crate) fn rewrite(
     source: &str,
     syntax: &SyntaxConfig,
     printing: Printing,
-    sees: bool,
+    with_context: bool,
     plugins: &dyn PluginResolver,
 ) -> Result<String, Error> {
     if repair::is_too_deep(source, syntax) {
         return Err(Error::new(
             ErrorKind::SyntaxError,
             format!(
-                "an expression has more than {} operators inside one another",
+                "an expression has more than {} nested operators",
                 repair::MAX_EXPRESSION_DEPTH
             ),
         ));
@@ -107,10 +107,10 @@ pub(crate) fn rewrite(
     let mut rewriter = Rewriter {
         source,
         locals: None,
-        tokens: repair::spots(source, syntax),
+        tokens: repair::token_spans(source, syntax),
         plugins,
         edits: Vec::new(),
-        mutations: loops::Mutations::of(&parsed),
+        mutations: loops::Mutations::collect(&parsed),
         loop_variable: None,
         blocks: Vec::new(),
         in_lookup: false,
@@ -118,12 +118,12 @@ pub(crate) fn rewrite(
         chained: BTreeSet::new(),
     };
     match printing {
-        Printing::Value if is_alone(&parsed) => rewriter.keep(),
-        Printing::Gaps => rewriter.sketch(&parsed),
+        Printing::Value if is_single_expression(&parsed) => rewriter.wrap_single_expression(),
+        Printing::Gaps => rewriter.rewrite_partial(&parsed),
         _ => {}
     }
     rewriter.stmt(&parsed);
-    if !sees {
+    if !with_context {
         rewriter.hide_foreign_names(&parsed, source);
     }
     let rewritten = rewriter.finish(source);
@@ -138,10 +138,12 @@ pub(crate) fn rewrite(
 /// # Errors
 /// The template has a syntax error.
 pub(crate) fn parsable<'s>(source: &'s str, syntax: &SyntaxConfig) -> Result<Cow<'s, str>, Error> {
-    let source = tags::as_jinja_reads(source);
+    let source = tags::normalise_tags(source);
     let Err(error) = parse(&source, "template", syntax.clone()) else { return Ok(source) };
     let without_plus = operators::without_unary_plus(&source, syntax);
-    match repair::repaired(without_plus.as_deref().unwrap_or(&source), syntax).or(without_plus) {
+    match repair::repair_statements(without_plus.as_deref().unwrap_or(&source), syntax)
+        .or(without_plus)
+    {
         Some(repaired) if parse(&repaired, "template", syntax.clone()).is_ok() => {
             Ok(Cow::Owned(repaired))
         }
@@ -153,11 +155,13 @@ pub(crate) fn parsable<'s>(source: &'s str, syntax: &SyntaxConfig) -> Result<Cow
 /// literals.
 pub(crate) fn is_lone(text: &str) -> bool {
     let framed = text.starts_with("{{") && text.ends_with("}}") && text.matches("{{").count() > 1;
-    framed && parse(text, "template", SyntaxConfig::default()).is_ok_and(|parsed| is_alone(&parsed))
+    framed
+        && parse(text, "template", SyntaxConfig::default())
+            .is_ok_and(|parsed| is_single_expression(&parsed))
 }
 
 /// Returns true if a template is one expression and nothing else.
-fn is_alone(template: &Stmt<'_>) -> bool {
+fn is_single_expression(template: &Stmt<'_>) -> bool {
     match template {
         Stmt::Template(t) => matches!(t.children.as_slice(), [Stmt::EmitExpr(_)]),
         _ => false,
@@ -191,7 +195,7 @@ fn end(e: &Expr<'_>) -> usize {
 }
 
 /// Returns a plugin's name without its collection: the part after the last dot.
-pub(crate) fn short(name: &str) -> &str {
+pub(crate) fn unqualified_name(name: &str) -> &str {
     name.rsplit('.').next().unwrap_or(name)
 }
 
@@ -244,7 +248,7 @@ impl Rewriter<'_> {
 
     /// Moves `start` back to include the opening parentheses of those that close within
     /// `start..end`, and returns it.
-    fn balanced(&self, start: usize, end: usize) -> usize {
+    fn balanced_start(&self, start: usize, end: usize) -> usize {
         let mut depth = 0i32;
         let mut missing = 0i32;
         let first = self.tokens.partition_point(|(_, s, _)| *s < start);
@@ -266,14 +270,14 @@ impl Rewriter<'_> {
 
     /// Inserts `opening` before the source range and `)` after it.
     fn wrap_after(&mut self, opening: &str, start: usize, end: usize) {
-        let start = self.balanced(start, end);
+        let start = self.balanced_start(start, end);
         self.insert(start, 1, -(end as i64), opening);
         self.insert(end, 0, -(start as i64), ")");
     }
 
     /// Wraps everything between the first `{{` and the last `}}` in a call of `ALONE`, so that the
     /// value keeps its type.
-    fn keep(&mut self) {
+    fn wrap_single_expression(&mut self) {
         let from = self
             .tokens
             .iter()
@@ -316,25 +320,25 @@ impl Rewriter<'_> {
     }
 
     /// Wraps the file name of an import or include in `IMPORTED`, unless it gets this template's
-    /// context (`sees`).
-    fn mark_import(&mut self, name: &Expr<'_>, sees: bool) {
-        if !sees {
+    /// context (`with_context`).
+    fn mark_import(&mut self, name: &Expr<'_>, with_context: bool) {
+        if !with_context {
             self.wrap(IMPORTED, start(name), end(name));
         }
     }
 
     /// Replaces a fully qualified filter or test name at offset `at` by its last part, after
     /// following redirects.
-    fn short_name(&mut self, kind: Kind, name: &str, at: usize) {
+    fn shorten_plugin_name(&mut self, kind: Kind, name: &str, at: usize) {
         if name.contains('.') {
-            let text = short(&self.plugins.current_name(kind, name)).to_owned();
+            let text = unqualified_name(&self.plugins.current_name(kind, name)).to_owned();
             self.edits.push(Edit { start: at, end: at + name.len(), rank: 2, order: 0, text });
         }
     }
 
     /// Rewrites the call of a user's filter or test at offset `at` as a call of [`BY_NAME`], whose
     /// first argument is the name.
-    fn plugin(&mut self, name: &str, at: usize, args: &[ast::CallArg<'_>]) {
+    fn dispatch_user_plugin(&mut self, name: &str, at: usize, args: &[ast::CallArg<'_>]) {
         let end = at + name.len();
         let parenthesis = self
             .tokens
@@ -361,16 +365,16 @@ impl Rewriter<'_> {
     /// the input of `default` and `unvault`.
     fn filter(&mut self, f: &ast::Filter<'_>, at: usize) {
         if self.plugins.is_of_user(Kind::Filter, f.name) {
-            return self.plugin(f.name, at, &f.args);
+            return self.dispatch_user_plugin(f.name, at, &f.args);
         }
-        self.short_name(Kind::Filter, f.name, at);
+        self.shorten_plugin_name(Kind::Filter, f.name, at);
         self.accept_empty_output(f, at);
         let Some(x) = &f.expr else { return };
         if matches!(f.name, "default" | "d" | "ansible.builtin.default") {
             self.chain(x);
         }
-        if short(f.name) == "unvault" {
-            self.sealed(x);
+        if unqualified_name(f.name) == "unvault" {
+            self.wrap_encrypted(x);
         }
     }
 
@@ -378,11 +382,11 @@ impl Rewriter<'_> {
     /// the input of `defined`, `undefined` and `vault_encrypted`.
     fn test(&mut self, t: &ast::Test<'_>, at: usize) {
         if self.plugins.is_of_user(Kind::Test, t.name) {
-            return self.plugin(t.name, at, &t.args);
+            return self.dispatch_user_plugin(t.name, at, &t.args);
         }
-        self.short_name(Kind::Test, t.name, at);
-        if short(t.name) == "vault_encrypted" {
-            self.sealed(&t.expr);
+        self.shorten_plugin_name(Kind::Test, t.name, at);
+        if unqualified_name(t.name) == "vault_encrypted" {
+            self.wrap_encrypted(&t.expr);
         }
         if matches!(t.name, "defined" | "undefined") {
             let (from, to) = (start(&t.expr), end(&t.expr));
@@ -399,7 +403,7 @@ impl Rewriter<'_> {
 
     /// Wraps a variable access so that a vaulted value gives its ciphertext instead of being
     /// decrypted.
-    fn sealed(&mut self, e: &Expr<'_>) {
+    fn wrap_encrypted(&mut self, e: &Expr<'_>) {
         if matches!(e, Expr::Var(_) | Expr::GetAttr(_) | Expr::GetItem(_)) {
             let (from, to) = (start(e), end(e));
             self.insert(
@@ -448,7 +452,7 @@ impl Rewriter<'_> {
 
 impl Visit for Rewriter<'_> {
     fn stmt(&mut self, stmt: &Stmt<'_>) {
-        self.sketch_stmt(stmt, self.source);
+        self.rewrite_partial_stmt(stmt, self.source);
         match stmt {
             Stmt::ForLoop(f) => return self.for_loop(f),
             Stmt::Macro(m) => self.wrap_macro(m),
@@ -464,11 +468,11 @@ impl Visit for Rewriter<'_> {
             Stmt::Set(s) => self.chain(&s.expr),
             _ => {}
         }
-        in_stmt(self, stmt);
+        walk_stmt(self, stmt);
     }
 
     fn expr(&mut self, e: &Expr<'_>) {
-        self.sketch_expr(e);
+        self.rewrite_partial_expr(e);
         self.chain_parts(e);
         match e {
             Expr::List(_) | Expr::Map(_) => self.wrap(FRESH, start(e), end(e)),
@@ -487,7 +491,7 @@ impl Visit for Rewriter<'_> {
                 self.insert(
                     end(e),
                     0,
-                    -(self.balanced(start(e), end(e)) as i64) - 1,
+                    -(self.balanced_start(start(e), end(e)) as i64) - 1,
                     format!(" else {MISSING_ELSE}"),
                 );
             }
@@ -511,7 +515,7 @@ impl Visit for Rewriter<'_> {
             });
             (self.in_lookup, self.lookup_name) = (true, name);
         }
-        in_expr(self, e);
+        walk_expr(self, e);
         (self.in_lookup, self.lookup_name) = around;
     }
 }

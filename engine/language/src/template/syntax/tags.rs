@@ -1,13 +1,13 @@
 //! Adapts tags to Jinja's lexing rules: the line break after `{% raw %}` is kept, and any Unicode
 //! whitespace separates tokens.
 
-use super::literal::length;
+use super::literal::tag_length;
 use std::borrow::Cow;
 
 /// Rewrites a template so that raw blocks keep their leading line break and tags contain only ASCII
 /// whitespace.
-pub(crate) fn as_jinja_reads(template: &str) -> Cow<'_, str> {
-    if !template.contains("raw") && !template.contains(is_other_blank) {
+pub(crate) fn normalise_tags(template: &str) -> Cow<'_, str> {
+    if !template.contains("raw") && !template.contains(is_non_ascii_whitespace) {
         return Cow::Borrowed(template);
     }
     let (mut out, mut rest) = (String::with_capacity(template.len() + 8), template);
@@ -17,14 +17,14 @@ pub(crate) fn as_jinja_reads(template: &str) -> Cow<'_, str> {
     {
         let (before, inside) = rest.split_at(at);
         let length = match &inside[..2] {
-            _ if raw && word(inside) != Some("endraw") => 2,
+            _ if raw && tag_keyword(inside) != Some("endraw") => 2,
             "{#" => inside.find("#}").map_or(inside.len(), |i| i + 2),
-            "{%" => tag(inside),
-            _ => length(inside, "}}"),
+            "{%" => block_tag_length(inside),
+            _ => tag_length(inside, "}}"),
         };
         let (piece, after) = inside.split_at(length);
         out.push_str(before);
-        match word(piece) {
+        match tag_keyword(piece) {
             // Inside a raw block, another `raw` tag is plain text.
             Some("raw") if !raw => {
                 raw = true;
@@ -51,16 +51,16 @@ pub(crate) fn as_jinja_reads(template: &str) -> Cow<'_, str> {
 }
 
 /// Returns the byte length of the `{% … %}` tag that starts the text.
-fn tag(text: &str) -> usize {
-    match word(text) {
+fn block_tag_length(text: &str) -> usize {
+    match tag_keyword(text) {
         Some("raw" | "endraw") => text.find("%}").map_or(text.len(), |i| i + 2),
-        Some(_) => length(text, "%}"),
+        Some(_) => tag_length(text, "%}"),
         None => 2,
     }
 }
 
 /// Returns true for non-ASCII whitespace.
-fn is_other_blank(c: char) -> bool {
+fn is_non_ascii_whitespace(c: char) -> bool {
     c.is_whitespace() && !c.is_ascii()
 }
 
@@ -75,12 +75,12 @@ fn push_normalised_tag(tag: &str, out: &mut String) {
             None if matches!(c, '"' | '\'') => quote = Some(c),
             _ => {}
         }
-        out.push(if quote.is_none() && is_other_blank(c) { ' ' } else { c });
+        out.push(if quote.is_none() && is_non_ascii_whitespace(c) { ' ' } else { c });
     }
 }
 
 /// Returns the first word of a block tag.
-fn word(tag: &str) -> Option<&str> {
+fn tag_keyword(tag: &str) -> Option<&str> {
     let inside = tag.strip_prefix("{%")?.trim_start_matches(['-', '+']).trim_start();
     let end = inside.find(|c: char| !c.is_alphanumeric() && c != '_').unwrap_or(inside.len());
     Some(&inside[..end]).filter(|word| !word.is_empty())
@@ -98,7 +98,7 @@ mod tests {
             ("{%\u{a0}if x\u{a0}%}{#\u{a0}#}", "{% if x %}{#\u{a0}#}"),
             ("{% raw %}{{\u{a0}{% endraw %}", "{% raw %}{{\u{a0}{% endraw %}"),
         ] {
-            assert_eq!(super::as_jinja_reads(template), wanted);
+            assert_eq!(super::normalise_tags(template), wanted);
         }
     }
 
@@ -123,7 +123,7 @@ mod tests {
             ),
             ("raw {{ unclosed", "raw {{ unclosed"),
         ] {
-            assert_eq!(super::as_jinja_reads(template), wanted);
+            assert_eq!(super::normalise_tags(template), wanted);
         }
     }
 }

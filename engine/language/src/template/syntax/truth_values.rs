@@ -1,6 +1,6 @@
 //! Statically detects conditions that are not boolean, and suggests how to rewrite them.
 
-use super::rewrite::{short, start};
+use super::rewrite::{start, unqualified_name};
 use minijinja::machinery::ast::{BinOpKind, CallArg, Const, Expr, Filter, Stmt, UnaryOpKind};
 use minijinja::machinery::parse;
 use minijinja::syntax::SyntaxConfig;
@@ -56,7 +56,7 @@ struct InferredType {
 
 impl InferredType {
     /// Returns a type that is certain: it neither comes from a `default` nor can be overridden.
-    fn sure(kind: Kind) -> Option<InferredType> {
+    fn certain(kind: Kind) -> Option<InferredType> {
         Some(InferredType { kind, by_default: false, may_differ: false })
     }
 }
@@ -111,7 +111,7 @@ const DICT_FILTERS: &[&str] = &["combine", "items2dict"];
 
 /// Finds the first part that makes a condition non-boolean, and suggests a rewrite; `None` if there
 /// is none. `variable` returns a variable's type, if its definition is known.
-pub(crate) fn missing(
+pub(crate) fn find_non_boolean(
     condition: &str,
     variable: &dyn Fn(&str) -> Option<Kind>,
 ) -> Option<NoTruthValue> {
@@ -127,22 +127,23 @@ pub(crate) fn missing(
     let mut parts = Vec::new();
     collect_result_parts(&condition_itself.expr, &mut parts);
     let wrong: Vec<_> =
-        parts.iter().filter_map(|part| Some((*part, known(part, variable)?))).collect();
+        parts.iter().filter_map(|part| Some((*part, infer_type(part, variable)?))).collect();
     let (first, what) = wrong.first()?;
     let text = |part: &Expr<'_>| {
         source.get(start(part)..part.span().end_offset as usize).unwrap_or_default().to_owned()
     };
     let always = parts.len() == 1 && !what.by_default && !what.may_differ;
     let (part, kind) = (text(first), what.kind);
-    let mut mended = source.clone();
+    let mut repaired_source = source.clone();
     for (part, known) in wrong.iter().rev() {
-        mended.replace_range(
+        repaired_source.replace_range(
             start(part)..part.span().end_offset as usize,
             &as_boolean(&text(part), part, known),
         );
     }
-    let mended = mended.strip_prefix(BEFORE)?.strip_suffix("}}")?.trim().to_owned();
-    Some(NoTruthValue { part, kind, always, mended })
+    let repaired_source =
+        repaired_source.strip_prefix(BEFORE)?.strip_suffix("}}")?.trim().to_owned();
+    Some(NoTruthValue { part, kind, always, mended: repaired_source })
 }
 
 /// Collects the subexpressions that can become the condition's value. For example, `a and b`
@@ -178,7 +179,7 @@ fn as_boolean(text: &str, part: &Expr<'_>, known: &InferredType) -> String {
 }
 
 /// Returns the type of a string or number literal; `None` for any other.
-fn constant(c: &Const) -> Option<Kind> {
+fn literal_type(c: &Const) -> Option<Kind> {
     let value = &c.value;
     match () {
         () if value.as_str().is_some() => Some(Kind::Text),
@@ -188,35 +189,37 @@ fn constant(c: &Const) -> Option<Kind> {
 }
 
 /// Infers the type of an expression; `None` if it may be a boolean or cannot be inferred.
-fn known(e: &Expr<'_>, variable: &dyn Fn(&str) -> Option<Kind>) -> Option<InferredType> {
+fn infer_type(e: &Expr<'_>, variable: &dyn Fn(&str) -> Option<Kind>) -> Option<InferredType> {
     match e {
-        Expr::Const(c) => constant(c).and_then(InferredType::sure),
-        Expr::List(_) | Expr::Tuple(_) => InferredType::sure(Kind::List),
-        Expr::Map(_) => InferredType::sure(Kind::Dictionary),
+        Expr::Const(c) => literal_type(c).and_then(InferredType::certain),
+        Expr::List(_) | Expr::Tuple(_) => InferredType::certain(Kind::List),
+        Expr::Map(_) => InferredType::certain(Kind::Dictionary),
         Expr::Var(v) => {
             variable(v.id).map(|kind| InferredType { kind, by_default: false, may_differ: true })
         }
-        Expr::UnaryOp(u) if matches!(u.op, UnaryOpKind::Neg) => InferredType::sure(Kind::Number),
+        Expr::UnaryOp(u) if matches!(u.op, UnaryOpKind::Neg) => InferredType::certain(Kind::Number),
         Expr::BinOp(b) => match b.op {
-            BinOpKind::Concat => InferredType::sure(Kind::Text),
+            BinOpKind::Concat => InferredType::certain(Kind::Text),
             BinOpKind::Sub
             | BinOpKind::Mul
             | BinOpKind::Div
             | BinOpKind::FloorDiv
-            | BinOpKind::Pow => InferredType::sure(Kind::Number),
-            BinOpKind::Add => known(&b.left, variable).or_else(|| known(&b.right, variable)),
+            | BinOpKind::Pow => InferredType::certain(Kind::Number),
+            BinOpKind::Add => {
+                infer_type(&b.left, variable).or_else(|| infer_type(&b.right, variable))
+            }
             _ => None,
         },
         Expr::Filter(f) => infer_filter_type(f, variable),
-        Expr::GetAttr(g) => result_of_command(g.name),
+        Expr::GetAttr(g) => command_result_type(g.name),
         Expr::Call(c) => match &c.expr {
             Expr::GetAttr(method) => match method.name {
                 "split" | "splitlines" | "keys" | "values" | "items" => {
-                    InferredType::sure(Kind::List)
+                    InferredType::certain(Kind::List)
                 }
                 "lower" | "upper" | "strip" | "lstrip" | "rstrip" | "replace" | "join"
-                | "format" => InferredType::sure(Kind::Text),
-                "find" | "count" | "index" => InferredType::sure(Kind::Number),
+                | "format" => InferredType::certain(Kind::Text),
+                "find" | "count" | "index" => InferredType::certain(Kind::Number),
                 _ => None,
             },
             _ => None,
@@ -226,11 +229,11 @@ fn known(e: &Expr<'_>, variable: &dyn Fn(&str) -> Option<Kind>) -> Option<Inferr
 }
 
 /// Infers the type of an attribute that is typical of a command's result, such as `stdout` or `rc`.
-fn result_of_command(name: &str) -> Option<InferredType> {
+fn command_result_type(name: &str) -> Option<InferredType> {
     match name {
-        "stdout" | "stderr" => InferredType::sure(Kind::Text),
-        "stdout_lines" | "stderr_lines" => InferredType::sure(Kind::List),
-        "rc" => InferredType::sure(Kind::Number),
+        "stdout" | "stderr" => InferredType::certain(Kind::Text),
+        "stdout_lines" | "stderr_lines" => InferredType::certain(Kind::List),
+        "rc" => InferredType::certain(Kind::Number),
         _ => None,
     }
 }
@@ -240,11 +243,11 @@ fn infer_filter_type(
     f: &Filter<'_>,
     variable: &dyn Fn(&str) -> Option<Kind>,
 ) -> Option<InferredType> {
-    let name = short(f.name);
+    let name = unqualified_name(f.name);
     if matches!(name, "default" | "d") {
-        let own = f.expr.as_ref().and_then(|inner| known(inner, variable));
+        let own = f.expr.as_ref().and_then(|inner| infer_type(inner, variable));
         let other = match f.args.first() {
-            Some(CallArg::Pos(other)) => known(other, variable).map(|known| known.kind),
+            Some(CallArg::Pos(other)) => infer_type(other, variable).map(|known| known.kind),
             Some(_) => None,
             None => Some(Kind::Text),
         };
@@ -253,7 +256,7 @@ fn infer_filter_type(
         });
     }
     let of = |names: &[&str], kind: Kind| {
-        if names.contains(&name) { InferredType::sure(kind) } else { None }
+        if names.contains(&name) { InferredType::certain(kind) } else { None }
     };
     of(STRING_FILTERS, Kind::Text)
         .or_else(|| of(LIST_FILTERS, Kind::List))
@@ -284,9 +287,9 @@ mod tests {
             ("name.split(',')", true, "name.split(',') | length > 0"),
             ("x | selectattr('a') | list", true, "x | selectattr('a') | list | length > 0"),
         ] {
-            let found = missing(condition, &variable).unwrap();
+            let found = find_non_boolean(condition, &variable).unwrap();
             assert_eq!((found.always, found.mended.as_str()), (always, mended), "{condition}");
-            assert_eq!(missing(mended, &variable), None, "{mended}");
+            assert_eq!(find_non_boolean(mended, &variable), None, "{mended}");
         }
         for fine in [
             "x",
@@ -300,7 +303,7 @@ mod tests {
             "true",
             "",
         ] {
-            assert_eq!(missing(fine, &variable), None, "{fine}");
+            assert_eq!(find_non_boolean(fine, &variable), None, "{fine}");
         }
     }
 }

@@ -3,7 +3,7 @@
 
 use minijinja::machinery::ast::{Call, CallArg, Expr, Stmt};
 
-/// A syntax tree visitor. Its methods descend into a node with [`in_stmt`] and [`in_expr`].
+/// A syntax tree visitor. Its methods descend into a node with [`walk_stmt`] and [`walk_expr`].
 pub(crate) trait Visit {
     /// Visits a statement.
     fn stmt(&mut self, stmt: &Stmt<'_>);
@@ -14,7 +14,7 @@ pub(crate) trait Visit {
 }
 
 /// Visits the children of a statement.
-pub(crate) fn in_stmt(visit: &mut impl Visit, stmt: &Stmt<'_>) {
+pub(crate) fn walk_stmt(visit: &mut impl Visit, stmt: &Stmt<'_>) {
     match stmt {
         Stmt::Template(t) => stmts(visit, &t.children),
         Stmt::EmitExpr(e) => visit.expr(&e.expr),
@@ -82,7 +82,7 @@ pub(crate) fn in_stmt(visit: &mut impl Visit, stmt: &Stmt<'_>) {
 }
 
 /// Visits the children of an expression.
-pub(crate) fn in_expr(visit: &mut impl Visit, expr: &Expr<'_>) {
+pub(crate) fn walk_expr(visit: &mut impl Visit, expr: &Expr<'_>) {
     match expr {
         Expr::Var(_) | Expr::Const(_) => {}
         Expr::Slice(s) => {

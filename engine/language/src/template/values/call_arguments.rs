@@ -1,7 +1,7 @@
 //! The positional and keyword arguments of filters, tests and functions.
 
 use super::convert::{argument, text_of};
-use super::errors::refuse;
+use super::errors::template_error;
 use super::undefined::{ChainableUndefined, MissingElse};
 use super::unicode;
 use minijinja::value::{Kwargs, Rest, ValueOrKwargs, from_args};
@@ -45,9 +45,9 @@ impl Call {
 
     /// Fails if there are more positional arguments than `count`, or keyword arguments other than
     /// `names`.
-    pub(crate) fn at_most(&self, count: usize, names: &[&str]) -> Result<(), Error> {
+    pub(crate) fn check_arity(&self, count: usize, names: &[&str]) -> Result<(), Error> {
         match self.named.iter().find(|(name, _)| !names.contains(&name.as_str())) {
-            Some((name, _)) => Err(refuse(format!("unexpected keyword argument '{name}'"))),
+            Some((name, _)) => Err(template_error(format!("unexpected keyword argument '{name}'"))),
             None if self.positions.len() > count => Err(ErrorKind::TooManyArguments.into()),
             None => Ok(()),
         }
@@ -55,13 +55,14 @@ impl Call {
 
     /// Returns a required argument.
     pub(crate) fn required(&self, position: usize, name: &str) -> Result<&JinjaValue, Error> {
-        self.arg(position, name).ok_or_else(|| refuse(format!("the argument `{name}` is missing")))
+        self.arg(position, name)
+            .ok_or_else(|| template_error(format!("the argument `{name}` is missing")))
     }
 
     /// Returns a required argument as a string.
     pub(crate) fn required_text(&self, position: usize, name: &str) -> Result<String, Error> {
         self.text(position, name)?
-            .ok_or_else(|| refuse(format!("the argument `{name}` must be a string")))
+            .ok_or_else(|| template_error(format!("the argument `{name}` must be a string")))
     }
 
     /// Returns an argument that is a size; a negative size is zero.
@@ -108,7 +109,7 @@ impl Call {
     }
 
     /// Returns a call on `value` with these arguments, omitting the first `skip` positional ones.
-    pub(crate) fn of(&self, value: JinjaValue, skip: usize) -> Call {
+    pub(crate) fn with_input(&self, value: JinjaValue, skip: usize) -> Call {
         Call {
             value,
             positions: self.positions.iter().skip(skip).cloned().collect(),
@@ -137,9 +138,9 @@ impl Call {
     }
 
     /// Returns a required argument as data.
-    pub(crate) fn needs(&self, position: usize, name: &str) -> Result<Value, Error> {
+    pub(crate) fn required_data(&self, position: usize, name: &str) -> Result<Value, Error> {
         self.data(position, name)?
-            .ok_or_else(|| refuse(format!("the argument `{name}` is missing")))
+            .ok_or_else(|| template_error(format!("the argument `{name}` is missing")))
     }
 
     /// Returns an argument as a string, treating null as absent.
@@ -157,10 +158,9 @@ impl Call {
     pub(crate) fn int(&self, position: usize, name: &str) -> Result<Option<i64>, Error> {
         Ok(match self.data(position, name)? {
             None | Some(Value::Null) => None,
-            Some(v) => Some(
-                int(&v)
-                    .ok_or_else(|| refuse(format!("the argument `{name}` is not a number: {v}")))?,
-            ),
+            Some(v) => Some(int(&v).ok_or_else(|| {
+                template_error(format!("the argument `{name}` is not a number: {v}"))
+            })?),
         })
     }
 

@@ -2,7 +2,7 @@
 
 use super::call_arguments::{is_missing_else, is_undefined};
 use super::convert::{argument, python_type};
-use super::errors::refuse;
+use super::errors::template_error;
 use super::undefined::Gap;
 use super::{integers, sequences};
 use minijinja::value::ValueKind;
@@ -11,7 +11,7 @@ use num_bigint::BigInt;
 use std::cmp::Ordering;
 
 /// Fails for a value that is undefined or carries an error.
-fn require(value: &JinjaValue) -> Result<(), Error> {
+fn require_defined(value: &JinjaValue) -> Result<(), Error> {
     if value.kind() == ValueKind::Invalid || is_undefined(value) && !is_missing_else(value) {
         argument(value)?;
     }
@@ -38,8 +38,8 @@ fn order_numbers(left: &JinjaValue, right: &JinjaValue) -> Option<Ordering> {
 
 /// Implements `==`.
 pub(crate) fn equal(left: &JinjaValue, right: &JinjaValue) -> Result<bool, Error> {
-    require(left)?;
-    require(right)?;
+    require_defined(left)?;
+    require_defined(right)?;
     if integers::is_number(left) && integers::is_number(right) {
         return Ok(order_numbers(left, right) == Some(Ordering::Equal));
     }
@@ -62,8 +62,8 @@ pub(crate) fn order_items(
 /// Orders the operands of `<`, `<=`, `>` and `>=`. Returns `None` if all four are false, as for
 /// NaN, and fails for types without an order.
 pub(crate) fn order(left: &JinjaValue, right: &JinjaValue) -> Result<Option<Ordering>, Error> {
-    require(left)?;
-    require(right)?;
+    require_defined(left)?;
+    require_defined(right)?;
     if integers::is_number(left) && integers::is_number(right) {
         return Ok(order_numbers(left, right));
     }
@@ -82,9 +82,9 @@ pub(crate) fn order(left: &JinjaValue, right: &JinjaValue) -> Result<Option<Orde
         ("str", _) | (_, "str") if is_object(left) || is_object(right) => {
             Ok(Some(left.to_string().cmp(&right.to_string())))
         }
-        (left, right) => {
-            Err(refuse(format!("'<' not supported between instances of '{left}' and '{right}'")))
-        }
+        (left, right) => Err(template_error(format!(
+            "'<' not supported between instances of '{left}' and '{right}'"
+        ))),
     }
 }
 

@@ -2,7 +2,9 @@
 
 use super::call_arguments::Call;
 use super::convert::{python_type, text_of};
-use super::errors::{Known, Owner, missed_entry, missed_variable, refuse};
+use super::errors::{
+    NameSource, Owner, record_missing_entry, record_missing_variable, template_error,
+};
 use super::lazy_value::LazyValue;
 use super::{comparison, limits, sequences};
 use crate::diagnostic::Diagnostic;
@@ -70,7 +72,7 @@ impl List {
         if item.kind() == ValueKind::Invalid
             && let Some(LazyValue::Undefined(cause)) = lock(&self.0).get(index)
         {
-            missed_variable(&index.to_string(), Some(cause.as_ref().clone()));
+            record_missing_variable(&index.to_string(), Some(cause.as_ref().clone()));
             return Some(JinjaValue::UNDEFINED);
         }
         Some(item)
@@ -125,14 +127,14 @@ impl Object for List {
         Ok(match method {
             "append" => {
                 let (v,): (JinjaValue,) = from_args(args)?;
-                limits::items(lock(&self.0).len() + 1)?;
+                limits::check_item_count(lock(&self.0).len() + 1)?;
                 self.edit(|l| l.push(LazyValue::Ready(v)));
                 none
             }
             "extend" => {
                 let (v,): (JinjaValue,) = from_args(args)?;
                 let more = sequences::items(&v)?;
-                limits::items(lock(&self.0).len() + more.len())?;
+                limits::check_item_count(lock(&self.0).len() + more.len())?;
                 self.edit(|l| l.extend(more.into_iter().map(LazyValue::Ready)));
                 none
             }
@@ -149,8 +151,9 @@ impl Object for List {
             }
             "pop" => {
                 let (i,): (Option<i64>,) = from_args(args)?;
-                let i =
-                    self.index(i.unwrap_or(-1)).ok_or_else(|| refuse("pop index out of range"))?;
+                let i = self
+                    .index(i.unwrap_or(-1))
+                    .ok_or_else(|| template_error("pop index out of range"))?;
                 let popped = self.item(i).unwrap_or_default();
                 self.edit(|l| l.remove(i));
                 popped
@@ -158,7 +161,7 @@ impl Object for List {
             "remove" => {
                 let (v,): (JinjaValue,) = from_args(args)?;
                 let i = comparison::position(&self.items(), &v)?
-                    .ok_or_else(|| refuse("the list to remove from does not hold this value"))?;
+                    .ok_or_else(|| template_error("the value to remove is not in the list"))?;
                 self.edit(|l| l.remove(i));
                 none
             }
@@ -172,7 +175,7 @@ impl Object for List {
             }
             "sort" => {
                 let call = Call::method(args)?;
-                call.at_most(0, &["reverse"])?;
+                call.check_arity(0, &["reverse"])?;
                 let items =
                     comparison::sort(self.items(), call.flag(0, "reverse")?, &comparison::order)?;
                 self.edit(|l| *l = items.into_iter().map(LazyValue::Ready).collect());
@@ -209,7 +212,7 @@ impl Dict {
         if key.as_object().is_some() && !is_hashable(key) {
             return JinjaValue::from(key.to_string());
         }
-        let twin = match key.kind() {
+        let equivalent_key = match key.kind() {
             ValueKind::Bool => Some(JinjaValue::from(i64::from(key.is_true()))),
             ValueKind::Number => key
                 .as_i64()
@@ -217,7 +220,10 @@ impl Dict {
                 .map(|number| JinjaValue::from(number == 1)),
             _ => None,
         };
-        twin.and_then(|twin| Some(lock(&self.entries).get_key_value(&twin)?.0.clone()))
+        equivalent_key
+            .and_then(|equivalent_key| {
+                Some(lock(&self.entries).get_key_value(&equivalent_key)?.0.clone())
+            })
             .unwrap_or_else(|| key.clone())
     }
     fn insert(&self, key: JinjaValue, value: JinjaValue) {
@@ -283,8 +289,8 @@ pub(crate) fn pairs(value: &JinjaValue) -> Result<Vec<(JinjaValue, JinjaValue)>,
                 true => value.get_item(&x).map(|v| (x, v)),
                 false => match <[JinjaValue; 2]>::try_from(sequences::items(&x)?) {
                     Ok([key, value]) => Ok((key, value)),
-                    Err(items) => Err(refuse(format!(
-                        "a dictionary is made of pairs, but an item has length {}",
+                    Err(items) => Err(template_error(format!(
+                        "expected key-value pairs, but an item has length {}",
                         items.len()
                     ))),
                 },
@@ -298,9 +304,9 @@ impl Object for Dict {
         let found = self.item(key);
         let cause = found.as_ref().and_then(|_| self.undefined(key));
         if found.is_none() || cause.is_some() {
-            let known = Known::Names(self.keys().iter().map(ToString::to_string).collect());
+            let known = NameSource::Names(self.keys().iter().map(ToString::to_string).collect());
             let owner = Owner { name: self.name.clone(), has: "attribute", known };
-            missed_entry(&key.to_string(), owner, cause.map(|c| c.as_ref().clone()));
+            record_missing_entry(&key.to_string(), owner, cause.map(|c| c.as_ref().clone()));
             return None;
         }
         found
@@ -351,10 +357,9 @@ impl Object for Dict {
                 // An `Option` parameter would not distinguish a default of `None` from no default.
                 let (key, _): (JinjaValue, Option<JinjaValue>) = from_args(args)?;
                 let key = self.stored_key(&key);
-                let found = self
-                    .item(&key)
-                    .or_else(|| args.get(1).cloned())
-                    .ok_or_else(|| refuse(format!("the dictionary has no key {key:?} to pop")))?;
+                let found = self.item(&key).or_else(|| args.get(1).cloned()).ok_or_else(|| {
+                    template_error(format!("the dictionary has no key {key:?} to pop"))
+                })?;
                 lock(&self.entries).shift_remove(&key);
                 found
             }
@@ -362,7 +367,7 @@ impl Object for Dict {
                 let last = self
                     .items()
                     .pop()
-                    .ok_or_else(|| refuse("the dictionary to pop from is empty"))?;
+                    .ok_or_else(|| template_error("the dictionary to pop from is empty"))?;
                 lock(&self.entries).pop();
                 JinjaValue::from(Tuple::from([last.0, last.1]))
             }
@@ -391,7 +396,7 @@ impl Object for Dict {
 
 /// Converts a list or dictionary created by MiniJinja to a mutable `List` or `Dict`. Other values
 /// are unchanged.
-pub(crate) fn fresh(value: JinjaValue) -> Result<JinjaValue, Error> {
+pub(crate) fn into_mutable(value: JinjaValue) -> Result<JinjaValue, Error> {
     if value.is_tuple() || value.is_kwargs() {
         return Ok(value);
     }

@@ -2,7 +2,7 @@
 
 use super::call_arguments::{is_missing_else, is_undefined};
 use super::containers::{self, Dict, List};
-use super::errors::refuse;
+use super::errors::template_error;
 use super::lazy_value::LazyValue;
 use super::undefined::ChainableUndefined;
 use super::{frame, group, integers, limits, taint, unicode};
@@ -75,21 +75,21 @@ pub(crate) fn data(value: &JinjaValue) -> Result<Value, Error> {
         ValueKind::Bool => Value::Bool(value.is_true()),
         ValueKind::Number => number(value)?,
         ValueKind::Plain if integers::is_integer(value) => number(value)?,
-        ValueKind::Plain if let Some(temporal) = datetime::of(value) => temporal.to_data(),
+        ValueKind::Plain if let Some(temporal) = datetime::as_temporal(value) => temporal.to_data(),
         ValueKind::String => Value::str(value.as_str().unwrap_or_default()),
         ValueKind::Bytes => Value::str(byte_text::lossless(value.as_bytes().unwrap_or_default())),
-        ValueKind::Invalid => return Err(invalid(value)),
+        ValueKind::Invalid => return Err(carried_error(value)),
         _ => return container(value),
     })
 }
 
 /// Returns the error that an invalid value carries.
-pub(crate) fn invalid(value: &JinjaValue) -> Error {
+pub(crate) fn carried_error(value: &JinjaValue) -> Error {
     // MiniJinja only returns it while iterating over a list.
     let checked = JinjaValue::from(vec![value.clone()])
         .try_iter()
         .and_then(|items| items.checked().collect::<Result<Vec<_>, _>>());
-    checked.err().unwrap_or_else(|| refuse("invalid value"))
+    checked.err().unwrap_or_else(|| template_error("invalid value"))
 }
 
 thread_local! {
@@ -100,10 +100,10 @@ thread_local! {
 /// Runs `convert` for one container, counting it against the per-value limit. A container that
 /// occurs several times counts each time.
 fn with_container_limit<T>(convert: impl FnOnce() -> Result<T, Error>) -> Result<T, Error> {
-    let (depth, made) = CONVERSION_STATE.get();
-    let made = if depth == 0 { 1 } else { made + 1 };
-    limits::containers(made)?;
-    CONVERSION_STATE.set((depth + 1, made));
+    let (depth, count) = CONVERSION_STATE.get();
+    let count = if depth == 0 { 1 } else { count + 1 };
+    limits::check_container_count(count)?;
+    CONVERSION_STATE.set((depth + 1, count));
     let converted = convert();
     CONVERSION_STATE.set((depth, CONVERSION_STATE.get().1));
     converted
@@ -160,12 +160,12 @@ fn container_to_data(value: &JinjaValue) -> Result<Value, Error> {
 }
 
 /// Converts a value to data, dropping undefined entries from containers.
-pub(crate) fn defined(value: &JinjaValue) -> Result<Value, Error> {
+pub(crate) fn to_data_skipping_undefined(value: &JinjaValue) -> Result<Value, Error> {
     let kept = |slot: LazyValue| match slot.resolve(None) {
         LazyValue::Undefined(_) => None,
         // An undefined entry in a container that the template builds: `{{ [{'files': missing}] }}`.
         LazyValue::Ready(inner) if is_undefined(&inner) => None,
-        LazyValue::Ready(inner) => Some(defined(&inner)),
+        LazyValue::Ready(inner) => Some(to_data_skipping_undefined(&inner)),
         other => Some(other.data()),
     };
     if let Some(list) = value.downcast_object_ref::<List>() {
@@ -201,14 +201,14 @@ pub(crate) fn argument(value: &JinjaValue) -> Result<Value, Error> {
         return Err(taint::unknown(what));
     }
     if value.has_secret() {
-        taint::used_secret(&LazyValue::Data(value.clone()));
+        taint::record_secret(&LazyValue::Data(value.clone()));
         return Ok(value.revealed());
     }
     Ok(value)
 }
 
 /// Formats a value as an output expression prints it. Tuples are printed as lists.
-pub(crate) fn printed(value: &JinjaValue) -> Result<String, Error> {
+pub(crate) fn output_text(value: &JinjaValue) -> Result<String, Error> {
     match value.kind() {
         _ if is_omitted(value) => Ok(String::new()),
         ValueKind::String => text_of(value),
@@ -246,10 +246,10 @@ fn write_bytes(bytes: &[u8], out: &mut String) {
 
 /// Writes a value as Python would. Tuples are written as lists unless `tuples` is true.
 fn write(value: &JinjaValue, tuples: bool, out: &mut String) -> Result<(), Error> {
-    limits::text(out.len())?;
+    limits::check_text_length(out.len())?;
     match value.kind() {
         ValueKind::Undefined => return Err(undefined()),
-        ValueKind::Invalid => return Err(invalid(value)),
+        ValueKind::Invalid => return Err(carried_error(value)),
         ValueKind::None => out.push_str("None"),
         ValueKind::Bool => out.push_str(if value.is_true() { "True" } else { "False" }),
         ValueKind::Number if value.is_integer() => out.push_str(&value.to_string()),
@@ -261,7 +261,7 @@ fn write(value: &JinjaValue, tuples: bool, out: &mut String) -> Result<(), Error
         ValueKind::Bytes => write_bytes(value.as_bytes().unwrap_or_default(), out),
         // `out` is non-empty only inside a container.
         ValueKind::Plain
-            if let Some(temporal) = datetime::of(value).filter(|_| !out.is_empty()) =>
+            if let Some(temporal) = datetime::as_temporal(value).filter(|_| !out.is_empty()) =>
         {
             out.push_str(&temporal.repr())
         }
@@ -322,7 +322,7 @@ pub(crate) fn list_of(value: &Value) -> Result<Vec<Value>, Error> {
         Value::List(l) => Ok(l.to_vec()),
         Value::Map(m) => Ok(m.keys().cloned().collect()),
         Value::Str(s) => Ok(s.chars().map(|c| Value::from(c.to_string())).collect()),
-        v => Err(refuse(format!("'{}' object is not iterable", v.python_type()))),
+        v => Err(template_error(format!("'{}' object is not iterable", v.python_type()))),
     }
 }
 
@@ -336,15 +336,15 @@ mod tests {
         for _ in 0..10 {
             value = JinjaValue::from(vec![value.clone(), value]);
         }
-        assert!(data(&value).is_ok() && printed(&value).is_ok());
+        assert!(data(&value).is_ok() && output_text(&value).is_ok());
         assert_eq!(CONVERSION_STATE.get(), (0, 1023));
         // Pretend that this many containers of the same value were already converted.
         for (before, fits) in
-            [(limits::CONTAINERS - 1023, true), (limits::CONTAINERS - 1022, false)]
+            [(limits::MAX_CONTAINERS - 1023, true), (limits::MAX_CONTAINERS - 1022, false)]
         {
             for convert in [
                 |value: &JinjaValue| data(value).map(drop),
-                |value: &JinjaValue| printed(value).map(drop),
+                |value: &JinjaValue| output_text(value).map(drop),
             ] {
                 CONVERSION_STATE.set((1, before));
                 assert_eq!(convert(&value).is_ok(), fits);

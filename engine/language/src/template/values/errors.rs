@@ -14,30 +14,30 @@ use std::sync::Arc;
 
 /// A complete diagnostic carried inside a MiniJinja error.
 #[derive(Debug)]
-pub(crate) struct Problem(pub(crate) Diagnostic);
+pub(crate) struct DiagnosticError(pub(crate) Diagnostic);
 
-impl fmt::Display for Problem {
+impl fmt::Display for DiagnosticError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.0.summary)
     }
 }
 
-impl std::error::Error for Problem {}
+impl std::error::Error for DiagnosticError {}
 
 /// Creates a template error with this message, for a filter, test or lookup to raise.
-pub(crate) fn refuse(message: impl Into<String>) -> Error {
+pub(crate) fn template_error(message: impl Into<String>) -> Error {
     Error::new(ErrorKind::InvalidOperation, message.into())
 }
 
 /// Wraps a diagnostic in a MiniJinja error.
 pub(crate) fn from_diagnostic(diagnostic: Diagnostic) -> Error {
     Error::new(ErrorKind::InvalidOperation, diagnostic.summary.clone())
-        .with_source(Problem(diagnostic))
+        .with_source(DiagnosticError(diagnostic))
 }
 
 /// A failed lookup of a variable or entry.
 #[derive(Clone)]
-pub(crate) struct Miss {
+pub(crate) struct FailedLookup {
     key: String,
     /// The container that was searched, or `None` for a variable.
     owner: Option<Owner>,
@@ -45,7 +45,7 @@ pub(crate) struct Miss {
     cause: Option<Diagnostic>,
 }
 
-impl Miss {
+impl FailedLookup {
     /// Returns the error if this is a miss of the variable `name`, which exists but whose own
     /// template is undefined.
     pub(crate) fn cause_for(self, name: &str) -> Option<Diagnostic> {
@@ -55,24 +55,24 @@ impl Miss {
 
 /// Returns the diagnostic that [`from_diagnostic`] wrapped, if it reports something undefined.
 pub(crate) fn undefined_cause(error: &Error) -> Option<Diagnostic> {
-    let problem = std::error::Error::source(error)?.downcast_ref::<Problem>()?;
+    let problem = std::error::Error::source(error)?.downcast_ref::<DiagnosticError>()?;
     (problem.0.kind == Kind::Undefined).then(|| problem.0.clone())
 }
 
 /// The source of a container's names, which are listed only if a message needs them.
 #[derive(Clone)]
-pub(crate) enum Known {
+pub(crate) enum NameSource {
     Names(Vec<String>),
     Scope(Arc<dyn Scope>),
     Scopes(Arc<dyn Scopes>),
 }
 
-impl Known {
+impl NameSource {
     fn names(&self) -> Vec<String> {
         match self {
-            Known::Names(names) => names.clone(),
-            Known::Scope(scope) => scope.names(),
-            Known::Scopes(scopes) => scopes.names(),
+            NameSource::Names(names) => names.clone(),
+            NameSource::Scope(scope) => scope.names(),
+            NameSource::Scopes(scopes) => scopes.names(),
         }
     }
 }
@@ -85,26 +85,26 @@ pub(crate) struct Owner {
     /// The noun for its entries: attribute, variable or host.
     pub(crate) has: &'static str,
     /// The names that it contains.
-    pub(crate) known: Known,
+    pub(crate) known: NameSource,
 }
 
 thread_local! {
-    static MISSES: RefCell<Vec<Miss>> = const { RefCell::new(Vec::new()) };
+    static MISSES: RefCell<Vec<FailedLookup>> = const { RefCell::new(Vec::new()) };
 }
 
-impl fmt::Debug for Miss {
+impl fmt::Debug for FailedLookup {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.key)
     }
 }
 
 /// Returns the most recent failed lookup of a variable or entry.
-pub(crate) fn latest() -> Option<Miss> {
+pub(crate) fn latest_miss() -> Option<FailedLookup> {
     MISSES.with_borrow(|m| m.last().cloned())
 }
 
 /// Records a failed lookup as the most recent one; the last 64 are kept.
-pub(crate) fn record(miss: Miss) {
+pub(crate) fn record_miss(miss: FailedLookup) {
     MISSES.with_borrow_mut(|m| {
         if m.len() >= 64 {
             m.remove(0);
@@ -114,22 +114,22 @@ pub(crate) fn record(miss: Miss) {
 }
 
 /// Records a variable that does not exist, or whose own template is undefined.
-pub(crate) fn missed_variable(name: &str, cause: Option<Diagnostic>) {
-    record(Miss { key: name.to_owned(), owner: None, cause });
+pub(crate) fn record_missing_variable(name: &str, cause: Option<Diagnostic>) {
+    record_miss(FailedLookup { key: name.to_owned(), owner: None, cause });
 }
 
 /// Records a missing dictionary entry.
-pub(crate) fn missed_entry(key: &str, owner: Owner, cause: Option<Diagnostic>) {
-    record(Miss { key: key.to_owned(), owner: Some(owner), cause });
+pub(crate) fn record_missing_entry(key: &str, owner: Owner, cause: Option<Diagnostic>) {
+    record_miss(FailedLookup { key: key.to_owned(), owner: Some(owner), cause });
 }
 
 /// Returns the name of the variable or entry whose lookup failed last.
-pub(crate) fn last_miss() -> Option<String> {
+pub(crate) fn last_missing_name() -> Option<String> {
     MISSES.with_borrow(|m| m.last().map(|miss| miss.key.clone()))
 }
 
 /// Clears the failed lookups recorded by earlier templates.
-pub(crate) fn forget_misses() {
+pub(crate) fn clear_misses() {
     MISSES.take();
 }
 
@@ -144,9 +144,9 @@ pub(crate) fn diagnose(
     let mut inner: Option<&(dyn std::error::Error + 'static)> = std::error::Error::source(error);
     let mut deepest = error;
     while let Some(e) = inner {
-        if let Some(problem) = e.downcast_ref::<Problem>() {
+        if let Some(problem) = e.downcast_ref::<DiagnosticError>() {
             let problem = problem.0.clone();
-            let at = locate(error, place, file, subject(&problem));
+            let at = locate(error, place, file, last_quoted_name(&problem));
             return problem.at(&at);
         }
         if let Some(e) = e.downcast_ref::<Error>() {
@@ -155,29 +155,30 @@ pub(crate) fn diagnose(
         inner = e.source();
     }
     let diagnostic = match deepest.kind() {
-        ErrorKind::UndefinedError => undefined(deepest, frame),
+        ErrorKind::UndefinedError => undefined_diagnostic(deepest, frame),
         ErrorKind::UnknownFilter | ErrorKind::UnknownTest => {
-            unknown_name(deepest, frame.engine()).said_while("Syntax error in template")
+            unknown_plugin_diagnostic(deepest, frame.engine())
+                .said_while("Syntax error in template")
         }
         ErrorKind::SyntaxError | ErrorKind::BadEscape => {
-            return unreadable(deepest, place, file);
+            return syntax_diagnostic(deepest, place, file);
         }
-        _ if undefined_in_detail(deepest).is_some() => undefined(deepest, frame),
+        _ if undefined_in_detail(deepest).is_some() => undefined_diagnostic(deepest, frame),
         _ => Diagnostic::new(Kind::Template, error_summary(deepest))
             .said_while("Error rendering template"),
     };
-    let at = locate(deepest, place, file, subject(&diagnostic));
+    let at = locate(deepest, place, file, last_quoted_name(&diagnostic));
     diagnostic.at(&at)
 }
 
 /// Returns the last name in backticks in a diagnostic's summary.
-fn subject(error: &Diagnostic) -> Option<&str> {
+fn last_quoted_name(error: &Diagnostic) -> Option<&str> {
     error.summary.rsplit('`').nth(1)
 }
 
 /// Converts a template's syntax error to a located diagnostic. For a file, `file` is the number of
 /// lines that precede the text.
-pub(crate) fn unreadable(error: &Error, place: &Place, file: Option<usize>) -> Diagnostic {
+pub(crate) fn syntax_diagnostic(error: &Error, place: &Place, file: Option<usize>) -> Diagnostic {
     let detail = error
         .detail()
         .unwrap_or("syntax error")
@@ -195,11 +196,11 @@ fn jinja_wording(detail: &str) -> String {
 
 /// Wraps an error as Ansible's "The filter plugin 'name' failed" (or test, or lookup). An undefined
 /// error is returned unchanged.
-pub(crate) fn of_plugin(kind: &str, name: &str, error: Error) -> Error {
+pub(crate) fn plugin_error(kind: &str, name: &str, error: Error) -> Error {
     let mut deepest: &(dyn std::error::Error + 'static) = &error;
     let mut problem = None;
     loop {
-        problem = deepest.downcast_ref::<Problem>().or(problem);
+        problem = deepest.downcast_ref::<DiagnosticError>().or(problem);
         match deepest.source() {
             Some(inner) => deepest = inner,
             None => break,
@@ -213,7 +214,7 @@ pub(crate) fn of_plugin(kind: &str, name: &str, error: Error) -> Error {
         }
         (None, e) if matches!(e.kind(), ErrorKind::UnknownFilter | ErrorKind::UnknownTest) => {
             match Frame::running() {
-                Some(frame) => unknown_name(e, frame.engine()),
+                Some(frame) => unknown_plugin_diagnostic(e, frame.engine()),
                 None => Diagnostic::new(Kind::Template, error_summary(e)),
             }
         }
@@ -235,7 +236,7 @@ fn error_summary(error: &Error) -> String {
 }
 
 /// Returns the diagnostic for an unknown filter or test, with a "did you mean" hint.
-fn unknown_name(error: &Error, engine: &dyn Engine) -> Diagnostic {
+fn unknown_plugin_diagnostic(error: &Error, engine: &dyn Engine) -> Diagnostic {
     let detail = error.detail().unwrap_or_default();
     let name = detail.split(' ').nth(1).unwrap_or(detail);
     let kind = if error.kind() == ErrorKind::UnknownFilter {
@@ -259,7 +260,7 @@ fn undefined_in_detail(error: &Error) -> Option<&str> {
 
 /// Builds the diagnostic for an undefined variable or attribute from the recorded failed lookups,
 /// with a "did you mean" hint.
-fn undefined(error: &Error, frame: &Frame) -> Diagnostic {
+fn undefined_diagnostic(error: &Error, frame: &Frame) -> Diagnostic {
     let expression = undefined_in_detail(error).unwrap_or_default();
     let last = last_part(expression);
     let miss = MISSES.with_borrow(|m| {
@@ -278,7 +279,7 @@ fn undefined(error: &Error, frame: &Frame) -> Diagnostic {
                 let error =
                     Diagnostic::new(Kind::Undefined, format!("`{owner}` has no attribute `{key}`"));
                 match type_of(owner, frame) {
-                    Some(kind) => error.said(no_attribute(&kind, key)),
+                    Some(kind) => error.said(no_attribute_diagnostic(&kind, key)),
                     None => error,
                 }
             }
@@ -307,8 +308,8 @@ fn undefined(error: &Error, frame: &Frame) -> Diagnostic {
             let known = names.iter().map(String::as_str).filter(|n| *n != miss.key);
             let words = match has {
                 "host" => format!("hostvars['{}']", miss.key),
-                "variable" => no_attribute("HostVarsVars", &miss.key),
-                _ => no_attribute("dict", &miss.key),
+                "variable" => no_attribute_diagnostic("HostVarsVars", &miss.key),
+                _ => no_attribute_diagnostic("dict", &miss.key),
             };
             Diagnostic::new(Kind::Undefined, format!("{owner} has no {has} `{}`", miss.key))
                 .said(words)
@@ -317,7 +318,7 @@ fn undefined(error: &Error, frame: &Frame) -> Diagnostic {
     }
 }
 
-fn no_attribute(kind: &str, key: &str) -> String {
+fn no_attribute_diagnostic(kind: &str, key: &str) -> String {
     match key.parse::<i64>() {
         Ok(index) => format!("object of type '{kind}' has no attribute {index}"),
         Err(_) => format!("object of type '{kind}' has no attribute '{key}'"),
@@ -329,7 +330,7 @@ fn type_of(expression: &str, frame: &Frame) -> Option<String> {
     let frame = frame.shared()?;
     let template = format!("{{{{ ({expression}) | type_debug }}}}");
     let found =
-        taint::isolated(|| frame.engine().evaluate(&template, &Place::nowhere("type"), &frame))
+        taint::run_isolated(|| frame.engine().evaluate(&template, &Place::nowhere("type"), &frame))
             .0
             .ok()?;
     found.as_str().filter(|t| *t != "Undefined").map(str::to_owned)

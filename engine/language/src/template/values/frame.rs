@@ -1,6 +1,9 @@
 //! Template variables, which are looked up, rendered and converted on first use.
 
-use super::errors::{Known, Owner, from_diagnostic, missed_entry, missed_variable, refuse};
+use super::errors::{
+    NameSource, Owner, from_diagnostic, record_missing_entry, record_missing_variable,
+    template_error,
+};
 use super::lazy_value::LazyValue;
 use super::taint;
 use crate::diagnostic::{Diagnostic, Kind, Result};
@@ -66,7 +69,7 @@ impl fmt::Debug for Frame {
 
 thread_local! {
     /// The scopes of the running templates, innermost last.
-    static RUNNING: RefCell<Vec<Arc<Frame>>> = const { RefCell::new(Vec::new()) };
+    static RUNNING_FRAMES: RefCell<Vec<Arc<Frame>>> = const { RefCell::new(Vec::new()) };
     /// The variables that are being rendered, innermost last.
     static VARIABLE_STACK: RefCell<Vec<String>> = const { RefCell::new(Vec::new()) };
 }
@@ -93,18 +96,18 @@ impl Frame {
     /// Records that a name is undefined in this scope, for a later error message.
     fn record_miss(&self, name: &str) {
         match &self.label {
-            _ if rewrite::is_own(name) => {}
-            Some(label) => missed_entry(
+            _ if rewrite::is_internal_name(name) => {}
+            Some(label) => record_missing_entry(
                 name,
                 Owner {
                     name: Some(label.clone()),
                     has: "variable",
-                    known: Known::Scope(self.scope.clone()),
+                    known: NameSource::Scope(self.scope.clone()),
                 },
                 None,
             ),
             None if FUNCTIONS.contains(&name) => {}
-            None => missed_variable(name, None),
+            None => record_missing_variable(name, None),
         }
     }
 
@@ -115,14 +118,14 @@ impl Frame {
 
     /// Returns the frame of the template that this thread is rendering.
     pub(crate) fn running() -> Option<Arc<Frame>> {
-        RUNNING.with_borrow(|r| r.last().cloned())
+        RUNNING_FRAMES.with_borrow(|r| r.last().cloned())
     }
 
     /// Runs `f` with this frame as the one that `running` returns.
     pub(crate) fn run<T>(self: &Arc<Self>, f: impl FnOnce() -> T) -> T {
-        RUNNING.with_borrow_mut(|r| r.push(self.clone()));
+        RUNNING_FRAMES.with_borrow_mut(|r| r.push(self.clone()));
         let result = f();
-        RUNNING.with_borrow_mut(Vec::pop);
+        RUNNING_FRAMES.with_borrow_mut(Vec::pop);
         result
     }
 
@@ -133,20 +136,20 @@ impl Frame {
 
     /// Returns true if the user wrote this text.
     pub(crate) fn is_written(&self, text: &str) -> bool {
-        cache::do_not_store();
+        cache::mark_uncacheable();
         self.scope.is_written(text)
     }
 
     /// Returns all variable names.
     pub(crate) fn names(&self) -> Vec<String> {
-        cache::do_not_store();
+        cache::mark_uncacheable();
         self.scope.names()
     }
 
     /// Returns true if everything before the rendered task has finished. Also prevents caching of
     /// the current render.
     pub(crate) fn is_over(&self) -> bool {
-        cache::do_not_store();
+        cache::mark_uncacheable();
         self.scope.is_over()
     }
 
@@ -167,7 +170,7 @@ impl Frame {
 
     /// Returns the search directories for this kind of file.
     pub(crate) fn search_path(&self, kind: &str) -> Vec<std::path::PathBuf> {
-        cache::do_not_store();
+        cache::mark_uncacheable();
         self.scope.search_path(kind)
     }
 
@@ -186,12 +189,13 @@ impl Frame {
             None if self.is_host()
                 && let Some(error) = self.scope.error() =>
             {
-                cache::do_not_store();
+                cache::mark_uncacheable();
                 LazyValue::Failed(error.into())
             }
             None => {
                 let Some(binding) = cache::lookup(&self.scope, self.is_host(), name) else {
-                    let is_variable = !rewrite::is_own(name) && !FUNCTIONS.contains(&name);
+                    let is_variable =
+                        !rewrite::is_internal_name(name) && !FUNCTIONS.contains(&name);
                     if let Some(what) = self.scope.open(name).filter(|_| is_variable) {
                         // Even whether it is defined is unknown.
                         return Some(taint::unknown_name(&format!("{name}, {what}")));
@@ -256,7 +260,7 @@ impl Frame {
 /// is undefined.
 fn value_or_miss(slot: &LazyValue, name: &str) -> Option<JinjaValue> {
     if let LazyValue::Undefined(cause) = slot {
-        missed_variable(name, Some(cause.as_ref().clone()));
+        record_missing_variable(name, Some(cause.as_ref().clone()));
         return None;
     }
     Some(slot.value())
@@ -271,18 +275,19 @@ fn with_recursion_check<T>(name: &str, f: impl FnOnce() -> T) -> Result<T, Box<D
         n.push(name.to_owned());
         n.len()
     });
-    let result = if depth > MAX_VARIABLE_DEPTH { Err(Box::new(looping(name))) } else { Ok(f()) };
+    let result =
+        if depth > MAX_VARIABLE_DEPTH { Err(Box::new(recursion_error(name))) } else { Ok(f()) };
     VARIABLE_STACK.with_borrow_mut(Vec::pop);
     result
 }
 
 /// Returns the error for a variable that refers to itself, with the cycle.
-fn looping(name: &str) -> Diagnostic {
+fn recursion_error(name: &str) -> Diagnostic {
     let names = VARIABLE_STACK.with_borrow(Clone::clone);
     let last = names.len() - 1;
     let before = names[..last].iter().rposition(|n| n == name).unwrap_or(0);
     Diagnostic::new(Kind::Template, format!("recursive loop in the variable `{name}`"))
-        .note(format!("it needs itself: {}", names[before..].join(" -> ")))
+        .note(format!("it refers to itself: {}", names[before..].join(" -> ")))
 }
 
 /// A scope's variables as a dictionary: `vars`, `hostvars[h]`, and every template's context.
@@ -331,18 +336,18 @@ impl Object for Frames {
             return Some(known.clone());
         }
         let Some(scope) = self.scopes.scope(name) else {
-            missed_entry(
+            record_missing_entry(
                 name,
                 Owner {
                     name: Some(Arc::from("hostvars")),
                     has: "host",
-                    known: Known::Scopes(self.scopes.clone()),
+                    known: NameSource::Scopes(self.scopes.clone()),
                 },
                 None,
             );
             return None;
         };
-        let made = JinjaValue::from_object(Names(Frame::labelled(
+        let host_vars = JinjaValue::from_object(Names(Frame::labelled(
             format!("hostvars['{name}']"),
             scope,
             self.engine.clone(),
@@ -350,8 +355,8 @@ impl Object for Frames {
         self.frames
             .lock()
             .unwrap_or_else(PoisonError::into_inner)
-            .insert(name.to_owned(), made.clone());
-        Some(made)
+            .insert(name.to_owned(), host_vars.clone());
+        Some(host_vars)
     }
     fn enumerate(self: &Arc<Self>) -> Enumerator {
         Enumerator::Values(self.scopes.names().into_iter().map(JinjaValue::from).collect())
@@ -403,26 +408,26 @@ impl Scope for OverlayScope {
 }
 
 /// Returns a node as a lazy value, to be rendered in this frame.
-pub(crate) fn pending(node: &Node, frame: &Arc<Frame>) -> LazyValue {
+pub(crate) fn lazy_node(node: &Node, frame: &Arc<Frame>) -> LazyValue {
     LazyValue::Source(node.clone(), frame.clone())
 }
 
 /// Records that the current template uses `what`, which differs in every run. The result is not
 /// cached, and is unknown in a plan.
 pub(crate) fn use_volatile(what: &str) {
-    cache::do_not_store();
+    cache::mark_uncacheable();
     if Frame::running().is_some_and(|frame| frame.is_prediction()) {
-        taint::touch_unknown(what);
+        taint::mark_unknown(what);
     }
 }
 
 /// Fails if anything before the rendered task has not finished, so that external state is not read
 /// or changed too early. Also prevents caching of the current render.
 pub(crate) fn require_task_started(frame: Option<&Frame>) -> std::result::Result<(), Error> {
-    cache::do_not_store();
+    cache::mark_uncacheable();
     if frame.is_none_or(Frame::is_over) {
         Ok(())
     } else {
-        Err(refuse("what comes before is not over"))
+        Err(template_error("earlier tasks have not finished"))
     }
 }

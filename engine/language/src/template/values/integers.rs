@@ -1,7 +1,7 @@
 //! Integers of any size, as in Python. MiniJinja's own integers hold 128 bits; larger ones are
 //! objects.
 
-use super::errors::refuse;
+use super::errors::template_error;
 use super::unicode;
 use minijinja::value::{DynObject, Object, ObjectRepr, ValueKind};
 use minijinja::{Error, Value as JinjaValue};
@@ -40,12 +40,12 @@ impl Object for BigInteger {
 }
 
 /// Returns the error for an integer above `MAX_BITS`.
-pub(crate) fn too_large() -> Error {
-    refuse(format!("the number is too large: integers may have up to {MAX_DIGITS} digits"))
+pub(crate) fn too_large_error() -> Error {
+    template_error(format!("the number is too large: integers may have up to {MAX_DIGITS} digits"))
 }
 
 fn within_limit(integer: BigInt) -> Result<BigInt, Error> {
-    if integer.bits() <= MAX_BITS { Ok(integer) } else { Err(too_large()) }
+    if integer.bits() <= MAX_BITS { Ok(integer) } else { Err(too_large_error()) }
 }
 
 /// Returns the integer if it is too large for MiniJinja's own numbers.
@@ -101,7 +101,7 @@ pub(crate) fn from_data(value: &Value) -> Option<BigInt> {
 pub(crate) fn to_data(integer: BigInt) -> Result<Value, Error> {
     match integer.to_i64() {
         Some(small) => Ok(Value::Int(small)),
-        None => Value::integer(&within_limit(integer)?.to_string()).ok_or_else(too_large),
+        None => Value::integer(&within_limit(integer)?.to_string()).ok_or_else(too_large_error),
     }
 }
 
@@ -115,7 +115,7 @@ pub(crate) fn to_float(integer: &BigInt) -> Result<f64, Error> {
     integer
         .to_f64()
         .filter(|float| float.is_finite())
-        .ok_or_else(|| refuse("int too large to convert to float"))
+        .ok_or_else(|| template_error("int too large to convert to float"))
 }
 
 /// Returns the float nearest to `x / y`. Converting the operands first would round twice, and
@@ -128,10 +128,10 @@ pub(crate) fn quotient(x: &BigInt, y: &BigInt) -> Result<f64, Error> {
     let scaled = to_float(&(scaled | BigInt::from(u8::from(!remainder.is_zero()))))?;
     // In two steps, since the whole factor may be outside the range of floats while the result is
     // not.
-    let exponent = i32::try_from(-shift).map_err(|_| too_large())?;
+    let exponent = i32::try_from(-shift).map_err(|_| too_large_error())?;
     let magnitude = scaled * 2f64.powi(exponent / 2) * 2f64.powi(exponent - exponent / 2);
     if magnitude.is_infinite() {
-        return Err(refuse("integer division result too large for a float"));
+        return Err(template_error("integer division result too large for a float"));
     }
     Ok(if x.is_negative() == y.is_negative() { magnitude } else { -magnitude })
 }
@@ -166,7 +166,7 @@ pub(crate) fn try_parse(text: &str, base: u32) -> Result<Option<BigInt>, Error> 
     };
     // Parsing takes quadratic time, and each digit holds at least one bit.
     if digits.trim_start_matches('0').len() as u64 > MAX_BITS {
-        return Err(too_large());
+        return Err(too_large_error());
     }
     let magnitude = BigInt::parse_bytes(digits.as_bytes(), base);
     magnitude

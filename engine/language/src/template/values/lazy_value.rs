@@ -89,7 +89,7 @@ impl LazyValue {
             LazyValue::Data(v) => convert::to_jinja(v.clone()),
             LazyValue::Ready(v) => v.clone(),
             LazyValue::Secret(inner) => {
-                taint::used_secret(inner);
+                taint::record_secret(inner);
                 inner.value()
             }
             LazyValue::Encrypted(text, _) if taint::keeps_encrypted() => {
@@ -132,29 +132,35 @@ fn resolve_node(node: &Node, frame: &Arc<Frame>, name: Option<&str>) -> LazyValu
             slot => slot,
         },
         Data::List(items) => {
-            let slots = items.iter().map(|n| frame::pending(n, frame)).collect();
+            let slots = items.iter().map(|n| frame::lazy_node(n, frame)).collect();
             LazyValue::Ready(JinjaValue::from_object(List::new(slots)))
         }
         Data::Map(pairs) => match lazy_entries(pairs, frame) {
             Ok(entries) => LazyValue::Ready(JinjaValue::from_object(Dict::new(entries, name))),
             Err(unknown_or_failed) => unknown_or_failed,
         },
-        Data::Unsafe(inner) => {
-            LazyValue::Data(node_values::with_secrecy(node_values::plain(inner), node, frame))
-                .resolve(name)
-        }
+        Data::Unsafe(inner) => LazyValue::Data(node_values::with_secrecy(
+            node_values::unrendered_value(inner),
+            node,
+            frame,
+        ))
+        .resolve(name),
         Data::Exact(text) if !node.place().source.is_secret() => {
-            LazyValue::Ready(datetime::exact(text))
+            LazyValue::Ready(datetime::parse_exact_scalar(text))
         }
         Data::Vault(text) => {
-            let opened = match node_values::decrypted(text, node, frame) {
+            let opened = match node_values::decrypt_value(text, node, frame) {
                 Ok(value) => LazyValue::Data(value).resolve(name),
                 Err(error) => LazyValue::Failed(Arc::from(error)),
             };
             LazyValue::Encrypted(text.clone(), Box::new(opened))
         }
-        _ => LazyValue::Data(node_values::with_secrecy(node_values::plain(node), node, frame))
-            .resolve(name),
+        _ => LazyValue::Data(node_values::with_secrecy(
+            node_values::unrendered_value(node),
+            node,
+            frame,
+        ))
+        .resolve(name),
     }
 }
 
@@ -172,9 +178,9 @@ fn lazy_entries(
                 LazyValue::Ready(key) => key,
                 other => return Err(other),
             },
-            _ => convert::to_jinja(node_values::plain(key)),
+            _ => convert::to_jinja(node_values::unrendered_value(key)),
         };
-        entries.insert(key, frame::pending(value, frame));
+        entries.insert(key, frame::lazy_node(value, frame));
     }
     Ok(entries)
 }
@@ -182,7 +188,8 @@ fn lazy_entries(
 /// Renders a variable's template, and stores in the result whether it is unknown, secret, undefined
 /// or failed.
 fn render_variable(text: &str, node: &Node, frame: &Arc<Frame>) -> LazyValue {
-    let (result, touched) = taint::isolated(|| frame.engine().evaluate(text, node.place(), frame));
+    let (result, touched) =
+        taint::run_isolated(|| frame.engine().evaluate(text, node.place(), frame));
     let result = touched.redact(result, frame.engine().vault());
     if !touched.unknown.is_empty() {
         let unknown = Value::unknown(touched.names());

@@ -1,34 +1,34 @@
 //! Resource limits for templates. Without them, a wrong number in a playbook could exhaust memory
 //! without any indication of the task.
 
-use super::errors::refuse;
+use super::errors::template_error;
 use minijinja::{Error, ErrorKind, Template, Value as JinjaValue};
 use std::io;
 
 /// Maximum bytes in a string that a template builds or prints. This is as much as a message to a
 /// host can carry.
-pub(crate) const TEXT: usize = 128 << 20;
+pub(crate) const MAX_TEXT_BYTES: usize = 128 << 20;
 
 /// Maximum items in a list that a template builds.
-pub(crate) const ITEMS: usize = 10_000_000;
+pub(crate) const MAX_ITEMS: usize = 10_000_000;
 
 /// Maximum lists and dictionaries in a value that a template builds. The count grows exponentially
 /// if each contains the previous one twice.
-pub(crate) const CONTAINERS: usize = 2_000_000;
+pub(crate) const MAX_CONTAINERS: usize = 2_000_000;
 
 /// Maximum evaluation steps of a template; each loop iteration takes several. This is roughly ten
 /// seconds of work per host.
-pub(crate) const STEPS: u64 = 200_000_000;
+pub(crate) const MAX_STEPS: u64 = 200_000_000;
 
 /// Checks a string length against the limit.
 ///
 /// # Errors
 /// The string is too long.
-pub(crate) fn text(bytes: usize) -> Result<(), Error> {
-    match bytes > TEXT {
-        true => Err(refuse(format!(
+pub(crate) fn check_text_length(bytes: usize) -> Result<(), Error> {
+    match bytes > MAX_TEXT_BYTES {
+        true => Err(template_error(format!(
             "the text would be longer than {} MiB, the limit for a template",
-            TEXT >> 20
+            MAX_TEXT_BYTES >> 20
         ))),
         false => Ok(()),
     }
@@ -38,10 +38,10 @@ pub(crate) fn text(bytes: usize) -> Result<(), Error> {
 ///
 /// # Errors
 /// The list is too long.
-pub(crate) fn items(count: usize) -> Result<(), Error> {
-    match count > ITEMS {
-        true => Err(refuse(format!(
-            "the list would have more than {ITEMS} items, the limit for a template"
+pub(crate) fn check_item_count(count: usize) -> Result<(), Error> {
+    match count > MAX_ITEMS {
+        true => Err(template_error(format!(
+            "the list would have more than {MAX_ITEMS} items, the limit for a template"
         ))),
         false => Ok(()),
     }
@@ -51,10 +51,10 @@ pub(crate) fn items(count: usize) -> Result<(), Error> {
 ///
 /// # Errors
 /// There are too many.
-pub(crate) fn containers(count: usize) -> Result<(), Error> {
-    match count > CONTAINERS {
-        true => Err(refuse(format!(
-            "the value would have more than {CONTAINERS} lists and dictionaries in it, the limit for a template"
+pub(crate) fn check_container_count(count: usize) -> Result<(), Error> {
+    match count > MAX_CONTAINERS {
+        true => Err(template_error(format!(
+            "the value would have more than {MAX_CONTAINERS} lists and dictionaries in it, the limit for a template"
         ))),
         false => Ok(()),
     }
@@ -64,27 +64,27 @@ pub(crate) fn containers(count: usize) -> Result<(), Error> {
 ///
 /// # Errors
 /// The result is too long.
-pub(crate) fn repeated(once: &str, times: usize) -> Result<String, Error> {
-    text(once.len().saturating_mul(times))?;
+pub(crate) fn checked_repeat(once: &str, times: usize) -> Result<String, Error> {
+    check_text_length(once.len().saturating_mul(times))?;
     Ok(once.repeat(times))
 }
 
-/// Replaces occurrences of `old` with `new`, at most `most` times.
+/// Replaces occurrences of `old` with `new`, at most `max_count` times.
 ///
 /// # Errors
 /// The result is too long.
-pub(crate) fn replaced(
+pub(crate) fn checked_replace(
     whole: &str,
     old: &str,
     new: &str,
-    most: Option<usize>,
+    max_count: Option<usize>,
 ) -> Result<String, Error> {
     if new.len() > old.len() {
-        let found = whole.matches(old).take(most.unwrap_or(usize::MAX)).count();
-        text(whole.len().saturating_add(found.saturating_mul(new.len() - old.len())))?;
+        let found = whole.matches(old).take(max_count.unwrap_or(usize::MAX)).count();
+        check_text_length(whole.len().saturating_add(found.saturating_mul(new.len() - old.len())))?;
     }
-    Ok(match most {
-        Some(most) => whole.replacen(old, new, most),
+    Ok(match max_count {
+        Some(max_count) => whole.replacen(old, new, max_count),
         None => whole.replace(old, new),
     })
 }
@@ -93,9 +93,9 @@ pub(crate) fn replaced(
 ///
 /// # Errors
 /// The result is too long.
-pub(crate) fn joined(parts: &[String], separator: &str) -> Result<String, Error> {
+pub(crate) fn checked_join(parts: &[String], separator: &str) -> Result<String, Error> {
     let between = separator.len().saturating_mul(parts.len().saturating_sub(1));
-    text(parts.iter().map(String::len).fold(between, usize::saturating_add))?;
+    check_text_length(parts.iter().map(String::len).fold(between, usize::saturating_add))?;
     Ok(parts.join(separator))
 }
 
@@ -108,7 +108,7 @@ struct BoundedOutput {
 
 impl io::Write for &mut BoundedOutput {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        if self.printed.len() + bytes.len() > TEXT {
+        if self.printed.len() + bytes.len() > MAX_TEXT_BYTES {
             self.is_full = true;
             return Err(io::ErrorKind::FileTooLarge.into());
         }
@@ -125,15 +125,18 @@ impl io::Write for &mut BoundedOutput {
 ///
 /// # Errors
 /// The template fails, or exceeds the output or step limit.
-pub(crate) fn rendered(template: &Template<'_, '_>, names: JinjaValue) -> Result<String, Error> {
+pub(crate) fn render_bounded(
+    template: &Template<'_, '_>,
+    names: JinjaValue,
+) -> Result<String, Error> {
     let mut output = BoundedOutput::default();
     let result = template.render_captured_to(names, &mut output).map(|_| ());
     match result {
-        Err(_) if output.is_full => {
-            Err(text(usize::MAX).err().unwrap_or_else(|| ErrorKind::WriteFailure.into()))
-        }
-        Err(error) if error.kind() == ErrorKind::OutOfFuel => Err(refuse(format!(
-            "the template takes more than {STEPS} steps: does one of its loops never end?"
+        Err(_) if output.is_full => Err(check_text_length(usize::MAX)
+            .err()
+            .unwrap_or_else(|| ErrorKind::WriteFailure.into())),
+        Err(error) if error.kind() == ErrorKind::OutOfFuel => Err(template_error(format!(
+            "the template takes more than {MAX_STEPS} steps: check it for an infinite loop"
         ))),
         Err(error) => Err(error),
         Ok(()) => String::from_utf8(output.printed).map_err(|_| ErrorKind::WriteFailure.into()),
@@ -146,17 +149,17 @@ mod tests {
 
     #[test]
     fn results_are_measured_before_they_are_made() {
-        assert_eq!(replaced("aXbX", "X", "12", None).unwrap(), "a12b12");
-        assert_eq!(replaced("aXbX", "X", "12", Some(1)).unwrap(), "a12bX");
-        assert_eq!(joined(&["a".into(), "b".into()], ", ").unwrap(), "a, b");
+        assert_eq!(checked_replace("aXbX", "X", "12", None).unwrap(), "a12b12");
+        assert_eq!(checked_replace("aXbX", "X", "12", Some(1)).unwrap(), "a12bX");
+        assert_eq!(checked_join(&["a".into(), "b".into()], ", ").unwrap(), "a, b");
         let long = "x".repeat(1 << 20);
-        assert!(replaced(&long, "x", &"y".repeat(1000), None).is_err());
-        assert!(replaced(&long, "x", &"y".repeat(1000), Some(2)).is_ok());
+        assert!(checked_replace(&long, "x", &"y".repeat(1000), None).is_err());
+        assert!(checked_replace(&long, "x", &"y".repeat(1000), Some(2)).is_ok());
         assert!(
-            repeated(&long, 129).is_err()
-                && repeated(&long, 2).is_ok()
-                && repeated("ab", usize::MAX).is_err()
+            checked_repeat(&long, 129).is_err()
+                && checked_repeat(&long, 2).is_ok()
+                && checked_repeat("ab", usize::MAX).is_err()
         );
-        assert!(joined(&vec![String::new(); 1000], &long).is_err());
+        assert!(checked_join(&vec![String::new(); 1000], &long).is_err());
     }
 }

@@ -32,9 +32,9 @@ fn locate_word(error: &Error, start: &Place, before: usize, word: Option<&str>) 
     let range = error.range()?;
     let word = match word {
         Some(word) => word,
-        None => subject(text.get(range.clone())?)?,
+        None => expression_subject(text.get(range.clone())?)?,
     };
-    let all: Vec<Range<usize>> = words(text, word).collect();
+    let all: Vec<Range<usize>> = word_ranges(text, word).collect();
     let nth = all
         .iter()
         .position(|w| w.start >= range.start && w.end <= range.end.max(range.start + word.len()))
@@ -51,7 +51,7 @@ fn locate_word(error: &Error, start: &Place, before: usize, word: Option<&str>) 
                 .map_or(line.len(), |(i, _)| i),
             false => 0,
         };
-        for found in words(line, word).filter(|w| w.start >= skipped) {
+        for found in word_ranges(line, word).filter(|w| w.start >= skipped) {
             if left == 0 {
                 let column = u32::try_from(line[..found.start].chars().count()).ok()? + 1;
                 let length = u32::try_from(word.chars().count()).ok()?;
@@ -64,7 +64,7 @@ fn locate_word(error: &Error, start: &Place, before: usize, word: Option<&str>) 
 }
 
 /// Returns the subject of a failed expression: its last filter, or else its first name.
-fn subject(expression: &str) -> Option<&str> {
+fn expression_subject(expression: &str) -> Option<&str> {
     let names = |text: &'_ str| -> Option<Range<usize>> {
         let mut at = 0;
         while let Some(start) =
@@ -73,7 +73,7 @@ fn subject(expression: &str) -> Option<&str> {
             let end = text[start..]
                 .find(|c: char| !c.is_alphanumeric() && c != '_')
                 .map_or(text.len(), |i| i + start);
-            if !rewrite::is_own(&text[start..end]) {
+            if !rewrite::is_internal_name(&text[start..end]) {
                 return Some(start..end);
             }
             at = end;
@@ -85,7 +85,7 @@ fn subject(expression: &str) -> Option<&str> {
 }
 
 /// Returns the byte ranges at which `word` occurs as a whole word.
-fn words<'t>(text: &'t str, word: &'t str) -> impl Iterator<Item = Range<usize>> + 't {
+fn word_ranges<'t>(text: &'t str, word: &'t str) -> impl Iterator<Item = Range<usize>> + 't {
     let inside = |c: char| c.is_alphanumeric() || c == '_';
     text.match_indices(word).map(move |(i, _)| i..i + word.len()).filter(move |r| {
         !word.is_empty() && !text[..r.start].ends_with(inside) && !text[r.end..].starts_with(inside)

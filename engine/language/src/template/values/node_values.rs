@@ -10,7 +10,7 @@ use protocol::value::Value;
 use std::sync::Arc;
 
 /// Converts a node to data without rendering it.
-pub(crate) fn plain(node: &Node) -> Value {
+pub(crate) fn unrendered_value(node: &Node) -> Value {
     match node.data() {
         Data::Null => Value::Null,
         Data::Bool(b) => Value::Bool(*b),
@@ -18,17 +18,17 @@ pub(crate) fn plain(node: &Node) -> Value {
         Data::Float(f) => Value::Float(*f),
         Data::Str(s) | Data::Vault(s) => Value::Str(s.clone()),
         Data::Exact(s) => {
-            let (exact, text) = (datetime::exact(s), || Value::Str(s.clone()));
-            datetime::of(&exact)
+            let (exact, text) = (datetime::parse_exact_scalar(s), || Value::Str(s.clone()));
+            datetime::as_temporal(&exact)
                 .map(Temporal::to_data)
                 .or_else(|| Value::integer(&exact.to_string()))
                 .unwrap_or_else(text)
         }
-        Data::Unsafe(inner) => plain(inner),
-        Data::List(items) => Value::list(items.iter().map(plain)),
-        Data::Map(pairs) => {
-            Value::Map(Arc::new(pairs.iter().map(|(k, v)| (plain(k), plain(v))).collect()))
-        }
+        Data::Unsafe(inner) => unrendered_value(inner),
+        Data::List(items) => Value::list(items.iter().map(unrendered_value)),
+        Data::Map(pairs) => Value::Map(Arc::new(
+            pairs.iter().map(|(k, v)| (unrendered_value(k), unrendered_value(v))).collect(),
+        )),
     }
 }
 
@@ -45,17 +45,17 @@ pub(crate) fn with_secrecy(value: Value, node: &Node, frame: &Frame) -> Value {
 }
 
 /// Decrypts a `!vault` string to a secret value. It is data: templates in it are not rendered.
-pub(crate) fn decrypted(text: &str, node: &Node, frame: &Frame) -> Result<Value> {
+pub(crate) fn decrypt_value(text: &str, node: &Node, frame: &Frame) -> Result<Value> {
     Ok(Value::Str(frame.engine().vault().text(text, node.place())?).into_sealed(text.into()))
 }
 
 /// Returns a scalar node's value if it needs no rendering; `None` for templates, containers and
 /// anything encrypted.
-pub(crate) fn constant(node: &Node) -> Option<Value> {
+pub(crate) fn constant_value(node: &Node) -> Option<Value> {
     let is_constant = match node.data() {
         Data::Str(text) => !is_template(text),
         Data::List(_) | Data::Map(_) | Data::Vault(_) => false,
         _ => true,
     };
-    (is_constant && !node.place().source.is_secret()).then(|| plain(node))
+    (is_constant && !node.place().source.is_secret()).then(|| unrendered_value(node))
 }

@@ -3,7 +3,7 @@
 use super::call_arguments::Call;
 use super::containers::{List, list};
 use super::convert::{argument, python_type};
-use super::errors::refuse;
+use super::errors::template_error;
 use super::{comparison, integers};
 use minijinja::value::{Tuple, ValueKind};
 use minijinja::{Error, ErrorKind, Value as JinjaValue};
@@ -61,21 +61,24 @@ pub(crate) fn searchable(value: JinjaValue) -> JinjaValue {
 }
 
 /// Converts a bound of a slice. A bound beyond 64 bits is clamped.
-pub(crate) fn bound(value: Option<&JinjaValue>) -> Result<Option<i64>, Error> {
+pub(crate) fn slice_bound(value: Option<&JinjaValue>) -> Result<Option<i64>, Error> {
     let Some(value) = value.filter(|value| !value.is_none()) else { return Ok(None) };
     if let Some(integer) = value.as_i64() {
         return Ok(Some(integer));
     }
     let Some(integer) = integers::from_jinja(value) else {
         argument(value)?;
-        return Err(refuse(format!("an index must be an integer, not '{}'", python_type(value))));
+        return Err(template_error(format!(
+            "an index must be an integer, not '{}'",
+            python_type(value)
+        )));
     };
     Ok(integer.to_i64().or(Some(if integer.is_negative() { i64::MIN } else { i64::MAX })))
 }
 
 /// Converts an index, which counts from the end if it is negative, to a position. The position may
 /// be beyond the end.
-pub(crate) fn from_start(index: i64, length: usize) -> usize {
+pub(crate) fn resolve_index(index: i64, length: usize) -> usize {
     let distance = usize::try_from(index.unsigned_abs()).unwrap_or(usize::MAX);
     if index < 0 { length.saturating_sub(distance) } else { distance }
 }
@@ -84,12 +87,16 @@ fn select<T: Clone>(items: &[T], start: Option<i64>, stop: Option<i64>, step: i6
     let length = items.len();
     let stride = usize::try_from(step.unsigned_abs()).unwrap_or(usize::MAX);
     if step > 0 {
-        let position = |index: i64| from_start(index, length).min(length);
+        let position = |index: i64| resolve_index(index, length).min(length);
         let range = start.map_or(0, position)..stop.map_or(length, position);
         return items.get(range).unwrap_or_default().iter().step_by(stride).cloned().collect();
     }
     let after = |index: i64| {
-        if index == -1 { length } else { from_start(index.saturating_add(1), length).min(length) }
+        if index == -1 {
+            length
+        } else {
+            resolve_index(index.saturating_add(1), length).min(length)
+        }
     };
     let range = stop.map_or(0, after)..start.map_or(length, after);
     items.get(range).unwrap_or_default().iter().rev().step_by(stride).cloned().collect()
@@ -97,10 +104,13 @@ fn select<T: Clone>(items: &[T], start: Option<i64>, stop: Option<i64>, step: i6
 
 /// Implements `value[start:stop:step]`.
 pub(crate) fn slice(value: &JinjaValue, bounds: &[JinjaValue]) -> Result<JinjaValue, Error> {
-    let (start, stop, step) =
-        (bound(bounds.first())?, bound(bounds.get(1))?, bound(bounds.get(2))?.unwrap_or(1));
+    let (start, stop, step) = (
+        slice_bound(bounds.first())?,
+        slice_bound(bounds.get(1))?,
+        slice_bound(bounds.get(2))?.unwrap_or(1),
+    );
     if step == 0 {
-        return Err(refuse("the step of a slice cannot be zero"));
+        return Err(template_error("the step of a slice cannot be zero"));
     }
     if let Some(list) = value.downcast_object_ref::<List>() {
         return Ok(JinjaValue::from_object(List::new(select(&list.slots(), start, stop, step))));
@@ -118,7 +128,10 @@ pub(crate) fn slice(value: &JinjaValue, bounds: &[JinjaValue]) -> Result<JinjaVa
     }
     if !matches!(value.kind(), ValueKind::Seq | ValueKind::Iterable | ValueKind::None) {
         argument(value)?;
-        return Err(refuse(format!("a value of type '{}' cannot be sliced", python_type(value))));
+        return Err(template_error(format!(
+            "a value of type '{}' cannot be sliced",
+            python_type(value)
+        )));
     }
     let selected = select(&items(value)?, start, stop, step);
     Ok(if python_type(value) == "tuple" { tuple(selected) } else { list(selected) })
@@ -126,20 +139,20 @@ pub(crate) fn slice(value: &JinjaValue, bounds: &[JinjaValue]) -> Result<JinjaVa
 
 /// Implements `index` of lists and tuples.
 pub(crate) fn index(items: &[JinjaValue], call: &Call) -> Result<JinjaValue, Error> {
-    call.at_most(3, &[])?;
+    call.check_arity(3, &[])?;
     let wanted = call.required(0, "value")?;
-    let position = |index: i64| from_start(index, items.len()).min(items.len());
-    let start = bound(call.positions.get(1))?.map_or(0, position);
-    let end = bound(call.positions.get(2))?.map_or(items.len(), position);
+    let position = |index: i64| resolve_index(index, items.len()).min(items.len());
+    let start = slice_bound(call.positions.get(1))?.map_or(0, position);
+    let end = slice_bound(call.positions.get(2))?.map_or(items.len(), position);
     let found = comparison::position(items.get(start..end).unwrap_or_default(), wanted)?;
     found
         .map(|found| JinjaValue::from(start + found))
-        .ok_or_else(|| refuse(format!("{wanted:?} is not in the list")))
+        .ok_or_else(|| template_error(format!("{wanted:?} is not in the list")))
 }
 
 /// Implements `count` of lists and tuples.
 pub(crate) fn count(items: &[JinjaValue], call: &Call) -> Result<JinjaValue, Error> {
-    call.at_most(1, &[])?;
+    call.check_arity(1, &[])?;
     let wanted = call.required(0, "value")?;
     items
         .iter()

@@ -1,6 +1,6 @@
 //! Taint tracking: records the unknown values and secrets that the current template has used.
 
-use super::errors::refuse;
+use super::errors::template_error;
 use super::lazy_value::LazyValue;
 use super::undefined;
 use crate::diagnostic::{Diagnostic, Result};
@@ -34,7 +34,7 @@ pub(crate) enum Touched {
 }
 
 /// The name recorded as unknown for a string that contains placeholders.
-pub(crate) const PART: &str = "a part of a text";
+pub(crate) const PARTIAL_STRING_NAME: &str = "a part of a text";
 
 /// Maximum number of secrets recorded in a taint.
 const MAX_RECORDED_SECRETS: usize = 1000;
@@ -57,7 +57,7 @@ impl Taint {
             .iter()
             .filter_map(LazyValue::known_data)
             .for_each(|value| vault.remember_used(&value));
-        let cover = |error: Box<Diagnostic>| {
+        let redact_error = |error: Box<Diagnostic>| {
             let values: Vec<_> = self
                 .given
                 .iter()
@@ -65,7 +65,7 @@ impl Taint {
                 .collect();
             Box::new(Redaction::of(&values, vault).diagnostic(*error))
         };
-        if self.secret { result.map_err(cover) } else { result }
+        if self.secret { result.map_err(redact_error) } else { result }
     }
 
     /// Returns the names of the unknown values that were used, comma-separated.
@@ -80,7 +80,7 @@ pub(crate) fn mark_secret() {
 }
 
 /// Marks the current computation as secret, and records the secret.
-pub(crate) fn used_secret(slot: &LazyValue) {
+pub(crate) fn record_secret(slot: &LazyValue) {
     TAINT.with_borrow_mut(|t| {
         t.secret = true;
         if t.given.len() < MAX_RECORDED_SECRETS {
@@ -131,7 +131,7 @@ pub(crate) fn allow_gaps(wanted: bool) -> bool {
 }
 
 /// Marks the current computation as unknown without stopping it.
-pub(crate) fn touch_unknown(what: &str) {
+pub(crate) fn mark_unknown(what: &str) {
     TAINT.with_borrow_mut(|t| _ = t.unknown.insert(what.to_owned()));
 }
 
@@ -143,7 +143,7 @@ pub(crate) fn begin() -> Taint {
 /// Classifies what was used since [`begin`], and restores the earlier taint.
 pub(crate) fn take_since(before: Taint) -> Touched {
     let since = TAINT.replace(before);
-    match (since.unknown.iter().any(|name| name != PART), since.secret) {
+    match (since.unknown.iter().any(|name| name != PARTIAL_STRING_NAME), since.secret) {
         (true, _) => Touched::Unknown,
         (_, true) => Touched::Secret,
         _ if since.unknown.is_empty() => Touched::Nothing,
@@ -177,14 +177,14 @@ pub(crate) fn unknown_name(what: &str) -> JinjaValue {
 
 /// Runs `f` with a clean taint and default modes, and returns its result with the unknown values
 /// and secrets that it used.
-pub(crate) fn isolated<T>(f: impl FnOnce() -> T) -> (T, Taint) {
-    let (outer, looks, seals) =
+pub(crate) fn run_isolated<T>(f: impl FnOnce() -> T) -> (T, Taint) {
+    let (outer, defined_tests, kept_encrypted) =
         (TAINT.take(), DEFINED_TESTS.replace(0), KEEPS_ENCRYPTED.replace(false));
-    let sketches = ALLOWS_GAPS.replace(false);
+    let allowed_gaps = ALLOWS_GAPS.replace(false);
     let result = f();
-    ALLOWS_GAPS.set(sketches);
-    DEFINED_TESTS.set(looks);
-    KEEPS_ENCRYPTED.set(seals);
+    ALLOWS_GAPS.set(allowed_gaps);
+    DEFINED_TESTS.set(defined_tests);
+    KEEPS_ENCRYPTED.set(kept_encrypted);
     (result, TAINT.replace(outer))
 }
 
@@ -211,9 +211,9 @@ pub(crate) fn leave_defined_test() {
 
 /// Fails if the current computation has used a value that is unknown until apply. This stops a side
 /// effect (`what`) from acting on that value.
-pub(crate) fn known_only(what: &str) -> std::result::Result<(), Error> {
+pub(crate) fn require_known(what: &str) -> std::result::Result<(), Error> {
     if is_unknown() {
-        Err(refuse(format!("{what} depends on a value known only after apply")))
+        Err(template_error(format!("{what} depends on a value known only after apply")))
     } else {
         Ok(())
     }

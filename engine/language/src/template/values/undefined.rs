@@ -1,7 +1,7 @@
 //! Placeholder objects for undefined, unknown and redacted values.
 
 use super::call_arguments::{Call, is_undefined};
-use super::errors::{self, Miss};
+use super::errors::{self, FailedLookup};
 use super::taint;
 use crate::vault::REDACTED;
 use minijinja::value::{Enumerator, Object, ObjectRepr};
@@ -13,14 +13,14 @@ use std::sync::Arc;
 /// An undefined value whose attributes, items and call results are also undefined. It causes an
 /// error only when used.
 #[derive(Debug)]
-pub(crate) struct ChainableUndefined(Option<Miss>);
+pub(crate) struct ChainableUndefined(Option<FailedLookup>);
 
 impl ChainableUndefined {
     /// Wraps an undefined value so that its attributes and calls are also undefined. Other values
     /// are unchanged.
     pub(crate) fn begin(value: JinjaValue) -> JinjaValue {
         if value.is_undefined() {
-            JinjaValue::from_object(ChainableUndefined(errors::latest()))
+            JinjaValue::from_object(ChainableUndefined(errors::latest_miss()))
         } else {
             value
         }
@@ -36,14 +36,14 @@ impl ChainableUndefined {
     /// error reports the name that was originally missing.
     pub(crate) fn plain(value: JinjaValue) -> JinjaValue {
         let Some(chain) = value.downcast_object_ref::<ChainableUndefined>() else { return value };
-        chain.0.iter().cloned().for_each(errors::record);
+        chain.0.iter().cloned().for_each(errors::record_miss);
         JinjaValue::UNDEFINED
     }
 
     /// Returns the undefined error for using this value, and records the name that was missing for
     /// its message.
     pub(crate) fn used(&self) -> Error {
-        self.0.iter().cloned().for_each(errors::record);
+        self.0.iter().cloned().for_each(errors::record_miss);
         Error::from(ErrorKind::UndefinedError)
     }
 }
@@ -57,7 +57,7 @@ impl Object for ForeignNames {
         ObjectRepr::Map
     }
     fn get_value(self: &Arc<Self>, name: &JinjaValue) -> Option<JinjaValue> {
-        errors::missed_variable(name.as_str()?, None);
+        errors::record_missing_variable(name.as_str()?, None);
         None
     }
 }
@@ -157,7 +157,7 @@ impl Object for UnknownValue {
 }
 
 /// Returns the first `Gap` placeholder among a call's value and arguments, if there is one.
-pub(crate) fn gap(call: &Call) -> Option<JinjaValue> {
+pub(crate) fn first_gap(call: &Call) -> Option<JinjaValue> {
     let all = std::iter::once(&call.value)
         .chain(&call.positions)
         .chain(call.named.iter().map(|(_, value)| value));

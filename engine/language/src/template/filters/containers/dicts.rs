@@ -1,11 +1,11 @@
 //! Filters on dictionaries.
 
-use super::select::{case_folded, tuples};
+use super::select::{case_folded, dict_to_tuples};
 use crate::template::values::call_arguments::{Call, DataFilter, ValueFilter};
 use crate::template::values::comparison;
 use crate::template::values::containers::{list, pairs};
 use crate::template::values::convert::{argument, list_of};
-use crate::template::values::errors::refuse;
+use crate::template::values::errors::template_error;
 use minijinja::value::Tuple;
 use minijinja::{Error, Value as JinjaValue};
 use protocol::value::{Map, Value};
@@ -16,24 +16,27 @@ pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
     ("dict2items", dict2items),
     ("items2dict", items2dict),
     ("rekey_on_member", rekey_on_member),
-    ("dict", of_pairs),
-    ("dict_kv", |v, c| Ok(Value::from(Map::from_iter([(c.needs(0, "key")?, v.clone())])))),
+    ("dict", dict_from_pairs),
+    ("dict_kv", |v, c| Ok(Value::from(Map::from_iter([(c.required_data(0, "key")?, v.clone())])))),
 ];
 
 pub(crate) const VALUE_FILTERS: &[(&str, ValueFilter)] =
-    &[("items", |_, c| tuples(&c.value)), ("dictsort", |_, c| dictsort(c))];
+    &[("items", |_, c| dict_to_tuples(&c.value)), ("dictsort", |_, c| dictsort(c))];
 
-fn map_of<'v>(value: &'v Value, filter: &str) -> Result<&'v Map, Error> {
+fn require_dict<'v>(value: &'v Value, filter: &str) -> Result<&'v Map, Error> {
     value.as_map().ok_or_else(|| {
-        refuse(format!("{filter} requires a dictionary, got {} instead", value.python_type()))
+        template_error(format!(
+            "{filter} requires a dictionary, got {} instead",
+            value.python_type()
+        ))
     })
 }
 
 /// Builds a dictionary from a list of pairs (`community.general.dict`).
-fn of_pairs(value: &Value, _: &Call) -> Result<Value, Error> {
+fn dict_from_pairs(value: &Value, _: &Call) -> Result<Value, Error> {
     let pair = |item: Value| match item.as_list() {
         Some([key, value]) => Ok((key.clone(), value.clone())),
-        _ => Err(refuse(format!("a dictionary is made of pairs, but this is not a pair: {item}"))),
+        _ => Err(template_error(format!("expected a key-value pair, got: {item}"))),
     };
     Ok(Value::from(list_of(value)?.into_iter().map(pair).collect::<Result<Map, _>>()?))
 }
@@ -61,12 +64,14 @@ fn combine(value: &Value, call: &Call) -> Result<Value, Error> {
         None => "replace".into(),
     };
     if call.named.iter().any(|(name, _)| !matches!(name.as_str(), "recursive" | "list_merge")) {
-        return Err(refuse("'recursive' and 'list_merge' are the only valid keyword arguments"));
+        return Err(template_error(
+            "'recursive' and 'list_merge' are the only valid keyword arguments",
+        ));
     }
     if !["replace", "keep", "append", "prepend", "append_rp", "prepend_rp"]
         .contains(&lists.as_str())
     {
-        return Err(refuse(format!("`{lists}` is not a valid list merge mode")));
+        return Err(template_error(format!("`{lists}` is not a valid list merge mode")));
     }
     let terms = std::iter::once(value.clone()).chain(call.all()?);
     let one_level = terms.flat_map(|term| match term {
@@ -81,28 +86,28 @@ fn combine(value: &Value, call: &Call) -> Result<Value, Error> {
         let Some(base) = other.as_map() else {
             let first_wrong = all.iter().find(|term| term.as_map().is_none()).unwrap_or(other);
             let names = (all[0].python_type(), first_wrong.python_type());
-            return Err(refuse(format!(
+            return Err(template_error(format!(
                 "failed to combine variables, expected dicts but got a '{}' and a '{}'",
                 names.0, names.1
             )));
         };
-        result = merged(base, &result, recursive, &lists);
+        result = merge_dicts(base, &result, recursive, &lists);
     }
     Ok(Value::from(result))
 }
 
-/// Merges `over` into a copy of `base` as the `combine` filter does; `lists` is its `list_merge`
+/// Merges `overlay` into a copy of `base` as the `combine` filter does; `lists` is its `list_merge`
 /// mode.
-fn merged(base: &Map, over: &Map, recursive: bool, lists: &str) -> Map {
+fn merge_dicts(base: &Map, overlay: &Map, recursive: bool, lists: &str) -> Map {
     // Equal dictionaries are not merged, so their lists are not appended to themselves.
-    if base == over {
-        return over.clone();
+    if base == overlay {
+        return overlay.clone();
     }
     let mut out = base.clone();
-    for (key, new) in over {
+    for (key, new) in overlay {
         let value = match (out.get(key), new) {
             (Some(Value::Map(old)), Value::Map(new)) if recursive => {
-                Value::from(merged(old, new, true, lists))
+                Value::from(merge_dicts(old, new, true, lists))
             }
             (Some(Value::List(old)), Value::List(new)) => Value::list(merge_lists(old, new, lists)),
             _ => new.clone(),
@@ -132,7 +137,7 @@ fn dict2items(value: &Value, call: &Call) -> Result<Value, Error> {
     let entry = |(k, v): (&Value, &Value)| {
         Value::from(Map::from_iter([(key.clone(), k.clone()), (item.clone(), v.clone())]))
     };
-    Ok(Value::list(map_of(value, "dict2items")?.iter().map(entry)))
+    Ok(Value::list(require_dict(value, "dict2items")?.iter().map(entry)))
 }
 
 fn items2dict(value: &Value, call: &Call) -> Result<Value, Error> {
@@ -140,7 +145,7 @@ fn items2dict(value: &Value, call: &Call) -> Result<Value, Error> {
     let item = call.data(1, "value_name")?.unwrap_or_else(|| "value".into());
     let mut out = Map::default();
     let Value::List(entries) = value else {
-        return Err(refuse(format!(
+        return Err(template_error(format!(
             "items2dict requires a list, got {} instead",
             value.python_type()
         )));
@@ -152,7 +157,7 @@ fn items2dict(value: &Value, call: &Call) -> Result<Value, Error> {
             _ => entry.as_map()?.get(name).cloned(),
         };
         let (Some(key), Some(value)) = (part(&key), part(&item)) else {
-            return Err(refuse(match entry.as_map() {
+            return Err(template_error(match entry.as_map() {
                 Some(_) => {
                     format!(
                         "items2dict requires each dictionary in the list to contain the keys '{key}' and '{item}', got {entry} instead"
@@ -170,12 +175,12 @@ fn items2dict(value: &Value, call: &Call) -> Result<Value, Error> {
 }
 
 fn rekey_on_member(value: &Value, call: &Call) -> Result<Value, Error> {
-    let member = call.needs(0, "key")?.to_string();
+    let member = call.required_data(0, "key")?.to_string();
     let overwrite = match call.text(1, "duplicates")?.as_deref() {
         None | Some("error") => false,
         Some("overwrite") => true,
         Some(other) => {
-            return Err(refuse(format!(
+            return Err(template_error(format!(
                 "duplicates parameter to rekey_on_member has unknown value: {other}"
             )));
         }
@@ -183,19 +188,19 @@ fn rekey_on_member(value: &Value, call: &Call) -> Result<Value, Error> {
     let items = match value {
         Value::Map(m) => m.values().cloned().collect(),
         Value::List(l) => l.to_vec(),
-        _ => return Err(refuse("Type is not a valid list, set, or dict")),
+        _ => return Err(template_error("Type is not a valid list, set, or dict")),
     };
     let mut out = Map::default();
     for item in items {
         if item.as_map().is_none() {
-            return Err(refuse("List item is not a valid dict"));
+            return Err(template_error("List item is not a valid dict"));
         }
         let key = item
             .get(&member)
             .cloned()
-            .ok_or_else(|| refuse(format!("Key {member} was not found in {item}")))?;
+            .ok_or_else(|| template_error(format!("Key {member} was not found in {item}")))?;
         if out.contains_key(&key) && !overwrite {
-            return Err(refuse(format!("Key {key} is not unique, cannot convert to dict")));
+            return Err(template_error(format!("Key {key} is not unique, cannot convert to dict")));
         }
         out.insert(key, item);
     }

@@ -2,16 +2,17 @@
 
 mod parser;
 
-use crate::python::order::order;
+use crate::python::order::compare_values;
 use crate::template::values::call_arguments::{DataFilter, float};
-use crate::template::values::errors::refuse;
+use crate::template::values::errors::template_error;
 use minijinja::Error;
 use parser::parse;
 use protocol::value::{Map, Value};
 
 pub(crate) const FILTERS: &[(&str, DataFilter)] = &[("json_query", |v, c| {
-    let text = c.text(0, "expr")?.ok_or_else(|| refuse("json_query needs an expression"))?;
-    parse(&text)?.of(v)
+    let text =
+        c.text(0, "expr")?.ok_or_else(|| template_error("json_query needs an expression"))?;
+    parse(&text)?.evaluate(v)
 })];
 
 /// A parsed JMESPath expression.
@@ -48,37 +49,38 @@ fn is_truthy(value: &Value) -> bool {
 
 impl Query {
     /// Evaluates the JMESPath expression on a value.
-    fn of(&self, value: &Value) -> Result<Value, Error> {
+    fn evaluate(&self, value: &Value) -> Result<Value, Error> {
         Ok(match self {
             Query::Current => value.clone(),
             Query::Field(name) => value.get(name).cloned().unwrap_or_default(),
-            Query::Index(i) => at(value, *i),
+            Query::Index(i) => item_at(value, *i),
             Query::Slice(start, stop, step) => slice(value, *start, *stop, *step),
             Query::Literal(v) => v.clone(),
-            Query::Then(a, b) => b.of(&a.of(value)?)?,
-            Query::Each(a, b) => match a.of(value)? {
+            Query::Then(a, b) => b.evaluate(&a.evaluate(value)?)?,
+            Query::Each(a, b) => match a.evaluate(value)? {
                 Value::List(l) => {
-                    let all = l.iter().map(|v| b.of(v)).collect::<Result<Vec<_>, _>>()?;
+                    let all = l.iter().map(|v| b.evaluate(v)).collect::<Result<Vec<_>, _>>()?;
                     Value::list(all.into_iter().filter(|v| !matches!(v, Value::Null)))
                 }
                 _ => Value::Null,
             },
-            Query::Values(a) => {
-                a.of(value)?.as_map().map_or(Value::Null, |m| Value::list(m.values().cloned()))
-            }
+            Query::Values(a) => a
+                .evaluate(value)?
+                .as_map()
+                .map_or(Value::Null, |m| Value::list(m.values().cloned())),
             Query::Flatten(a) => {
-                match a.of(value)? {
+                match a.evaluate(value)? {
                     Value::List(l) => Value::list(l.iter().flat_map(|v| {
                         v.as_list().map_or_else(|| vec![v.clone()], <[Value]>::to_vec)
                     })),
                     _ => Value::Null,
                 }
             }
-            Query::Filter(a, test) => match a.of(value)? {
+            Query::Filter(a, test) => match a.evaluate(value)? {
                 Value::List(l) => {
                     let mut kept = Vec::new();
                     for item in l.iter() {
-                        if is_truthy(&test.of(item)?) {
+                        if is_truthy(&test.evaluate(item)?) {
                             kept.push(item.clone());
                         }
                     }
@@ -86,35 +88,35 @@ impl Query {
                 }
                 _ => Value::Null,
             },
-            Query::Compare(how, a, b) => compare(how, &a.of(value)?, &b.of(value)?),
+            Query::Compare(how, a, b) => compare(how, &a.evaluate(value)?, &b.evaluate(value)?),
             Query::And(a, b) => {
-                let left = a.of(value)?;
-                if is_truthy(&left) { b.of(value)? } else { left }
+                let left = a.evaluate(value)?;
+                if is_truthy(&left) { b.evaluate(value)? } else { left }
             }
             Query::Or(a, b) => {
-                let left = a.of(value)?;
-                if is_truthy(&left) { left } else { b.of(value)? }
+                let left = a.evaluate(value)?;
+                if is_truthy(&left) { left } else { b.evaluate(value)? }
             }
-            Query::Not(a) => Value::Bool(!is_truthy(&a.of(value)?)),
+            Query::Not(a) => Value::Bool(!is_truthy(&a.evaluate(value)?)),
             Query::List(items) if !matches!(value, Value::Null) => {
-                Value::list(items.iter().map(|q| q.of(value)).collect::<Result<Vec<_>, _>>()?)
+                Value::list(items.iter().map(|q| q.evaluate(value)).collect::<Result<Vec<_>, _>>()?)
             }
             Query::Dict(pairs) if !matches!(value, Value::Null) => {
                 let mut map = Map::default();
                 for (name, query) in pairs {
-                    map.insert(Value::str(name), query.of(value)?);
+                    map.insert(Value::str(name), query.evaluate(value)?);
                 }
                 Value::from(map)
             }
             Query::List(_) | Query::Dict(_) | Query::Reference(_) => Value::Null,
-            Query::Call(name, args) => call(name, args, value)?,
+            Query::Call(name, args) => call_function(name, args, value)?,
         })
     }
 }
 
 /// Returns a list item, counting from the end for a negative index. Returns null if the index is
 /// out of range or the value is not a list.
-fn at(value: &Value, index: i64) -> Value {
+fn item_at(value: &Value, index: i64) -> Value {
     let Some(list) = value.as_list() else { return Value::Null };
     let index = if index < 0 { index + list.len() as i64 } else { index };
     usize::try_from(index).ok().and_then(|i| list.get(i).cloned()).unwrap_or_default()
@@ -140,7 +142,7 @@ fn slice(value: &Value, start: Option<i64>, stop: Option<i64>, step: i64) -> Val
 }
 
 fn compare(how: &str, a: &Value, b: &Value) -> Value {
-    let numbers = float_only(a).zip(float_only(b));
+    let numbers = number_as_f64(a).zip(number_as_f64(b));
     Value::Bool(match how {
         "==" => a == b && a.type_name() == b.type_name() || numbers.is_some_and(|(x, y)| x == y),
         "!=" => a != b,
@@ -156,25 +158,25 @@ fn compare(how: &str, a: &Value, b: &Value) -> Value {
 
 /// Converts an integer or float to `f64`. Returns `None` for anything else, including numeric
 /// strings and booleans.
-fn float_only(value: &Value) -> Option<f64> {
+fn number_as_f64(value: &Value) -> Option<f64> {
     matches!(value, Value::Int(_) | Value::Float(_)).then(|| float(value)).flatten()
 }
 
 /// Evaluates the JMESPath function `name`, with its arguments evaluated on `value`.
-fn call(name: &str, args: &[Query], value: &Value) -> Result<Value, Error> {
+fn call_function(name: &str, args: &[Query], value: &Value) -> Result<Value, Error> {
     let arg = |i: usize| {
         args.get(i)
-            .ok_or_else(|| refuse(format!("json_query: {name}() lacks an argument")))?
-            .of(value)
+            .ok_or_else(|| template_error(format!("json_query: {name}() is missing an argument")))?
+            .evaluate(value)
     };
     let items = |v: Value| {
         v.as_list().map(<[Value]>::to_vec).ok_or_else(|| {
-            refuse(format!("json_query: {name}() needs a list, not {}", v.type_name()))
+            template_error(format!("json_query: {name}() needs a list, not {}", v.type_name()))
         })
     };
     let by = |i: usize, item: &Value| match args.get(i) {
-        Some(Query::Reference(q)) => q.of(item),
-        _ => Err(refuse(format!("json_query: {name}() needs an expression with &"))),
+        Some(Query::Reference(q)) => q.evaluate(item),
+        _ => Err(template_error(format!("json_query: {name}() needs an expression with &"))),
     };
     let keyed = |items: Vec<Value>| {
         items.into_iter().map(|v| Ok((by(1, &v)?, v))).collect::<Result<Vec<_>, Error>>()
@@ -185,7 +187,7 @@ fn call(name: &str, args: &[Query], value: &Value) -> Result<Value, Error> {
             Value::List(l) => Value::from(l.len()),
             Value::Map(m) => Value::from(m.len()),
             v => {
-                return Err(refuse(format!(
+                return Err(template_error(format!(
                     "json_query: a value of type {} has no length",
                     v.type_name()
                 )));
@@ -195,8 +197,8 @@ fn call(name: &str, args: &[Query], value: &Value) -> Result<Value, Error> {
             (Value::Str(s), part) => Value::Bool(part.as_str().is_some_and(|p| s.contains(p))),
             (Value::List(l), item) => Value::Bool(l.contains(&item)),
             (v, _) => {
-                return Err(refuse(format!(
-                    "json_query: a value of type {} contains nothing",
+                return Err(template_error(format!(
+                    "json_query: a value of type {} cannot be searched with contains()",
                     v.type_name()
                 )));
             }
@@ -210,38 +212,42 @@ fn call(name: &str, args: &[Query], value: &Value) -> Result<Value, Error> {
             arg(0)?.as_map().into_iter().flat_map(|m| m.values().cloned()).collect::<Vec<_>>(),
         ),
         "join" => {
-            let glue = arg(0)?.to_string();
+            let separator = arg(0)?.to_string();
             Value::from(
-                items(arg(1)?)?.iter().map(ToString::to_string).collect::<Vec<_>>().join(&glue),
+                items(arg(1)?)?
+                    .iter()
+                    .map(ToString::to_string)
+                    .collect::<Vec<_>>()
+                    .join(&separator),
             )
         }
         "sort" => {
             let mut all = items(arg(0)?)?;
-            all.sort_by(order);
+            all.sort_by(compare_values);
             Value::list(all)
         }
         "sort_by" => {
             let mut all = keyed(items(arg(0)?)?)?;
-            all.sort_by(|a, b| order(&a.0, &b.0));
+            all.sort_by(|a, b| compare_values(&a.0, &b.0));
             Value::list(all.into_iter().map(|(_, v)| v))
         }
-        "max" => items(arg(0)?)?.into_iter().max_by(order).unwrap_or_default(),
-        "min" => items(arg(0)?)?.into_iter().min_by(order).unwrap_or_default(),
+        "max" => items(arg(0)?)?.into_iter().max_by(compare_values).unwrap_or_default(),
+        "min" => items(arg(0)?)?.into_iter().min_by(compare_values).unwrap_or_default(),
         "max_by" => keyed(items(arg(0)?)?)?
             .into_iter()
-            .max_by(|a, b| order(&a.0, &b.0))
+            .max_by(|a, b| compare_values(&a.0, &b.0))
             .map(|(_, v)| v)
             .unwrap_or_default(),
         "min_by" => keyed(items(arg(0)?)?)?
             .into_iter()
-            .min_by(|a, b| order(&a.0, &b.0))
+            .min_by(|a, b| compare_values(&a.0, &b.0))
             .map(|(_, v)| v)
             .unwrap_or_default(),
         "map" => match args.first() {
-            Some(Query::Reference(q)) => {
-                Value::list(items(arg(1)?)?.iter().map(|v| q.of(v)).collect::<Result<Vec<_>, _>>()?)
-            }
-            _ => return Err(refuse("json_query: map() needs an expression with &")),
+            Some(Query::Reference(q)) => Value::list(
+                items(arg(1)?)?.iter().map(|v| q.evaluate(v)).collect::<Result<Vec<_>, _>>()?,
+            ),
+            _ => return Err(template_error("json_query: map() needs an expression with &")),
         },
         "reverse" => match arg(0)? {
             Value::Str(s) => Value::from(s.chars().rev().collect::<String>()),
@@ -278,7 +284,7 @@ fn call(name: &str, args: &[Query], value: &Value) -> Result<Value, Error> {
         }),
         "not_null" => {
             for query in args {
-                let found = query.of(value)?;
+                let found = query.evaluate(value)?;
                 if !matches!(found, Value::Null) {
                     return Ok(found);
                 }
@@ -288,11 +294,11 @@ fn call(name: &str, args: &[Query], value: &Value) -> Result<Value, Error> {
         "merge" => {
             let mut map = Map::default();
             for query in args {
-                map.extend(query.of(value)?.as_map().cloned().unwrap_or_default());
+                map.extend(query.evaluate(value)?.as_map().cloned().unwrap_or_default());
             }
             Value::from(map)
         }
-        other => return Err(refuse(format!("json_query has no function `{other}`"))),
+        other => return Err(template_error(format!("json_query has no function `{other}`"))),
     })
 }
 
@@ -328,7 +334,7 @@ mod tests {
         ] {
             assert_eq!(
                 parse(query)
-                    .and_then(|q| q.of(&data))
+                    .and_then(|q| q.evaluate(&data))
                     .map(|v| v.to_string())
                     .map_err(|e| e.to_string()),
                 Ok(wanted.to_owned()),

@@ -4,20 +4,20 @@
 use crate::template::filters::text::{patterns, versions};
 use crate::template::values::call_arguments::{Call, DataFilter};
 use crate::template::values::convert::list_of;
-use crate::template::values::errors::refuse;
+use crate::template::values::errors::template_error;
 use minijinja::Error;
 use protocol::value::{Map, Value};
 
 pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
-    ("keep_keys", |v, c| KeyMatcher::of(c)?.kept(v).map(Option::unwrap_or_default)),
-    ("remove_keys", |v, c| Ok(KeyMatcher::of(c)?.removed(v))),
+    ("keep_keys", |v, c| KeyMatcher::from_call(c)?.keep_keys(v).map(Option::unwrap_or_default)),
+    ("remove_keys", |v, c| Ok(KeyMatcher::from_call(c)?.remove_keys(v))),
     ("replace_keys", replace_keys),
     ("to_paths", |v, c| {
         let mut out = Map::default();
-        walk(v, c.text(0, "prepend")?.unwrap_or_default(), &mut out);
+        collect_leaves(v, c.text(0, "prepend")?.unwrap_or_default(), &mut out);
         Ok(Value::from(out))
     }),
-    ("get_path", |v, c| get_path(v, &c.needs(0, "path")?.to_string())),
+    ("get_path", |v, c| get_path(v, &c.required_data(0, "path")?.to_string())),
     ("lists_union", |v, c| combine_lists(v, c, |a, b| a.iter().chain(b).cloned().collect())),
     ("lists_intersect", |v, c| {
         combine_lists(v, c, |a, b| a.iter().filter(|x| b.contains(x)).cloned().collect())
@@ -40,15 +40,14 @@ pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
         Ok(Value::from(out))
     }),
     ("groupby_as_dict", |v, c| {
-        let attribute = c.needs(0, "attribute")?.to_string();
+        let attribute = c.required_data(0, "attribute")?.to_string();
         let mut out = Map::default();
         for item in list_of(v)? {
-            let key = item
-                .get(&attribute)
-                .cloned()
-                .ok_or_else(|| refuse(format!("attribute {attribute} is missing in {item}")))?;
+            let key = item.get(&attribute).cloned().ok_or_else(|| {
+                template_error(format!("attribute {attribute} is missing in {item}"))
+            })?;
             if out.insert(key.clone(), item).is_some() {
-                return Err(refuse(format!(
+                return Err(template_error(format!(
                     "the value {key} of {attribute} appears more than once"
                 )));
             }
@@ -57,7 +56,7 @@ pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
     }),
     ("version_sort", |v, c| {
         let mut items = list_of(v)?;
-        items.sort_by(|a, b| versions::loose(&a.to_string(), &b.to_string()));
+        items.sort_by(|a, b| versions::compare_loose(&a.to_string(), &b.to_string()));
         if c.flag(0, "reverse")? {
             items.reverse();
         }
@@ -73,14 +72,14 @@ struct KeyMatcher {
 
 impl KeyMatcher {
     /// Builds the key matcher from a filter's `target` and `matching_parameter` arguments.
-    fn of(call: &Call) -> Result<KeyMatcher, Error> {
-        let targets = match call.needs(0, "target")? {
+    fn from_call(call: &Call) -> Result<KeyMatcher, Error> {
+        let targets = match call.required_data(0, "target")? {
             Value::List(many) => many.iter().map(Value::to_string).collect(),
             one => vec![one.to_string()],
         };
         let how = call.text(1, "matching_parameter")?.unwrap_or_else(|| "equality".into());
         if !["equality", "equal", "starts_with", "ends_with", "regex"].contains(&how.as_str()) {
-            return Err(refuse(format!(
+            return Err(template_error(format!(
                 "`{how}` is not a valid key matching mode (equality, starts_with, ends_with, regex)"
             )));
         }
@@ -88,13 +87,15 @@ impl KeyMatcher {
     }
 
     /// Returns true if the key matches one of the targets.
-    fn means(&self, key: &Value) -> Result<bool, Error> {
+    fn matches_key(&self, key: &Value) -> Result<bool, Error> {
         let key = key.to_string();
         for target in &self.targets {
             let hit = match self.how.as_str() {
                 "starts_with" => key.starts_with(target.as_str()),
                 "ends_with" => key.ends_with(target.as_str()),
-                "regex" => patterns::pattern(target, false, false)?.is_match(&key).unwrap_or(false),
+                "regex" => {
+                    patterns::compile_pattern(target, false, false)?.is_match(&key).unwrap_or(false)
+                }
                 _ => key == *target,
             };
             if hit {
@@ -106,20 +107,21 @@ impl KeyMatcher {
 
     /// Implements `keep_keys`: returns the value with only the matching keys and the containers
     /// that lead to them; `None` for a scalar.
-    fn kept(&self, value: &Value) -> Result<Option<Value>, Error> {
+    fn keep_keys(&self, value: &Value) -> Result<Option<Value>, Error> {
         Ok(match value {
             Value::List(items) => {
-                let kept = items.iter().map(|v| self.kept(v)).collect::<Result<Vec<_>, _>>()?;
+                let kept =
+                    items.iter().map(|v| self.keep_keys(v)).collect::<Result<Vec<_>, _>>()?;
                 Some(Value::list(kept.into_iter().flatten()))
             }
             Value::Map(map) => {
                 let mut out = Map::default();
                 for (key, item) in map.iter() {
-                    if self.means(key)? {
+                    if self.matches_key(key)? {
                         out.insert(key.clone(), item.clone());
                     } else if let Some(inner) =
                         if item.as_map().is_some() || item.as_list().is_some() {
-                            self.kept(item)?
+                            self.keep_keys(item)?
                         } else {
                             None
                         }
@@ -135,12 +137,12 @@ impl KeyMatcher {
     }
 
     /// Implements `remove_keys`: returns the value without the matching keys, at any depth.
-    fn removed(&self, value: &Value) -> Value {
+    fn remove_keys(&self, value: &Value) -> Value {
         match value {
-            Value::List(items) => Value::list(items.iter().map(|v| self.removed(v))),
+            Value::List(items) => Value::list(items.iter().map(|v| self.remove_keys(v))),
             Value::Map(map) => {
-                let kept = map.iter().filter(|(key, _)| !self.means(key).unwrap_or(false));
-                Value::from(kept.map(|(k, v)| (k.clone(), self.removed(v))).collect::<Map>())
+                let kept = map.iter().filter(|(key, _)| !self.matches_key(key).unwrap_or(false));
+                Value::from(kept.map(|(k, v)| (k.clone(), self.remove_keys(v))).collect::<Map>())
             }
             other => other.clone(),
         }
@@ -149,11 +151,11 @@ impl KeyMatcher {
 
 fn replace_keys(value: &Value, call: &Call) -> Result<Value, Error> {
     let mut pairs = Vec::new();
-    for pair in list_of(&call.needs(0, "target")?)? {
+    for pair in list_of(&call.required_data(0, "target")?)? {
         let part = |name: &str| {
             pair.get(name)
                 .map(Value::to_string)
-                .ok_or_else(|| refuse(format!("replace_keys needs `{name}` in {pair}")))
+                .ok_or_else(|| template_error(format!("replace_keys needs `{name}` in {pair}")))
         };
         pairs.push((part("before")?, part("after")?));
     }
@@ -174,7 +176,7 @@ fn replace_keys(value: &Value, call: &Call) -> Result<Value, Error> {
                     for (before, after) in pairs {
                         let chooser =
                             KeyMatcher { targets: vec![before.clone()], how: how.to_owned() };
-                        if chooser.means(key)? {
+                        if chooser.matches_key(key)? {
                             name = Value::str(after);
                             break;
                         }
@@ -190,13 +192,13 @@ fn replace_keys(value: &Value, call: &Call) -> Result<Value, Error> {
 }
 
 /// Collects every leaf value, keyed by its path.
-fn walk(value: &Value, path: String, out: &mut Map) {
+fn collect_leaves(value: &Value, path: String, out: &mut Map) {
     match value {
         Value::Map(map) if !map.is_empty() => {
             for (key, item) in map.iter() {
                 let plain = key.to_string().chars().all(|c| c.is_alphanumeric() || c == '_');
                 let dot = if path.is_empty() { "" } else { "." };
-                walk(
+                collect_leaves(
                     item,
                     if plain { format!("{path}{dot}{key}") } else { format!("{path}['{key}']") },
                     out,
@@ -205,7 +207,7 @@ fn walk(value: &Value, path: String, out: &mut Map) {
         }
         Value::List(items) if !items.is_empty() => {
             for (i, item) in items.iter().enumerate() {
-                walk(item, format!("{path}[{i}]"), out);
+                collect_leaves(item, format!("{path}[{i}]"), out);
             }
         }
         other => {
@@ -222,7 +224,8 @@ fn get_path(value: &Value, path: &str) -> Result<Value, Error> {
             Value::List(items) => name.parse::<usize>().ok().and_then(|i| items.get(i)),
             other => other.get(name),
         };
-        at = found.ok_or_else(|| refuse(format!("{} has no `{name}`", at.python_type())))?;
+        at =
+            found.ok_or_else(|| template_error(format!("{} has no `{name}`", at.python_type())))?;
     }
     Ok(at.clone())
 }

@@ -6,7 +6,7 @@ use crate::template::scope::omit::is_omitted;
 use crate::template::values::call_arguments::{Call, ValueFilter, int};
 use crate::template::values::containers::list;
 use crate::template::values::convert::{argument, list_of, python_type, text_of, to_jinja};
-use crate::template::values::errors::{missed_variable, refuse};
+use crate::template::values::errors::{record_missing_variable, template_error};
 use crate::template::values::sequences::{self, items, tuple};
 use crate::template::values::{comparison, limits};
 use minijinja::value::ValueKind;
@@ -28,9 +28,14 @@ pub(crate) const VALUE_FILTERS: &[(&str, ValueFilter)] = &[
     ("count", |_, c| length(c)),
     ("list", |_, c| items(&c.value).map(list)),
     ("first", |_, c| {
-        Ok(items(&c.value)?.into_iter().next().unwrap_or_else(|| nothing_of("first", "first")))
+        Ok(items(&c.value)?
+            .into_iter()
+            .next()
+            .unwrap_or_else(|| empty_list_undefined("first", "first")))
     }),
-    ("last", |_, c| Ok(items(&c.value)?.pop().unwrap_or_else(|| nothing_of("last", "last")))),
+    ("last", |_, c| {
+        Ok(items(&c.value)?.pop().unwrap_or_else(|| empty_list_undefined("last", "last")))
+    }),
     ("reverse", |_, c| reverse(c)),
     ("join", |_, c| join(c)),
     ("batch", |_, c| batch(c)),
@@ -45,9 +50,12 @@ pub(crate) const VALUE_FILTERS: &[(&str, ValueFilter)] = &[
 
 /// Returns the undefined value that a filter such as `first` produces for an empty list, and
 /// records the reason for a later error. `item` is the word in Jinja's "No … item" message.
-pub(crate) fn nothing_of(filter: &str, item: &str) -> JinjaValue {
+pub(crate) fn empty_list_undefined(filter: &str, item: &str) -> JinjaValue {
     let error = Diagnostic::new(Kind::Undefined, format!("`{filter}` was given an empty list"));
-    missed_variable(filter, Some(error.said(format!("No {item} item, sequence was empty."))));
+    record_missing_variable(
+        filter,
+        Some(error.said(format!("No {item} item, sequence was empty."))),
+    );
     JinjaValue::UNDEFINED
 }
 
@@ -58,7 +66,7 @@ fn length(call: &Call) -> Result<JinjaValue, Error> {
     };
     match length {
         Some(length) => Ok(JinjaValue::from(length)),
-        None => Err(refuse(format!(
+        None => Err(template_error(format!(
             "a value of type {} has no length",
             argument(&call.value)?.type_name()
         ))),
@@ -81,7 +89,7 @@ fn flatten(call: &Call) -> Result<JinjaValue, Error> {
                 out.push(item);
             }
         }
-        limits::items(out.len())
+        limits::check_item_count(out.len())
     }
     // Reject values that are undefined, unknown, too large or not iterable.
     list_of(&argument(&call.value)?)?;
@@ -96,26 +104,26 @@ fn flatten(call: &Call) -> Result<JinjaValue, Error> {
 }
 
 /// Returns rows as a list of tuples.
-fn tuples(rows: Vec<Vec<JinjaValue>>) -> JinjaValue {
+fn rows_to_tuples(rows: Vec<Vec<JinjaValue>>) -> JinjaValue {
     list(rows.into_iter().map(tuple))
 }
 
 fn subelements(call: &Call) -> Result<JinjaValue, Error> {
-    let path = match call.needs(0, "subelements")? {
+    let path = match call.required_data(0, "subelements")? {
         Value::Str(s) => s.split('.').map(Value::str).collect(),
         other @ Value::List(_) => list_of(&other)?,
-        _ => return Err(refuse("subelements must be a list or a string")),
+        _ => return Err(template_error("subelements must be a list or a string")),
     };
     let pairs =
         subelements::subelements(&argument(&call.value)?, &path, call.flag(1, "skip_missing")?)?;
-    Ok(tuples(pairs.into_iter().map(|pair| Vec::from(pair.map(to_jinja))).collect()))
+    Ok(rows_to_tuples(pairs.into_iter().map(|pair| Vec::from(pair.map(to_jinja))).collect()))
 }
 
 fn permutations(call: &Call) -> Result<JinjaValue, Error> {
     let items = items(&call.value)?;
     let size = call.int(0, "r")?.and_then(|n| usize::try_from(n).ok()).unwrap_or(items.len());
     // n!/(n-r)! rows.
-    limits::items(
+    limits::check_item_count(
         (0..size)
             .fold(size, |rows, chosen| rows.saturating_mul(items.len().saturating_sub(chosen))),
     )?;
@@ -144,18 +152,18 @@ fn permutations(call: &Call) -> Result<JinjaValue, Error> {
         }
     }
     grow(&items, size, &mut chosen, &mut out);
-    Ok(tuples(out))
+    Ok(rows_to_tuples(out))
 }
 
 fn combinations(call: &Call) -> Result<JinjaValue, Error> {
     let items = items(&call.value)?;
-    let size = usize::try_from(int(&call.needs(0, "r")?).unwrap_or(0)).unwrap_or(0);
+    let size = usize::try_from(int(&call.required_data(0, "r")?).unwrap_or(0)).unwrap_or(0);
     if size <= items.len() {
         // There are C(n, r) = C(n, n - r) rows. With the smaller of the two, no intermediate value
         // exceeds n times the result.
         let rows = (1..=size.min(items.len() - size))
             .fold(1_usize, |rows, i| rows.saturating_mul(items.len() + 1 - i) / i);
-        limits::items(rows.saturating_mul(size.max(1)))?;
+        limits::check_item_count(rows.saturating_mul(size.max(1)))?;
     }
     let mut out = Vec::new();
     /// Appends to `out` every combination of `size` items that extends `chosen` with items from
@@ -178,7 +186,7 @@ fn combinations(call: &Call) -> Result<JinjaValue, Error> {
         }
     }
     grow(&items, 0, size, &mut Vec::new(), &mut out);
-    Ok(tuples(out))
+    Ok(rows_to_tuples(out))
 }
 
 fn reverse(call: &Call) -> Result<JinjaValue, Error> {
@@ -198,7 +206,7 @@ fn join(call: &Call) -> Result<JinjaValue, Error> {
             Some(path) => text_of(&select::attribute(&item, path)?),
             None => text_of(&item),
         });
-    limits::joined(&parts.collect::<Result<Vec<_>, _>>()?, &separator).map(JinjaValue::from)
+    limits::checked_join(&parts.collect::<Result<Vec<_>, _>>()?, &separator).map(JinjaValue::from)
 }
 
 fn batch(call: &Call) -> Result<JinjaValue, Error> {
@@ -215,7 +223,7 @@ fn batch(call: &Call) -> Result<JinjaValue, Error> {
     if !row.is_empty() {
         if let Some(fill) = call.arg(1, "fill_with").filter(|fill| !fill.is_none()) {
             let size = call.size(0, "linecount")?.unwrap_or(0).max(row.len());
-            limits::items(size)?;
+            limits::check_item_count(size)?;
             row.resize(size, fill.clone());
         }
         rows.push(list(row));
@@ -229,7 +237,7 @@ fn slice(call: &Call) -> Result<JinjaValue, Error> {
     };
     let count = count.max(1);
     let fill = call.arg(1, "fill_with").filter(|f| !f.is_none());
-    limits::items(count)?;
+    limits::check_item_count(count)?;
     let items = items(&call.value)?;
     let (each, extra) = (items.len() / count, items.len() % count);
     let mut at = 0;
@@ -267,9 +275,11 @@ fn product(call: &Call) -> Result<JinjaValue, Error> {
     let repeat =
         call.by_name("repeat").map(argument).transpose()?.as_ref().and_then(int).unwrap_or(1);
     let repeat = usize::try_from(repeat).unwrap_or(0);
-    limits::items(repeat.saturating_mul(lists.len()))?;
+    limits::check_item_count(repeat.saturating_mul(lists.len()))?;
     let all: Vec<_> = (0..repeat).flat_map(|_| lists.clone()).collect();
-    limits::items(all.iter().fold(all.len(), |rows, items| rows.saturating_mul(items.len())))?;
+    limits::check_item_count(
+        all.iter().fold(all.len(), |rows, items| rows.saturating_mul(items.len())),
+    )?;
     let mut rows: Vec<Vec<JinjaValue>> = vec![Vec::new()];
     for items in all {
         rows = rows
@@ -277,5 +287,5 @@ fn product(call: &Call) -> Result<JinjaValue, Error> {
             .flat_map(|row| items.iter().map(|x| row.iter().cloned().chain([x.clone()]).collect()))
             .collect();
     }
-    Ok(tuples(rows))
+    Ok(rows_to_tuples(rows))
 }

@@ -4,7 +4,7 @@
 use super::lists;
 use crate::template::values::call_arguments::{Call, ValueFilter};
 use crate::template::values::containers::list;
-use crate::template::values::errors::refuse;
+use crate::template::values::errors::template_error;
 use crate::template::values::frame::use_volatile;
 use crate::template::values::integers;
 use crate::template::values::sequences::items;
@@ -107,7 +107,7 @@ impl PythonRandom {
     }
 
     /// Returns the next 32 random bits.
-    fn word(&mut self) -> u32 {
+    fn next_u32(&mut self) -> u32 {
         if self.at >= STATE_WORDS {
             for i in 0..STATE_WORDS {
                 let y = (self.state[i] & 0x8000_0000)
@@ -138,7 +138,7 @@ impl PythonRandom {
             let found = BigUint::new(
                 (0..bits)
                     .step_by(32)
-                    .map(|drawn| self.word() >> (drawn + 32).saturating_sub(bits))
+                    .map(|drawn| self.next_u32() >> (drawn + 32).saturating_sub(bits))
                     .collect(),
             );
             if found < *bound {
@@ -157,7 +157,7 @@ impl PythonRandom {
 }
 
 fn random(call: &Call) -> Result<JinjaValue, Error> {
-    let mut dice = PythonRandom::of(call, 2)?;
+    let mut rng = PythonRandom::of(call, 2)?;
     if let Some(end) =
         integers::from_jinja(&call.value).or_else(|| call.value.as_i64().map(BigInt::from))
     {
@@ -169,30 +169,30 @@ fn random(call: &Call) -> Result<JinjaValue, Error> {
         let step = BigInt::from(call.int(1, "step")?.filter(|step| *step != 0).unwrap_or(1));
         let count =
             Integer::div_ceil(&(end - &start), &step).to_biguint().filter(|count| !count.is_zero());
-        let count = count.ok_or_else(|| refuse("there is no number to choose from"))?;
-        return integers::to_jinja(start + step * BigInt::from(dice.below_big(&count)));
+        let count = count.ok_or_else(|| template_error("the range to choose from is empty"))?;
+        return integers::to_jinja(start + step * BigInt::from(rng.below_big(&count)));
     }
     if call.data(0, "start")?.is_some_and(|v| v.truthy())
         || call.data(1, "step")?.is_some_and(|v| v.truthy())
     {
-        return Err(refuse("start and step can only be used with integer values"));
+        return Err(template_error("start and step can only be used with integer values"));
     }
     if !matches!(
         call.value.kind(),
         ValueKind::Seq | ValueKind::Iterable | ValueKind::String | ValueKind::Map
     ) {
-        return Err(refuse("random can only be used on sequences and integers"));
+        return Err(template_error("random can only be used on sequences and integers"));
     }
     let mut items = items(&call.value)?;
     if items.is_empty() {
-        return Ok(lists::nothing_of("random", "random"));
+        return Ok(lists::empty_list_undefined("random", "random"));
     }
-    let chosen = dice.below(items.len() as u64) as usize;
+    let chosen = rng.below(items.len() as u64) as usize;
     Ok(items.swap_remove(chosen))
 }
 
 fn shuffle(call: &Call) -> Result<JinjaValue, Error> {
-    let mut dice = PythonRandom::of(call, 0)?;
+    let mut rng = PythonRandom::of(call, 0)?;
     if !matches!(
         call.value.kind(),
         ValueKind::Seq | ValueKind::Iterable | ValueKind::String | ValueKind::Map
@@ -201,7 +201,7 @@ fn shuffle(call: &Call) -> Result<JinjaValue, Error> {
     }
     let mut items = items(&call.value)?;
     for i in (1..items.len()).rev() {
-        items.swap(i, dice.below(i as u64 + 1) as usize);
+        items.swap(i, rng.below(i as u64 + 1) as usize);
     }
     Ok(list(items))
 }

@@ -8,7 +8,9 @@ use crate::template::values::call_arguments::{Call, ValueFilter, is_undefined};
 use crate::template::values::comparison;
 use crate::template::values::containers::{Dict, list, pairs};
 use crate::template::values::convert::argument;
-use crate::template::values::errors::{from_diagnostic, last_miss, missed_variable, refuse};
+use crate::template::values::errors::{
+    from_diagnostic, last_missing_name, record_missing_variable, template_error,
+};
 use crate::template::values::group::Group;
 use crate::template::values::sequences::{self, items};
 use minijinja::value::{Tuple, ValueKind};
@@ -44,16 +46,16 @@ fn default(_: &mut State<'_, '_>, call: &Call) -> Result<JinjaValue, Error> {
 fn mandatory(_: &mut State<'_, '_>, call: &Call) -> Result<JinjaValue, Error> {
     if call.is_undefined() {
         return match call.text(0, "msg")? {
-            Some(message) => Err(refuse(message)),
-            None => Err(missing_mandatory()),
+            Some(message) => Err(template_error(message)),
+            None => Err(missing_mandatory_error()),
         };
     }
     Ok(call.value.clone())
 }
 
-fn missing_mandatory() -> Error {
+fn missing_mandatory_error() -> Error {
     use crate::diagnostic::{Diagnostic, Kind};
-    let error = match last_miss() {
+    let error = match last_missing_name() {
         Some(name) => Diagnostic::new(
             Kind::Template,
             format!("the variable `{name}` is mandatory, and not defined"),
@@ -78,7 +80,9 @@ fn ternary(_: &mut State<'_, '_>, call: &Call) -> Result<JinjaValue, Error> {
         None => call.value.is_true(),
     };
     let chosen = if truth { call.arg(0, "true_val") } else { call.arg(1, "false_val") };
-    chosen.cloned().ok_or_else(|| refuse("ternary needs a value for true and one for false"))
+    chosen
+        .cloned()
+        .ok_or_else(|| template_error("ternary needs a value for true and one for false"))
 }
 
 /// The methods of a Python dictionary. Attribute lookups in filters resolve to these if there is no
@@ -107,7 +111,7 @@ fn attr(call: &Call) -> Result<JinjaValue, Error> {
         crate::diagnostic::Kind::Undefined,
         format!("the dictionary has no attribute `{name}`"),
     );
-    missed_variable(
+    record_missing_variable(
         "attr",
         Some(error.note("the `attr` filter does not look at keys; use `dictionary[name]`")),
     );
@@ -143,7 +147,7 @@ fn attribute_or(
                 && key.as_str().is_some_and(|key| DICT_METHODS.contains(&key)) =>
             {
                 JinjaValue::from_function(|| {
-                    Err::<(), _>(refuse("a method cannot be used as a value"))
+                    Err::<(), _>(template_error("a method cannot be used as a value"))
                 })
             }
             Some(default) => default.clone(),
@@ -176,13 +180,13 @@ fn map(state: &mut State<'_, '_>, call: &Call) -> Result<JinjaValue, Error> {
             .map(list);
     }
     let Some(name) = call.positions.first().and_then(JinjaValue::as_str) else {
-        return Err(refuse("map needs the name of a filter, or `attribute`"));
+        return Err(template_error("map needs the name of a filter, or `attribute`"));
     };
     let native = plugins::native_names(Kind::Filter);
     if plugins::is_of_user(Kind::Filter, name, native) {
         return items
             .into_iter()
-            .map(|item| plugins::call(Kind::Filter, name, &call.of(item, 1)))
+            .map(|item| plugins::call(Kind::Filter, name, &call.with_input(item, 1)))
             .collect::<Result<Vec<_>, _>>()
             .map(list);
     }
@@ -193,7 +197,7 @@ fn map(state: &mut State<'_, '_>, call: &Call) -> Result<JinjaValue, Error> {
 }
 
 /// Returns the error for an item that lacks the attribute at `path`.
-fn undefined_attribute(path: &JinjaValue) -> Error {
+fn undefined_attribute_error(path: &JinjaValue) -> Error {
     Error::new(minijinja::ErrorKind::UndefinedError, format!("`item.{path}` is undefined"))
 }
 
@@ -209,7 +213,7 @@ fn select_items(
     let path = match by_attribute {
         true => Some(
             call.arg(0, "attribute")
-                .ok_or_else(|| refuse("the attribute to select by is missing"))?,
+                .ok_or_else(|| template_error("the attribute to select by is missing"))?,
         ),
         false => None,
     };
@@ -221,22 +225,23 @@ fn select_items(
         let name = match test {
             None => None,
             Some(test) => {
-                let name =
-                    test.as_str().ok_or_else(|| refuse("the name of the test is not text"))?;
+                let name = test
+                    .as_str()
+                    .ok_or_else(|| template_error("the test name must be a string"))?;
                 Some(name)
             }
         };
         // An undefined value is neither true nor false.
         if is_undefined(&looked_at) && !matches!(name, Some("defined" | "undefined")) {
             return Err(match path {
-                Some(path) => undefined_attribute(path),
+                Some(path) => undefined_attribute_error(path),
                 None => Error::new(minijinja::ErrorKind::UndefinedError, "an item is undefined"),
             });
         }
         let holds = match name {
             None => looked_at.is_true(),
             Some(name) if plugins::is_of_user(Kind::Test, name, native) => {
-                plugins::call(Kind::Test, name, &call.of(looked_at, skip + 1))?.is_true()
+                plugins::call(Kind::Test, name, &call.with_input(looked_at, skip + 1))?.is_true()
             }
             Some(name) => {
                 let name = plugins::current_name(Kind::Test, name, native);
@@ -262,34 +267,34 @@ pub(super) fn case_folded(value: JinjaValue, case_sensitive: bool) -> JinjaValue
 }
 
 /// An item and its sort key.
-struct Keyed {
+struct KeyedItem {
     key: Vec<JinjaValue>,
     item: JinjaValue,
 }
 
-impl Keyed {
-    fn order(&self, other: &Keyed) -> Result<Option<Ordering>, Error> {
+impl KeyedItem {
+    fn order(&self, other: &KeyedItem) -> Result<Option<Ordering>, Error> {
         comparison::order_items(&self.key, &other.key)
     }
 }
 
 /// Pairs each item with its sort key: the item itself, or the comma-separated attributes in `path`.
-fn keyed(
+fn with_sort_keys(
     call: &Call,
     path: Option<&JinjaValue>,
     default: Option<&JinjaValue>,
     case_sensitive: bool,
-) -> Result<Vec<Keyed>, Error> {
+) -> Result<Vec<KeyedItem>, Error> {
     let paths: Vec<JinjaValue> = match path.and_then(JinjaValue::as_str) {
         Some(text) => text.split(',').map(|path| JinjaValue::from(path.trim())).collect(),
         None => vec![path.cloned().unwrap_or_else(|| JinjaValue::from(()))],
     };
     let part = |item: &JinjaValue, path: &JinjaValue| match attribute_or(item, path, default)? {
-        found if is_undefined(&found) && !path.is_none() => Err(undefined_attribute(path)),
+        found if is_undefined(&found) && !path.is_none() => Err(undefined_attribute_error(path)),
         found => Ok(case_folded(found, case_sensitive)),
     };
     let with_key = |item: JinjaValue| {
-        Ok(Keyed {
+        Ok(KeyedItem {
             key: paths.iter().map(|path| part(&item, path)).collect::<Result<_, Error>>()?,
             item,
         })
@@ -298,9 +303,10 @@ fn keyed(
 }
 
 fn sort(_: &mut State<'_, '_>, call: &Call) -> Result<JinjaValue, Error> {
-    let items = keyed(call, call.arg(2, "attribute"), None, call.flag(1, "case_sensitive")?)?;
+    let items =
+        with_sort_keys(call, call.arg(2, "attribute"), None, call.flag(1, "case_sensitive")?)?;
     Ok(list(
-        comparison::sort(items, call.flag(0, "reverse")?, &Keyed::order)?
+        comparison::sort(items, call.flag(0, "reverse")?, &KeyedItem::order)?
             .into_iter()
             .map(|keyed| keyed.item),
     ))
@@ -309,9 +315,13 @@ fn sort(_: &mut State<'_, '_>, call: &Call) -> Result<JinjaValue, Error> {
 /// Implements `min` (`wanted` is `Less`) and `max` (`Greater`); undefined for an empty list.
 fn min_or_max(call: &Call, wanted: Ordering) -> Result<JinjaValue, Error> {
     let mut items =
-        keyed(call, call.arg(1, "attribute"), None, call.flag(0, "case_sensitive")?)?.into_iter();
+        with_sort_keys(call, call.arg(1, "attribute"), None, call.flag(0, "case_sensitive")?)?
+            .into_iter();
     let Some(mut best) = items.next() else {
-        return Ok(lists::nothing_of(if wanted.is_lt() { "min" } else { "max" }, "aggregated"));
+        return Ok(lists::empty_list_undefined(
+            if wanted.is_lt() { "min" } else { "max" },
+            "aggregated",
+        ));
     };
     for candidate in items {
         if candidate.order(&best)? == Some(wanted) {
@@ -322,14 +332,15 @@ fn min_or_max(call: &Call, wanted: Ordering) -> Result<JinjaValue, Error> {
 }
 
 fn groupby(_: &mut State<'_, '_>, call: &Call) -> Result<JinjaValue, Error> {
-    let path = call.arg(0, "attribute").ok_or_else(|| refuse("groupby needs an attribute"))?;
+    let path =
+        call.arg(0, "attribute").ok_or_else(|| template_error("groupby needs an attribute"))?;
     let default = call.arg(1, "default");
     let items = comparison::sort(
-        keyed(call, Some(path), default, call.flag(2, "case_sensitive")?)?,
+        with_sort_keys(call, Some(path), default, call.flag(2, "case_sensitive")?)?,
         false,
-        &Keyed::order,
+        &KeyedItem::order,
     )?;
-    let group = |members: &[Keyed]| {
+    let group = |members: &[KeyedItem]| {
         let name = attribute_or(&members[0].item, path, default)?;
         Ok(JinjaValue::from_object(Group(
             name,
@@ -340,7 +351,8 @@ fn groupby(_: &mut State<'_, '_>, call: &Call) -> Result<JinjaValue, Error> {
 }
 
 fn extract(_: &mut State<'_, '_>, call: &Call) -> Result<JinjaValue, Error> {
-    let container = call.arg(0, "container").ok_or_else(|| refuse("extract needs a container"))?;
+    let container =
+        call.arg(0, "container").ok_or_else(|| template_error("extract needs a container"))?;
     if is_undefined(container) {
         return Ok(JinjaValue::UNDEFINED);
     }
@@ -363,6 +375,6 @@ fn extract(_: &mut State<'_, '_>, call: &Call) -> Result<JinjaValue, Error> {
 }
 
 /// Returns the pairs of a dictionary as tuples.
-pub(crate) fn tuples(value: &JinjaValue) -> Result<JinjaValue, Error> {
+pub(crate) fn dict_to_tuples(value: &JinjaValue) -> Result<JinjaValue, Error> {
     Ok(list(pairs(value)?.into_iter().map(|(k, v)| JinjaValue::from(Tuple::from([k, v])))))
 }

@@ -4,7 +4,7 @@ use super::select::{attribute, case_folded};
 use crate::template::values::call_arguments::{Call, ValueFilter};
 use crate::template::values::containers::{is_hashable, list};
 use crate::template::values::convert::argument;
-use crate::template::values::errors::refuse;
+use crate::template::values::errors::template_error;
 use crate::template::values::sequences;
 use indexmap::IndexMap;
 use minijinja::{Error, Value as JinjaValue};
@@ -12,10 +12,10 @@ use protocol::value::Value;
 
 pub(crate) const VALUE_FILTERS: &[(&str, ValueFilter)] = &[
     ("unique", |_, c| unique(c)),
-    ("difference", |_, c| combine(c, |in_first, in_second| in_first && !in_second)),
-    ("intersect", |_, c| combine(c, |in_first, in_second| in_first && in_second)),
-    ("union", |_, c| combine(c, |_, _| true)),
-    ("symmetric_difference", |_, c| combine(c, |in_first, in_second| in_first != in_second)),
+    ("difference", |_, c| set_operation(c, |in_first, in_second| in_first && !in_second)),
+    ("intersect", |_, c| set_operation(c, |in_first, in_second| in_first && in_second)),
+    ("union", |_, c| set_operation(c, |_, _| true)),
+    ("symmetric_difference", |_, c| set_operation(c, |in_first, in_second| in_first != in_second)),
 ];
 
 /// Items, keyed by the value used to compare them.
@@ -24,7 +24,7 @@ type Set = IndexMap<Value, JinjaValue>;
 fn items(value: &JinjaValue) -> Result<Vec<JinjaValue>, Error> {
     if value.is_undefined() || value.is_none() {
         argument(value)?;
-        return Err(refuse("'NoneType' object is not iterable"));
+        return Err(template_error("'NoneType' object is not iterable"));
     }
     sequences::items(value)
 }
@@ -42,7 +42,7 @@ fn distinct(
 
 /// Returns the items of the input and the argument that `keep` accepts. `keep` receives whether
 /// each of the two lists contains the item.
-fn combine(call: &Call, keep: fn(bool, bool) -> bool) -> Result<JinjaValue, Error> {
+fn set_operation(call: &Call, keep: fn(bool, bool) -> bool) -> Result<JinjaValue, Error> {
     let (first, second) = (
         distinct(items(&call.value)?, argument)?,
         distinct(items(call.required(0, "b")?)?, argument)?,
@@ -59,7 +59,7 @@ fn unique(call: &Call) -> Result<JinjaValue, Error> {
     // Ansible compares exactly if Jinja cannot hash an item.
     let must_be_exact = path.is_none() && !items.iter().all(is_hashable);
     if must_be_exact && matches!(call.data(0, "case_sensitive")?, Some(Value::Bool(false))) {
-        return Err(refuse(
+        return Err(template_error(
             "lists and dictionaries are not strings or numbers: unique cannot fall back to comparing them with these arguments",
         ));
     }

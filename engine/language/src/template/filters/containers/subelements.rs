@@ -1,6 +1,6 @@
 //! Pairs each list item with the entries of a nested list.
 
-use crate::template::values::errors::refuse;
+use crate::template::values::errors::template_error;
 use minijinja::Error;
 use protocol::value::Value;
 
@@ -13,7 +13,7 @@ pub(crate) fn subelements(
     let items: Vec<Value> = match value {
         Value::Map(m) => m.values().cloned().collect(),
         Value::List(l) => l.to_vec(),
-        _ => return Err(refuse("obj must be a list of dicts or a nested dict")),
+        _ => return Err(template_error("obj must be a list of dicts or a nested dict")),
     };
     let mut out = Vec::new();
     for item in items {
@@ -24,7 +24,7 @@ pub(crate) fn subelements(
             Ok(entries) => out.extend(entries.iter().map(|sub| [item.clone(), sub.clone()])),
             Err(_) if skip_missing => {}
             Err(key) => {
-                return Err(refuse(format!(
+                return Err(template_error(format!(
                     "could not find '{key}' key in iterated item '{item}' (skip_missing leaves such items out)"
                 )));
             }
@@ -45,7 +45,9 @@ fn sublist<'v, 'p>(
             if skip_missing {
                 return Ok(Err(key));
             }
-            return Err(refuse(format!("the key {key} should point to a dictionary, got '{at}'")));
+            return Err(template_error(format!(
+                "the key {key} should point to a dictionary, got '{at}'"
+            )));
         };
         match map.get(key) {
             Some(found) => at = found.reveal(),
@@ -59,5 +61,5 @@ fn sublist<'v, 'p>(
     let key = path.last().map(ToString::to_string).unwrap_or_default();
     at.as_list()
         .map(Ok)
-        .ok_or_else(|| refuse(format!("the key {key} should point to a list, got '{at}'")))
+        .ok_or_else(|| template_error(format!("the key {key} should point to a list, got '{at}'")))
 }

@@ -2,7 +2,7 @@
 //! and keys.
 
 use crate::template::values::call_arguments::{Call, DataFilter};
-use crate::template::values::errors::refuse;
+use crate::template::values::errors::template_error;
 use crate::template::values::taint;
 use certificates::x509::asn1::serials;
 use certificates::x509::{Description, Unreadable, certificate, crl, csr, private_key, public_key};
@@ -13,43 +13,44 @@ use protocol::outcome::ModuleError;
 use protocol::value::{Map, Value};
 
 pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
-    ("x509_certificate_info", |v, _| description_value(certificate::describe(text(v)?))),
-    ("openssl_csr_info", |v, _| description_value(csr::describe(text(v)?))),
+    ("x509_certificate_info", |v, _| description_value(certificate::describe(string_bytes(v)?))),
+    ("openssl_csr_info", |v, _| description_value(csr::describe(string_bytes(v)?))),
     ("x509_crl_info", |v, c| {
         description_value(crl::describe(
-            text(v)?,
+            string_bytes(v)?,
             c.flag_or_none(0, "list_revoked_certificates")?.unwrap_or(true),
         ))
     }),
-    ("openssl_publickey_info", |v, _| description_value(public_key::describe(text(v)?))),
-    ("openssl_privatekey_info", private),
+    ("openssl_publickey_info", |v, _| description_value(public_key::describe(string_bytes(v)?))),
+    ("openssl_privatekey_info", private_key_info),
     ("split_pem", |v, _| {
         Ok(Value::list(
-            serials::parts(&String::from_utf8_lossy(text(v)?)).into_iter().map(Value::from),
+            serials::parts(&String::from_utf8_lossy(string_bytes(v)?)).into_iter().map(Value::from),
         ))
     }),
     ("to_serial", |v, _| {
         serials::written(&v.to_string())
             .map(Value::from)
-            .ok_or_else(|| refuse(format!("{v} is not a whole number of at least 0")))
+            .ok_or_else(|| template_error(format!("{v} is not a non-negative integer")))
     }),
     ("parse_serial", |v, _| {
-        serials::read(&v.to_string())
-            .ok_or_else(|| refuse(format!("{v} is not a number in hexadecimal, such as 01:ff")))
+        serials::read(&v.to_string()).ok_or_else(|| {
+            template_error(format!("{v} is not a number in hexadecimal, such as 01:ff"))
+        })
     }),
 ];
 
 /// Returns the bytes of a string input; fails for any other type.
-fn text(value: &Value) -> Result<&[u8], Error> {
+fn string_bytes(value: &Value) -> Result<&[u8], Error> {
     value.as_str().map(str::as_bytes).ok_or_else(|| {
-        refuse(format!("the input must be a text, not <class '{}'>", value.python_type()))
+        template_error(format!("the input must be a string, not <class '{}'>", value.python_type()))
     })
 }
 
 /// Converts the description of a certificate, CSR, CRL or key to a dictionary, and a parse failure
 /// to a template error.
 fn description_value(found: Result<Description, Unreadable>) -> Result<Value, Error> {
-    found.map(Value::map).map_err(|why| refuse(why.to_string()))
+    found.map(Value::map).map_err(|why| template_error(why.to_string()))
 }
 
 /// An empty blob store, for a module that only reads its arguments.
@@ -63,10 +64,10 @@ impl Blobs for NoBlobs {
 
 /// Implements `openssl_privatekey_info` by running the module on the controller, with the local
 /// `openssl`. The result is secret if `return_private_key_data` is true.
-fn private(value: &Value, call: &Call) -> Result<Value, Error> {
+fn private_key_info(value: &Value, call: &Call) -> Result<Value, Error> {
     let mut args = Map::from_iter([(
         Value::str("content"),
-        Value::str(String::from_utf8_lossy(text(value)?)),
+        Value::str(String::from_utf8_lossy(string_bytes(value)?)),
     )]);
     args.extend(
         call.text(0, "passphrase")?
@@ -76,8 +77,8 @@ fn private(value: &Value, call: &Call) -> Result<Value, Error> {
     args.insert(Value::str("return_private_key_data"), Value::Bool(with_secrets));
     let outcome = (private_key::MODULE.converge)(&args, &mut Host::new(Box::new(NoBlobs)));
     let mut returns = outcome.map_err(|halt| match halt {
-        ModuleError::Failed(failure) => refuse(failure.message.clone()),
-        ModuleError::Unknown(what) => refuse(what),
+        ModuleError::Failed(failure) => template_error(failure.message.clone()),
+        ModuleError::Unknown(what) => template_error(what),
     })?;
     returns
         .returns

@@ -1,9 +1,9 @@
 //! Filters that parse and serialise JSON.
 
 use crate::python::datetime::Temporal;
-use crate::python::order::order;
+use crate::python::order::compare_values;
 use crate::template::values::call_arguments::{Call, DataFilter};
-use crate::template::values::errors::refuse;
+use crate::template::values::errors::template_error;
 use minijinja::Error;
 use protocol::byte_text;
 use protocol::value::{Value, python_float};
@@ -11,8 +11,8 @@ use protocol::value::{Value, python_float};
 pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
     ("from_json", |v, _| from_json(&v.to_string())),
     ("to_json", |v, c| {
-        let style = Json {
-            indent: indent(c, usize::MAX, None)?,
+        let style = JsonStyle {
+            indent: indent_unit(c, usize::MAX, None)?,
             key_order: if flag(c, "sort_keys", false)? {
                 KeyOrder::AsStrings
             } else {
@@ -24,8 +24,8 @@ pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
         Ok(Value::from(style.text(v)))
     }),
     ("to_nice_json", |v, c| {
-        let style = Json {
-            indent: indent(c, 0, Some("    "))?,
+        let style = JsonStyle {
+            indent: indent_unit(c, 0, Some("    "))?,
             key_order: if c.flag_or_none(1, "sort_keys")?.unwrap_or(true) {
                 KeyOrder::AsStrings
             } else {
@@ -38,8 +38,8 @@ pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
         Ok(Value::from(style.text(v)))
     }),
     ("tojson", |v, c| {
-        let style = Json {
-            indent: indent(c, 0, None)?,
+        let style = JsonStyle {
+            indent: indent_unit(c, 0, None)?,
             key_order: KeyOrder::AsValues,
             ascii: true,
             separators: None,
@@ -56,7 +56,11 @@ pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
 
 /// Returns one level of indentation, or `None` for single-line output. More than 1000 is rejected,
 /// because small data would produce huge output.
-fn indent(call: &Call, position: usize, default: Option<&str>) -> Result<Option<String>, Error> {
+fn indent_unit(
+    call: &Call,
+    position: usize,
+    default: Option<&str>,
+) -> Result<Option<String>, Error> {
     const MAX_INDENT: usize = 1000;
     let (unit, count) = match call.data(position, "indent")? {
         None => return Ok(default.map(str::to_owned)),
@@ -69,7 +73,7 @@ fn indent(call: &Call, position: usize, default: Option<&str>) -> Result<Option<
     };
     match unit.len() * count {
         length if length > MAX_INDENT => {
-            Err(refuse(format!("an indentation of {length} is more than a thousand")))
+            Err(template_error(format!("an indentation of {length} exceeds the limit of 1000")))
         }
         _ => Ok(Some(unit.repeat(count))),
     }
@@ -89,7 +93,8 @@ fn separators(call: &Call) -> Result<Option<(String, String)>, Error> {
 
 /// Parses JSON.
 fn from_json(text: &str) -> Result<Value, Error> {
-    Value::parse_json(text).map_err(|e| refuse(format!("this is not JSON: {e}: {}", excerpt(text))))
+    Value::parse_json(text)
+        .map_err(|e| template_error(format!("this is not JSON: {e}: {}", excerpt(text))))
 }
 
 /// Returns the first 60 characters of a string, quoted, for an error message.
@@ -106,14 +111,14 @@ enum KeyOrder {
 }
 
 /// The formatting options of Python's `json.dumps`.
-struct Json {
+struct JsonStyle {
     indent: Option<String>,
     key_order: KeyOrder,
     ascii: bool,
     separators: Option<(String, String)>,
 }
 
-impl Json {
+impl JsonStyle {
     /// Serialises a value as JSON in this style.
     fn text(&self, value: &Value) -> String {
         let mut out = String::new();
@@ -133,19 +138,26 @@ impl Json {
                 out.push_str(if *f > 0.0 { "Infinity" } else { "-Infinity" })
             }
             Value::Float(f) => out.push_str(&python_float(*f)),
-            Value::List(l) => self.all(l.iter().map(|v| (None, v)), ('[', ']'), depth, out),
+            Value::List(l) => {
+                self.write_entries(l.iter().map(|v| (None, v)), ('[', ']'), depth, out)
+            }
             Value::Map(m) => {
                 let mut pairs: Vec<_> = m.iter().collect();
                 match self.key_order {
                     KeyOrder::Insertion => {}
-                    KeyOrder::AsValues if m.keys().all(|k| k.python_type() != "str") => {
-                        pairs.sort_by(|a, b| order(a.0, b.0))
+                    KeyOrder::AsValues if m.keys().write_entries(|k| k.python_type() != "str") => {
+                        pairs.sort_by(|a, b| compare_values(a.0, b.0))
                     }
                     KeyOrder::AsValues | KeyOrder::AsStrings => {
                         pairs.sort_by_cached_key(|(k, _)| key(k))
                     }
                 }
-                self.all(pairs.into_iter().map(|(k, v)| (Some(key(k)), v)), ('{', '}'), depth, out);
+                self.write_entries(
+                    pairs.into_iter().map(|(k, v)| (Some(key(k)), v)),
+                    ('{', '}'),
+                    depth,
+                    out,
+                );
             }
             _ if let Some(text) =
                 Temporal::from_data(value).and_then(|temporal| temporal.isoformat("T", "auto")) =>
@@ -158,7 +170,7 @@ impl Json {
 
     /// Writes the entries of an array or object between the brackets `marks`, with separators and
     /// indentation.
-    fn all<'a>(
+    fn write_entries<'a>(
         &self,
         entries: impl Iterator<Item = (Option<String>, &'a Value)>,
         marks: (char, char),

@@ -2,7 +2,7 @@
 
 use crate::template::scope::guess::is_guess;
 use crate::template::values::call_arguments::{Call, DataFilter};
-use crate::template::values::errors::refuse;
+use crate::template::values::errors::template_error;
 use crate::template::values::frame::{self, Frame};
 use crate::template::values::lazy_value::LazyValue;
 use crate::template::values::{limits, taint};
@@ -15,7 +15,7 @@ pub(crate) const FILTERS: &[(&str, DataFilter)] =
 
 fn running_frame() -> Result<Arc<Frame>, Error> {
     Frame::running()
-        .ok_or_else(|| refuse("secrets are only available while a template is rendered"))
+        .ok_or_else(|| template_error("secrets are only available while a template is rendered"))
 }
 
 /// Returns the value unchanged, and redacts it in all later output.
@@ -25,7 +25,7 @@ fn register_secret(value: &Value, call: &Call) -> Result<Value, Error> {
         Some("") => "Secret must not be empty after trimming whitespace",
         Some(secret) => {
             running_frame()?.engine().vault().register(secret);
-            taint::used_secret(&LazyValue::Data(value.clone()));
+            taint::record_secret(&LazyValue::Data(value.clone()));
             return Ok(value.clone());
         }
     };
@@ -37,7 +37,7 @@ fn register_secret(value: &Value, call: &Call) -> Result<Value, Error> {
             }
             Ok(value.clone())
         }
-        _ => Err(refuse(problem)),
+        _ => Err(template_error(problem)),
     }
 }
 
@@ -50,10 +50,10 @@ fn mask_secrets(value: &Value, call: &Call) -> Result<Value, Error> {
         Value::Null => Ok(Value::Null),
         Value::Str(text) => {
             // At most every second character starts a placeholder.
-            limits::text((text.len() / 2).saturating_mul(placeholder.len()))?;
+            limits::check_text_length((text.len() / 2).saturating_mul(placeholder.len()))?;
             Ok(Value::from(frame.engine().vault().mask(text, &placeholder)))
         }
-        other => Err(refuse(format!(
+        other => Err(template_error(format!(
             "only a string can be masked, not a value of type {}",
             other.python_type()
         ))),

@@ -5,7 +5,7 @@ use crate::source::Place;
 use crate::template::scope::omit::without_omitted;
 use crate::template::values::call_arguments::{Call, DataFilter};
 use crate::template::values::convert::{argument, data};
-use crate::template::values::errors::refuse;
+use crate::template::values::errors::template_error;
 use crate::template::values::frame::{Frame, use_volatile};
 use crate::template::values::taint;
 use crate::vault::{self, DEFAULT_ID, Secret, Vault};
@@ -20,7 +20,7 @@ pub(crate) const FILTERS: &[(&str, DataFilter)] =
     &[("vault", vault_filter), ("unvault", unvault_filter)];
 
 /// The valid values of `vault_behavior`.
-const BEHAVIOURS: [&str; 4] = ["decrypt", "keep_encrypted", "redact", "fail"];
+const VAULT_BEHAVIOURS: [&str; 4] = ["decrypt", "keep_encrypted", "redact", "fail"];
 
 /// Prepares a value for `to_yaml` according to `vault_behavior`: secrets are decrypted (the
 /// default), kept encrypted, redacted, or cause an error.
@@ -28,11 +28,11 @@ pub(crate) fn with_vault_behaviour(
     value: &JinjaValue,
     behaviour: Option<&str>,
 ) -> Result<Value, Error> {
-    let behaviour = behaviour.unwrap_or(BEHAVIOURS[0]);
-    if !BEHAVIOURS.contains(&behaviour) {
-        return Err(refuse(format!(
+    let behaviour = behaviour.unwrap_or(VAULT_BEHAVIOURS[0]);
+    if !VAULT_BEHAVIOURS.contains(&behaviour) {
+        return Err(template_error(format!(
             "The vault parameter must be one of {}",
-            BEHAVIOURS.join(", ")
+            VAULT_BEHAVIOURS.join(", ")
         )));
     }
     if behaviour == "decrypt" {
@@ -83,12 +83,12 @@ fn apply_vault_behaviour(value: &Value, behaviour: &str, secret: bool) -> Result
         Value::Null | Value::Bool(_) => Ok(value.clone()),
         _ if !secret && !repeats_secret(value) => Ok(value.clone()),
         _ if behaviour == "redact" => Ok("<redacted>".into()),
-        _ if behaviour == "fail" => Err(refuse("Attempted to dump a vaulted value")),
+        _ if behaviour == "fail" => Err(template_error("Attempted to dump a vaulted value")),
         _ => {
             let text =
                 Frame::running().and_then(|frame| frame.engine().vault().sealed(value.as_str()?));
             let why = "a secret cannot stay encrypted: it is not a separately encrypted string (`engine vault encrypt-string` makes one)";
-            text.map(|text| value.clone().into_sealed(text)).ok_or_else(|| refuse(why))
+            text.map(|text| value.clone().into_sealed(text)).ok_or_else(|| template_error(why))
         }
     }
 }
@@ -96,9 +96,9 @@ fn apply_vault_behaviour(value: &Value, behaviour: &str, secret: bool) -> Result
 /// Implements the `vault` filter: encrypts a string with the given password. With `wrap_object`,
 /// returns the plaintext marked as secret.
 fn vault_filter(value: &Value, call: &Call) -> Result<Value, Error> {
-    let secret = secret(call, [2, 4])?;
+    let secret = password_and_vault_id(call, [2, 4])?;
     let Value::Str(plain) = value else {
-        return Err(refuse(format!(
+        return Err(template_error(format!(
             "Can only vault strings, instead we got <class '{}'>.",
             value.python_type()
         )));
@@ -109,22 +109,24 @@ fn vault_filter(value: &Value, call: &Call) -> Result<Value, Error> {
     }
     let salt = call.text(1, "salt")?;
     if salt.as_deref() == Some("") {
-        return Err(refuse("Unable to encrypt: Empty or invalid salt passed to encrypt()"));
+        return Err(template_error("Unable to encrypt: Empty or invalid salt passed to encrypt()"));
     }
     if salt.is_none() {
         use_volatile("a random salt");
     }
     let encrypted =
         vault::seal_with(&byte_text::restored(plain), &secret, salt.as_deref().map(str::as_bytes));
-    encrypted.map(Value::from).map_err(|e| refuse(format!("Unable to encrypt: {}", e.summary)))
+    encrypted
+        .map(Value::from)
+        .map_err(|e| template_error(format!("Unable to encrypt: {}", e.summary)))
 }
 
 /// Implements the `unvault` filter: decrypts a string with the given password and marks it secret.
 /// An unencrypted string is returned unchanged.
 fn unvault_filter(value: &Value, call: &Call) -> Result<Value, Error> {
-    let secret = secret(call, [1, 2])?;
+    let secret = password_and_vault_id(call, [1, 2])?;
     let Value::Str(text) = value else {
-        return Err(refuse(format!(
+        return Err(template_error(format!(
             "Vault should be in the form of a string, instead we got <class '{}'>.",
             value.python_type()
         )));
@@ -134,7 +136,7 @@ fn unvault_filter(value: &Value, call: &Call) -> Result<Value, Error> {
     }
     let plain = Vault::new(vec![secret]).text(text, &Place::nowhere("unvault")).map_err(|e| {
         let words = e.notes.iter().fold(e.summary.clone(), |all, note| format!("{all}: {note}"));
-        refuse(format!("Unable to decrypt: {words}"))
+        template_error(format!("Unable to decrypt: {words}"))
     })?;
     if let Some(frame) = Frame::running() {
         frame.engine().vault().remember(plain.clone());
@@ -145,14 +147,14 @@ fn unvault_filter(value: &Value, call: &Call) -> Result<Value, Error> {
 
 /// Returns the password and vault ID of a `vault` or `unvault` call. `positions` are those of the
 /// argument `vault_id` and its older name, `vaultid`.
-fn secret(call: &Call, positions: [usize; 2]) -> Result<Secret, Error> {
-    let password = match call.needs(0, "secret")? {
+fn password_and_vault_id(call: &Call, positions: [usize; 2]) -> Result<Secret, Error> {
+    let password = match call.required_data(0, "secret")? {
         Value::Str(password) => {
             Frame::running().inspect(|frame| frame.engine().vault().remember(password.clone()));
             password.as_bytes().to_vec()
         }
         other => {
-            return Err(refuse(format!(
+            return Err(template_error(format!(
                 "Secret passed is required to be a string, instead we got <class '{}'>.",
                 other.python_type()
             )));

@@ -5,8 +5,8 @@ use super::vaults::with_vault_behaviour;
 use super::yaml_aliases;
 use crate::source::Source;
 use crate::template::values::call_arguments::{Call, DataFilter, ValueFilter};
-use crate::template::values::errors::refuse;
-use crate::template::values::node_values::plain;
+use crate::template::values::errors::template_error;
+use crate::template::values::node_values::unrendered_value;
 use crate::yaml::writer;
 use libyaml_safer::{Break, VersionDirective};
 use minijinja::{Error, Value as JinjaValue};
@@ -54,7 +54,7 @@ fn yaml_text(call: &Call, indent: i64, flow_style: Option<bool>) -> Result<Jinja
         .iter()
         .find(|(name, _)| !DUMPER_ARGUMENTS.contains(&name.as_str()) && name != "vault_behavior")
     {
-        return Err(refuse(format!(
+        return Err(template_error(format!(
             "there is no argument '{name}': got an unexpected keyword argument"
         )));
     }
@@ -92,7 +92,11 @@ fn version(call: &Call) -> Result<Option<VersionDirective>, Error> {
     let minor = match given.as_list() {
         Some([Value::Int(1), Value::Int(1)]) => 1,
         Some([Value::Int(1), Value::Int(2)]) => 2,
-        _ => return Err(refuse(format!("the YAML version must be (1, 1) or (1, 2), not {given}"))),
+        _ => {
+            return Err(template_error(format!(
+                "the YAML version must be (1, 1) or (1, 2), not {given}"
+            )));
+        }
     };
     // The type cannot be constructed outside its crate, so the parser creates it.
     let source = format!("%YAML 1.{minor}\n---\n");
@@ -100,7 +104,7 @@ fn version(call: &Call) -> Result<Option<VersionDirective>, Error> {
     let mut parser = libyaml_safer::Parser::new();
     parser.set_input_string(&mut input);
     Ok(libyaml_safer::Document::load(&mut parser)
-        .map_err(|e| refuse(e.to_string()))?
+        .map_err(|e| template_error(e.to_string()))?
         .version_directive)
 }
 
@@ -108,6 +112,6 @@ fn version(call: &Call) -> Result<Option<VersionDirective>, Error> {
 fn read_yaml(text: &str) -> Result<Vec<Value>, Error> {
     let documents = crate::yaml::parse(&Source::new("from_yaml", text));
     documents
-        .map(|d| d.nodes.iter().map(plain).collect())
-        .map_err(|e| refuse(format!("this is not YAML: {}: {}", e.summary, excerpt(text))))
+        .map(|d| d.nodes.iter().map(unrendered_value).collect())
+        .map_err(|e| template_error(format!("this is not YAML: {}: {}", e.summary, excerpt(text))))
 }

@@ -42,7 +42,7 @@ impl Address {
         if let Some(suffix) = suffix {
             parsed.prefix = suffix.trim().parse().ok().or_else(|| parsed.prefix_of_mask(suffix))?;
         }
-        (value <= parsed.highest() && parsed.prefix <= parsed.bits()).then_some(parsed)
+        (value <= parsed.max_address() && parsed.prefix <= parsed.bits()).then_some(parsed)
     }
 
     /// Parses an address, or a network without host bits, as Python's `ip_network` does.
@@ -70,21 +70,21 @@ impl Address {
     }
 
     /// Returns the highest address of its IP version, as a number.
-    fn highest(&self) -> u128 {
+    fn max_address(&self) -> u128 {
         if self.is_v6 { u128::MAX } else { u32::MAX.into() }
     }
 
     /// Returns the hostmask.
     pub(crate) fn host_mask(&self) -> u128 {
         match self.prefix {
-            0 => self.highest(),
-            p => self.highest().checked_shr(p).unwrap_or(0),
+            0 => self.max_address(),
+            p => self.max_address().checked_shr(p).unwrap_or(0),
         }
     }
 
     /// Returns the netmask.
     pub(crate) fn mask(&self) -> u128 {
-        self.highest() & !self.host_mask()
+        self.max_address() & !self.host_mask()
     }
 
     /// Returns the first address of the network.
@@ -103,7 +103,7 @@ impl Address {
     }
 
     /// Returns the first and last usable host addresses.
-    pub(crate) fn usable(&self) -> Option<(u128, u128)> {
+    pub(crate) fn usable_bounds(&self) -> Option<(u128, u128)> {
         match self.host_mask() {
             0 => None,
             1 => Some((self.first(), self.last())),
@@ -112,12 +112,12 @@ impl Address {
     }
 
     /// Returns the address plus `by`, or `None` if the result is outside the address space.
-    pub(crate) fn moved(&self, by: i128) -> Option<Address> {
+    pub(crate) fn offset_by(&self, by: i128) -> Option<Address> {
         let value = match u128::try_from(by) {
             Ok(up) => self.value.checked_add(up)?,
             Err(_) => self.value.checked_sub(by.unsigned_abs())?,
         };
-        (value <= self.highest()).then_some(Address { value, ..*self })
+        (value <= self.max_address()).then_some(Address { value, ..*self })
     }
 
     /// Returns the address at an index in the network. A negative index counts from the end.
@@ -130,12 +130,12 @@ impl Address {
     }
 
     /// Returns true if this network contains all of `other`'s network.
-    pub(crate) fn holds(&self, other: &Address) -> bool {
+    pub(crate) fn contains_network(&self, other: &Address) -> bool {
         self.is_v6 == other.is_v6 && self.first() <= other.first() && other.last() <= self.last()
     }
 
     /// Formats a number as an address of the same IP version.
-    pub(crate) fn written(&self, value: u128) -> String {
+    pub(crate) fn format_number(&self, value: u128) -> String {
         match u32::try_from(value) {
             Ok(v4) if !self.is_v6 => Ipv4Addr::from(v4).to_string(),
             // The C library writes IPv4-compatible addresses in this form.
@@ -146,7 +146,7 @@ impl Address {
 
     /// Formats the address without its prefix length.
     pub(crate) fn host(&self) -> String {
-        self.written(self.value)
+        self.format_number(self.value)
     }
 
     /// Formats the address with its prefix length.
@@ -156,7 +156,7 @@ impl Address {
 
     /// Formats the network in CIDR notation.
     pub(crate) fn subnet(&self) -> String {
-        format!("{}/{}", self.written(self.first()), self.prefix)
+        format!("{}/{}", self.format_number(self.first()), self.prefix)
     }
 
     /// Returns true if the address is in one of these CIDR networks.
@@ -164,7 +164,7 @@ impl Address {
         networks
             .iter()
             .filter_map(|n| Address::parse(n))
-            .any(|n| n.holds(&Address { prefix: self.bits(), ..*self }))
+            .any(|n| n.contains_network(&Address { prefix: self.bits(), ..*self }))
     }
 
     pub(crate) fn is_loopback(&self) -> bool {

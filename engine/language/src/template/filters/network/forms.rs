@@ -3,7 +3,7 @@
 
 use crate::template::filters::network;
 use crate::template::values::call_arguments::Call;
-use crate::template::values::errors::refuse;
+use crate::template::values::errors::template_error;
 use minijinja::Error;
 use protocol::value::Value;
 
@@ -12,14 +12,14 @@ const MAX_LISTED_ADDRESSES: u128 = 1 << 16;
 
 /// Returns all addresses in a network, and their count.
 pub(crate) fn usable_range(value: &Value, _: &Call) -> Result<Value, Error> {
-    let a = network::needed(value)?;
+    let a = network::require_address(value)?;
     let (first, last) = (a.first(), a.last());
     if last - first >= MAX_LISTED_ADDRESSES {
-        return Err(refuse(format!(
+        return Err(template_error(format!(
             "{value} has more than {MAX_LISTED_ADDRESSES} addresses, too many to list"
         )));
     }
-    let addresses: Vec<Value> = (first..=last).map(|n| Value::from(a.written(n))).collect();
+    let addresses: Vec<Value> = (first..=last).map(|n| Value::from(a.format_number(n))).collect();
     Ok(Value::map([
         ("number_of_ips", Value::from(addresses.len())),
         ("usable_ips", Value::list(addresses)),
@@ -29,12 +29,13 @@ pub(crate) fn usable_range(value: &Value, _: &Call) -> Result<Value, Error> {
 /// Returns the first bits of an address, or the last bits if the amount is negative, grouped as in
 /// the usual notation.
 pub(crate) fn ipcut(value: &Value, call: &Call) -> Result<Value, Error> {
-    let a = network::needed(value)?;
-    let amount = call.int(0, "amount")?.ok_or_else(|| refuse("ipcut needs a number of bits"))?;
+    let a = network::require_address(value)?;
+    let amount =
+        call.int(0, "amount")?.ok_or_else(|| template_error("ipcut needs a number of bits"))?;
     let (all, group) = if a.is_v6 { (128, 16) } else { (32, 8) };
     let wanted = u32::try_from(amount.unsigned_abs()).unwrap_or(u32::MAX);
     if wanted == 0 || wanted > all {
-        return Err(refuse(format!("{value} has {all} bits, not {amount}")));
+        return Err(template_error(format!("{value} has {all} bits, not {amount}")));
     }
     let from = if amount < 0 { all - wanted } else { 0 };
     let mut parts = Vec::new();
@@ -51,7 +52,7 @@ pub(crate) fn ipcut(value: &Value, call: &Call) -> Result<Value, Error> {
 /// Formats an IPv6 address in full (`expand`), in its shortest form (`compress`), or as in
 /// certificates (`x509`).
 pub(crate) fn ipv6form(value: &Value, call: &Call) -> Result<Value, Error> {
-    let a = network::needed(value)?;
+    let a = network::require_address(value)?;
     if !a.is_v6 {
         return Ok(value.clone());
     }
@@ -61,7 +62,7 @@ pub(crate) fn ipv6form(value: &Value, call: &Call) -> Result<Value, Error> {
         Some("x509") => groups.map(|g| format!("{g:x}")).collect::<Vec<_>>().join(":"),
         Some("compress") | None => a.host(),
         Some(other) => {
-            return Err(refuse(format!(
+            return Err(template_error(format!(
                 "ipv6form supports compress, expand and x509, not {other}"
             )));
         }

@@ -1,15 +1,15 @@
 //! MAC address filters: `hwaddr`, `macaddr`, and `slaac`, which derives an IPv6 address.
 
 use super::address::Address;
-use super::{needed, parsed};
+use super::{parse_address, require_address};
 use crate::template::values::call_arguments::Call;
-use crate::template::values::errors::refuse;
+use crate::template::values::errors::template_error;
 use data_encoding::HEXLOWER;
 use minijinja::Error;
 use protocol::value::Value;
 
 /// Parses a MAC address in any common notation.
-fn bytes(text: &str) -> Option<[u8; 6]> {
+fn parse_mac(text: &str) -> Option<[u8; 6]> {
     let groups: Vec<&str> = text.split([':', '-', '.']).collect();
     let width = match groups.len() {
         1 => 12,
@@ -32,7 +32,7 @@ fn bytes(text: &str) -> Option<[u8; 6]> {
 /// Implements `hwaddr(style)`. Returns null if the input is not a MAC address.
 pub(crate) fn hwaddr(value: &Value, call: &Call) -> Result<Value, Error> {
     let style = call.text(0, "query")?.unwrap_or_default();
-    let Some(bytes) = bytes(&value.to_string()) else {
+    let Some(bytes) = parse_mac(&value.to_string()) else {
         return Ok(if style == "bool" { Value::Bool(false) } else { Value::Null });
     };
     let joined = |separator: &str, size: usize| -> String {
@@ -51,7 +51,7 @@ pub(crate) fn hwaddr(value: &Value, call: &Call) -> Result<Value, Error> {
         "win" | "eui48" => Value::from(joined("-", 2).to_uppercase()),
         "bare" => Value::from(joined("", 2).to_uppercase()),
         other => {
-            return Err(refuse(format!(
+            return Err(template_error(format!(
                 "hwaddr has no style `{other}` (bare, bool, int, cisco, eui48, linux, pgsql, unix, win)"
             )));
         }
@@ -61,11 +61,13 @@ pub(crate) fn hwaddr(value: &Value, call: &Call) -> Result<Value, Error> {
 /// Returns the IPv6 address that a host autoconfigures from its MAC address (RFC 4862, RFC 4291
 /// appendix A).
 pub(crate) fn slaac(value: &Value, call: &Call) -> Result<Value, Error> {
-    let Some(network) = parsed(value).filter(|a| a.is_v6) else { return Ok(Value::Bool(false)) };
-    let given = call.needs(0, "query")?.to_string();
-    let [a, b, c, d, e, f] =
-        bytes(&given).ok_or_else(|| refuse(format!("{given} is not a hardware address")))?;
+    let Some(network) = parse_address(value).filter(|a| a.is_v6) else {
+        return Ok(Value::Bool(false));
+    };
+    let given = call.required_data(0, "query")?.to_string();
+    let [a, b, c, d, e, f] = parse_mac(&given)
+        .ok_or_else(|| template_error(format!("{given} is not a hardware address")))?;
     let host = u64::from_be_bytes([a ^ 2, b, c, 0xff, 0xfe, d, e, f]);
-    let sum = Address { value: network.first(), ..network }.moved(host.into());
-    Ok(Value::from(sum.map_or(needed(value)?.host(), |s| s.host())))
+    let sum = Address { value: network.first(), ..network }.offset_by(host.into());
+    Ok(Value::from(sum.map_or(require_address(value)?.host(), |s| s.host())))
 }

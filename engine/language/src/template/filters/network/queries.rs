@@ -1,7 +1,7 @@
 //! The queries that `ipaddr` supports.
 
 use super::address::Address;
-use crate::template::values::errors::refuse;
+use crate::template::values::errors::template_error;
 use minijinja::Error;
 use num_bigint::BigUint;
 use protocol::value::Value;
@@ -16,7 +16,7 @@ fn or_false(answer: Option<String>) -> Value {
 }
 
 /// Formats an address, in brackets if it is IPv6.
-pub(super) fn wrapped(a: &Address) -> String {
+pub(super) fn bracket_ipv6(a: &Address) -> String {
     match (a.is_v6, a.is_bare) {
         (false, _) => a.to_string(),
         (true, true) => format!("[{}]", a.host()),
@@ -26,7 +26,7 @@ pub(super) fn wrapped(a: &Address) -> String {
 
 /// Evaluates an `ipaddr` query such as `netmask` or `private`, returning null if it does not apply
 /// to the address. Queries that only test the address return `original`, the input as written.
-pub(crate) fn answer(a: &Address, original: &str, query: &str) -> Result<Value, Error> {
+pub(crate) fn evaluate_query(a: &Address, original: &str, query: &str) -> Result<Value, Error> {
     let text = |given: Option<String>| given.map_or(Value::Null, Value::from);
     // Both addresses of a point-to-point link (/31, /127) belong to hosts.
     let is_link = a.host_mask() == 1;
@@ -42,45 +42,48 @@ pub(crate) fn answer(a: &Address, original: &str, query: &str) -> Result<Value, 
         ),
         "ip/prefix" => text(host_in_network.map(Address::with_prefix)),
         "ip_netmask" => {
-            text(host_in_network.map(|h| format!("{} {}", h.host(), h.written(h.mask()))))
+            text(host_in_network.map(|h| format!("{} {}", h.host(), h.format_number(h.mask()))))
         }
         "first_usable" | "last_usable" | "range_usable" | "next_usable" | "previous_usable"
             if a.is_bare =>
         {
-            return Err(refuse(format!("Not a network address: {a}")));
+            return Err(template_error(format!("Not a network address: {a}")));
         }
         "cidr" => Value::from(a.with_prefix()),
         "net" => text(a.is_network().then(|| a.subnet())),
         "subnet" | "network/prefix" => Value::from(a.subnet()),
-        "network" | "network_id" => Value::from(a.written(a.first())),
+        "network" | "network_id" => Value::from(a.format_number(a.first())),
         "network_netmask" => {
-            Value::from(format!("{} {}", a.written(a.first()), a.written(a.mask())))
+            Value::from(format!("{} {}", a.format_number(a.first()), a.format_number(a.mask())))
         }
-        "network_wildcard" => {
-            Value::from(format!("{} {}", a.written(a.first()), a.written(a.host_mask())))
-        }
-        "netmask" => Value::from(a.written(a.mask())),
-        "hostmask" | "wildcard" => Value::from(a.written(a.host_mask())),
+        "network_wildcard" => Value::from(format!(
+            "{} {}",
+            a.format_number(a.first()),
+            a.format_number(a.host_mask())
+        )),
+        "netmask" => Value::from(a.format_number(a.mask())),
+        "hostmask" | "wildcard" => Value::from(a.format_number(a.host_mask())),
         "prefix" => Value::from(i64::from(a.prefix)),
-        "broadcast" => text((a.host_mask() > 1).then(|| a.written(a.last()))),
+        "broadcast" => text((a.host_mask() > 1).then(|| a.format_number(a.last()))),
         "peer" => Value::from(peer(a)?),
         "size" => {
             Value::integer(&(BigUint::from(a.host_mask()) + 1u8).to_string()).unwrap_or_default()
         }
-        "size_usable" => number(a.usable().map_or(0, |(from, to)| to - from + 1)),
-        "first_usable" => text(a.usable().map(|(from, _)| a.written(from))),
-        "last_usable" => text(a.usable().map(|(_, to)| a.written(to))),
-        "range_usable" => {
-            text(a.usable().map(|(from, to)| format!("{}-{}", a.written(from), a.written(to))))
-        }
-        "next_usable" => text(beside(a, 1)),
-        "previous_usable" => text(beside(a, -1)),
+        "size_usable" => number(a.usable_bounds().map_or(0, |(from, to)| to - from + 1)),
+        "first_usable" => text(a.usable_bounds().map(|(from, _)| a.format_number(from))),
+        "last_usable" => text(a.usable_bounds().map(|(_, to)| a.format_number(to))),
+        "range_usable" => text(
+            a.usable_bounds()
+                .map(|(from, to)| format!("{}-{}", a.format_number(from), a.format_number(to))),
+        ),
+        "next_usable" => text(usable_at_offset(a, 1)),
+        "previous_usable" => text(usable_at_offset(a, -1)),
         "type" => Value::str(if a.is_network() { "network" } else { "address" }),
         "version" => Value::Int(if a.is_v6 { 6 } else { 4 }),
         "bool" => Value::Bool(true),
         "int" if a.is_bare => number(a.value),
         "int" => Value::from(format!("{}/{}", a.value, a.prefix)),
-        "revdns" => Value::from(reverse_name(a)),
+        "revdns" => Value::from(reverse_dns_name(a)),
         "6to4" if a.is_v6 => or_false(a.is_in(&["2002::/16"]).then(|| original.into())),
         "6to4" => {
             let is_host = !a.is_network() && (a.is_public() || a.is_private());
@@ -89,7 +92,7 @@ pub(crate) fn answer(a: &Address, original: &str, query: &str) -> Result<Value, 
                     .then(|| format!("2002:{:04x}:{:04x}::1/48", a.value >> 16, a.value & 0xffff)),
             )
         }
-        "wrap" if a.is_v6 => Value::from(wrapped(a)),
+        "wrap" if a.is_v6 => Value::from(bracket_ipv6(a)),
         "ipv4" if a.is_v6 => or_false(as_v4(a)),
         "ipv4" | "wrap" => Value::str(original),
         "ipv6" if a.is_v6 => Value::str(original),
@@ -114,9 +117,10 @@ fn index_or_network_query(a: &Address, original: &str, query: &str) -> Result<Va
             a.nth(index).map(|n| n.with_prefix())
         }));
     }
-    let network = Address::parse(query)
-        .ok_or_else(|| refuse(format!("ipaddr has no query `{query}`, and it is not a network")))?;
-    Ok(if network.holds(&Address { prefix: a.prefix, ..*a }) {
+    let network = Address::parse(query).ok_or_else(|| {
+        template_error(format!("ipaddr has no query `{query}`, and it is not a network"))
+    })?;
+    Ok(if network.contains_network(&Address { prefix: a.prefix, ..*a }) {
         Value::str(original)
     } else {
         Value::Null
@@ -124,18 +128,18 @@ fn index_or_network_query(a: &Address, original: &str, query: &str) -> Result<Va
 }
 
 /// Returns the address plus `by`, if that is a usable host address of its network.
-pub(crate) fn beside(a: &Address, by: i128) -> Option<String> {
-    let (from, to) = a.usable().filter(|_| !a.is_bare)?;
-    let found = a.moved(by)?;
+pub(crate) fn usable_at_offset(a: &Address, by: i128) -> Option<String> {
+    let (from, to) = a.usable_bounds().filter(|_| !a.is_bare)?;
+    let found = a.offset_by(by)?;
     (from..=to).contains(&found.value).then(|| found.host())
 }
 
 /// Returns the other address of a point-to-point network (/31 or /30 in IPv4); fails for any other.
 fn peer(a: &Address) -> Result<String, Error> {
     match a.bits() - a.prefix {
-        1 => Ok(a.written(a.value ^ 1)),
-        2 if a.value & 3 == 1 || a.value & 3 == 2 => Ok(a.written(a.value ^ 3)),
-        _ => Err(refuse(format!("{a} is not an address of a point-to-point network"))),
+        1 => Ok(a.format_number(a.value ^ 1)),
+        2 if a.value & 3 == 1 || a.value & 3 == 2 => Ok(a.format_number(a.value ^ 3)),
+        _ => Err(template_error(format!("{a} is not an address of a point-to-point network"))),
     }
 }
 
@@ -152,7 +156,7 @@ fn as_v4(a: &Address) -> Option<String> {
 }
 
 /// Returns the address's reverse DNS name, under `in-addr.arpa.` or `ip6.arpa.`.
-fn reverse_name(a: &Address) -> String {
+fn reverse_dns_name(a: &Address) -> String {
     if a.is_v6 {
         let digits =
             (0..32).map(|i| format!("{:x}.", (a.value >> (4 * i)) & 15)).collect::<String>();

@@ -76,10 +76,10 @@ pub(crate) fn sha(
     // Each group takes one byte from each third of the digest, and their order rotates from group
     // to group.
     let third = a.len() / 3;
-    let turn = if a.len() == 64 { 1 } else { 2 };
+    let rotation = if a.len() == 64 { 1 } else { 2 };
     for i in 0..third {
         let bytes = [a[i], a[i + third], a[i + 2 * third]];
-        let shift = i * turn % 3;
+        let shift = i * rotation % 3;
         push_base64(&mut out, [bytes[shift], bytes[(shift + 1) % 3], bytes[(shift + 2) % 3]], 4);
     }
     match a.len() {

@@ -1,6 +1,6 @@
 //! Encodes and decodes text, using Python's encoding names.
 
-use crate::template::values::errors::refuse;
+use crate::template::values::errors::template_error;
 use crate::template::values::unicode;
 use minijinja::Error;
 use protocol::byte_text;
@@ -36,7 +36,7 @@ fn named(name: &str) -> Result<Charset, Error> {
         "latin-1" | "latin1" | "iso-8859-1" | "iso8859-1" => Charset::Latin1,
         "windows-1252" | "cp1252" | "1252" => Charset::Windows1252,
         "ascii" | "us-ascii" => Charset::Ascii,
-        _ => return Err(refuse(format!("unknown encoding: {name}"))),
+        _ => return Err(template_error(format!("unknown encoding: {name}"))),
     })
 }
 
@@ -66,7 +66,7 @@ impl OnError {
 }
 
 impl Charset {
-    fn is_marked(&self) -> bool {
+    fn has_byte_order_mark(&self) -> bool {
         matches!(
             self,
             Charset::Utf8 { marked: true }
@@ -154,7 +154,7 @@ impl Charset {
 ///
 /// # Errors
 /// The encoding is unknown or cannot represent a character.
-pub(crate) fn encoded(text: &str, name: &str) -> Result<Vec<u8>, Error> {
+pub(crate) fn encode_string(text: &str, name: &str) -> Result<Vec<u8>, Error> {
     encode(text, name, OnError::Default)
 }
 
@@ -162,7 +162,7 @@ pub(crate) fn encoded(text: &str, name: &str) -> Result<Vec<u8>, Error> {
 pub(crate) fn encode(text: &str, name: &str, on_error: OnError) -> Result<Vec<u8>, Error> {
     let charset = named(name)?;
     let mut out = Vec::new();
-    if charset.is_marked() {
+    if charset.has_byte_order_mark() {
         charset.push(BYTE_ORDER_MARK, &mut out);
     }
     if matches!(charset, Charset::Utf8 { .. }) && on_error == OnError::Default {
@@ -179,10 +179,10 @@ pub(crate) fn encode(text: &str, name: &str, on_error: OnError) -> Result<Vec<u8
             OnError::BackslashReplace => unicode::escape(c),
             OnError::XmlReplace => format!("&#{};", u32::from(c)),
             OnError::Default if byte_text::surrogate(c).is_some() => {
-                return Err(refuse(format!("binary data cannot be encoded as {name}")));
+                return Err(template_error(format!("binary data cannot be encoded as {name}")));
             }
             OnError::Default => {
-                return Err(refuse(format!("the encoding {name} has no character {c:?}")));
+                return Err(template_error(format!("the encoding {name} has no character {c:?}")));
             }
         };
         for c in replacement.chars() {
@@ -196,7 +196,7 @@ pub(crate) fn encode(text: &str, name: &str, on_error: OnError) -> Result<Vec<u8
 ///
 /// # Errors
 /// The encoding is unknown, or the bytes are invalid in it.
-pub(crate) fn decoded(bytes: &[u8], name: &str) -> Result<String, Error> {
+pub(crate) fn decode_bytes(bytes: &[u8], name: &str) -> Result<String, Error> {
     decode(bytes, name, OnError::Default)
 }
 
@@ -211,7 +211,7 @@ pub(crate) fn decode(mut bytes: &[u8], name: &str, on_error: OnError) -> Result<
         }
         other => other,
     };
-    if charset.is_marked() {
+    if charset.has_byte_order_mark() {
         let mut mark = Vec::new();
         charset.push(BYTE_ORDER_MARK, &mut mark);
         bytes = bytes.strip_prefix(mark.as_slice()).unwrap_or(bytes);
@@ -230,7 +230,9 @@ pub(crate) fn decode(mut bytes: &[u8], name: &str, on_error: OnError) -> Result<
             (None, OnError::BackslashReplace) => {
                 out.extend(taken.iter().map(|byte| unicode::escape(char::from(*byte))))
             }
-            (None, _) => return Err(refuse(format!("these bytes are not valid text in {name}"))),
+            (None, _) => {
+                return Err(template_error(format!("these bytes are not valid text in {name}")));
+            }
         }
         bytes = rest;
     }

@@ -2,7 +2,7 @@
 
 use super::{charset, urls};
 use crate::template::values::call_arguments::{Call, DataFilter};
-use crate::template::values::errors::refuse;
+use crate::template::values::errors::template_error;
 use base64::Engine;
 use base64::engine::general_purpose::{GeneralPurpose, GeneralPurposeConfig, STANDARD, URL_SAFE};
 use data_encoding::HEXLOWER;
@@ -15,7 +15,7 @@ use sha2::digest::Digest;
 
 pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
     ("b64encode", |v, c| {
-        let bytes = charset::encoded(
+        let bytes = charset::encode_string(
             &v.to_string(),
             &c.text(0, "encoding")?.unwrap_or_else(|| "utf-8".into()),
         )?;
@@ -28,11 +28,11 @@ pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
     ("b64decode", b64decode),
     ("hash", |v, c| {
         let name = c.text(0, "hashtype")?.unwrap_or_else(|| "sha1".into());
-        digest(&name, &bytes_of(v)).map(Value::from)
+        hex_digest(&name, &bytes_of(v)).map(Value::from)
     }),
-    ("sha1", |v, _| digest("sha1", &bytes_of(v)).map(Value::from)),
-    ("md5", |v, _| digest("md5", &bytes_of(v)).map(Value::from)),
-    ("checksum", |v, _| digest("sha1", &bytes_of(v)).map(Value::from)),
+    ("sha1", |v, _| hex_digest("sha1", &bytes_of(v)).map(Value::from)),
+    ("md5", |v, _| hex_digest("md5", &bytes_of(v)).map(Value::from)),
+    ("checksum", |v, _| hex_digest("sha1", &bytes_of(v)).map(Value::from)),
     ("to_uuid", to_uuid),
     ("urlencode", urlencode),
     ("urldecode", |v, _| Ok(Value::from(percent_decode(&v.to_string())))),
@@ -41,7 +41,7 @@ pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
 
 /// A base64 decoder that tolerates missing padding and trailing bits. `base64_digits` handles other
 /// alphabets and whitespace, which Python also accepts.
-const LENIENT: GeneralPurpose = GeneralPurpose::new(
+const LENIENT_BASE64: GeneralPurpose = GeneralPurpose::new(
     &base64::alphabet::STANDARD,
     GeneralPurposeConfig::new()
         .with_decode_padding_mode(base64::engine::DecodePaddingMode::Indifferent)
@@ -78,10 +78,12 @@ fn b64decode(value: &Value, call: &Call) -> Result<Value, Error> {
     let is_foreign =
         |c: char| !c.is_ascii_alphanumeric() && !c.is_whitespace() && !"+/-_=".contains(c);
     if !text.len().is_multiple_of(4) && !given.contains('=') && given.contains(is_foreign) {
-        return Err(refuse("this is not base64"));
+        return Err(template_error("this is not base64"));
     }
-    let bytes = LENIENT.decode(text).map_err(|e| refuse(format!("this is not base64: {e}")))?;
-    charset::decoded(&bytes, &call.text(0, "encoding")?.unwrap_or_else(|| "utf-8".into()))
+    let bytes = LENIENT_BASE64
+        .decode(text)
+        .map_err(|e| template_error(format!("this is not base64: {e}")))?;
+    charset::decode_bytes(&bytes, &call.text(0, "encoding")?.unwrap_or_else(|| "utf-8".into()))
         .map(Value::from)
 }
 
@@ -90,23 +92,23 @@ fn bytes_of(value: &Value) -> Vec<u8> {
 }
 
 /// Returns the hex digest of the data, using the hash algorithm `name`.
-fn digest(name: &str, data: &[u8]) -> Result<String, Error> {
+fn hex_digest(name: &str, data: &[u8]) -> Result<String, Error> {
     host::formats::digest::hex(name, data)
-        .ok_or_else(|| refuse(format!("unsupported hash type {name}")))
+        .ok_or_else(|| template_error(format!("unsupported hash type {name}")))
 }
 
 /// Ansible's namespace for UUIDs.
-const NAMESPACE: &str = "361E6D51-FAEC-444A-9079-341386DA8E2E";
+const ANSIBLE_UUID_NAMESPACE: &str = "361E6D51-FAEC-444A-9079-341386DA8E2E";
 
 /// Returns a version 5 UUID (RFC 9562, section 5.5).
 fn to_uuid(value: &Value, call: &Call) -> Result<Value, Error> {
-    let namespace = call.text(0, "namespace")?.unwrap_or_else(|| NAMESPACE.into());
+    let namespace = call.text(0, "namespace")?.unwrap_or_else(|| ANSIBLE_UUID_NAMESPACE.into());
     let digits: String = namespace.chars().filter(|c| *c != '-').collect();
     let mut bytes: Vec<u8> = (0..digits.len() / 2)
         .filter_map(|i| u8::from_str_radix(digits.get(i * 2..i * 2 + 2)?, 16).ok())
         .collect();
     if bytes.len() != 16 {
-        return Err(refuse(format!(
+        return Err(template_error(format!(
             "Invalid value '{namespace}' for 'namespace': it is not a UUID"
         )));
     }
@@ -126,7 +128,9 @@ fn urlencode(value: &Value, _: &Call) -> Result<Value, Error> {
         Value::List(l) => {
             let pairs = l.iter().map(|p| match p.as_list() {
                 Some([k, v]) => Ok(pair(k, v)),
-                _ => Err(refuse("urlencode needs a text, a dictionary or a list of pairs")),
+                _ => {
+                    Err(template_error("urlencode needs a string, a dictionary or a list of pairs"))
+                }
             });
             pairs.collect::<Result<Vec<_>, _>>()?.join("&")
         }

@@ -1,7 +1,7 @@
 //! Python's format specifications, such as `>8.2f`. The `%` operator is built on them too.
 
 use crate::template::values::convert::{argument, python_type, repr, text_of};
-use crate::template::values::errors::refuse;
+use crate::template::values::errors::template_error;
 use crate::template::values::{integers, limits, unicode};
 use minijinja::{Error, Value as JinjaValue};
 use num_bigint::BigInt;
@@ -49,7 +49,7 @@ pub(crate) fn take_size(rest: &mut &str) -> Result<usize, Error> {
     let mut size = 0_usize;
     while let Some(digit) = take(rest, "0123456789").and_then(|c| c.to_digit(10)) {
         size = size * 10 + digit as usize;
-        limits::text(size)?;
+        limits::check_text_length(size)?;
     }
     Ok(size)
 }
@@ -81,13 +81,13 @@ impl Spec {
         if rest.is_empty() {
             Ok(spec)
         } else {
-            Err(refuse(format!("invalid format specifier '{text}'")))
+            Err(template_error(format!("invalid format specifier '{text}'")))
         }
     }
 
-    fn unsupported(&self, python_type: &str) -> Error {
-        refuse(format!(
-            "the format code '{}' is not for a value of type '{python_type}'",
+    fn unsupported_code_error(&self, python_type: &str) -> Error {
+        template_error(format!(
+            "the format code '{}' is not valid for a value of type '{python_type}'",
             self.kind.unwrap_or(' ')
         ))
     }
@@ -98,7 +98,8 @@ impl Spec {
 
     fn pad(&self, prefix: &str, body: &str, default_align: char) -> Result<String, Error> {
         let missing = self.width.saturating_sub(prefix.len() + body.chars().count());
-        let padding = |count: usize| limits::repeated(self.fill().encode_utf8(&mut [0; 4]), count);
+        let padding =
+            |count: usize| limits::checked_repeat(self.fill().encode_utf8(&mut [0; 4]), count);
         Ok(match self.align.unwrap_or(default_align) {
             '<' => format!("{prefix}{body}{}", padding(missing)?),
             '^' => format!(
@@ -113,7 +114,7 @@ impl Spec {
 
     pub(crate) fn string(&self, text: &str) -> Result<String, Error> {
         if !matches!(self.kind, None | Some('s')) {
-            return Err(self.unsupported("str"));
+            return Err(self.unsupported_code_error("str"));
         }
         self.pad(
             "",
@@ -125,7 +126,7 @@ impl Spec {
     pub(crate) fn number(&self, value: &JinjaValue) -> Result<String, Error> {
         if !integers::is_number(value) {
             argument(value)?;
-            return Err(self.unsupported(python_type(value)));
+            return Err(self.unsupported_code_error(python_type(value)));
         }
         match integers::from_jinja(value) {
             Some(integer) if self.kind.is_some_and(|kind| "eEfFgG%".contains(kind)) => {
@@ -146,14 +147,14 @@ impl Spec {
                 let character = integer
                     .to_u32()
                     .and_then(char::from_u32)
-                    .ok_or_else(|| refuse("no character has this code"))?;
+                    .ok_or_else(|| template_error("invalid Unicode code point"))?;
                 return self.pad("", &character.to_string(), '>');
             }
-            Some(_) => return Err(self.unsupported("int")),
+            Some(_) => return Err(self.unsupported_code_error("int")),
         };
         let digits = integer.magnitude().to_str_radix(radix);
         let digits =
-            limits::repeated("0", self.precision.unwrap_or(0).saturating_sub(digits.len()))?
+            limits::checked_repeat("0", self.precision.unwrap_or(0).saturating_sub(digits.len()))?
                 + &digits;
         self.assemble(
             integer.is_negative(),
@@ -167,7 +168,7 @@ impl Spec {
     fn float(&self, float: f64) -> Result<String, Error> {
         let precision = self.precision.unwrap_or(6);
         if precision > MAX_FLOAT_PRECISION {
-            return Err(refuse(format!(
+            return Err(template_error(format!(
                 "a float's precision may be at most {MAX_FLOAT_PRECISION}"
             )));
         }
@@ -176,13 +177,13 @@ impl Spec {
         let mut text = match self.kind {
             _ if !magnitude.is_finite() => python_float(magnitude),
             None if self.precision.is_none() => python_float(magnitude),
-            None | Some('g' | 'G' | 'n') => self.general(magnitude, precision.max(1)),
+            None | Some('g' | 'G' | 'n') => self.format_general(magnitude, precision.max(1)),
             Some('f' | 'F' | '%') => format!("{magnitude:.precision$}"),
             Some('e' | 'E') => {
                 let (mantissa, exponent) = scientific(magnitude, precision);
                 format!("{mantissa}e{exponent:+03}")
             }
-            Some(_) => return Err(self.unsupported("float")),
+            Some(_) => return Err(self.unsupported_code_error("float")),
         };
         let whole_digits = text.find(|c: char| !c.is_ascii_digit()).unwrap_or(text.len());
         if self.alternate && magnitude.is_finite() && !text.contains('.') {
@@ -197,7 +198,7 @@ impl Spec {
 
     /// Formats with a number of significant digits. Without a format code, a number in fixed
     /// notation keeps one decimal.
-    fn general(&self, magnitude: f64, digits: usize) -> String {
+    fn format_general(&self, magnitude: f64, digits: usize) -> String {
         let trim = |text: &str| {
             if self.alternate || !text.contains('.') {
                 text

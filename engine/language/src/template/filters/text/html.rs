@@ -1,7 +1,7 @@
 //! Filters on HTML and XML.
 
 use crate::template::values::call_arguments::Call;
-use crate::template::values::errors::refuse;
+use crate::template::values::errors::template_error;
 use crate::template::values::unicode::is_space;
 use minijinja::Error;
 use protocol::value::Value;
@@ -20,7 +20,7 @@ pub(super) fn escape(text: &str) -> String {
 }
 
 /// Decodes the entity at the start of the text after a `&`, and returns the rest of the text too.
-fn entity(text: &str) -> Option<(char, &str)> {
+fn decode_entity(text: &str) -> Option<(char, &str)> {
     let end = text.bytes().take(MAX_ENTITY_BYTES).position(|byte| byte == b';')?;
     let character = match text[..end].strip_prefix('#') {
         Some(code) => char::from_u32(
@@ -36,7 +36,7 @@ fn entity(text: &str) -> Option<(char, &str)> {
 fn unescape(text: &str) -> String {
     let (mut out, mut rest) = (String::new(), text);
     while let Some((before, after)) = rest.split_once('&') {
-        let (character, after) = entity(after).unwrap_or(('&', after));
+        let (character, after) = decode_entity(after).unwrap_or(('&', after));
         out.push_str(before);
         out.push(character);
         rest = after;
@@ -62,7 +62,7 @@ pub(super) fn strip_tags(text: &str) -> String {
 }
 
 pub(super) fn xmlattr(value: &Value, call: &Call) -> Result<Value, Error> {
-    let map = value.as_map().ok_or_else(|| refuse("xmlattr needs a dictionary"))?;
+    let map = value.as_map().ok_or_else(|| template_error("xmlattr needs a dictionary"))?;
     let pairs = map.iter().filter(|(_, v)| !matches!(v, Value::Null));
     let text = pairs
         .map(|(k, v)| format!("{}=\"{}\"", escape(&k.to_string()), escape(&v.to_string())))

@@ -3,7 +3,7 @@
 use super::{patterns, windows_paths};
 use crate::template::values::call_arguments::{Call, DataFilter, ValueFilter};
 use crate::template::values::convert::{argument, list_of};
-use crate::template::values::errors::refuse;
+use crate::template::values::errors::template_error;
 use crate::template::values::{frame, sequences};
 use minijinja::{Error, Value as JinjaValue};
 use protocol::value::Value;
@@ -20,7 +20,7 @@ pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
             Value::List(_) => list_of(v)?,
             Value::Str(_) => vec![v.clone()],
             other => {
-                return Err(refuse(format!(
+                return Err(template_error(format!(
                     "|path_join expects string or sequence, got {} instead",
                     other.python_type()
                 )));
@@ -39,7 +39,7 @@ pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
     ("normpath", |v, _| Ok(Value::from(normalise(&v.to_string())))),
     ("commonpath", commonpath),
     ("relpath", relpath),
-    ("expanduser", |v, _| Ok(Value::from(expanded_user(&v.to_string())))),
+    ("expanduser", |v, _| Ok(Value::from(expand_user(&v.to_string())))),
     ("expandvars", |v, _| Ok(Value::from(expand_variables(&v.to_string())))),
     ("fileglob", |v, _| {
         before_file_access()?;
@@ -54,12 +54,12 @@ pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
 ];
 
 pub(crate) const VALUE_FILTERS: &[(&str, ValueFilter)] = &[
-    ("splitext", |_, c| split(c, split_extension)),
-    ("win_splitdrive", |_, c| split(c, windows_paths::split_drive)),
+    ("splitext", |_, c| split_path(c, split_extension)),
+    ("win_splitdrive", |_, c| split_path(c, windows_paths::split_drive)),
 ];
 
 /// Splits the input path into a tuple of two strings.
-fn split(call: &Call, halves: fn(&str) -> (&str, &str)) -> Result<JinjaValue, Error> {
+fn split_path(call: &Call, halves: fn(&str) -> (&str, &str)) -> Result<JinjaValue, Error> {
     let path = argument(&call.value)?.to_string();
     Ok(sequences::tuple(<[&str; 2]>::from(halves(&path)).map(JinjaValue::from)))
 }
@@ -135,7 +135,7 @@ fn relpath(value: &Value, call: &Call) -> Result<Value, Error> {
 
 fn commonpath(value: &Value, _: &Call) -> Result<Value, Error> {
     let Value::List(paths) = value else {
-        return Err(refuse(format!(
+        return Err(template_error(format!(
             "|commonpath expects sequence, got {} instead",
             value.python_type()
         )));
@@ -163,7 +163,7 @@ fn before_file_access() -> Result<(), Error> {
     frame::require_task_started(frame::Frame::running().as_deref())
 }
 
-fn home(user: &str) -> Option<String> {
+fn home_dir(user: &str) -> Option<String> {
     if user.is_empty() {
         return std::env::var("HOME").ok();
     }
@@ -177,10 +177,10 @@ fn home(user: &str) -> Option<String> {
 }
 
 /// Expands a leading `~` or `~user` to the home directory.
-pub(crate) fn expanded_user(path: &str) -> String {
+pub(crate) fn expand_user(path: &str) -> String {
     let Some(rest) = path.strip_prefix('~') else { return path.to_owned() };
     let (user, tail) = rest.split_at(rest.find('/').unwrap_or(rest.len()));
-    home(user)
+    home_dir(user)
         .map_or_else(|| path.to_owned(), |home| format!("{}{tail}", home.trim_end_matches('/')))
 }
 
@@ -218,7 +218,7 @@ pub(crate) fn glob(pattern: &Path) -> Vec<PathBuf> {
             found.iter_mut().for_each(|p| p.push(&part));
             continue;
         }
-        let matcher = patterns::glob_regex(&part);
+        let matcher = patterns::glob_to_regex(&part);
         let mut next = Vec::new();
         for folder in found {
             let here = if folder.as_os_str().is_empty() { Path::new(".") } else { &folder };

@@ -2,7 +2,7 @@
 
 use crate::template::values::call_arguments::{Call, DataFilter, ValueFilter};
 use crate::template::values::convert::argument;
-use crate::template::values::errors::refuse;
+use crate::template::values::errors::template_error;
 use crate::template::values::{containers, limits};
 use fancy_regex::Regex;
 use host::formats::python_regex::{Flags, Pattern};
@@ -19,7 +19,7 @@ pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
             None | Some("python") => Ok(Value::from(escape(&text))),
             Some("posix_basic") => Ok(Value::from(escape_chars(&text, r"].[^$*\"))),
             Some("posix_extended") => Ok(Value::from(escape_chars(&text, r"].[^$*\+?{}()|"))),
-            Some(other) => Err(refuse(format!("Invalid regex type ({other})"))),
+            Some(other) => Err(template_error(format!("Invalid regex type ({other})"))),
         }
     }),
 ];
@@ -28,8 +28,12 @@ pub(crate) const VALUE_FILTERS: &[(&str, ValueFilter)] =
     &[("regex_findall", |_, c| regex_findall(c))];
 
 /// Compiles a regular expression in Python's syntax.
-pub(crate) fn pattern(text: &str, ignorecase: bool, multiline: bool) -> Result<Pattern, Error> {
-    Pattern::new(text, Flags { ignorecase, multiline, dotall: false }).map_err(refuse)
+pub(crate) fn compile_pattern(
+    text: &str,
+    ignorecase: bool,
+    multiline: bool,
+) -> Result<Pattern, Error> {
+    Pattern::new(text, Flags { ignorecase, multiline, dotall: false }).map_err(template_error)
 }
 
 /// Implements the tests `match`, `search` and `regex`; `default` is the `match_type` if the call
@@ -40,7 +44,7 @@ pub(crate) fn regex_test(call: &Call, default: &str) -> Result<bool, Error> {
         "fullmatch" => Pattern::whole,
         "search" => Pattern::new,
         other => {
-            return Err(refuse(format!(
+            return Err(template_error(format!(
                 "Invalid match_type specified. Expected one of: match, fullmatch, search, not '{other}'."
             )));
         }
@@ -50,12 +54,13 @@ pub(crate) fn regex_test(call: &Call, default: &str) -> Result<bool, Error> {
         multiline: call.flag(2, "multiline")?,
         dotall: false,
     };
-    let regex = compile(&call.text(0, "pattern")?.unwrap_or_default(), flags).map_err(refuse)?;
-    regex.is_match(&argument(&call.value)?.to_string()).map_err(refuse)
+    let regex =
+        compile(&call.text(0, "pattern")?.unwrap_or_default(), flags).map_err(template_error)?;
+    regex.is_match(&argument(&call.value)?.to_string()).map_err(template_error)
 }
 
 /// Converts a glob pattern to a regular expression.
-pub(crate) fn glob_regex(glob: &str) -> Option<Regex> {
+pub(crate) fn glob_to_regex(glob: &str) -> Option<Regex> {
     let mut out = String::from("^");
     let mut rest = glob;
     while let Some(c) = rest.chars().next() {
@@ -97,7 +102,7 @@ fn compile_argument(
     multi: usize,
 ) -> Result<Pattern, Error> {
     let text = call.text(at, name)?.or(call.text(usize::MAX, "pattern")?).unwrap_or_default();
-    pattern(&text, call.flag(ignore, "ignorecase")?, call.flag(multi, "multiline")?)
+    compile_pattern(&text, call.flag(ignore, "ignorecase")?, call.flag(multi, "multiline")?)
 }
 
 fn regex_replace(value: &Value, call: &Call) -> Result<Value, Error> {
@@ -108,15 +113,16 @@ fn regex_replace(value: &Value, call: &Call) -> Result<Value, Error> {
         None | Some(0) => usize::MAX,
         Some(count) => usize::try_from(count).unwrap_or(0),
     };
-    let (replaced, count) =
-        regex.replace(&text, &template, max_count, limits::TEXT).map_err(refuse)?;
-    limits::text(replaced.len())?;
+    let (replaced, count) = regex
+        .replace(&text, &template, max_count, limits::MAX_TEXT_BYTES)
+        .map_err(template_error)?;
+    limits::check_text_length(replaced.len())?;
     if let Some(wanted) = call
         .int(5, "mandatory_count")?
         .filter(|wanted| *wanted != 0 && i64::try_from(count) != Ok(*wanted))
     {
         let source = call.text(0, "pattern")?.unwrap_or_default();
-        return Err(refuse(format!(
+        return Err(template_error(format!(
             "'{source}' should match {wanted} times, but matches {count} times in '{text}'"
         )));
     }
@@ -126,7 +132,7 @@ fn regex_replace(value: &Value, call: &Call) -> Result<Value, Error> {
 fn regex_search(value: &Value, call: &Call) -> Result<Value, Error> {
     let text = value.to_string();
     let regex = compile_argument(call, 0, "regex", usize::MAX, usize::MAX)?;
-    let Some(found) = regex.matches(&text).next().transpose().map_err(refuse)? else {
+    let Some(found) = regex.matches(&text).next().transpose().map_err(template_error)? else {
         return Ok(Value::Null);
     };
     let mut groups = Vec::new();
@@ -136,12 +142,14 @@ fn regex_search(value: &Value, call: &Call) -> Result<Value, Error> {
             .and_then(|a| a.strip_suffix('>'))
             .or_else(|| arg.strip_prefix('\\'));
         let name = name.ok_or_else(|| {
-            refuse(format!("regex_search takes groups as '\\\\1' or '\\\\g<name>', not {arg}"))
+            template_error(format!(
+                "regex_search takes groups as '\\\\1' or '\\\\g<name>', not {arg}"
+            ))
         })?;
         let group = match name.parse() {
             Ok(number) if number < found.len() => found.get(number),
             _ if regex.names().any(|own| own == name) => found.name(name),
-            _ => return Err(refuse(format!("no such group: {arg}"))),
+            _ => return Err(template_error(format!("no such group: {arg}"))),
         };
         groups.push(group.map_or(Value::Null, |m| Value::str(m.as_str())));
     }
@@ -154,9 +162,9 @@ fn regex_findall(call: &Call) -> Result<JinjaValue, Error> {
     let regex = compile_argument(call, 0, "regex", 2, 1)?;
     let mut out = Vec::new();
     for found in regex.matches(&text) {
-        let found = found.map_err(refuse)?;
+        let found = found.map_err(template_error)?;
         let group = |i: usize| JinjaValue::from(found.get(i).map_or("", |m| m.as_str()));
-        limits::items(out.len() + 1)?;
+        limits::check_item_count(out.len() + 1)?;
         out.push(match found.len() {
             1 => group(0),
             2 => group(1),

@@ -2,7 +2,7 @@
 
 use super::format_spec::{self, Spec, take, take_size};
 use crate::template::values::convert::{argument, python_type};
-use crate::template::values::errors::refuse;
+use crate::template::values::errors::template_error;
 use crate::template::values::{integers, limits, sequences};
 use minijinja::value::ValueKind;
 use minijinja::{Error, Value as JinjaValue};
@@ -19,28 +19,30 @@ impl Arguments<'_> {
         self.remaining
             .next()
             .cloned()
-            .ok_or_else(|| refuse("not enough arguments for format string"))
+            .ok_or_else(|| template_error("not enough arguments for format string"))
     }
 
     fn by_key(&self, key: &str) -> Result<JinjaValue, Error> {
         let mapping = self.container.filter(|container| container.kind() == ValueKind::Map);
-        mapping.ok_or_else(|| refuse("format requires a mapping"))?.get_item(&JinjaValue::from(key))
+        mapping
+            .ok_or_else(|| template_error("format requires a mapping"))?
+            .get_item(&JinjaValue::from(key))
     }
 
     /// Reads a width or precision, which `*` takes from the arguments. Returns whether it is
     /// negative, and its magnitude.
-    fn size(&mut self, rest: &mut &str) -> Result<(bool, usize), Error> {
+    fn read_width_or_precision(&mut self, rest: &mut &str) -> Result<(bool, usize), Error> {
         if take(rest, "*").is_none() {
             return Ok((false, take_size(rest)?));
         }
-        let size = sequences::bound(Some(&self.next()?))?
-            .ok_or_else(|| refuse("`*` in a format string needs an integer"))?;
+        let size = sequences::slice_bound(Some(&self.next()?))?
+            .ok_or_else(|| template_error("`*` in a format string needs an integer"))?;
         Ok((size < 0, usize::try_from(size.unsigned_abs()).unwrap_or(usize::MAX)))
     }
 }
 
 /// Implements `pattern % args`.
-pub(crate) fn percent(pattern: &str, args: &[JinjaValue]) -> Result<String, Error> {
+pub(crate) fn percent_format(pattern: &str, args: &[JinjaValue]) -> Result<String, Error> {
     let container = args
         .first()
         .filter(|only| args.len() == 1 && matches!(only.kind(), ValueKind::Map | ValueKind::Seq));
@@ -51,32 +53,33 @@ pub(crate) fn percent(pattern: &str, args: &[JinjaValue]) -> Result<String, Erro
         rest = after;
         match take(&mut rest, "%") {
             Some(percent) => out.push(percent),
-            None => out.push_str(&field(&mut rest, &mut arguments)?),
+            None => out.push_str(&format_field(&mut rest, &mut arguments)?),
         }
-        limits::text(out.len())?;
+        limits::check_text_length(out.len())?;
     }
     if arguments.remaining.len() > 0 && container.is_none() {
-        return Err(refuse("not all arguments converted during string formatting"));
+        return Err(template_error("not all arguments converted during string formatting"));
     }
     Ok(out + rest)
 }
 
 /// Removes the field that follows a `%` from `rest`, and formats its argument.
-fn field(rest: &mut &str, arguments: &mut Arguments<'_>) -> Result<String, Error> {
+fn format_field(rest: &mut &str, arguments: &mut Arguments<'_>) -> Result<String, Error> {
     let mut keyed = None;
     if let Some((key, after)) = rest.strip_prefix('(').and_then(|inside| inside.split_once(')')) {
         keyed = Some(arguments.by_key(key)?);
         *rest = after;
     }
     let flags: String = std::iter::from_fn(|| take(rest, "-+ #0")).collect();
-    let (is_negative, width) = arguments.size(rest)?;
+    let (is_negative, width) = arguments.read_width_or_precision(rest)?;
     let precision = take(rest, ".")
-        .map(|_| arguments.size(rest))
+        .map(|_| arguments.read_width_or_precision(rest))
         .transpose()?
         .map(|(is_negative, size)| if is_negative { 0 } else { size });
     take(rest, "hlL");
-    let kind = take(rest, "diouxXeEfFgGcrsa")
-        .ok_or_else(|| refuse("the format string has an incomplete or unsupported `%` field"))?;
+    let kind = take(rest, "diouxXeEfFgGcrsa").ok_or_else(|| {
+        template_error("the format string has an incomplete or unsupported `%` field")
+    })?;
     let value = keyed.map_or_else(|| arguments.next(), Ok)?;
     let is_left_aligned = is_negative || flags.contains('-');
     let text_spec = Spec {
@@ -101,13 +104,13 @@ fn field(rest: &mut &str, arguments: &mut Arguments<'_>) -> Result<String, Error
         }
         'd' | 'i' | 'u' if python_type(&value) == "float" => {
             let whole = integers::from_float(f64::try_from(value)?)
-                .ok_or_else(|| refuse("cannot convert this float to an integer"))?;
+                .ok_or_else(|| template_error("cannot convert this float to an integer"))?;
             number_spec.integer(&whole)
         }
         _ if integers::is_number(&value) => number_spec.number(&value),
         _ => {
             argument(&value)?;
-            Err(refuse(format!(
+            Err(template_error(format!(
                 "%{kind} format: a number is required, not {}",
                 python_type(&value)
             )))

@@ -3,7 +3,7 @@
 use super::{html, printf, wrap};
 use crate::template::values::call_arguments::{self, Call, DataFilter};
 use crate::template::values::convert::{repr, text_of};
-use crate::template::values::errors::refuse;
+use crate::template::values::errors::template_error;
 use crate::template::values::{containers, limits, unicode};
 use minijinja::Error;
 use protocol::value::Value;
@@ -31,9 +31,9 @@ pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
     ("lines", |v, _| Ok(Value::list(v.to_string().lines().map(Value::str)))),
     ("indent", indent),
     ("center", |v, c| {
-        Ok(Value::from(centered(&v.to_string(), c.size(0, "width")?.unwrap_or(80), " ")?))
+        Ok(Value::from(center_text(&v.to_string(), c.size(0, "width")?.unwrap_or(80), " ")?))
     }),
-    ("wordcount", |v, _| Ok(Value::from(words(&v.to_string())))),
+    ("wordcount", |v, _| Ok(Value::from(count_words(&v.to_string())))),
     ("truncate", truncate),
     ("wordwrap", wrap::wordwrap),
     ("comment", comment),
@@ -41,7 +41,7 @@ pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
         Ok(Value::from(if matches!(v, Value::Null) {
             "''".to_owned()
         } else {
-            quoted(&v.to_string())
+            shell_quote(&v.to_string())
         }))
     }),
     ("format", |v, c| format(v, c)),
@@ -69,19 +69,20 @@ fn title(text: &str) -> String {
 
 fn replace(value: &Value, call: &Call) -> Result<Value, Error> {
     let (old, new) = (text_of(call.required(0, "old")?)?, text_of(call.required(1, "new")?)?);
-    limits::replaced(&value.to_string(), &old, &new, call.limit(2, "count")?).map(Value::from)
+    limits::checked_replace(&value.to_string(), &old, &new, call.limit(2, "count")?)
+        .map(Value::from)
 }
 
-/// Splits a string as Python does, at whitespace or a separator, at most `most` times.
+/// Splits a string as Python does, at whitespace or a separator, at most `max_splits` times.
 pub(crate) fn split<'a>(
     text: &'a str,
     separator: Option<&str>,
-    most: Option<usize>,
+    max_splits: Option<usize>,
     from_right: bool,
 ) -> Result<Vec<&'a str>, Error> {
-    let count = most.map_or(usize::MAX, |most| most.saturating_add(1));
+    let count = max_splits.map_or(usize::MAX, |max_splits| max_splits.saturating_add(1));
     let mut parts: Vec<&str> = match separator {
-        Some("") => return Err(refuse("the separator to split at is empty")),
+        Some("") => return Err(template_error("the separator must not be empty")),
         Some(separator) if from_right => text.rsplitn(count, separator).collect(),
         Some(separator) => text.splitn(count, separator).collect(),
         None => split_whitespace(text, count, from_right),
@@ -117,11 +118,11 @@ fn split_whitespace(text: &str, count: usize, from_right: bool) -> Vec<&str> {
 
 fn indent(value: &Value, call: &Call) -> Result<Value, Error> {
     if *value == Value::Null {
-        return Err(refuse("cannot indent None: a string is required"));
+        return Err(template_error("cannot indent None: a string is required"));
     }
     let pad = match call.data(0, "width")? {
         Some(Value::Str(s)) => s.to_string(),
-        Some(v) => limits::repeated(
+        Some(v) => limits::checked_repeat(
             " ",
             usize::try_from(call_arguments::int(&v).unwrap_or(4)).unwrap_or(0),
         )?,
@@ -130,7 +131,7 @@ fn indent(value: &Value, call: &Call) -> Result<Value, Error> {
     let (first, blank) = (call.flag(1, "first")?, call.flag(2, "blank")?);
     let text = format!("{value}\n");
     let lines = unicode::split_lines(&text, false);
-    limits::text(text.len().saturating_add(pad.len().saturating_mul(lines.len())))?;
+    limits::check_text_length(text.len().saturating_add(pad.len().saturating_mul(lines.len())))?;
     let lines = lines.into_iter().enumerate().map(|(i, line)| {
         let padded = if i == 0 { first } else { blank || !line.is_empty() };
         if padded { format!("{pad}{line}") } else { line.to_owned() }
@@ -139,16 +140,16 @@ fn indent(value: &Value, call: &Call) -> Result<Value, Error> {
 }
 
 /// Centres a string within a width, as Python does.
-pub(crate) fn centered(text: &str, width: usize, fill: &str) -> Result<String, Error> {
+pub(crate) fn center_text(text: &str, width: usize, fill: &str) -> Result<String, Error> {
     let length = text.chars().count();
     let missing = width.saturating_sub(length);
     let left = missing / 2 + (missing & width & 1);
-    limits::text(fill.len().saturating_mul(missing))?;
+    limits::check_text_length(fill.len().saturating_mul(missing))?;
     Ok(format!("{}{text}{}", fill.repeat(left), fill.repeat(missing - left)))
 }
 
 /// Counts the runs of letters, digits and underscores in a string.
-fn words(text: &str) -> usize {
+fn count_words(text: &str) -> usize {
     text.split(|c| !unicode::is_word(c)).filter(|w| !w.is_empty()).count()
 }
 
@@ -176,14 +177,14 @@ fn truncate(value: &Value, call: &Call) -> Result<Value, Error> {
 /// optional custom decoration, prefix and postfix.
 fn comment(value: &Value, call: &Call) -> Result<Value, Error> {
     let style = call.text(0, "style")?.unwrap_or_else(|| "plain".into());
-    let (beginning, usual, end) = match style.as_str() {
+    let (beginning, default, end) = match style.as_str() {
         "erlang" => ("", "% ", ""),
         "c" => ("", "// ", ""),
         "cblock" => ("/*", " * ", " */"),
         "xml" => ("<!--", " - ", "-->"),
         "plain" => ("", "# ", ""),
         other => {
-            return Err(refuse(format!(
+            return Err(template_error(format!(
                 "Invalid style '{other}': one of plain, decoration, erlang, c, cblock and xml is needed"
             )));
         }
@@ -192,7 +193,7 @@ fn comment(value: &Value, call: &Call) -> Result<Value, Error> {
         Ok(call.text(usize::MAX, name)?.unwrap_or_else(|| other.to_owned()))
     };
     let newline = named("newline", "\n")?;
-    let decoration = named("decoration", usual)?;
+    let decoration = named("decoration", default)?;
     let (beginning, end) = (named("beginning", beginning)?, named("end", end)?);
     let prefix = named("prefix", decoration.trim_end())?;
     let postfix = named("postfix", decoration.trim_end())?;
@@ -200,7 +201,9 @@ fn comment(value: &Value, call: &Call) -> Result<Value, Error> {
     let postfixes = call.int(usize::MAX, "postfix_count")?.unwrap_or(1);
     let repeated =
         usize::try_from(prefixes.max(0).saturating_add(postfixes.max(0))).unwrap_or(usize::MAX);
-    limits::text(repeated.saturating_mul(prefix.len().max(postfix.len()) + newline.len()))?;
+    limits::check_text_length(
+        repeated.saturating_mul(prefix.len().max(postfix.len()) + newline.len()),
+    )?;
     let mut out = String::new();
     if !beginning.is_empty() {
         out += &format!("{beginning}{newline}");
@@ -214,7 +217,7 @@ fn comment(value: &Value, call: &Call) -> Result<Value, Error> {
     }
     let text = value.to_string();
     let decorated = decoration.clone()
-        + &limits::replaced(&text, &newline, &format!("{newline}{decoration}"), None)?;
+        + &limits::checked_replace(&text, &newline, &format!("{newline}{decoration}"), None)?;
     // Only the decoration of an empty line loses its trailing whitespace.
     out += &decorated
         .replace(&format!("{decoration}{newline}"), &format!("{}{newline}", decoration.trim_end()));
@@ -228,7 +231,7 @@ fn comment(value: &Value, call: &Call) -> Result<Value, Error> {
 }
 
 /// Shell-quotes a string, as Python's `shlex.quote` does.
-pub(crate) fn quoted(text: &str) -> String {
+pub(crate) fn shell_quote(text: &str) -> String {
     if !host::formats::shell::needs_quotes(text) {
         return text.to_owned();
     }
@@ -245,12 +248,12 @@ fn format(value: &Value, call: &Call) -> Result<Value, Error> {
             call.named.iter().map(|(k, v)| (minijinja::Value::from(k.as_str()), v.clone())),
         )],
     };
-    printf::percent(&value.to_string(), &args).map(Value::from)
+    printf::percent_format(&value.to_string(), &args).map(Value::from)
 }
 
 fn file_size(value: &Value, binary: bool) -> Result<String, Error> {
     let bytes = call_arguments::float(value)
-        .ok_or_else(|| refuse(format!("{value} is not a number of bytes")))?;
+        .ok_or_else(|| template_error(format!("{value} is not a number of bytes")))?;
     let base = if binary { 1024.0 } else { 1000.0 };
     if bytes == 1.0 {
         return Ok("1 Byte".into());

@@ -1,7 +1,7 @@
 //! Splits URLs as Python's `urlsplit` does.
 
 use crate::template::values::call_arguments::Call;
-use crate::template::values::errors::refuse;
+use crate::template::values::errors::template_error;
 use minijinja::Error;
 use protocol::value::Value;
 
@@ -70,7 +70,7 @@ pub(super) fn urlsplit(value: &Value, call: &Call) -> Result<Value, Error> {
         Some(part) if !part.is_empty() => parts
             .get(&part)
             .cloned()
-            .ok_or_else(|| refuse(format!("unknown URL component: {part}"))),
+            .ok_or_else(|| template_error(format!("unknown URL component: {part}"))),
         _ => Ok(parts),
     }
 }

@@ -1,9 +1,9 @@
 //! Version comparison, for the `version` test and the `version_sort` filter.
 
-use super::patterns::pattern;
+use super::patterns::compile_pattern;
 use crate::template::values::call_arguments::Call;
 use crate::template::values::convert::argument;
-use crate::template::values::errors::refuse;
+use crate::template::values::errors::template_error;
 use crate::template::values::{integers, unicode};
 use minijinja::Error;
 use num_bigint::BigUint;
@@ -12,46 +12,50 @@ use std::cmp::Ordering;
 
 /// A version component: a number or a word.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Piece {
+enum Component {
     Word(String),
     Number(BigUint),
 }
 
-fn piece(text: &str) -> Piece {
+fn parse_component(text: &str) -> Component {
     let number =
         text.bytes().all(|byte| byte.is_ascii_digit()).then(|| integers::parse(text, 10)).flatten();
-    number
-        .map_or_else(|| Piece::Word(text.to_owned()), |number| Piece::Number(number.into_parts().1))
+    number.map_or_else(
+        || Component::Word(text.to_owned()),
+        |number| Component::Number(number.into_parts().1),
+    )
 }
 
 /// Splits a version into runs of digits, of lower-case letters and of other characters, dropping
 /// the dots.
-fn pieces(text: &str) -> Vec<Piece> {
+fn split_components(text: &str) -> Vec<Component> {
     let class = |c: &char| (c.is_ascii_digit(), c.is_ascii_lowercase(), *c == '.');
     let characters: Vec<char> = unicode::ascii_digits(text).chars().collect();
     characters
         .chunk_by(|a, b| class(a) == class(b))
         .filter(|run| run[0] != '.')
-        .map(|run| piece(&String::from_iter(run)))
+        .map(|run| parse_component(&String::from_iter(run)))
         .collect()
 }
 
 /// Returns the sort key of a semantic version (semver.org, section 11): its release, whether it is
 /// final, and its pre-release, in which numbers precede words. Build metadata is ignored.
-fn semver_key(text: &str) -> (Vec<Piece>, bool, Vec<(bool, Piece)>) {
+fn semver_key(text: &str) -> (Vec<Component>, bool, Vec<(bool, Component)>) {
     let text = text.split('+').next().unwrap_or_default();
     let (release, pre) = text.split_once('-').map_or((text, None), |(r, p)| (r, Some(p)));
-    let identifiers = pre.into_iter().flat_map(|pre| pre.split('.')).map(piece);
+    let identifiers = pre.into_iter().flat_map(|pre| pre.split('.')).map(parse_component);
     (
-        pieces(release),
+        split_components(release),
         pre.is_none(),
-        identifiers.map(|identifier| (matches!(identifier, Piece::Word(_)), identifier)).collect(),
+        identifiers
+            .map(|identifier| (matches!(identifier, Component::Word(_)), identifier))
+            .collect(),
     )
 }
 
 /// Compares two versions piece by piece, like Python's `LooseVersion`.
-pub(crate) fn loose(a: &str, b: &str) -> Ordering {
-    pieces(a).cmp(&pieces(b))
+pub(crate) fn compare_loose(a: &str, b: &str) -> Ordering {
+    split_components(a).cmp(&split_components(b))
 }
 
 /// The sort key of a PEP 440 version.
@@ -63,7 +67,7 @@ struct Pep440 {
     post: Option<BigUint>,
     is_not_dev: bool,
     dev: BigUint,
-    local: Vec<Piece>,
+    local: Vec<Component>,
 }
 
 #[derive(Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -89,22 +93,26 @@ fn pep440_key(text: &str) -> Pep440 {
         epoch: number(epoch).unwrap_or_default(),
         release: release.split('.').filter_map(number).collect(),
         is_not_dev: true,
-        local: local.split(['-', '_', '.']).filter(|part| !part.is_empty()).map(piece).collect(),
+        local: local
+            .split(['-', '_', '.'])
+            .filter(|part| !part.is_empty())
+            .map(parse_component)
+            .collect(),
         ..Pep440::default()
     };
     while key.release.pop_if(|last| *last == BigUint::ZERO).is_some() {}
-    let mut parts = pieces(&suffix.replace(['-', '_'], ".")).into_iter().peekable();
+    let mut parts = split_components(&suffix.replace(['-', '_'], ".")).into_iter().peekable();
     while let Some(part) = parts.next() {
         let word = match part {
-            Piece::Word(word) => word,
+            Component::Word(word) => word,
             // `1.0-2` is a post-release.
-            Piece::Number(number) => {
+            Component::Number(number) => {
                 key.post = Some(number);
                 continue;
             }
         };
-        let number = match parts.next_if(|next| matches!(next, Piece::Number(_))) {
-            Some(Piece::Number(number)) => number,
+        let number = match parts.next_if(|next| matches!(next, Component::Number(_))) {
+            Some(Component::Number(number)) => number,
             _ => BigUint::ZERO,
         };
         match word.as_str() {
@@ -123,11 +131,11 @@ fn pep440_key(text: &str) -> Pep440 {
 
 /// Returns the sort key of a strict version such as `1.2.3b1`: three numbers, whether it is final
 /// (an alpha or beta sorts first), and its suffix.
-fn strict(text: &str) -> ([u64; 3], bool, Vec<Piece>) {
+fn strict_key(text: &str) -> ([u64; 3], bool, Vec<Component>) {
     let end = text.find(['a', 'b']).unwrap_or(text.len());
     let mut numbers = text[..end].split('.').map(|n| n.parse().unwrap_or_default());
     let mut next = || numbers.next().unwrap_or_default();
-    ([next(), next(), next()], end == text.len(), pieces(&text[end..]))
+    ([next(), next(), next()], end == text.len(), split_components(&text[end..]))
 }
 
 /// Rejects a string that is not a valid version of this kind. Every string is a valid loose
@@ -154,19 +162,24 @@ fn validate(kind: &str, text: &str) -> Result<(), Error> {
         ),
         _ => return Ok(()),
     };
-    let fits = pattern(form, false, false)?.is_match(text).unwrap_or(false);
-    if fits { Ok(()) } else { Err(refuse(format!("Version comparison failed: {words} '{text}'"))) }
+    let fits = compile_pattern(form, false, false)?.is_match(text).unwrap_or(false);
+    if fits {
+        Ok(())
+    } else {
+        Err(template_error(format!("Version comparison failed: {words} '{text}'")))
+    }
 }
 
 /// Implements `version(other, operator, strict, version_type)`.
 pub(crate) fn version(call: &Call) -> Result<bool, Error> {
-    let (a, b) = (argument(&call.value)?.to_string(), call.needs(0, "version")?.to_string());
+    let (a, b) =
+        (argument(&call.value)?.to_string(), call.required_data(0, "version")?.to_string());
     let operator = call.text(1, "operator")?.unwrap_or_else(|| "eq".into());
     let kind = match (call.data(2, "strict")?, call.text(3, "version_type")?) {
         (Some(strict), None) if strict.truthy() => Some("strict".to_owned()),
         (None | Some(Value::Null), kind) | (Some(_), kind @ None) => kind,
         (Some(_), Some(_)) => {
-            return Err(refuse("Cannot specify both 'strict' and 'version_type'"));
+            return Err(template_error("Cannot specify both 'strict' and 'version_type'"));
         }
     };
     if a.is_empty() || b.is_empty() {
@@ -175,7 +188,7 @@ pub(crate) fn version(call: &Call) -> Result<bool, Error> {
         } else {
             "Version parameter to compare against"
         };
-        return Err(refuse(format!("{which} cannot be empty")));
+        return Err(template_error(format!("{which} cannot be empty")));
     }
     if let Some(kind) = &kind {
         validate(kind, &a).and_then(|()| validate(kind, &b))?;
@@ -183,25 +196,31 @@ pub(crate) fn version(call: &Call) -> Result<bool, Error> {
     let order = match kind.as_deref() {
         Some("semver" | "semantic") => semver_key(&a).cmp(&semver_key(&b)),
         Some("pep440") => pep440_key(&a).cmp(&pep440_key(&b)),
-        Some("strict") => strict(&a).cmp(&strict(&b)),
+        Some("strict") => strict_key(&a).cmp(&strict_key(&b)),
         Some("loose") | None => {
-            let differ = pieces(&a).into_iter().zip(pieces(&b)).find(|(x, y)| x != y);
+            let differ =
+                split_components(&a).into_iter().zip(split_components(&b)).find(|(x, y)| x != y);
             if let Some((x, y)) =
                 differ.filter(|(x, y)| std::mem::discriminant(x) != std::mem::discriminant(y))
             {
-                let kind = |p: &Piece| if matches!(p, Piece::Word(_)) { "str" } else { "int" };
+                let kind =
+                    |p: &Component| if matches!(p, Component::Word(_)) { "str" } else { "int" };
                 let words = format!(
                     "'<' not supported between instances of '{}' and '{}'",
                     kind(&x),
                     kind(&y)
                 );
-                return Err(refuse(format!("Version comparison failed: {words}: {a} and {b}")));
+                return Err(template_error(format!(
+                    "Version comparison failed: {words}: {a} and {b}"
+                )));
             }
-            loose(&a, &b)
+            compare_loose(&a, &b)
         }
         Some(other) => {
-            let ways = "'loose', 'strict', 'semver', 'semantic', 'pep440'";
-            return Err(refuse(format!("Invalid version type ({other}). Must be one of {ways}")));
+            let choices = "'loose', 'strict', 'semver', 'semantic', 'pep440'";
+            return Err(template_error(format!(
+                "Invalid version type ({other}). Must be one of {choices}"
+            )));
         }
     };
     Ok(match operator.as_str() {
@@ -212,9 +231,11 @@ pub(crate) fn version(call: &Call) -> Result<bool, Error> {
         ">" | "gt" => order.is_gt(),
         ">=" | "ge" => order.is_ge(),
         other => {
-            let ways =
+            let choices =
                 "'==', '=', 'eq', '<', 'lt', '<=', 'le', '>', 'gt', '>=', 'ge', '!=', '<>', 'ne'";
-            return Err(refuse(format!("Invalid operator type ({other}). Must be one of {ways}")));
+            return Err(template_error(format!(
+                "Invalid operator type ({other}). Must be one of {choices}"
+            )));
         }
     })
 }

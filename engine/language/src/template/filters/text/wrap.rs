@@ -27,7 +27,7 @@ pub(super) fn wordwrap(value: &Value, call: &Call) -> Result<Value, Error> {
     let lines: Vec<String> = paragraphs
         .flat_map(|lines| if lines.is_empty() { vec![String::new()] } else { lines })
         .collect();
-    limits::joined(&lines, &separator).map(Value::from)
+    limits::checked_join(&lines, &separator).map(Value::from)
 }
 
 /// Other whitespace, such as the no-break space, does not separate words.
@@ -44,7 +44,7 @@ fn dash_length(line: &[char], at: usize) -> Option<usize> {
 }
 
 /// Returns true if a hyphen with at least two letters on each side is at this position.
-fn joins_words(line: &[char], at: usize) -> bool {
+fn is_word_hyphen(line: &[char], at: usize) -> bool {
     let neighbour = |distance: isize| {
         at.checked_add_signed(distance).and_then(|index| line.get(index)).copied()
     };
@@ -68,7 +68,7 @@ fn chunk_end(line: &[char], start: usize, break_on_hyphens: bool) -> usize {
         if is_blank(line[at]) == in_word || break_on_hyphens && dash_length(line, at).is_some() {
             return at;
         }
-        if break_on_hyphens && joins_words(line, at) {
+        if break_on_hyphens && is_word_hyphen(line, at) {
             return at + 1;
         }
     }

@@ -14,7 +14,7 @@ use minijinja::{Error, Value as JinjaValue};
 /// be neither.
 const PRIVATE_USE: u32 = 0xe000;
 
-fn widen(bytes: &[u8]) -> String {
+fn bytes_to_text(bytes: &[u8]) -> String {
     let character = |byte: &u8| {
         char::from_u32(
             u32::from(*byte) + if matches!(byte, 0x1c..=0x1f | 0x80..) { PRIVATE_USE } else { 0 },
@@ -23,7 +23,7 @@ fn widen(bytes: &[u8]) -> String {
     bytes.iter().filter_map(character).collect()
 }
 
-fn narrow(text: &str) -> Vec<u8> {
+fn text_to_bytes(text: &str) -> Vec<u8> {
     text.chars().map(|c| u32::from(c).to_le_bytes()[0]).collect()
 }
 
@@ -43,7 +43,7 @@ fn convert(
 pub(super) fn call(bytes: &[u8], method: &str, call: &Call) -> Result<JinjaValue, Error> {
     match method {
         "decode" => {
-            call.at_most(2, &["encoding", "errors"])?;
+            call.check_arity(2, &["encoding", "errors"])?;
             charset::decode(
                 bytes,
                 &call.text(0, "encoding")?.unwrap_or_default(),
@@ -52,13 +52,15 @@ pub(super) fn call(bytes: &[u8], method: &str, call: &Call) -> Result<JinjaValue
             .map(JinjaValue::from)
         }
         "hex" => {
-            call.at_most(1, &["sep"])?;
+            call.check_arity(1, &["sep"])?;
             let digits: Vec<String> = bytes.iter().map(|byte| format!("{byte:02x}")).collect();
-            limits::joined(&digits, &call.text(0, "sep")?.unwrap_or_default()).map(JinjaValue::from)
+            limits::checked_join(&digits, &call.text(0, "sep")?.unwrap_or_default())
+                .map(JinjaValue::from)
         }
         _ => {
-            let widened =
-                |value: &JinjaValue| convert(value, |value| Some(widen(value.as_bytes()?).into()));
+            let widened = |value: &JinjaValue| {
+                convert(value, |value| Some(bytes_to_text(value.as_bytes()?).into()))
+            };
             let positions = call.positions.iter().map(widened).collect::<Result<_, _>>()?;
             let named = call
                 .named
@@ -66,12 +68,12 @@ pub(super) fn call(bytes: &[u8], method: &str, call: &Call) -> Result<JinjaValue
                 .map(|(name, value)| Ok((name.clone(), widened(value)?)))
                 .collect::<Result<_, Error>>()?;
             let result = strings::call(
-                &widen(bytes),
+                &bytes_to_text(bytes),
                 method,
                 &Call { positions, named, ..Call::default() },
             )?;
             convert(&result, |value| {
-                Some(JinjaValue::from_bytes(narrow(sequences::as_string(value)?)))
+                Some(JinjaValue::from_bytes(text_to_bytes(sequences::as_string(value)?)))
             })
         }
     }

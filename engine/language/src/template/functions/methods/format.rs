@@ -4,7 +4,7 @@ use crate::template::filters::text::format_spec::{self, Spec};
 use crate::template::values::call_arguments::Call;
 use crate::template::values::containers::dict;
 use crate::template::values::convert::{python_type, text_of};
-use crate::template::values::errors::refuse;
+use crate::template::values::errors::template_error;
 use crate::template::values::{integers, limits};
 use minijinja::{Error, State, Value as JinjaValue};
 
@@ -47,7 +47,7 @@ fn split_field(text: &str) -> Result<(&str, &str), Error> {
             return Ok((&text[..at], &text[at + 1..]));
         }
     }
-    Err(refuse("a '{' in the format string is not closed"))
+    Err(template_error("a '{' in the format string is not closed"))
 }
 
 impl Formatter<'_> {
@@ -58,7 +58,7 @@ impl Formatter<'_> {
         nesting: usize,
     ) -> Result<String, Error> {
         if nesting > MAX_NESTING {
-            return Err(refuse("the fields of the format string are nested too deeply"));
+            return Err(template_error("the fields of the format string are nested too deeply"));
         }
         let (mut out, mut rest) = (String::new(), pattern);
         while let Some((at, brace)) = rest.match_indices(['{', '}']).next() {
@@ -68,11 +68,11 @@ impl Formatter<'_> {
                 out.push_str(brace);
                 rest = after;
             } else if brace == "}" {
-                return Err(refuse("the format string has a single '}'"));
+                return Err(template_error("the format string has a single '}'"));
             } else {
                 let (field, after) = split_field(rest)?;
                 out.push_str(&self.field(state, field, nesting)?);
-                limits::text(out.len())?;
+                limits::check_text_length(out.len())?;
                 rest = after;
             }
         }
@@ -99,7 +99,7 @@ impl Formatter<'_> {
             (value, "!r") => format_spec::convert(&value, 'r')?.into(),
             (value, "!a") => format_spec::convert(&value, 'a')?.into(),
             _ => {
-                return Err(refuse(format!(
+                return Err(template_error(format!(
                     "unknown conversion `{conversion}` in the format string"
                 )));
             }
@@ -125,7 +125,7 @@ impl Formatter<'_> {
                 .positional
                 .get(index)
                 .cloned()
-                .ok_or_else(|| refuse(format!("format() has no argument {index}")))?,
+                .ok_or_else(|| template_error(format!("format() has no argument {index}")))?,
             None => self.named.get_item(&JinjaValue::from(first))?,
         };
         while !path.is_empty() {
@@ -139,7 +139,7 @@ impl Formatter<'_> {
                     attribute.split_at(attribute.find(['.', '[']).unwrap_or(attribute.len()));
                 (key.into(), after)
             } else {
-                return Err(refuse(format!("`{name}` is not a valid field name")));
+                return Err(template_error(format!("`{name}` is not a valid field name")));
             };
             value = value.get_item(&key)?;
         }

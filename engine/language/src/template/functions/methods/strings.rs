@@ -5,7 +5,7 @@ use crate::template::scope::omit::is_omitted;
 use crate::template::values::call_arguments::Call;
 use crate::template::values::containers::{dict, list, pairs};
 use crate::template::values::convert::{argument, python_type, text_of};
-use crate::template::values::errors::refuse;
+use crate::template::values::errors::template_error;
 use crate::template::values::sequences::{self, tuple};
 use crate::template::values::{limits, unicode};
 use minijinja::{Error, ErrorKind, Value as JinjaValue};
@@ -31,7 +31,7 @@ fn signature(method: &str) -> Option<(usize, &'static [&'static str])> {
 
 pub(super) fn call(text: &str, method: &str, call: &Call) -> Result<JinjaValue, Error> {
     let (count, names) = signature(method).ok_or(ErrorKind::UnknownMethod)?;
-    call.at_most(count, names)?;
+    call.check_arity(count, names)?;
     let strings = |parts: Vec<&str>| list(parts.into_iter().map(JinjaValue::from));
     let consists_of =
         |class: fn(char) -> bool| JinjaValue::from(!text.is_empty() && text.chars().all(class));
@@ -81,7 +81,7 @@ pub(super) fn call(text: &str, method: &str, call: &Call) -> Result<JinjaValue, 
         "splitlines" => strings(unicode::split_lines(text, call.flag(0, "keepends")?)),
         "join" => {
             let items = sequences::items(call.required(0, "iterable")?)?;
-            limits::joined(
+            limits::checked_join(
                 &items
                     .iter()
                     .filter(|item| !is_omitted(item))
@@ -91,7 +91,7 @@ pub(super) fn call(text: &str, method: &str, call: &Call) -> Result<JinjaValue, 
             )?
             .into()
         }
-        "replace" => limits::replaced(
+        "replace" => limits::checked_replace(
             text,
             &call.required_text(0, "old")?,
             &call.required_text(1, "new")?,
@@ -129,11 +129,12 @@ fn strip<'t>(text: &'t str, method: &str, chars: Option<&str>) -> &'t str {
 }
 
 fn pad(text: &str, method: &str, call: &Call) -> Result<String, Error> {
-    let width = call.size(0, "width")?.ok_or_else(|| refuse("the argument `width` is missing"))?;
+    let width =
+        call.size(0, "width")?.ok_or_else(|| template_error("the argument `width` is missing"))?;
     let fill = call
         .text(1, "fillchar")?
         .unwrap_or_else(|| if method == "zfill" { "0" } else { " " }.to_owned());
-    let padding = limits::repeated(&fill, width.saturating_sub(text.chars().count()))?;
+    let padding = limits::checked_repeat(&fill, width.saturating_sub(text.chars().count()))?;
     Ok(match method {
         "ljust" => format!("{text}{padding}"),
         "rjust" => format!("{padding}{text}"),
@@ -141,13 +142,13 @@ fn pad(text: &str, method: &str, call: &Call) -> Result<String, Error> {
             let (sign, digits) = text.split_at(usize::from(text.starts_with(['-', '+'])));
             format!("{sign}{padding}{digits}")
         }
-        _ => strings::centered(text, width, &fill)?,
+        _ => strings::center_text(text, width, &fill)?,
     })
 }
 
 /// Replaces each tab with spaces up to the next multiple of `width`.
 fn expand_tabs(text: &str, width: usize) -> Result<String, Error> {
-    limits::text(text.matches('\t').count().saturating_mul(width))?;
+    limits::check_text_length(text.matches('\t').count().saturating_mul(width))?;
     let (mut out, mut column) = (String::new(), 0);
     for c in text.chars() {
         if c == '\t' {
@@ -169,10 +170,10 @@ fn searched_part<'t>(text: &'t str, call: &Call) -> Result<Option<(usize, &'t st
         return Ok(Some((0, text)));
     }
     let length = text.chars().count();
-    let start = sequences::bound(call.positions.get(1))?
-        .map_or(0, |index| sequences::from_start(index, length));
-    let end = sequences::bound(call.positions.get(2))?
-        .map_or(length, |index| sequences::from_start(index, length).min(length));
+    let start = sequences::slice_bound(call.positions.get(1))?
+        .map_or(0, |index| sequences::resolve_index(index, length));
+    let end = sequences::slice_bound(call.positions.get(2))?
+        .map_or(length, |index| sequences::resolve_index(index, length).min(length));
     let offset =
         |index: usize| text.char_indices().nth(index).map_or(text.len(), |(offset, _)| offset);
     Ok((start <= end).then(|| (start, &text[offset(start)..offset(end)])))
@@ -188,7 +189,7 @@ fn find(text: &str, method: &str, call: &Call) -> Result<JinjaValue, Error> {
     match found {
         Some(index) => Ok(index.into()),
         None if method.ends_with("find") => Ok((-1).into()),
-        None => Err(refuse(format!("{wanted:?} does not occur in the text"))),
+        None => Err(template_error(format!("{wanted:?} does not occur in the text"))),
     }
 }
 
@@ -203,7 +204,7 @@ fn has_affix(text: &str, method: &str, call: &Call) -> Result<bool, Error> {
     for affix in &affixes {
         let Some(affix) = affix.as_str() else {
             argument(affix)?;
-            return Err(refuse(format!(
+            return Err(template_error(format!(
                 "{method}() takes a string or a tuple of strings, not '{}'",
                 python_type(affix)
             )));
@@ -239,7 +240,9 @@ fn translation_table(call: &Call) -> Result<JinjaValue, Error> {
     }
     let (from, to) = (call.required_text(0, "x")?, call.required_text(1, "y")?);
     if from.chars().count() != to.chars().count() {
-        return Err(refuse("the first two arguments of maketrans() must have the same length"));
+        return Err(template_error(
+            "the first two arguments of maketrans() must have the same length",
+        ));
     }
     let deleted = call.text(2, "z")?.unwrap_or_default();
     Ok(dict(
@@ -258,11 +261,11 @@ fn translate(text: &str, table: &JinjaValue) -> Result<String, Error> {
             deleted if deleted.is_none() => {}
             code if code.is_integer() => out.push(
                 char::from_u32(code.try_into()?)
-                    .ok_or_else(|| refuse("no character has this code"))?,
+                    .ok_or_else(|| template_error("invalid Unicode code point"))?,
             ),
             replacement => out.push_str(&text_of(&replacement)?),
         }
-        limits::text(out.len())?;
+        limits::check_text_length(out.len())?;
     }
     Ok(out)
 }

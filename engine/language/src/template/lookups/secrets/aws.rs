@@ -5,9 +5,9 @@
 //! <https://docs.aws.amazon.com/systems-manager/latest/APIReference/API_GetParameter.html>,
 //! <https://docs.aws.amazon.com/secretsmanager/latest/apireference/API_GetSecretValue.html>.
 
-use super::{Settings, failed, once};
+use super::{Settings, cached_response, store_error};
 use crate::template::lookups::Request;
-use crate::template::values::errors::refuse;
+use crate::template::values::errors::template_error;
 use data_encoding::BASE64;
 use minijinja::Error;
 use protocol::byte_text;
@@ -17,7 +17,7 @@ use services::aws::{Chain, Chosen, Client, endpoint};
 use services::{Failure, Result as Asked};
 
 /// An AWS service and the credentials used to call it.
-struct Store<'a> {
+struct AwsService<'a> {
     settings: Settings<'a>,
     /// The service name used to look up endpoint settings.
     name: &'static str,
@@ -26,8 +26,8 @@ struct Store<'a> {
     url: Option<String>,
 }
 
-impl<'a> Store<'a> {
-    fn new(request: &'a Request<'a>, name: &'static str) -> Result<Store<'a>, Error> {
+impl<'a> AwsService<'a> {
+    fn new(request: &'a Request<'a>, name: &'static str) -> Result<AwsService<'a>, Error> {
         let settings = Settings::new(request);
         let text = |names: &[&str], environment: &[&str]| settings.text(names, &[], environment);
         let key = text(&["access_key", "aws_access_key_id", "aws_access_key"], &[])?;
@@ -44,26 +44,26 @@ impl<'a> Store<'a> {
         let region = text(&["region", "aws_region"], &["AWS_REGION", "AWS_DEFAULT_REGION"])?.or_else(of_profile).ok_or_else(|| {
             let failure = Failure::new("the AWS region is not set").hint("set the option `region`, or AWS_REGION");
             let words = "plugin requires a region and none was found in configuration, environment variables or module parameters";
-            failed(failure, Some(format!("The lookup {words}")))
+            store_error(failure, Some(format!("The lookup {words}")))
         })?;
         let url = text(&["endpoint_url", "aws_endpoint_url"], &["AWS_URL"])?;
-        Ok(Store { settings, name, chosen, region, url })
+        Ok(AwsService { settings, name, chosen, region, url })
     }
 
     /// Calls `ask` with an authenticated AWS client, and caches the response for the run under the
     /// key `question`.
-    fn ask(
+    fn cached_request(
         &self,
         question: &str,
         ask: impl FnOnce(&Client<'_>) -> Asked<Value>,
     ) -> Result<super::Answer, Error> {
-        let who = format!(
+        let identity = format!(
             "{} {} {:?} {:?} {:?}",
             self.name, self.region, self.url, self.chosen.key, self.chosen.profile
         );
-        once(self.settings.request, &format!("{who} {question}"), || {
+        cached_response(self.settings.request, &format!("{identity} {question}"), || {
             let chain = Chain::new(&self.settings.around, &self.region);
-            let usual = || {
+            let default_value = || {
                 endpoint(
                     self.name,
                     &self.region,
@@ -75,7 +75,7 @@ impl<'a> Store<'a> {
             let client = Client {
                 service: if self.name == "ssm" { "ssm" } else { "secretsmanager" },
                 region: self.region.clone(),
-                endpoint: self.url.clone().unwrap_or_else(usual),
+                endpoint: self.url.clone().unwrap_or_else(default_value),
                 credentials: chain.find(&self.chosen)?,
                 around: &self.settings.around,
             };
@@ -94,7 +94,7 @@ impl<'a> Store<'a> {
             Ok(value) => return Ok(Some(value)),
             Err(failure) => failure,
         };
-        let (option, said) = match failure.code.as_deref() {
+        let (option, ansible_message) = match failure.code.as_deref() {
             Some("ParameterNotFound" | "ResourceNotFoundException") => {
                 ("on_missing", Some(format!("Failed to find {what} (ResourceNotFound)")))
             }
@@ -109,14 +109,14 @@ impl<'a> Store<'a> {
             {
                 ("on_deleted", Some(format!("Failed to find {what} (marked for deletion)")))
             }
-            _ => return Err(failed(failure, None)),
+            _ => return Err(store_error(failure, None)),
         };
         match self.settings.text(&[option], &[], &[])?.as_deref() {
             Some("skip" | "warn") => Ok(None),
-            None | Some("error") => Err(failed(failure, said)),
-            Some(other) => {
-                Err(refuse(format!("the option `{option}` is error, skip or warn, not {other}")))
-            }
+            None | Some("error") => Err(store_error(failure, ansible_message)),
+            Some(other) => Err(template_error(format!(
+                "the option `{option}` must be error, skip or warn, not {other}"
+            ))),
         }
     }
 }
@@ -145,31 +145,31 @@ fn fetch_all_pages(
     }
 }
 
-fn text(json: &Json, name: &str) -> String {
+fn string_field(json: &Json, name: &str) -> String {
     json.get(name).and_then(Json::as_str).unwrap_or_default().to_owned()
 }
 
 /// Implements `ssm_parameter`: returns a parameter, or with `bypath` all parameters under a path.
 pub(super) fn parameters(request: &Request<'_>) -> Result<Vec<Value>, Error> {
-    let store = Store::new(request, "ssm")?;
-    let flag = |name: &str, usual: bool| store.settings.flag(name, usual);
+    let store = AwsService::new(request, "ssm")?;
+    let flag = |name: &str, default_value: bool| store.settings.flag(name, default_value);
     let (decrypt, by_path, recursive) =
         (flag("decrypt", true)?, flag("bypath", false)?, flag("recursive", false)?);
     let (short, drop) = (flag("shortnames", false)?, flag("droppath", false)?);
     if short && drop {
-        return Err(refuse(
+        return Err(template_error(
             "shortnames and droppath are mutually exclusive. They cannot both be set to true.",
         ));
     }
     let mut out = Vec::new();
     for term in request.texts() {
         if !by_path {
-            let answer = store.ask(&format!("{term} {decrypt}"), |client| {
-                let said = client.json(
+            let answer = store.cached_request(&format!("{term} {decrypt}"), |client| {
+                let response = client.json(
                     "AmazonSSM.GetParameter",
                     &json!({"Name": term, "WithDecryption": decrypt}),
                 )?;
-                Ok(Value::from(text(&said["Parameter"], "Value")))
+                Ok(Value::from(string_field(&response["Parameter"], "Value")))
             })?;
             out.push(
                 store
@@ -178,20 +178,21 @@ pub(super) fn parameters(request: &Request<'_>) -> Result<Vec<Value>, Error> {
             );
             continue;
         }
-        let answer = store.ask(&format!("{term} {decrypt} below {recursive}"), |client| {
-            let body = json!({"Path": term, "Recursive": recursive, "WithDecryption": decrypt});
-            let found =
-                fetch_all_pages(client, "AmazonSSM.GetParametersByPath", body, "Parameters")?;
-            if found.is_empty() {
-                return Err(Box::new(
-                    Failure::new(format!("there is no parameter below {term}"))
-                        .code("ParameterNotFound"),
-                ));
-            }
-            Ok(Value::map(
-                found.iter().map(|one| (text(one, "Name"), Value::from(text(one, "Value")))),
-            ))
-        })?;
+        let answer =
+            store.cached_request(&format!("{term} {decrypt} below {recursive}"), |client| {
+                let body = json!({"Path": term, "Recursive": recursive, "WithDecryption": decrypt});
+                let found =
+                    fetch_all_pages(client, "AmazonSSM.GetParametersByPath", body, "Parameters")?;
+                if found.is_empty() {
+                    return Err(Box::new(
+                        Failure::new(format!("there is no parameter below {term}"))
+                            .code("ParameterNotFound"),
+                    ));
+                }
+                Ok(Value::map(found.iter().map(|one| {
+                    (string_field(one, "Name"), Value::from(string_field(one, "Value")))
+                })))
+            })?;
         let Some(found) =
             store.apply_error_options(answer, &format!("SSM parameter path {term}"))?
         else {
@@ -217,7 +218,7 @@ pub(super) fn parameters(request: &Request<'_>) -> Result<Vec<Value>, Error> {
 /// Implements `secretsmanager_secret`: returns a secret, a value inside it (`nested`), or all
 /// secrets under a path (`bypath`).
 pub(super) fn secrets(request: &Request<'_>) -> Result<Vec<Value>, Error> {
-    let store = Store::new(request, "secrets manager")?;
+    let store = AwsService::new(request, "secrets manager")?;
     let flag = |name: &str| store.settings.flag(name, false);
     let (by_path, nested, join) = (flag("bypath")?, flag("nested")?, flag("join")?);
     let version = |name: &str| store.settings.text(&[name], &[], &[]);
@@ -225,11 +226,12 @@ pub(super) fn secrets(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     let mut out = Vec::new();
     for term in request.texts() {
         if by_path {
-            let answer = store.ask(&format!("below {term}"), |client| {
+            let answer = store.cached_request(&format!("below {term}"), |client| {
                 let body = json!({"Filters": [{"Key": "name", "Values": [term]}]});
                 let names =
                     fetch_all_pages(client, "secretsmanager.ListSecrets", body, "SecretList")?;
-                let names: Vec<String> = names.iter().map(|secret| text(secret, "Name")).collect();
+                let names: Vec<String> =
+                    names.iter().map(|secret| string_field(secret, "Name")).collect();
                 let found = services::side_by_side(&names, |name| {
                     get_secret_value(client, &json!({"SecretId": name}))
                 })?;
@@ -238,7 +240,7 @@ pub(super) fn secrets(request: &Request<'_>) -> Result<Vec<Value>, Error> {
             out.extend(store.apply_error_options(answer, &format!("secret path {term}"))?);
             continue;
         }
-        let (name, way) = if nested {
+        let (name, key_path) = if nested {
             term.split_once('.').unwrap_or((term.as_str(), ""))
         } else {
             (term.as_str(), "")
@@ -249,20 +251,21 @@ pub(super) fn secrets(request: &Request<'_>) -> Result<Vec<Value>, Error> {
                 body[field] = json!(value);
             }
         }
-        let answer = store.ask(&body.to_string(), |client| get_secret_value(client, &body))?;
+        let answer =
+            store.cached_request(&body.to_string(), |client| get_secret_value(client, &body))?;
         let Some(found) = store.apply_error_options(answer, &format!("secret {term}"))? else {
             continue;
         };
-        if way.is_empty() {
+        if key_path.is_empty() {
             out.push(found);
             continue;
         }
         let inside = Value::parse_json(&found.to_string())
-            .map_err(|_| refuse(format!("the secret {name} does not contain JSON")))?;
-        let value = way.split('.').try_fold(inside, |at, key| at.get(key).cloned());
+            .map_err(|_| template_error(format!("the secret {name} does not contain JSON")))?;
+        let value = key_path.split('.').try_fold(inside, |at, key| at.get(key).cloned());
         out.push(value.ok_or_else(|| {
-            refuse(format!(
-                "Successfully retrieved secret but there exists no key {way} in the secret"
+            template_error(format!(
+                "Successfully retrieved secret but there exists no key {key_path} in the secret"
             ))
         })?);
     }
@@ -275,10 +278,11 @@ pub(super) fn secrets(request: &Request<'_>) -> Result<Vec<Value>, Error> {
 
 /// Calls `GetSecretValue` and returns the secret's string, or its binary value decoded as text.
 fn get_secret_value(client: &Client<'_>, body: &Json) -> Asked<Value> {
-    let said = client.json("secretsmanager.GetSecretValue", body)?;
-    if let Some(text) = said.get("SecretString").and_then(Json::as_str) {
+    let response = client.json("secretsmanager.GetSecretValue", body)?;
+    if let Some(text) = response.get("SecretString").and_then(Json::as_str) {
         return Ok(Value::str(text));
     }
-    let bytes = BASE64.decode(text(&said, "SecretBinary").as_bytes()).unwrap_or_default();
+    let bytes =
+        BASE64.decode(string_field(&response, "SecretBinary").as_bytes()).unwrap_or_default();
     Ok(Value::from(byte_text::lossless(&bytes)))
 }

@@ -6,9 +6,9 @@
 //! <https://learn.microsoft.com/en-us/rest/api/keyvault/secrets/get-secret/get-secret> for the
 //! service.
 
-use super::{Settings, failed, once};
+use super::{Settings, cached_response, store_error};
 use crate::template::lookups::Request;
-use crate::template::values::errors::refuse;
+use crate::template::values::errors::template_error;
 use minijinja::Error;
 use protocol::value::Value;
 use services::azure::{Account, Chosen, FIELDS};
@@ -19,7 +19,8 @@ use services::{Failure, encoded};
 pub(super) fn secrets(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     let settings = Settings::new(request);
     let text = |names: &[&str]| settings.text(names, &[], &[]);
-    let url = text(&["vault_url"])?.ok_or_else(|| refuse("Failed to get valid vault url."))?;
+    let url =
+        text(&["vault_url"])?.ok_or_else(|| template_error("Failed to get valid vault url."))?;
     let mut chosen = Chosen { source: text(&["auth_source"])?, ..Chosen::default() };
     for (name, _) in FIELDS {
         let names: &[&str] = if name == "tenant" { &["tenant", "tenant_id"] } else { &[name] };
@@ -34,23 +35,26 @@ pub(super) fn secrets(request: &Request<'_>) -> Result<Vec<Value>, Error> {
             "/secrets/{}?api-version=7.4",
             term.split('/').map(encoded).collect::<Vec<_>>().join("/")
         );
-        let mut who: Vec<_> = chosen.fields.iter().collect();
-        who.sort();
-        let answer =
-            once(request, &format!("azure {url} {path} {:?} {who:?}", chosen.source), || {
-                let said = Account::find(&chosen, &settings.around)?.vault(&url)?.get(&path)?;
-                let value = said.get("value").and_then(serde_json::Value::as_str);
+        let mut identity: Vec<_> = chosen.fields.iter().collect();
+        identity.sort();
+        let answer = cached_response(
+            request,
+            &format!("azure {url} {path} {:?} {identity:?}", chosen.source),
+            || {
+                let response = Account::find(&chosen, &settings.around)?.vault(&url)?.get(&path)?;
+                let value = response.get("value").and_then(serde_json::Value::as_str);
                 let value = value.ok_or_else(|| {
                     Failure::new(format!("the key vault returned no value for `{term}`"))
                 })?;
                 Ok((Value::str(value), None))
-            })?;
+            },
+        )?;
         match answer {
             Ok(secret) => out.push(secret),
             Err(failure) => {
-                let said = (failure.status == Some(404))
+                let ansible_message = (failure.status == Some(404))
                     .then(|| format!("Failed to fetch secret {term} from {url}."));
-                return Err(failed(failure, said));
+                return Err(store_error(failure, ansible_message));
             }
         }
     }

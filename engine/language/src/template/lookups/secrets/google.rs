@@ -6,9 +6,9 @@
 //! <https://cloud.google.com/secret-manager/docs/reference/rest/v1/projects.secrets.versions/access>
 //! for the service.
 
-use super::{Settings, failed, once};
+use super::{Settings, cached_response, store_error};
 use crate::template::lookups::Request;
-use crate::template::values::errors::refuse;
+use crate::template::values::errors::template_error;
 use data_encoding::BASE64;
 use minijinja::Error;
 use protocol::byte_text;
@@ -48,7 +48,7 @@ pub(super) fn secrets(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     };
     let project = text(&["project"], &["GCP_PROJECT"])?;
     let project = project.ok_or_else(|| {
-        failed(
+        store_error(
             Failure::new("the Google Cloud project is not set")
                 .hint("set `project`, or GCP_PROJECT"),
             None,
@@ -58,17 +58,17 @@ pub(super) fn secrets(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     let location = text(&["location"], &[])?;
     let on_error = text(&["on_error"], &[])?.unwrap_or_else(|| "strict".into());
     if !matches!(on_error.as_str(), "strict" | "warn" | "ignore") {
-        return Err(refuse(format!(
-            "the option `on_error` is strict, warn or ignore, not {on_error}"
+        return Err(template_error(format!(
+            "the option `on_error` must be strict, warn or ignore, not {on_error}"
         )));
     }
     let mut names: Vec<String> = request.texts().collect();
     names.extend(text(&["key", "name", "secret", "secret_id"], &[])?);
     if names.is_empty() {
-        return Err(refuse("the lookup `gcp_secret_manager` needs the `key` of a secret"));
+        return Err(template_error("the lookup `gcp_secret_manager` needs the `key` of a secret"));
     }
     // Regional secrets are available only from the regional endpoint.
-    let (usual, place) = match &location {
+    let (default_url, place) = match &location {
         Some(location) => (
             format!("https://secretmanager.{location}.rep.googleapis.com/v1"),
             format!("/locations/{}", encoded(location)),
@@ -83,34 +83,36 @@ pub(super) fn secrets(request: &Request<'_>) -> Result<Vec<Value>, Error> {
             encoded(&name),
             encoded(&version)
         );
-        let who = format!(
+        let identity = format!(
             "{:?} {:?} {:?} {:?} {:?}",
             chosen.kind, chosen.file, chosen.contents, chosen.email, chosen.token
         );
-        let answer = once(request, &format!("google {usual} {path} {who}"), || {
-            let api = google::api(
-                "Google Secret Manager",
-                "secretmanager",
-                &usual,
-                &chosen,
-                &settings.around,
-            )?;
-            let said = match api.get(&path) {
-                // If the latest version is disabled, use the newest enabled one.
-                Err(failure) if version == "latest" && failure.status == Some(400) => {
-                    api.get(&newest(&api, &path)?)?
-                }
-                said => said?,
-            };
-            let data = said
-                .pointer("/payload/data")
-                .and_then(serde_json::Value::as_str)
-                .unwrap_or_default();
-            let bytes = BASE64.decode(data.as_bytes()).map_err(|e| {
-                Failure::new(format!("the secret `{name}` is not valid Base64")).note(e.to_string())
+        let answer =
+            cached_response(request, &format!("google {default_url} {path} {identity}"), || {
+                let api = google::api(
+                    "Google Secret Manager",
+                    "secretmanager",
+                    &default_url,
+                    &chosen,
+                    &settings.around,
+                )?;
+                let response = match api.get(&path) {
+                    // If the latest version is disabled, use the newest enabled one.
+                    Err(failure) if version == "latest" && failure.status == Some(400) => {
+                        api.get(&newest_enabled_version(&api, &path)?)?
+                    }
+                    response => response?,
+                };
+                let data = response
+                    .pointer("/payload/data")
+                    .and_then(serde_json::Value::as_str)
+                    .unwrap_or_default();
+                let bytes = BASE64.decode(data.as_bytes()).map_err(|e| {
+                    Failure::new(format!("the secret `{name}` is not valid Base64"))
+                        .note(e.to_string())
+                })?;
+                Ok((Value::from(byte_text::lossless(&bytes)), None))
             })?;
-            Ok((Value::from(byte_text::lossless(&bytes)), None))
-        })?;
         match answer {
             Ok(secret) => out.push(secret),
             Err(_) if on_error != "strict" => out.push(Value::str("")),
@@ -120,7 +122,7 @@ pub(super) fn secrets(request: &Request<'_>) -> Result<Vec<Value>, Error> {
                         "client error encountered while looking for secret '{name}', code: {status}"
                     )
                 });
-                return Err(failed(failure, code));
+                return Err(store_error(failure, code));
             }
         }
     }
@@ -129,7 +131,7 @@ pub(super) fn secrets(request: &Request<'_>) -> Result<Vec<Value>, Error> {
 
 /// Returns the API path of a secret's newest enabled version, given the path of its `latest`
 /// version.
-fn newest(api: &Api<'_>, latest: &str) -> Asked<String> {
+fn newest_enabled_version(api: &Api<'_>, latest: &str) -> Asked<String> {
     let root = latest.trim_end_matches("/latest:access");
     let listed = api.get(&format!("{root}?filter=state:ENABLED"))?;
     let numbers = listed["versions"]

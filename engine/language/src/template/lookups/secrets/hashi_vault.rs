@@ -3,9 +3,9 @@
 //! Source:
 //! <https://docs.ansible.com/ansible/latest/collections/community/hashi_vault/docsite/lookup_guide.html>.
 
-use super::{Settings, by_collection, failed, once};
+use super::{Settings, cached_response, delegate_to_collection, store_error};
 use crate::template::lookups::Request;
-use crate::template::values::errors::refuse;
+use crate::template::values::errors::template_error;
 use minijinja::Error;
 use protocol::value::Value;
 use services::Failure;
@@ -51,7 +51,7 @@ struct VaultClient<'a> {
     settings: Settings<'a>,
     server: Server,
     /// The cache key that identifies this server and login.
-    who: String,
+    cache_key: String,
 }
 
 impl<'a> VaultClient<'a> {
@@ -62,8 +62,8 @@ impl<'a> VaultClient<'a> {
             &["ANSIBLE_HASHI_VAULT_ADDR", "VAULT_ADDR", "BAO_ADDR"],
         )?;
         let url = url.ok_or_else(|| {
-            failed(
-                Failure::new("the vault's address is not known")
+            store_error(
+                Failure::new("the Vault server URL is not set")
                     .hint("set VAULT_ADDR, `ansible_hashi_vault_url` or the option `url`"),
                 None,
             )
@@ -94,8 +94,8 @@ impl<'a> VaultClient<'a> {
                 .and_then(|text| text.parse().ok())
                 .map(Duration::from_secs),
         };
-        let who = format!("{} {:?}", server.url, server.namespace);
-        Ok(VaultClient { settings, server, who })
+        let cache_key = format!("{} {:?}", server.url, server.namespace);
+        Ok(VaultClient { settings, server, cache_key })
     }
 
     /// Returns the Vault token for the configured `auth_method`, logging in at most once per run or
@@ -105,8 +105,9 @@ impl<'a> VaultClient<'a> {
             option(&self.settings, &["auth_method"], &[])?.unwrap_or_else(|| "token".into());
         let own = |name: &str| option(&self.settings, &[name], &[]);
         let needed = |name: &str| {
-            own(name)?
-                .ok_or_else(|| refuse(format!("the Vault auth method `{method}` needs `{name}`")))
+            own(name)?.ok_or_else(|| {
+                template_error(format!("the Vault auth method `{method}` needs `{name}`"))
+            })
         };
         let mut fields: Vec<(&str, String)> = Vec::new();
         let mut user = None;
@@ -116,13 +117,13 @@ impl<'a> VaultClient<'a> {
                 let token = option(&self.settings, &["token"], &["VAULT_TOKEN", "BAO_TOKEN"])?
                     .or_else(|| self.token_file());
                 let token = token.ok_or_else(|| {
-                    failed(
-                        Failure::new("there is no token for the vault")
+                    store_error(
+                        Failure::new("no Vault token was found")
                             .hint("log in with `vault login`, or set VAULT_TOKEN"),
                         None,
                     )
                 })?;
-                self.who += &token;
+                self.cache_key += &token;
                 return Ok(Some(token));
             }
             "userpass" | "ldap" => {
@@ -140,30 +141,34 @@ impl<'a> VaultClient<'a> {
             "cert" => fields.extend(own("role_id")?.map(|name| ("name", name))),
             _ => {
                 let known = "token, userpass, ldap, approle, jwt, cert or none";
-                return Err(refuse(format!(
+                return Err(template_error(format!(
                     "the Vault auth method `{method}` is not supported; use {known}"
                 )));
             }
         }
         let mount = own("mount_point")?;
-        self.who += &format!(" {method} {mount:?} {user:?} {fields:?}");
+        self.cache_key += &format!(" {method} {mount:?} {user:?} {fields:?}");
         let path = [mount.as_deref().unwrap_or(&method).trim_matches('/'), "login"]
             .into_iter()
             .chain(user.as_deref())
             .collect::<Vec<_>>();
-        let answer = once(self.settings.request, &format!("login {}", self.who), || {
-            let session =
-                Session { server: &self.server, token: None, around: &self.settings.around };
-            let (token, time_to_live) = session.log_in(&path.join("/"), &fields)?;
-            Ok((Value::from(token), time_to_live))
-        })?;
-        answer.map(|token| Some(token.to_string())).map_err(|failure| failed(failure, None))
+        let answer =
+            cached_response(self.settings.request, &format!("login {}", self.cache_key), || {
+                let session =
+                    Session { server: &self.server, token: None, around: &self.settings.around };
+                let (token, time_to_live) = session.log_in(&path.join("/"), &fields)?;
+                Ok((Value::from(token), time_to_live))
+            })?;
+        answer.map(|token| Some(token.to_string())).map_err(|failure| store_error(failure, None))
     }
 
     /// Returns the token in the file that `vault login` writes, by default `~/.vault-token`.
     fn token_file(&self) -> Option<String> {
-        let text = |name: &str, usual: &str| {
-            option(&self.settings, &[name], &[]).ok().flatten().unwrap_or_else(|| usual.to_owned())
+        let text = |name: &str, default: &str| {
+            option(&self.settings, &[name], &[])
+                .ok()
+                .flatten()
+                .unwrap_or_else(|| default.to_owned())
         };
         let path: PathBuf = self
             .settings
@@ -179,45 +184,53 @@ impl<'a> VaultClient<'a> {
     /// Returns Vault's whole response for a path, cached for the run or its lease; `None` if the
     /// path does not exist.
     fn read(&self, path: &str, token: Option<&str>) -> Result<Option<Value>, Error> {
-        let answer = once(self.settings.request, &format!("vault {} {path}", self.who), || {
-            let said = Session { server: &self.server, token, around: &self.settings.around }
-                .read(path)?;
-            // A dynamic secret is valid only for the duration of its lease.
-            let lease = said
-                .as_ref()
-                .filter(|said| said["lease_id"].as_str().is_some_and(|id| !id.is_empty()));
-            let time_to_live = lease
-                .and_then(|said| said["lease_duration"].as_u64())
-                .map(|seconds| Duration::from_secs(seconds * 9 / 10));
-            Ok((said.map_or(Value::Null, |said| Value::from_json(&said)), time_to_live))
-        })?;
+        let answer = cached_response(
+            self.settings.request,
+            &format!("vault {} {path}", self.cache_key),
+            || {
+                let response =
+                    Session { server: &self.server, token, around: &self.settings.around }
+                        .read(path)?;
+                // A dynamic secret is valid only for the duration of its lease.
+                let lease = response.as_ref().filter(|response| {
+                    response["lease_id"].as_str().is_some_and(|id| !id.is_empty())
+                });
+                let time_to_live = lease
+                    .and_then(|response| response["lease_duration"].as_u64())
+                    .map(|seconds| Duration::from_secs(seconds * 9 / 10));
+                Ok((
+                    response.map_or(Value::Null, |response| Value::from_json(&response)),
+                    time_to_live,
+                ))
+            },
+        )?;
         match answer {
             Ok(Value::Null) => Ok(None),
-            Ok(said) => Ok(Some(said)),
+            Ok(response) => Ok(Some(response)),
             Err(failure) => {
-                let said = (failure.status == Some(403))
+                let ansible_message = (failure.status == Some(403))
                     .then(|| format!("Forbidden: Permission Denied to secret '{path}'."));
-                Err(failed(failure, said))
+                Err(store_error(failure, ansible_message))
             }
         }
     }
 }
 
-/// Returns the error for a path that does not exist in Vault. `said` is Ansible's wording of it.
-fn missing(path: &str, said: String) -> Error {
-    let failure = Failure::new(format!("the vault has nothing at `{path}`"));
-    failed(
+/// Returns the error for a path that does not exist in Vault. `ansible_message` is Ansible's wording of it.
+fn missing_path_error(path: &str, ansible_message: String) -> Error {
+    let failure = Failure::new(format!("Vault has no secret at `{path}`"));
+    store_error(
         failure.hint(
             "KV version 2 paths have `data` after the engine's name, as in `secret/data/hello`",
         ),
-        Some(said),
+        Some(ansible_message),
     )
 }
 
 /// Implements the `hashi_vault` lookup, whose terms look like `secret/data/hello:field token=…`.
-pub(super) fn any(request: &Request<'_>) -> Result<Vec<Value>, Error> {
+pub(super) fn hashi_vault_lookup(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     if let Some(login) = delegated_auth_method(request)? {
-        return by_collection(request, "community.hashi_vault.hashi_vault", &login);
+        return delegate_to_collection(request, "community.hashi_vault.hashi_vault", &login);
     }
     let mut out = Vec::new();
     for term in request.texts() {
@@ -227,7 +240,7 @@ pub(super) fn any(request: &Request<'_>) -> Result<Vec<Value>, Error> {
                 Some((name, value)) => settings.term.insert(name.to_owned(), value.to_owned()),
                 None if number == 0 => settings.term.insert("secret".into(), word.to_owned()),
                 None => {
-                    return Err(refuse(format!(
+                    return Err(template_error(format!(
                         "hashi_vault lookup plugin needs key=value pairs, but received {word}"
                     )));
                 }
@@ -235,22 +248,23 @@ pub(super) fn any(request: &Request<'_>) -> Result<Vec<Value>, Error> {
         }
         let secret = settings
             .text(&["secret"], &[], &[])?
-            .ok_or_else(|| refuse("the lookup `hashi_vault` needs the path of a secret"))?;
+            .ok_or_else(|| template_error("the lookup `hashi_vault` needs the path of a secret"))?;
         let (path, field) = secret
             .split_once(':')
             .map_or((secret.as_str(), None), |(path, field)| (path, Some(field)));
         let format =
             settings.text(&["return_format", "as"], &[], &[])?.unwrap_or_else(|| "dict".into());
-        let mut asked = VaultClient::new(settings)?;
-        let token = asked.token()?;
-        let said = asked.read(path, token.as_deref())?;
-        let said = said
-            .ok_or_else(|| missing(path, format!("The secret '{path}' doesn't seem to exist.")))?;
+        let mut client = VaultClient::new(settings)?;
+        let token = client.token()?;
+        let response = client.read(path, token.as_deref())?;
+        let response = response.ok_or_else(|| {
+            missing_path_error(path, format!("The secret '{path}' doesn't seem to exist."))
+        })?;
         if format == "raw" {
-            out.push(said);
+            out.push(response);
             continue;
         }
-        let data = said.get("data").cloned().unwrap_or_default();
+        let data = response.get("data").cloned().unwrap_or_default();
         // KV version 2 wraps the secret together with metadata.
         let inner = data
             .get("data")
@@ -260,7 +274,7 @@ pub(super) fn any(request: &Request<'_>) -> Result<Vec<Value>, Error> {
         match (field, format.as_str()) {
             (Some(field), _) => {
                 let words = || {
-                    refuse(format!(
+                    template_error(format!(
                         "The secret {path} does not contain the field '{field}'. for hashi_vault lookup"
                     ))
                 };
@@ -283,25 +297,29 @@ fn read_terms(
     shape: impl Fn(&str, Option<Value>) -> Result<Value, Error>,
 ) -> Result<Vec<Value>, Error> {
     if let Some(login) = delegated_auth_method(request)? {
-        return by_collection(request, name, &login);
+        return delegate_to_collection(request, name, &login);
     }
-    let mut asked = VaultClient::new(Settings::new(request))?;
-    let token = asked.token()?;
-    request.texts().map(|term| shape(&term, asked.read(&path(&term), token.as_deref())?)).collect()
+    let mut client = VaultClient::new(Settings::new(request))?;
+    let token = client.token()?;
+    request.texts().map(|term| shape(&term, client.read(&path(&term), token.as_deref())?)).collect()
 }
 
 /// Implements the `vault_read` lookup: returns Vault's whole response for each path.
 pub(super) fn read(request: &Request<'_>) -> Result<Vec<Value>, Error> {
-    let found = |path: &str, said: Option<Value>| {
-        said.ok_or_else(|| missing(path, format!("The path '{path}' doesn't seem to exist.")))
+    let found = |path: &str, response: Option<Value>| {
+        response.ok_or_else(|| {
+            missing_path_error(path, format!("The path '{path}' doesn't seem to exist."))
+        })
     };
     read_terms("community.hashi_vault.vault_read", request, str::to_owned, found)
 }
 
 /// Implements the `vault_list` lookup: returns Vault's whole response to listing each path.
 pub(super) fn list(request: &Request<'_>) -> Result<Vec<Value>, Error> {
-    let found = |path: &str, said: Option<Value>| {
-        said.ok_or_else(|| missing(path, format!("The path '{path}' doesn't seem to exist.")))
+    let found = |path: &str, response: Option<Value>| {
+        response.ok_or_else(|| {
+            missing_path_error(path, format!("The path '{path}' doesn't seem to exist."))
+        })
     };
     read_terms(
         "community.hashi_vault.vault_list",
@@ -311,29 +329,29 @@ pub(super) fn list(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     )
 }
 
-/// Returns the `engine_mount_point` option without surrounding slashes, or `usual` if it is not
+/// Returns the `engine_mount_point` option without surrounding slashes, or `default` if it is not
 /// set.
-fn engine(request: &Request<'_>, usual: &str) -> Result<String, Error> {
+fn engine_mount_point(request: &Request<'_>, default: &str) -> Result<String, Error> {
     let given = option(&Settings::new(request), &["engine_mount_point"], &[])?;
-    Ok(given.as_deref().unwrap_or(usual).trim_matches('/').to_owned())
+    Ok(given.as_deref().unwrap_or(default).trim_matches('/').to_owned())
 }
 
 /// Implements `vault_kv1_get`: reads a KV version 1 secret.
-pub(super) fn first_version(request: &Request<'_>) -> Result<Vec<Value>, Error> {
-    let engine = engine(request, "kv")?;
+pub(super) fn kv1_get(request: &Request<'_>) -> Result<Vec<Value>, Error> {
+    let engine = engine_mount_point(request, "kv")?;
     read_terms(
         "community.hashi_vault.vault_kv1_get",
         request,
         |term| format!("{engine}/{term}"),
-        |term, said| {
-            let said = said.ok_or_else(|| {
-                missing(
+        |term, response| {
+            let response = response.ok_or_else(|| {
+                missing_path_error(
                     &format!("{engine}/{term}"),
                     format!("Invalid or missing path ['{engine}/{term}']. Check the path."),
                 )
             })?;
-            let data = said.get("data").cloned().unwrap_or_default();
-            let about = said
+            let data = response.get("data").cloned().unwrap_or_default();
+            let about = response
                 .as_map()
                 .into_iter()
                 .flatten()
@@ -341,7 +359,7 @@ pub(super) fn first_version(request: &Request<'_>) -> Result<Vec<Value>, Error> 
             let about: protocol::value::Map =
                 about.map(|(name, value)| (name.clone(), value.clone())).collect();
             Ok(Value::map([
-                ("raw", said.clone()),
+                ("raw", response.clone()),
                 ("data", data.clone()),
                 ("secret", data),
                 ("metadata", about.into()),
@@ -352,8 +370,8 @@ pub(super) fn first_version(request: &Request<'_>) -> Result<Vec<Value>, Error> 
 
 /// Implements `vault_kv2_get`: reads a KV version 2 secret, at `version` or else the latest
 /// version.
-pub(super) fn second_version(request: &Request<'_>) -> Result<Vec<Value>, Error> {
-    let engine = engine(request, "secret")?;
+pub(super) fn kv2_get(request: &Request<'_>) -> Result<Vec<Value>, Error> {
+    let engine = engine_mount_point(request, "secret")?;
     let version =
         request.text("version")?.filter(|version| !matches!(version.as_str(), "" | "None"));
     let query = version.as_ref().map_or_else(String::new, |version| format!("?version={version}"));
@@ -361,17 +379,18 @@ pub(super) fn second_version(request: &Request<'_>) -> Result<Vec<Value>, Error>
         "community.hashi_vault.vault_kv2_get",
         request,
         |term| format!("{engine}/data/{term}{query}"),
-        |term, said| {
-            let part =
-                |name: &str| said.as_ref().and_then(|said| said.get("data")?.get(name)).cloned();
+        |term, response| {
+            let part = |name: &str| {
+                response.as_ref().and_then(|response| response.get("data")?.get(name)).cloned()
+            };
             // A deleted version still has metadata.
             let secret = part("data").filter(|secret| !matches!(secret, Value::Null)).ok_or_else(|| {
                 let version = version.as_deref().unwrap_or("latest");
                 let words =
                     format!("Invalid or missing path ['{term}'] with secret version '{version}'. Check the path or secret version.");
-                missing(&format!("{engine}/data/{term}"), words)
+                missing_path_error(&format!("{engine}/data/{term}"), words)
             })?;
-            let raw = said.clone().unwrap_or_default();
+            let raw = response.clone().unwrap_or_default();
             let data = raw.get("data").cloned().unwrap_or_default();
             Ok(Value::map([
                 ("raw", raw),

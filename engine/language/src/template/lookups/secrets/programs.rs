@@ -4,9 +4,9 @@
 //! Sources: <https://www.passwordstore.org>, <https://developer.1password.com/docs/cli/reference/>,
 //! <https://bitwarden.com/help/cli/>.
 
-use super::{Settings, by_collection, failed, once};
+use super::{Settings, cached_response, delegate_to_collection, store_error};
 use crate::template::lookups::Request;
-use crate::template::values::errors::refuse;
+use crate::template::values::errors::template_error;
 use minijinja::Error;
 use protocol::byte_text;
 use protocol::value::Value;
@@ -22,7 +22,7 @@ fn cached_stdout(
     variables: &[(&str, String)],
     install: &str,
 ) -> Result<super::Answer, Error> {
-    once(request, &format!("{program} {args:?} {variables:?}"), || {
+    cached_response(request, &format!("{program} {args:?} {variables:?}"), || {
         let mut command = Command::new(program);
         command
             .args(args)
@@ -36,27 +36,31 @@ fn cached_stdout(
         if output.status.success() {
             return Ok((Value::from(byte_text::lossless(&output.stdout)), None));
         }
-        let said = String::from_utf8_lossy(&output.stderr).trim().to_owned();
-        Err(Box::new(Failure::new(format!("`{program}` refuses")).note(if said.is_empty() {
+        let stderr = String::from_utf8_lossy(&output.stderr).trim().to_owned();
+        Err(Box::new(Failure::new(format!("`{program}` failed")).note(if stderr.is_empty() {
             output.status.to_string()
         } else {
-            said
+            stderr
         })))
     })
 }
 
 /// Implements `passwordstore`: returns the first line of an entry, or the value of `subkey`.
-pub(super) fn pass(request: &Request<'_>) -> Result<Vec<Value>, Error> {
+pub(super) fn passwordstore(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     let settings = Settings::new(request);
     let text = |name: &str, environment: &[&str]| settings.text(&[name], &[], environment);
     let makes = |word: &str| {
         ["create=", "overwrite=", "missing=create"].iter().any(|option| word.starts_with(option))
     };
-    let made = settings.flag("create", false)?
+    let writes_entry = settings.flag("create", false)?
         || settings.flag("overwrite", false)?
         || text("missing", &[])?.as_deref() == Some("create");
-    if made || request.texts().any(|term| term.split_whitespace().any(makes)) {
-        return by_collection(request, "community.general.passwordstore", "making passwords");
+    if writes_entry || request.texts().any(|term| term.split_whitespace().any(makes)) {
+        return delegate_to_collection(
+            request,
+            "community.general.passwordstore",
+            "making passwords",
+        );
     }
     let folder = match text("directory", &["PASSWORD_STORE_DIR"])? {
         Some(folder) => vec![("PASSWORD_STORE_DIR", folder)],
@@ -76,14 +80,14 @@ pub(super) fn pass(request: &Request<'_>) -> Result<Vec<Value>, Error> {
         let option =
             |option: &str| given(option).map_or_else(|| text(option, &[]), |value| Ok(Some(value)));
         let args = ["show".to_owned(), name.clone()];
-        let said = match cached_stdout(
+        let printed = match cached_stdout(
             request,
             program,
             &args,
             &folder,
             "install it, or use another secret store",
         )? {
-            Ok(said) => said.to_string(),
+            Ok(printed) => printed.to_string(),
             Err(failure)
                 if failure.notes.iter().any(|note| note.contains("not in the password store")) =>
             {
@@ -93,7 +97,7 @@ pub(super) fn pass(request: &Request<'_>) -> Result<Vec<Value>, Error> {
                         continue;
                     }
                     _ => {
-                        return Err(failed(
+                        return Err(store_error(
                             failure,
                             Some(format!(
                                 "passwordstore: passname {name} not found and missing=error is set"
@@ -102,25 +106,25 @@ pub(super) fn pass(request: &Request<'_>) -> Result<Vec<Value>, Error> {
                     }
                 }
             }
-            Err(failure) => return Err(failed(failure, None)),
+            Err(failure) => return Err(store_error(failure, None)),
         };
         if option("returnall")?
             .is_some_and(|all| matches!(all.to_lowercase().as_str(), "true" | "yes" | "1"))
         {
-            out.push(Value::str(said.trim_end_matches('\n')));
+            out.push(Value::str(printed.trim_end_matches('\n')));
             continue;
         }
         out.push(match option("subkey")?.as_deref() {
-            None | Some("password") => Value::str(said.lines().next().unwrap_or_default()),
+            None | Some("password") => Value::str(printed.lines().next().unwrap_or_default()),
             Some(key) => {
-                let value = said
+                let value = printed
                     .lines()
                     .skip(1)
                     .find_map(|line| line.split_once(':').filter(|(name, _)| name.trim() == key));
                 match (value, option("missing_subkey")?.as_deref()) {
                     (Some((_, value)), _) => Value::str(value.trim()),
                     (None, Some("error")) => {
-                        return Err(refuse(format!(
+                        return Err(template_error(format!(
                             "passwordstore: subkey {key} for passname {name} not found"
                         )));
                     }
@@ -164,19 +168,20 @@ pub(super) fn onepassword(request: &Request<'_>) -> Result<Vec<Value>, Error> {
                 args.splice(0..0, [flag.to_owned(), value]);
             }
         }
-        let said = cached_stdout(
+        let printed = cached_stdout(
             request,
             "op",
             &args,
             &variables,
-            "install 1Password's command line program, and sign in by `op signin`",
+            "install 1Password's command line program, and sign in with `op signin`",
         )?;
-        let said = said.map_err(|failure| failed(failure, None))?.to_string();
+        let printed = printed.map_err(|failure| store_error(failure, None))?.to_string();
         if is_reference {
-            out.push(Value::str(said.trim_end_matches('\n')));
+            out.push(Value::str(printed.trim_end_matches('\n')));
             continue;
         }
-        let item = Value::parse_json(&said).map_err(|_| refuse("`op` printed no JSON"))?;
+        let item =
+            Value::parse_json(&printed).map_err(|_| template_error("`op` printed no JSON"))?;
         let is = |value: Option<&Value>, wanted: &str| {
             value.is_some_and(|value| value.to_string().to_lowercase() == wanted)
         };
@@ -213,20 +218,21 @@ pub(super) fn bitwarden(request: &Request<'_>) -> Result<Vec<Value>, Error> {
             args.extend(text(name)?.into_iter().flat_map(|id| [flag.to_owned(), id]));
         }
         args.push("--nointeraction".into());
-        let said = cached_stdout(
+        let printed = cached_stdout(
             request,
             "bw",
             &args,
             &session,
             "install Bitwarden's command line program",
         )?;
-        let said = said
+        let printed = printed
             .map_err(|failure| {
-                failed(failure.hint("unlock it: export BW_SESSION=$(bw unlock --raw)"), None)
+                store_error(failure.hint("unlock it: export BW_SESSION=$(bw unlock --raw)"), None)
             })?
             .to_string();
-        let said = Value::parse_json(&said).map_err(|_| refuse("`bw` printed no JSON"))?;
-        let items = said.as_list().map_or_else(|| vec![said.clone()], <[Value]>::to_vec);
+        let printed =
+            Value::parse_json(&printed).map_err(|_| template_error("`bw` printed no JSON"))?;
+        let items = printed.as_list().map_or_else(|| vec![printed.clone()], <[Value]>::to_vec);
         let mut found = Vec::new();
         for item in items.iter().filter(|item| {
             search == "id" || item.get(&search).is_some_and(|value| value.to_string() == term)
@@ -245,15 +251,13 @@ pub(super) fn bitwarden(request: &Request<'_>) -> Result<Vec<Value>, Error> {
                 .and_then(|one| one.get("value"))
                 .or_else(|| item.get("login").and_then(|login| login.get(field)))
                 .or_else(|| item.get(field));
-            found.push(
-                value
-                    .cloned()
-                    .ok_or_else(|| refuse(format!("field {field} does not exist in {term}")))?,
-            );
+            found.push(value.cloned().ok_or_else(|| {
+                template_error(format!("field {field} does not exist in {term}"))
+            })?);
         }
         if let Some(count) = text("result_count")?.filter(|count| *count != found.len().to_string())
         {
-            return Err(refuse(format!(
+            return Err(template_error(format!(
                 "Number of results doesn't match result_count! ({} != {count})",
                 found.len()
             )));

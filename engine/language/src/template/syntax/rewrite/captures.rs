@@ -1,7 +1,9 @@
 //! Makes macros, `set` blocks and `filter` blocks keep the type of their output if it is a single
 //! value, as whole templates do.
 
-use super::{BEGIN_CAPTURE, Block, END_CAPTURE, MACRO, NONE_AS_EMPTY, Rewriter, short, start};
+use super::{
+    BEGIN_CAPTURE, Block, END_CAPTURE, MACRO, NONE_AS_EMPTY, Rewriter, start, unqualified_name,
+};
 use minijinja::machinery::Token;
 use minijinja::machinery::ast::{Expr, Filter, Macro, Spanned};
 
@@ -84,7 +86,7 @@ impl Rewriter<'_> {
         let is_output = filter.expr.as_ref().is_none_or(
             |input| matches!(input, Expr::Call(call) if self.mutations.is_macro(&call.expr)),
         );
-        if is_output && STRING_FILTERS.contains(&short(filter.name)) {
+        if is_output && STRING_FILTERS.contains(&unqualified_name(filter.name)) {
             self.insert(at, 1, 0, format!("{NONE_AS_EMPTY} | "));
         }
     }

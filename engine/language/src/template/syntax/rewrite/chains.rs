@@ -9,7 +9,7 @@ use minijinja::machinery::ast::{CallArg, Expr};
 const MINIJINJA_NAMES: [&str; 4] = ["loop", "self", "super", "caller"];
 
 /// Returns the expression to which an attribute access, subscript, slice or call applies.
-fn before<'e, 's>(link: &'e Expr<'s>) -> Option<&'e Expr<'s>> {
+fn postfix_operand<'e, 's>(link: &'e Expr<'s>) -> Option<&'e Expr<'s>> {
     match link {
         Expr::GetAttr(g) => Some(&g.expr),
         Expr::GetItem(g) => Some(&g.expr),
@@ -21,7 +21,7 @@ fn before<'e, 's>(link: &'e Expr<'s>) -> Option<&'e Expr<'s>> {
 
 /// Returns the expression to which a postfix operation applies; for a method call, the receiver.
 fn subject<'e, 's>(link: &'e Expr<'s>) -> Option<&'e Expr<'s>> {
-    match (link, before(link)?) {
+    match (link, postfix_operand(link)?) {
         (Expr::Call(_), Expr::GetAttr(method)) => Some(&method.expr),
         (_, inner) => Some(inner),
     }
@@ -29,7 +29,7 @@ fn subject<'e, 's>(link: &'e Expr<'s>) -> Option<&'e Expr<'s>> {
 
 /// Returns true if the variable `name` must not be wrapped in this operation: it is special to
 /// MiniJinja, such as `loop`, or a global function being called.
-fn is_plain(link: &Expr<'_>, name: &Expr<'_>) -> bool {
+fn must_stay_unwrapped(link: &Expr<'_>, name: &Expr<'_>) -> bool {
     let Expr::Var(v) = name else { return false };
     MINIJINJA_NAMES.contains(&v.id)
         || matches!(link, Expr::Call(c) if matches!(c.expr, Expr::Var(_)))
@@ -67,7 +67,7 @@ impl Rewriter<'_> {
             }
             _ => {}
         }
-        if subject(e).is_none_or(|subject| is_plain(e, subject))
+        if subject(e).is_none_or(|subject| must_stay_unwrapped(e, subject))
             || !self.chained.insert((start(e), end(e)))
         {
             return;
@@ -80,8 +80,8 @@ impl Rewriter<'_> {
                 self.chain(&item.subscript_expr);
             }
             let may_be_undefined =
-                before(inner).is_some() || matches!(inner, Expr::Var(_) | Expr::Filter(_));
-            if may_be_undefined && !is_plain(link, inner) {
+                postfix_operand(inner).is_some() || matches!(inner, Expr::Var(_) | Expr::Filter(_));
+            if may_be_undefined && !must_stay_unwrapped(link, inner) {
                 self.wrap(CHAIN, start(inner), end(inner));
             }
             link = inner;

@@ -11,14 +11,14 @@ use super::{
     BEGIN_GAPS, Block, ENCLOSED, END_GAPS, Edit, FORGET, HAS_GAPS, KEEP_GAPS, LAST_KNOWN, OPEN,
     Rewriter, UNKNOWN, end, start,
 };
-use crate::template::syntax::walk::{Visit, in_expr, in_stmt};
+use crate::template::syntax::walk::{Visit, walk_expr, walk_stmt};
 use minijinja::machinery::Token;
 use minijinja::machinery::ast::{CallArg, Expr, ForLoop, IfCond, Stmt};
 use protocol::value::GAP;
 use std::collections::BTreeSet;
 
 /// Methods that mutate their receiver.
-pub(super) const CHANGE: [&str; 13] = [
+pub(super) const MUTATING_METHODS: [&str; 13] = [
     "add",
     "append",
     "clear",
@@ -46,7 +46,7 @@ pub(super) struct LocalNames {
 
 impl LocalNames {
     /// Collects the local variables and the macros of a template.
-    pub(super) fn of(template: &Stmt<'_>) -> LocalNames {
+    pub(super) fn collect(template: &Stmt<'_>) -> LocalNames {
         let mut names = LocalNames::default();
         names.stmt(template);
         names
@@ -56,28 +56,30 @@ impl LocalNames {
 impl Visit for LocalNames {
     fn stmt(&mut self, stmt: &Stmt<'_>) {
         match stmt {
-            Stmt::Set(s) => self.values.extend(root(&s.target)),
-            Stmt::SetBlock(s) => self.values.extend(root(&s.target)),
-            Stmt::WithBlock(w) => {
-                self.values.extend(w.assignments.iter().flat_map(|(target, _)| root(target)))
-            }
+            Stmt::Set(s) => self.values.extend(assigned_variables(&s.target)),
+            Stmt::SetBlock(s) => self.values.extend(assigned_variables(&s.target)),
+            Stmt::WithBlock(w) => self
+                .values
+                .extend(w.assignments.iter().flat_map(|(target, _)| assigned_variables(target))),
             Stmt::Macro(m) => {
                 self.functions.insert(m.name.to_owned());
-                self.values.extend(m.args.iter().flat_map(root));
+                self.values.extend(m.args.iter().flat_map(assigned_variables));
             }
-            Stmt::Import(i) => self.functions.extend(root(&i.name)),
+            Stmt::Import(i) => self.functions.extend(assigned_variables(&i.name)),
             Stmt::FromImport(i) => self.functions.extend(
-                i.names.iter().flat_map(|(name, alias)| root(alias.as_ref().unwrap_or(name))),
+                i.names
+                    .iter()
+                    .flat_map(|(name, alias)| assigned_variables(alias.as_ref().unwrap_or(name))),
             ),
             Stmt::CallBlock(c) => {
                 self.functions.insert("caller".to_owned());
-                self.values.extend(c.macro_decl.args.iter().flat_map(root));
+                self.values.extend(c.macro_decl.args.iter().flat_map(assigned_variables));
             }
             _ => {}
         }
         let encloses = matches!(stmt, Stmt::Macro(_) | Stmt::CallBlock(_));
         self.macros += usize::from(encloses);
-        in_stmt(self, stmt);
+        walk_stmt(self, stmt);
         self.macros -= usize::from(encloses);
     }
 
@@ -89,7 +91,7 @@ impl Visit for LocalNames {
             Expr::Call(c) if matches!(c.expr, Expr::Var(_)) => {
                 arguments(&c.args).for_each(|argument| self.expr(argument))
             }
-            _ => in_expr(self, expr),
+            _ => walk_expr(self, expr),
         }
     }
 }
@@ -102,13 +104,13 @@ pub(super) fn arguments<'a, 's>(all: &'a [CallArg<'s>]) -> impl Iterator<Item = 
 }
 
 /// Returns the variables that an assignment target sets, or whose attribute it sets.
-fn root(target: &Expr<'_>) -> Vec<String> {
+fn assigned_variables(target: &Expr<'_>) -> Vec<String> {
     match target {
         Expr::Var(v) => vec![v.id.to_owned()],
-        Expr::GetAttr(g) => root(&g.expr),
-        Expr::GetItem(g) => root(&g.expr),
-        Expr::Tuple(t) => t.items.iter().flat_map(root).collect(),
-        Expr::List(l) => l.items.iter().flat_map(root).collect(),
+        Expr::GetAttr(g) => assigned_variables(&g.expr),
+        Expr::GetItem(g) => assigned_variables(&g.expr),
+        Expr::Tuple(t) => t.items.iter().flat_map(assigned_variables).collect(),
+        Expr::List(l) => l.items.iter().flat_map(assigned_variables).collect(),
         _ => Vec::new(),
     }
 }
@@ -128,10 +130,10 @@ struct SideEffects<'s> {
 
 impl SideEffects<'_> {
     /// Records an assignment's target, unless it is a variable local to an inner loop or block.
-    fn set(&mut self, target: &Expr<'_>) {
+    fn record_assignment(&mut self, target: &Expr<'_>) {
         match target {
-            Expr::Tuple(t) => t.items.iter().for_each(|item| self.set(item)),
-            Expr::List(l) => l.items.iter().for_each(|item| self.set(item)),
+            Expr::Tuple(t) => t.items.iter().for_each(|item| self.record_assignment(item)),
+            Expr::List(l) => l.items.iter().for_each(|item| self.record_assignment(item)),
             Expr::Var(_) if self.inner > 0 => {}
             other => _ = self.sets.insert(self.source[start(other)..end(other)].to_owned()),
         }
@@ -141,8 +143,8 @@ impl SideEffects<'_> {
 impl Visit for SideEffects<'_> {
     fn stmt(&mut self, stmt: &Stmt<'_>) {
         match stmt {
-            Stmt::Set(s) => self.set(&s.target),
-            Stmt::SetBlock(s) => self.set(&s.target),
+            Stmt::Set(s) => self.record_assignment(&s.target),
+            Stmt::SetBlock(s) => self.record_assignment(&s.target),
             Stmt::Macro(_)
             | Stmt::Import(_)
             | Stmt::FromImport(_)
@@ -158,7 +160,7 @@ impl Visit for SideEffects<'_> {
             Stmt::ForLoop(_) | Stmt::WithBlock(_) | Stmt::CallBlock(_) | Stmt::Block(_)
         );
         self.inner += usize::from(is_inner);
-        in_stmt(self, stmt);
+        walk_stmt(self, stmt);
         self.inner -= usize::from(is_inner);
     }
 
@@ -166,16 +168,16 @@ impl Visit for SideEffects<'_> {
         if let Expr::Call(call) = expr
             && let Expr::GetAttr(method) = &call.expr
         {
-            self.is_lost |= CHANGE.contains(&method.name);
+            self.is_lost |= MUTATING_METHODS.contains(&method.name);
         }
-        in_expr(self, expr);
+        walk_expr(self, expr);
     }
 }
 
 impl<'s> Rewriter<'s> {
     /// Starts rewriting for partial rendering: wraps each `{{ … }}` so that it prints a placeholder
     /// if its value is unknown.
-    pub(super) fn sketch(&mut self, template: &Stmt<'_>) {
+    pub(super) fn rewrite_partial(&mut self, template: &Stmt<'_>) {
         let edges = self.tokens.iter().filter_map(|(token, start, end)| match token {
             Token::VariableStart => Some((*end, true)),
             Token::VariableEnd => Some((*start, false)),
@@ -187,30 +189,39 @@ impl<'s> Rewriter<'s> {
                 false => self.insert(at, 1, i64::MIN, ")"),
             }
         }
-        self.locals = Some(LocalNames::of(template));
+        self.locals = Some(LocalNames::collect(template));
     }
 
     /// Rewrites a statement for partial rendering, so that rendering continues if it depends on an
     /// unknown value. Call this before wrapping anything else in the statement.
-    pub(super) fn sketch_stmt(&mut self, stmt: &Stmt<'_>, source: &'s str) {
+    pub(super) fn rewrite_partial_stmt(&mut self, stmt: &Stmt<'_>, source: &'s str) {
         if self.locals.is_none() {
             return;
         }
         match stmt {
-            Stmt::IfCond(c) => self.sketch_if(c, source),
-            Stmt::ForLoop(f) => self.sketch_loop(f, source),
-            Stmt::Set(s) => self.keep_gaps(&s.target, &s.expr),
-            Stmt::WithBlock(w) => {
-                w.assignments.iter().for_each(|(target, value)| self.keep_gaps(target, value))
-            }
+            Stmt::IfCond(c) => self.rewrite_partial_if(c, source),
+            Stmt::ForLoop(f) => self.rewrite_partial_loop(f, source),
+            Stmt::Set(s) => self.wrap_assigned_value(&s.target, &s.expr),
+            Stmt::WithBlock(w) => w
+                .assignments
+                .iter()
+                .for_each(|(target, value)| self.wrap_assigned_value(target, value)),
             Stmt::Macro(m) => {
-                self.enclose(m.span().start_offset as usize, m.span().end_offset as usize, source);
-                m.defaults.iter().for_each(|default| self.keep_argument(default));
+                self.wrap_macro_definition(
+                    m.span().start_offset as usize,
+                    m.span().end_offset as usize,
+                    source,
+                );
+                m.defaults.iter().for_each(|default| self.wrap_macro_argument(default));
             }
             Stmt::CallBlock(c) => {
-                self.enclose(c.span().start_offset as usize, c.span().end_offset as usize, source);
-                self.keep_arguments(&c.call.args);
-                c.macro_decl.defaults.iter().for_each(|default| self.keep_argument(default));
+                self.wrap_macro_definition(
+                    c.span().start_offset as usize,
+                    c.span().end_offset as usize,
+                    source,
+                );
+                self.wrap_macro_arguments(&c.call.args);
+                c.macro_decl.defaults.iter().for_each(|default| self.wrap_macro_argument(default));
             }
             _ => {}
         }
@@ -218,7 +229,7 @@ impl<'s> Rewriter<'s> {
 
     /// Wraps a use of a local variable or macro in `HAS_GAPS`, since it may hold a placeholder.
     /// Does nothing outside partial rendering.
-    pub(super) fn sketch_expr(&mut self, e: &Expr<'_>) {
+    pub(super) fn rewrite_partial_expr(&mut self, e: &Expr<'_>) {
         let Some(locals) = &self.locals else { return };
         let is_in = |names: &BTreeSet<String>, e: &Expr<'_>| matches!(e, Expr::Var(v) if names.contains(v.id));
         let may_have = match e {
@@ -234,22 +245,22 @@ impl<'s> Rewriter<'s> {
         if may_have {
             self.wrap(HAS_GAPS, start(e), end(e));
             if let Expr::Call(c) = e {
-                self.keep_arguments(&c.args);
+                self.wrap_macro_arguments(&c.args);
             }
         }
     }
 
     /// Wraps each macro argument, so that each can be unknown independently.
-    fn keep_arguments(&mut self, all: &[CallArg<'_>]) {
+    fn wrap_macro_arguments(&mut self, all: &[CallArg<'_>]) {
         for argument in all {
             if let CallArg::Pos(e) | CallArg::Kwarg(_, e) = argument {
-                self.keep_argument(e);
+                self.wrap_macro_argument(e);
             }
         }
     }
 
     /// Wraps a non-constant macro argument, so that it becomes a placeholder if it is unknown.
-    fn keep_argument(&mut self, e: &Expr<'_>) {
+    fn wrap_macro_argument(&mut self, e: &Expr<'_>) {
         if !matches!(e, Expr::Const(_)) {
             self.wrap_after(&format!("{KEEP_GAPS}({BEGIN_GAPS}(), "), start(e), end(e));
         }
@@ -257,7 +268,7 @@ impl<'s> Rewriter<'s> {
 
     /// Adds tags around the macro between these offsets, so that the variables it captures may be
     /// unknown.
-    fn enclose(&mut self, from: usize, to: usize, source: &'s str) {
+    fn wrap_macro_definition(&mut self, from: usize, to: usize, source: &'s str) {
         let closing = self
             .tokens
             .iter()
@@ -280,7 +291,7 @@ impl<'s> Rewriter<'s> {
     }
 
     /// Wraps the value of an assignment, so that it becomes a placeholder if it is unknown.
-    fn keep_gaps(&mut self, target: &Expr<'_>, value: &Expr<'_>) {
+    fn wrap_assigned_value(&mut self, target: &Expr<'_>, value: &Expr<'_>) {
         let sign = self
             .tokens
             .iter()
@@ -288,7 +299,7 @@ impl<'s> Rewriter<'s> {
             .map(|(_, _, end)| *end);
         if let Some(sign) = sign {
             self.begin_gaps(KEEP_GAPS, sign);
-            self.insert(self.end_outside(value), 0, i64::MAX, ")");
+            self.insert(self.end_with_parentheses(value), 0, i64::MAX, ")");
         }
     }
 
@@ -299,7 +310,7 @@ impl<'s> Rewriter<'s> {
     }
 
     /// Returns the end offset of an expression, including enclosing parentheses.
-    fn end_outside(&self, e: &Expr<'_>) -> usize {
+    fn end_with_parentheses(&self, e: &Expr<'_>) -> usize {
         let after = self
             .tokens
             .iter()
@@ -339,8 +350,8 @@ impl<'s> Rewriter<'s> {
             source[open.1..open.2].trim_end_matches(['-', '+']),
             source[close.1..close.2].trim_start_matches(['-', '+']),
         );
-        let mut come = SideEffects { source, ..SideEffects::default() };
-        body.into_iter().for_each(|stmt| come.stmt(stmt));
+        let mut effects = SideEffects { source, ..SideEffects::default() };
+        body.into_iter().for_each(|stmt| effects.stmt(stmt));
         let is_alone =
             before.trim_end_matches([' ', '\t']).chars().next_back().is_none_or(|c| c == '\n')
                 && after.starts_with('\n');
@@ -348,10 +359,10 @@ impl<'s> Rewriter<'s> {
         if is_alone {
             text.push('\n');
         }
-        for name in &come.sets {
+        for name in &effects.sets {
             text.push_str(&format!("{open} set {name} = {UNKNOWN} {close}"));
         }
-        if come.is_lost {
+        if effects.is_lost {
             text.push_str(&format!("{open} set _lost = {FORGET}() {close}"));
         }
         (open.to_owned(), text, close.to_owned())
@@ -359,7 +370,7 @@ impl<'s> Rewriter<'s> {
 
     /// Rewrites an `if` so that it prints a placeholder instead of a branch if its condition is
     /// unknown.
-    fn sketch_if(&mut self, c: &IfCond<'_>, source: &'s str) {
+    fn rewrite_partial_if(&mut self, c: &IfCond<'_>, source: &'s str) {
         let Some(tag) = self.tag(start(&c.expr)) else { return };
         let (open, text, close) =
             self.skipped_body(tag, c.true_body.iter().chain(&c.false_body), source);
@@ -370,7 +381,7 @@ impl<'s> Rewriter<'s> {
 
     /// Rewrites a `for` so that it prints a placeholder instead of looping if its iterable is
     /// unknown.
-    fn sketch_loop(&mut self, f: &ForLoop<'_>, source: &'s str) {
+    fn rewrite_partial_loop(&mut self, f: &ForLoop<'_>, source: &'s str) {
         let Some(tag) = self.tag(start(&f.iter)) else { return };
         let is_in = |(token, at, _): &(Token<'_>, usize, usize)| {
             matches!(token, Token::Ident("in")) && *at <= start(&f.iter)
@@ -387,7 +398,7 @@ impl<'s> Rewriter<'s> {
         let (open, text, close) = self.skipped_body(tag, f.body.iter().chain(&f.else_body), source);
         self.edits.push(Edit { start: word, end: from, rank: 2, order: 0, text: "if".into() });
         self.begin_gaps(OPEN, from);
-        let at = self.end_outside(&f.iter);
+        let at = self.end_with_parentheses(&f.iter);
         let header = self
             .filtered_loop_variable(f)
             .map_or_else(|| format!("for {target} in"), |name| Self::filtered_loop_start(&name));

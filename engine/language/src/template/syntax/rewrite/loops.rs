@@ -11,9 +11,9 @@
 //! In the body, `loop.last` becomes `_loop7.last()`. MiniJinja runs the `else` block after a
 //! `break` in the first iteration.
 
-use super::gaps::{CHANGE, arguments};
+use super::gaps::{MUTATING_METHODS, arguments};
 use super::{FILTERED_LOOP, Rewriter, end, start};
-use crate::template::syntax::walk::{Visit, in_expr, in_stmt};
+use crate::template::syntax::walk::{Visit, walk_expr, walk_stmt};
 use minijinja::machinery::Token;
 use minijinja::machinery::ast::{Expr, ForLoop, Stmt};
 use std::collections::BTreeSet;
@@ -24,14 +24,14 @@ struct Variables(BTreeSet<String>);
 
 impl Visit for Variables {
     fn stmt(&mut self, stmt: &Stmt<'_>) {
-        in_stmt(self, stmt);
+        walk_stmt(self, stmt);
     }
 
     fn expr(&mut self, expr: &Expr<'_>) {
         if let Expr::Var(variable) = expr {
             self.0.insert(variable.id.to_owned());
         }
-        in_expr(self, expr);
+        walk_expr(self, expr);
     }
 
     fn target(&mut self, target: &Expr<'_>) {
@@ -50,7 +50,7 @@ pub(super) struct Mutations {
 }
 
 impl Mutations {
-    pub(super) fn of(template: &Stmt<'_>) -> Mutations {
+    pub(super) fn collect(template: &Stmt<'_>) -> Mutations {
         let mut mutations = Mutations::default();
         mutations.stmt(template);
         mutations
@@ -66,14 +66,14 @@ impl Mutations {
         }
     }
 
-    fn change(&mut self, subject: &Expr<'_>) {
+    fn record_mutation(&mut self, subject: &Expr<'_>) {
         self.has_change = true;
         self.variables.expr(subject);
     }
 
     /// Returns true if a loop's condition reads something that is changed, or calls a macro that
     /// may do so.
-    fn affect(&self, condition: &Expr<'_>, target: &Expr<'_>) -> bool {
+    fn affects_condition(&self, condition: &Expr<'_>, target: &Expr<'_>) -> bool {
         let (mut read, mut own) = (Variables::default(), Variables::default());
         read.expr(condition);
         own.expr(target);
@@ -97,31 +97,33 @@ impl Visit for Mutations {
                 .for_each(|(name, alias)| imported.expr(alias.as_ref().unwrap_or(name))),
             Stmt::Do(statement) => {
                 if let Expr::GetAttr(method) = &statement.call.expr {
-                    self.change(&method.expr);
+                    self.record_mutation(&method.expr);
                 }
             }
             _ => {}
         }
         self.macros.extend(imported.0);
-        in_stmt(self, stmt);
+        walk_stmt(self, stmt);
     }
 
     fn expr(&mut self, expr: &Expr<'_>) {
         if let Expr::Call(call) = expr {
             match &call.expr {
-                Expr::GetAttr(method) if CHANGE.contains(&method.name) => self.change(&method.expr),
+                Expr::GetAttr(method) if MUTATING_METHODS.contains(&method.name) => {
+                    self.record_mutation(&method.expr)
+                }
                 callee if self.is_macro(callee) => {
                     arguments(&call.args).for_each(|argument| self.variables.expr(argument))
                 }
                 _ => {}
             }
         }
-        in_expr(self, expr);
+        walk_expr(self, expr);
     }
 
     fn target(&mut self, target: &Expr<'_>) {
         if let Expr::GetAttr(attribute) = target {
-            self.change(&attribute.expr);
+            self.record_mutation(&attribute.expr);
         }
     }
 }
@@ -131,7 +133,7 @@ impl Rewriter<'_> {
     /// item.
     pub(super) fn filtered_loop_variable(&self, f: &ForLoop<'_>) -> Option<String> {
         let condition = f.filter_expr.as_ref()?;
-        (!f.recursive && self.mutations.affect(condition, &f.target))
+        (!f.recursive && self.mutations.affects_condition(condition, &f.target))
             .then(|| format!("_loop{}", start(condition)))
     }
 

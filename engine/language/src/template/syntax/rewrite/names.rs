@@ -140,6 +140,6 @@ const INTERNAL_NAMES: &[&str] = &[
 ];
 
 /// Returns true if a name is one of the internal helpers that the rewriter inserts into templates.
-pub(crate) fn is_own(name: &str) -> bool {
+pub(crate) fn is_internal_name(name: &str) -> bool {
     INTERNAL_NAMES.contains(&name)
 }

@@ -34,7 +34,7 @@ pub(super) fn without_unary_plus(source: &str, syntax: &SyntaxConfig) -> Option<
             || matches!(token, Ident("if" | "elif" | "else" | "and" | "or" | "not" | "in"))
     };
     let mut rewritten = None;
-    for pair in repair::spots(source, syntax).windows(2).rev() {
+    for pair in repair::token_spans(source, syntax).windows(2).rev() {
         if expects_operand(&pair[0].0) && matches!(pair[1].0, Token::Plus) {
             rewritten
                 .get_or_insert_with(|| source.to_owned())

@@ -1,7 +1,7 @@
 //! Parses JMESPath expressions.
 
 use super::Query;
-use crate::template::values::errors::refuse;
+use crate::template::values::errors::template_error;
 use minijinja::Error;
 use protocol::value::Value;
 
@@ -18,7 +18,7 @@ const PUNCTUATION: [&str; 25] = [
     "*", "|", "@", "&", "!", "<", ">", "-",
 ];
 
-fn tokens(text: &str) -> Result<Vec<Token>, Error> {
+fn tokenize(text: &str) -> Result<Vec<Token>, Error> {
     let mut out = Vec::new();
     let mut rest = text.trim_start();
     while let Some(c) = rest.chars().next() {
@@ -26,7 +26,7 @@ fn tokens(text: &str) -> Result<Vec<Token>, Error> {
             rest[1..]
                 .find(quote)
                 .map(|end| (&rest[1..=end], &rest[end + 2..]))
-                .ok_or_else(|| refuse(format!("json_query: {quote} is never closed")))
+                .ok_or_else(|| template_error(format!("json_query: {quote} is never closed")))
         };
         let tail = match c {
             '\'' => {
@@ -62,10 +62,9 @@ fn tokens(text: &str) -> Result<Vec<Token>, Error> {
                 &rest[end..]
             }
             other => {
-                let mark = PUNCTUATION
-                    .iter()
-                    .find(|m| rest.starts_with(**m))
-                    .ok_or_else(|| refuse(format!("json_query cannot read `{other}` in {text}")))?;
+                let mark = PUNCTUATION.iter().find(|m| rest.starts_with(**m)).ok_or_else(|| {
+                    template_error(format!("json_query cannot read `{other}` in {text}"))
+                })?;
                 out.push(Token::Mark(mark));
                 &rest[mark.len()..]
             }
@@ -81,11 +80,11 @@ struct Parser {
 }
 
 pub(super) fn parse(text: &str) -> Result<Query, Error> {
-    let mut parser = Parser { tokens: tokens(text)?, at: 0 };
+    let mut parser = Parser { tokens: tokenize(text)?, at: 0 };
     let query = parser.pipe()?;
     match parser.tokens.get(parser.at) {
         None => Ok(query),
-        Some(left) => Err(refuse(format!("json_query cannot read {text} after {left:?}"))),
+        Some(left) => Err(template_error(format!("json_query cannot read {text} after {left:?}"))),
     }
 }
 
@@ -97,7 +96,11 @@ impl Parser {
         found
     }
     fn expect(&mut self, mark: &str) -> Result<(), Error> {
-        if self.take(mark) { Ok(()) } else { Err(refuse(format!("json_query expected `{mark}`"))) }
+        if self.take(mark) {
+            Ok(())
+        } else {
+            Err(template_error(format!("json_query expected `{mark}`")))
+        }
     }
     fn number(&mut self) -> Option<i64> {
         match self.tokens.get(self.at) {
@@ -156,8 +159,11 @@ impl Parser {
         {
             return Ok(Query::Current);
         }
-        let token =
-            self.tokens.get(self.at).cloned().ok_or_else(|| refuse("json_query ends too early"))?;
+        let token = self
+            .tokens
+            .get(self.at)
+            .cloned()
+            .ok_or_else(|| template_error("json_query: unexpected end of expression"))?;
         self.at += 1;
         match token {
             Token::Name(name) if self.take("(") => {
@@ -173,7 +179,7 @@ impl Parser {
             Token::Mark("@") => Ok(Query::Current),
             Token::Mark("*") => {
                 self.at -= 1;
-                self.values(Query::Current)
+                self.object_projection(Query::Current)
             }
             Token::Mark("(") => {
                 let inner = self.pipe()?;
@@ -182,7 +188,7 @@ impl Parser {
             }
             Token::Mark("[") => self.list(),
             Token::Mark("{") => self.dict(),
-            other => Err(refuse(format!("json_query cannot read {other:?} here"))),
+            other => Err(template_error(format!("json_query cannot read {other:?} here"))),
         }
     }
 
@@ -199,7 +205,7 @@ impl Parser {
         let mut pairs = Vec::new();
         while !self.take("}") {
             let Some(Token::Name(name)) = self.tokens.get(self.at).cloned() else {
-                return Err(refuse("json_query expected a name in {…}"));
+                return Err(template_error("json_query expected a name in {…}"));
             };
             self.at += 1;
             self.expect(":")?;
@@ -210,14 +216,14 @@ impl Parser {
     }
 
     /// Parses `*`, the projection over the values of the object `of`, and what follows it.
-    fn values(&mut self, of: Query) -> Result<Query, Error> {
+    fn object_projection(&mut self, of: Query) -> Result<Query, Error> {
         self.expect("*")?;
-        self.each(Query::Values(Box::new(of)))
+        self.projection_tail(Query::Values(Box::new(of)))
     }
 
     /// Parses what follows a projection, and returns the query that applies it to each item of
     /// `of`.
-    fn each(&mut self, of: Query) -> Result<Query, Error> {
+    fn projection_tail(&mut self, of: Query) -> Result<Query, Error> {
         let rest = self.postfix(Query::Current, true)?;
         Ok(Query::Each(Box::new(of), Box::new(rest)))
     }
@@ -228,7 +234,7 @@ impl Parser {
         loop {
             if self.take(".") {
                 if matches!(self.tokens.get(self.at), Some(Token::Mark("*"))) {
-                    left = self.values(left)?;
+                    left = self.object_projection(left)?;
                     continue;
                 }
                 let next = if self.take("[") { self.list()? } else { self.primary()? };
@@ -236,9 +242,9 @@ impl Parser {
             } else if self.take("[?") {
                 let test = self.pipe()?;
                 self.expect("]")?;
-                left = self.each(Query::Filter(Box::new(left), Box::new(test)))?;
+                left = self.projection_tail(Query::Filter(Box::new(left), Box::new(test)))?;
             } else if !inside && self.take("[]") {
-                left = self.each(Query::Flatten(Box::new(left)))?;
+                left = self.projection_tail(Query::Flatten(Box::new(left)))?;
             } else if self.take("[") {
                 left = self.bracket(left)?;
             } else {
@@ -251,7 +257,7 @@ impl Parser {
     fn bracket(&mut self, left: Query) -> Result<Query, Error> {
         if self.take("*") {
             self.expect("]")?;
-            return self.each(left);
+            return self.projection_tail(left);
         }
         let first = self.number();
         if let Some(index) = first
@@ -263,7 +269,7 @@ impl Parser {
         let stop = self.number();
         let step = if self.take(":") { self.number() } else { None };
         self.expect("]")?;
-        self.each(Query::Then(
+        self.projection_tail(Query::Then(
             Box::new(left),
             Box::new(Query::Slice(first, stop, step.filter(|s| *s != 0).unwrap_or(1))),
         ))
