@@ -3,7 +3,7 @@
 mod guard;
 mod task_review;
 
-use super::fingerprint::{Fingerprint, is_open_version};
+use super::fingerprint::{Fingerprint, is_minimum_version};
 use super::staleness::Common;
 use super::{Plan, PlannedChange, PlannedField, PlannedPlay, PlannedTask, Row, part, staleness};
 pub use guard::Confirm;
@@ -72,7 +72,7 @@ fn rows<'p>(plan: &'p Plan, host: &str, by_path: bool) -> IndexMap<Key<'p>, Vec<
 
 /// Returns the index of the planned result that matches `found`, preferring one with the same
 /// resources. The bool is true if that result covers only the known items of a partly unknown loop.
-fn same<'p>(
+fn find_matching_row<'p>(
     mut planned: impl Iterator<Item = &'p Row> + Clone,
     found: &Row,
 ) -> Option<(usize, bool)> {
@@ -83,8 +83,8 @@ fn same<'p>(
             .collect::<Vec<_>>()
     };
     let all = names(found);
-    if let Some(alike) = planned.clone().position(|row| names(row) == all) {
-        return Some((alike, false));
+    if let Some(matching_index) = planned.clone().position(|row| names(row) == all) {
+        return Some((matching_index, false));
     }
     let open = planned.clone().position(Row::is_unknown);
     let certain = || planned.clone().position(|row| !row.is_unknown() && !row.changes.is_empty());
@@ -168,14 +168,14 @@ fn compare_host(saved: &Plan, new: &Plan, host: &str, rules: Rules) -> Vec<Devia
     let (mut open, mut undone) = (false, Vec::new());
     for Pair { expected, found, is_part } in pair_results(saved, new, host) {
         let rules = Rules { is_part, ..rules };
-        open |= expected.is_some_and(|(task, row)| may_bring_tasks(task, row));
+        open |= expected.is_some_and(|(task, row)| is_unknown_include(task, row));
         let Some((task, _)) = found.or(expected) else { continue };
         if let Some(((planned, _), (now, _))) = expected.zip(found).filter(|_| rules.shown) {
             all.extend(header_difference(planned, now).map(|(what, expected, found)| {
                 deviation(host, task, what.into(), expected, found)
             }));
         }
-        let silent = Row::silent();
+        let silent = Row::unchanged_result();
         let found = found.map_or(&silent, |(_, row)| row);
         let expected = expected.map(|(_, row)| row);
         if is_unexpected_handled_failure(expected, found) {
@@ -225,7 +225,7 @@ fn pair_results<'p>(saved: &'p Plan, new: &'p Plan, host: &str) -> Vec<Pair<'p>>
     let mut pairs = Vec::new();
     for (key, mut planned) in saved {
         for found in new.get_mut(&key).map(std::mem::take).unwrap_or_default() {
-            let same = same(planned.iter().map(|(_, row)| *row), found.1);
+            let same = find_matching_row(planned.iter().map(|(_, row)| *row), found.1);
             let (expected, is_part) =
                 same.map_or((None, false), |(at, is_part)| (Some(planned.remove(at)), is_part));
             pairs.push(Pair { expected, found: Some(found), is_part });
@@ -262,7 +262,7 @@ fn deviation(
 
 /// Returns true for an include whose result was unknown at plan time, so its tasks are not in the
 /// plan.
-fn may_bring_tasks(task: &PlannedTask, row: &Row) -> bool {
+fn is_unknown_include(task: &PlannedTask, row: &Row) -> bool {
     row.is_unknown() && playbook::short_name(&task.module).starts_with("include")
 }
 
@@ -316,27 +316,35 @@ fn differences(
     // Use a queue, because the changes are usually in the same order.
     let mut left: VecDeque<&PlannedChange> = found.changes.iter().collect();
     // A newer version may depend on other packages.
-    let others_may_come =
-        planned.iter().any(is_open_package) && found.changes.iter().any(is_package_to_come);
-    let is_expected = |change: &PlannedChange| others_may_come && is_package_to_come(change);
+    let may_add_dependencies = planned.iter().any(has_unknown_version)
+        && found.changes.iter().any(is_package_install_or_update);
+    let is_expected =
+        |change: &PlannedChange| may_add_dependencies && is_package_install_or_update(change);
     for change in planned {
         match matching(change, &left).and_then(|at| left.remove(at)) {
-            Some(other) if other.action != change.action && !is_open(change) => {
+            Some(other) if other.action != change.action && !has_unknown_before_state(change) => {
                 all.push((resource(change), describe_change(change), describe_change(other)))
             }
             Some(other) => all.extend(fields(change, other, rules)),
             // Something earlier may already have made this change.
-            None if rules.all_needed && !is_open(change) && !is_expected(change) => all.push((
-                resource(change),
-                describe_change(change),
-                "no such change is needed".into(),
-            )),
+            None if rules.all_needed
+                && !has_unknown_before_state(change)
+                && !is_expected(change) =>
+            {
+                all.push((
+                    resource(change),
+                    describe_change(change),
+                    "no such change is needed".into(),
+                ))
+            }
             None => {}
         }
     }
     left.retain(|found| {
         !is_expected(found)
-            && !planned.iter().any(|change| stands_in(change, found) || reaches(change, found))
+            && !planned.iter().any(|change| {
+                creates_planned_parent(change, found) || only_sets_attributes_below(change, found)
+            })
     });
     // If a failed task was ignored, a later one may make its change.
     let is_same = |planned: &PlannedChange, found: &PlannedChange| {
@@ -360,7 +368,7 @@ fn differences(
 fn matching(planned: &PlannedChange, found: &VecDeque<&PlannedChange>) -> Option<usize> {
     let is_same =
         |other: &PlannedChange| (&planned.kind, &planned.name) == (&other.kind, &other.name);
-    if !is_open(planned) || planned.fields.is_empty() {
+    if !has_unknown_before_state(planned) || planned.fields.is_empty() {
         return found.iter().position(|other| is_same(other));
     }
     // Some of a unit's changes may not be needed. For a file to be removed, the old content was
@@ -368,11 +376,11 @@ fn matching(planned: &PlannedChange, found: &VecDeque<&PlannedChange>) -> Option
     let shares = |other: &PlannedChange| {
         other.fields.iter().any(|field| planned.fields.iter().any(|own| own.name == field.name))
     };
-    let goes = |other: &PlannedChange| {
-        let go = planned.action == Action::Delete && other.action == Action::Delete;
-        go && is_path(&planned.kind) && is_path(&other.kind) && planned.name == other.name
+    let is_matching_removal = |other: &PlannedChange| {
+        let both_delete = planned.action == Action::Delete && other.action == Action::Delete;
+        both_delete && is_path(&planned.kind) && is_path(&other.kind) && planned.name == other.name
     };
-    found.iter().position(|other| is_same(other) && shares(other) || goes(other))
+    found.iter().position(|other| is_same(other) && shares(other) || is_matching_removal(other))
 }
 
 /// Returns true for the resource kinds `file`, `directory` and `link`.
@@ -382,18 +390,18 @@ fn is_path(kind: &str) -> bool {
 
 /// Returns true if `found` creates a parent directory of a planned file, where a package was
 /// expected to provide both.
-fn stands_in(planned: &PlannedChange, found: &PlannedChange) -> bool {
-    let makes =
+fn creates_planned_parent(planned: &PlannedChange, found: &PlannedChange) -> bool {
+    let creates_directory =
         found.action == Action::Create && found.kind == "directory" && is_path(&planned.kind);
-    makes
-        && is_open(planned)
+    creates_directory
+        && has_unknown_before_state(planned)
         && planned.name != found.name
         && Path::new(&planned.name).starts_with(&found.name)
 }
 
 /// Returns true if `found` only sets the mode, owner or group under a directory whose contents were
 /// unknown to `planned`.
-fn reaches(planned: &PlannedChange, found: &PlannedChange) -> bool {
+fn only_sets_attributes_below(planned: &PlannedChange, found: &PlannedChange) -> bool {
     let is_below = planned.fields.iter().any(|field| field.name == BELOW)
         && Path::new(&found.name).starts_with(&planned.name);
     let only_attributes = || {
@@ -428,12 +436,12 @@ fn describe_change(change: &PlannedChange) -> String {
 }
 
 /// Returns true for a package whose version is known only after apply.
-fn is_open_package(change: &PlannedChange) -> bool {
-    let is_open = |field: &PlannedField| {
-        is_open_version(&change.kind, &field.name, &field.after) || is_unknown(&field.after)
+fn has_unknown_version(change: &PlannedChange) -> bool {
+    let is_unresolved = |field: &PlannedField| {
+        is_minimum_version(&change.kind, &field.name, &field.after) || is_unknown(&field.after)
     };
-    is_package_to_come(change)
-        && change.fields.iter().any(|field| field.name == "version" && is_open(field))
+    is_package_install_or_update(change)
+        && change.fields.iter().any(|field| field.name == "version" && is_unresolved(field))
 }
 
 /// Returns true if a value is the "known after apply" placeholder.
@@ -454,11 +462,11 @@ fn is_planned_version_or_newer(planned: &PlannedField, now: &PlannedField) -> bo
 fn starts_instead_of_restarting(planned: &PlannedField, now: &PlannedField) -> bool {
     let restarts =
         planned.name == "state" && matches!(planned.after.as_str(), Some("restarted" | "reloaded"));
-    restarts && is_open_field(planned) && now.after.as_str() == Some("started")
+    restarts && has_unknown_old_value(planned) && now.after.as_str() == Some("started")
 }
 
 /// Returns true for any package change other than a removal.
-fn is_package_to_come(change: &PlannedChange) -> bool {
+fn is_package_install_or_update(change: &PlannedChange) -> bool {
     change.kind == "package" && change.action != Action::Delete
 }
 
@@ -467,17 +475,19 @@ fn is_package_to_come(change: &PlannedChange) -> bool {
 /// not.
 fn covers_action(planned: &PlannedChange, found: &PlannedChange) -> bool {
     planned.action == found.action
-        || is_open(planned) && planned.action != Action::Delete && found.action != Action::Delete
+        || has_unknown_before_state(planned)
+            && planned.action != Action::Delete
+            && found.action != Action::Delete
 }
 
 /// Returns true if the plan did not know the state before the change.
-fn is_open(change: &PlannedChange) -> bool {
-    change.fields.iter().any(is_open_field)
+fn has_unknown_before_state(change: &PlannedChange) -> bool {
+    change.fields.iter().any(has_unknown_old_value)
         || change.fields.is_empty() && change.brought_by.is_some()
 }
 
 /// Returns true if the plan did not know an attribute's value before the change.
-fn is_open_field(field: &PlannedField) -> bool {
+fn has_unknown_old_value(field: &PlannedField) -> bool {
     field.seal.as_ref().is_some_and(|seal| seal.before.is_none())
 }
 
@@ -492,7 +502,7 @@ fn fields(
     let mut all = Vec::new();
     for field in &planned.fields {
         let Some(other) = found.fields.iter().find(|f| f.name == field.name) else {
-            if rules.all_needed && !is_open_field(field) {
+            if rules.all_needed && !has_unknown_old_value(field) {
                 all.push((name(&field.name), value(field, &field.before), "as declared".into()));
             }
             continue;
@@ -530,7 +540,10 @@ fn fields(
             continue;
         }
         let shows = || {
-            ("as shown".to_owned(), "not what would be done: somebody changed the plan".to_owned())
+            (
+                "as shown".to_owned(),
+                "not what would be applied: the plan file was edited".to_owned(),
+            )
         };
         let (Some(seal), Some(now)) = (&field.seal, &other.seal) else {
             if rules.shown
@@ -541,25 +554,27 @@ fn fields(
             }
             continue;
         };
-        if seal.after.is_some() && !seal.comes_to(now) {
+        if seal.after.is_some() && !seal.has_same_new_value(now) {
             let found = staleness::text(field, other, Common::Before)
                 .unwrap_or_else(|| value(other, &other.after));
             all.push((format!("{} to be", name(&field.name)), value(field, &field.after), found));
         } else if rules.shown
-            && !is_open_version(&planned.kind, &field.name, &field.after)
+            && !is_minimum_version(&planned.kind, &field.name, &field.after)
             && !is_displayed_correctly(field, other)
         {
             all.push((name(&field.name), shows().0, shows().1));
         }
     }
     // A new resource has attributes that no task declares.
-    let is_made = is_open(planned) && found.action == Action::Create;
-    let comes_along = |f: &&PlannedField| {
-        is_made && matches!(f.name.as_str(), "state" | "mode" | "owner" | "group")
+    let is_created = has_unknown_before_state(planned) && found.action == Action::Create;
+    let is_implied_by_creation = |f: &&PlannedField| {
+        is_created && matches!(f.name.as_str(), "state" | "mode" | "owner" | "group")
     };
     let was_not_recorded = |f: &&PlannedField| rules.is_legacy && f.name == ARGUMENTS_FIELD;
     let new = found.fields.iter().filter(|f| {
-        planned.fields.iter().all(|p| p.name != f.name) && !comes_along(f) && !was_not_recorded(f)
+        planned.fields.iter().all(|p| p.name != f.name)
+            && !is_implied_by_creation(f)
+            && !was_not_recorded(f)
     });
     all.extend(
         new.map(|field| (name(&field.name), "as declared".into(), value(field, &field.before))),
@@ -574,13 +589,14 @@ fn is_displayed_correctly(planned: &PlannedField, now: &PlannedField) -> bool {
         .seal
         .as_ref()
         .map_or((true, true), |seal| (seal.before.is_some(), seal.after.is_some()));
-    let alike = |known: bool, planned: &Value, now: &Value| {
+    let values_match = |known: bool, planned: &Value, now: &Value| {
         let (planned, now) = (planned.to_json(), now.to_json());
         planned == now || !known && planned == Value::unknown("").to_json()
     };
     match (&planned.diff, &now.diff) {
         (None, None) => {
-            alike(before, &planned.before, &now.before) && alike(after, &planned.after, &now.after)
+            values_match(before, &planned.before, &now.before)
+                && values_match(after, &planned.after, &now.after)
         }
         (Some(planned), Some(now)) if before => planned == now,
         // If the old content was unknown, the plan showed the whole text, which must contain every
@@ -598,10 +614,14 @@ fn is_displayed_correctly(planned: &PlannedField, now: &PlannedField) -> bool {
 /// side shows is ignored.
 fn matches_known_part(planned: &PlannedField, now: &PlannedField) -> bool {
     match (&planned.diff, &now.diff, planned.partial) {
-        (Some(planned), Some(now), Some(Partial::Gaps)) => part::fills_all(planned, now),
-        (Some(planned), Some(now), _) => part::has_only(planned, now),
+        (Some(planned), Some(now), Some(Partial::Gaps)) => {
+            part::produces_planned_text(planned, now)
+        }
+        (Some(planned), Some(now), _) => part::adds_only_planned_lines(planned, now),
         (None, None, Some(Partial::Gaps)) => match (planned.after.as_str(), now.after.as_str()) {
-            (Some(planned), Some(now)) => now.contains(REDACTED) || part::fills(planned, now),
+            (Some(planned), Some(now)) => {
+                now.contains(REDACTED) || part::matches_pattern(planned, now)
+            }
             _ => true,
         },
         _ => true,
@@ -635,7 +655,7 @@ fn value(field: &PlannedField, value: &Value) -> String {
 
 impl Row {
     /// Returns a successful result without changes.
-    fn silent() -> Row {
+    fn unchanged_result() -> Row {
         use crate::event::{Changed, Status};
         Row {
             status: Status::Ok,

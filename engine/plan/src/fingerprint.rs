@@ -23,14 +23,14 @@ const PBKDF2_ROUNDS: NonZeroU32 = NonZeroU32::new(100_000).expect("more than non
 impl Fingerprint {
     /// Returns true if both fingerprints have the same new value, apart from the path of the
     /// repository's clone.
-    pub(super) fn comes_to(&self, other: &Fingerprint) -> bool {
+    pub(super) fn has_same_new_value(&self, other: &Fingerprint) -> bool {
         self.after == other.after || self.anywhere.is_some() && self.anywhere == other.anywhere
     }
 }
 
 /// Returns true if an attribute is a package version of the form "this or newer", so the exact
 /// version is known only after apply.
-pub(super) fn is_open_version(kind: &str, field: &str, after: &Value) -> bool {
+pub(super) fn is_minimum_version(kind: &str, field: &str, after: &Value) -> bool {
     kind == "package"
         && field == "version"
         && after.as_str().is_some_and(|version| version.ends_with(OR_NEWER))
@@ -96,7 +96,7 @@ impl Fingerprinter {
         let of = |change: &Change| {
             let after = |field: &Field| {
                 known(&field.after)
-                    .filter(|_| !is_open_version(&change.kind, &field.name, &field.after))
+                    .filter(|_| !is_minimum_version(&change.kind, &field.name, &field.after))
             };
             change
                 .fields

@@ -184,21 +184,21 @@ impl PlannedChange {
     /// Returns the note "may already be so" if the plan cannot tell whether a file already has the
     /// lines that the task ensures.
     pub fn doubt(&self) -> Option<&'static str> {
-        let in_words = |field: &PlannedField| {
+        let is_word_diff = |field: &PlannedField| {
             field.partial == Some(Partial::Lines)
                 && field.diff.is_none()
                 && matches!(field.after, Value::Str(_))
         };
         let is_open = self.brought_by.is_none()
             && !self.fields.is_empty()
-            && self.fields.iter().all(in_words);
+            && self.fields.iter().all(is_word_diff);
         is_open.then_some("may already be so")
     }
 
     /// Returns the attributes worth showing. Omits an obvious `state`, such as that a new file is a
     /// file.
     pub fn telling(&self) -> impl Iterator<Item = &PlannedField> {
-        let said = |field: &PlannedField| match self.action {
+        let describe = |field: &PlannedField| match self.action {
             Action::Create => field.after.as_str() == Some(&self.kind),
             Action::Delete => {
                 field.before.as_str() == Some(&self.kind) || self.brought_by.is_some()
@@ -207,7 +207,7 @@ impl PlannedChange {
         };
         // A plan stores only the fingerprint of an external module's arguments.
         self.fields.iter().filter(move |field| {
-            field.name != compare::ARGUMENTS_FIELD && (field.name != "state" || !said(field))
+            field.name != compare::ARGUMENTS_FIELD && (field.name != "state" || !describe(field))
         })
     }
 }

@@ -29,9 +29,9 @@ impl<'t> TextPattern<'t> {
         let mut before = Some(first);
         let rest = parts.into_iter().map(|part| {
             // True if the placeholder is preceded only by whitespace on its line.
-            let is_alone = before
+            let is_alone_on_line = before
                 .is_some_and(|text| text.rsplit('\n').next().unwrap_or_default().trim().is_empty());
-            let own_lines = part.strip_prefix('\n').filter(|_| is_alone);
+            let own_lines = part.strip_prefix('\n').filter(|_| is_alone_on_line);
             before = Some(part).filter(|part| part.contains('\n'));
             own_lines.map_or((part, false), |part| (part, true))
         });
@@ -41,34 +41,35 @@ impl<'t> TextPattern<'t> {
 
 /// Returns true if `text` matches `shown`, in which each placeholder for an unknown or redacted
 /// value matches any text.
-pub(super) fn fills(shown: &str, text: &str) -> bool {
+pub(super) fn matches_pattern(shown: &str, text: &str) -> bool {
     let TextPattern { first, rest } = TextPattern::read(shown);
     let Some((last, between)) = rest.split_last() else { return shown == text };
     let Some(mut left) = text.strip_prefix(first) else { return false };
     // A part that starts a line may be preceded only by whitespace.
-    let may_stand = |left: &str, at: usize, begins: bool| {
+    let is_valid_position = |left: &str, at: usize, begins: bool| {
         !begins || left[..at].rsplit('\n').next().unwrap_or_default().trim().is_empty()
     };
     for (part, begins) in between {
-        let Some((at, _)) = left.match_indices(part).find(|(at, _)| may_stand(left, *at, *begins))
+        let Some((at, _)) =
+            left.match_indices(part).find(|(at, _)| is_valid_position(left, *at, *begins))
         else {
             return false;
         };
         left = &left[at + part.len()..];
     }
-    left.ends_with(last.0) && may_stand(left, left.len() - last.0.len(), last.1)
+    left.ends_with(last.0) && is_valid_position(left, left.len() - last.0.len(), last.1)
 }
 
 /// Returns true if the diff `now` produces the same text as the diff `planned`, with any values for
 /// the placeholders, and changes no lines outside the planned hunks.
-pub(super) fn fills_all(planned: &str, now: &str) -> bool {
+pub(super) fn produces_planned_text(planned: &str, now: &str) -> bool {
     if planned.starts_with("@@ -0,0 ") && !now.starts_with("@@ -0,0 ") {
         // The old content was unknown, so everything shown now must be part of what the plan shows.
         let all: Vec<&str> = hunks(planned).into_iter().flat_map(|hunk| hunk.new).collect();
         return hunks(now).iter().all(|hunk| is_part(&all, &hunk.new));
     }
     let (planned, mut changes) = (hunks(planned), changes(now));
-    let is_right = planned.iter().all(|hunk| {
+    let matches_old_text = planned.iter().all(|hunk| {
         let end = hunk.from + hunk.old.len();
         let within =
             |change: &LineChange<'_>| change.from >= hunk.from && change.from + change.gone <= end;
@@ -79,9 +80,9 @@ pub(super) fn fills_all(planned: &str, now: &str) -> bool {
             at = change.from + change.gone;
         }
         text.extend(hunk.old[at - hunk.from..].iter().copied());
-        fills(&hunk.new.concat(), &text)
+        matches_pattern(&hunk.new.concat(), &text)
     });
-    is_right && changes.is_empty()
+    matches_old_text && changes.is_empty()
 }
 
 /// Returns true if `lines` match a consecutive run of the lines `shown`, whose placeholders match
@@ -92,14 +93,14 @@ fn is_part(shown: &[&str], lines: &[&str]) -> bool {
         shown
             .iter()
             .enumerate()
-            .filter(move |(_, shown)| fills(shown, line))
+            .filter(move |(_, shown)| matches_pattern(shown, line))
             .map(|(at, _)| at)
             .collect::<Vec<_>>()
     };
     let (starts, ends, text) = (places(first), places(last), lines.concat());
-    starts
-        .iter()
-        .any(|from| ends.iter().any(|to| from <= to && fills(&shown[*from..=*to].concat(), &text)))
+    starts.iter().any(|from| {
+        ends.iter().any(|to| from <= to && matches_pattern(&shown[*from..=*to].concat(), &text))
+    })
 }
 
 /// A diff hunk: its old and new lines, and the number of lines before it in the old text.
@@ -149,14 +150,14 @@ fn hunks(diff: &str) -> Vec<Hunk<'_>> {
 /// text.
 fn changes(diff: &str) -> Vec<LineChange<'_>> {
     let (mut changes, mut at): (Vec<LineChange<'_>>, usize) = (Vec::new(), 0);
-    let mut goes_on = false;
+    let mut continues_change = false;
     for line in diff.split_inclusive('\n') {
         if let Some(from) = lines_before(line) {
-            (at, goes_on) = (from, false);
+            (at, continues_change) = (from, false);
             continue;
         }
         let is_change = line.starts_with(['-', '+']);
-        if is_change && !goes_on {
+        if is_change && !continues_change {
             changes.push(LineChange { from: at, gone: 0, new: Vec::new() });
         }
         if let Some(change) = changes.last_mut().filter(|_| is_change) {
@@ -166,14 +167,14 @@ fn changes(diff: &str) -> Vec<LineChange<'_>> {
             }
         }
         at += usize::from(line.starts_with([' ', '-']));
-        goes_on = is_change || goes_on && line.starts_with('\\');
+        continues_change = is_change || continues_change && line.starts_with('\\');
     }
     changes
 }
 
 /// Returns true if every line that the diff `now` adds is shown in the diff `planned`. Extra blank
 /// lines are allowed, and a replaced line may keep some of its words.
-pub(super) fn has_only(planned: &str, now: &str) -> bool {
+pub(super) fn adds_only_planned_lines(planned: &str, now: &str) -> bool {
     let shown: Vec<&str> =
         planned.lines().filter_map(|line| line.strip_prefix(['+', ' '])).collect();
     let known: HashSet<&str> = shown.iter().copied().collect();
@@ -200,8 +201,9 @@ pub(super) fn has_only(planned: &str, now: &str) -> bool {
             let mut ends = (at + 1..=new.len()).filter(|end| fits[*end]);
             fits[at] = fits[at + 1] && is_known(new[at])
                 || !open.is_empty()
-                    && ends
-                        .any(|end| open.iter().any(|shown| fills(shown, &new[at..end].join("\n"))));
+                    && ends.any(|end| {
+                        open.iter().any(|shown| matches_pattern(shown, &new[at..end].join("\n")))
+                    });
         }
         fits[0]
     })
@@ -219,7 +221,7 @@ mod tests {
 
     #[test]
     fn only_values_that_were_not_known_may_be_anything() {
-        for (shown, text, is) in [
+        for (shown, text, expected) in [
             ("a = 1", "a = 1", true),
             ("a = 1", "a = 12", false),
             ("a = (known after apply)", "a = 12", true),
@@ -235,7 +237,7 @@ mod tests {
             ("a = (known after apply)\nb\n", "a = b\n", false),
             ("a = (sensitive), b = (known after apply).", "a = 1, b = 2.", true),
         ] {
-            assert_eq!(fills(shown, text), is, "{shown}: {text}");
+            assert_eq!(matches_pattern(shown, text), expected, "{shown}: {text}");
         }
     }
 
@@ -244,7 +246,7 @@ mod tests {
         let old = "1\n2\n3\n4\n5\n6\n7\n8\n9\n";
         let planned =
             unified(old, &old.replace('5', "five = (known after apply)").replace('7', "seven"));
-        let fits = |new: &str| fills_all(&planned, &unified(old, new));
+        let fits = |new: &str| produces_planned_text(&planned, &unified(old, new));
         assert!(fits(&old.replace('5', "five = 5\n5").replace('7', "seven")));
         assert!(!fits(&old.replace('5', "six = 5").replace('7', "seven")));
         assert!(!fits(&old.replace('5', "five = 5").replace('7', "eight")));
@@ -253,7 +255,7 @@ mod tests {
         // further down.
         let servers = "1\n2\n3\ns 1\ns 2\ns 3\ns 4\ns 5\ns 6\ns 7\ns 8\ns 9\nend\n";
         let planned = unified(servers, "1\n2\n3\n(known after apply)\nend\nmore\n");
-        let fits = |new: &str| fills_all(&planned, &unified(servers, new));
+        let fits = |new: &str| produces_planned_text(&planned, &unified(servers, new));
         assert!(
             fits(&(servers.replace("s 5", "s five") + "more\n")) && fits("1\n2\n3\nend\nmore\n")
         );
@@ -263,20 +265,20 @@ mod tests {
                 && !fits(&(servers.replace('1', "one") + "more\n"))
         );
         let new = unified("", "a\nb = (known after apply)\nc\n");
-        assert!(fills_all(&new, &unified("", "a\nb = 1\nc\n")));
-        assert!(!fills_all(&new, &unified("", "a\nb = 1\n")), "a line is missing");
+        assert!(produces_planned_text(&new, &unified("", "a\nb = 1\nc\n")));
+        assert!(!produces_planned_text(&new, &unified("", "a\nb = 1\n")), "a line is missing");
         assert!(
-            fills_all(&new, &unified("a\nb = 0\nc\n", "a\nb = 1\nc\n")),
+            produces_planned_text(&new, &unified("a\nb = 0\nc\n", "a\nb = 1\nc\n")),
             "a package has brought the rest"
         );
-        assert!(!fills_all(&new, &unified("a\nb = 0\nd\n", "a\nb = 1\nd\n")));
-        assert!(!fills_all(&new, &unified("", "a\nb = 1\nc\nd\n")));
+        assert!(!produces_planned_text(&new, &unified("a\nb = 0\nd\n", "a\nb = 1\nd\n")));
+        assert!(!produces_planned_text(&new, &unified("", "a\nb = 1\nc\nd\n")));
     }
 
     #[test]
     fn an_edit_brings_the_lines_that_are_shown_and_no_more() {
         let shown = "+Port 22\n+Match (known after apply)\n";
-        for (old, new, is) in [
+        for (old, new, expected) in [
             ("Port 2\n", "Port 22\n", true),
             ("Port 2\n", "Port 2222\n", false),
             ("Port 2\n", "Port 22 # and more\n", false),
@@ -288,7 +290,7 @@ mod tests {
             ("", "Port 22\nPermitRootLogin yes\n", false),
             ("a,b key\n", "b key\n", true),
         ] {
-            assert_eq!(has_only(shown, &unified(old, new)), is, "{new}");
+            assert_eq!(adds_only_planned_lines(shown, &unified(old, new)), expected, "{new}");
         }
     }
 }

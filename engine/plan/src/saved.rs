@@ -224,10 +224,10 @@ pub fn is_saved(path: &Path) -> bool {
     let Ok(bytes) = std::fs::read(path) else { return false };
     // Treat a truncated plan as a plan, because the playbook parser would give a confusing error.
     serde_json::from_slice::<Head>(&bytes).is_ok_and(|head| head.format == FORMAT)
-        || begins_as_saved(&bytes)
+        || has_saved_plan_header(&bytes)
 }
 
-fn begins_as_saved(bytes: &[u8]) -> bool {
+fn has_saved_plan_header(bytes: &[u8]) -> bool {
     let start = String::from_utf8_lossy(&bytes[..bytes.len().min(100)])
         .split_whitespace()
         .collect::<String>();
@@ -235,7 +235,7 @@ fn begins_as_saved(bytes: &[u8]) -> bool {
 }
 
 /// Writes a serialized plan to a file that only its owner can read.
-fn written(path: &Path, text: &str) -> Result<()> {
+fn write_private_file(path: &Path, text: &str) -> Result<()> {
     private(path, text.as_bytes()).map_err(|e| {
         Box::new(
             Diagnostic::new(Kind::System, format!("cannot write the plan `{}`", path.display()))
@@ -274,7 +274,7 @@ impl Saved {
         let bytes = std::fs::read(path).map_err(|e| language::files::unreadable(path, &e))?;
         let wrong = |e: serde_json::Error| {
             let hint = "`engine plan --out FILE` saves one";
-            Box::new(match begins_as_saved(&bytes) {
+            Box::new(match has_saved_plan_header(&bytes) {
                 true => Diagnostic::new(Kind::Stale, format!("the plan `{shown}` is damaged"))
                     .note(e.to_string())
                     .hint(hint),
@@ -344,7 +344,7 @@ impl Saved {
     /// # Errors
     /// If the file cannot be written (kind `System`).
     pub fn write(&self, path: &Path) -> Result<()> {
-        written(path, &self.text())
+        write_private_file(path, &self.text())
     }
 
     /// Like `write`, but marks the plan as applied in full on all its hosts.
@@ -357,7 +357,7 @@ impl Saved {
 
     /// Writes the plan as `write` does, together with `extras`.
     pub fn write_with(&self, path: &Path, extras: &Extras) -> Result<()> {
-        written(path, &self.text_with(extras))
+        write_private_file(path, &self.text_with(extras))
     }
 
     /// Returns true if the plan file at `path` is marked as applied in full.

@@ -107,9 +107,9 @@ pub(super) fn text(planned: &PlannedField, now: &PlannedField, common: Common) -
 /// Returns why a host as a whole differs from the saved plan, if it joined or left the plays or its
 /// reachability changed. `is_listed` is true if the inventory has it.
 pub fn reason(saved: &Plan, new: &Plan, host: &str, is_listed: bool) -> Option<String> {
-    let takes_part =
+    let includes_host =
         |plan: &Plan| plan.plays.iter().any(|play| play.hosts.iter().any(|own| own == host));
-    let says_anything = |plan: &Plan| plan.of_host(host).any(|(_, row)| row.says_anything());
+    let has_reportable_rows = |plan: &Plan| plan.of_host(host).any(|(_, row)| row.says_anything());
     let lost = |plan: &Plan| {
         plan.of_host(host)
             .map(|(_, row)| row)
@@ -121,17 +121,14 @@ pub fn reason(saved: &Plan, new: &Plan, host: &str, is_listed: bool) -> Option<S
             .map(|reason| format!(": {}", reason.lines().next().unwrap_or_default()))
             .unwrap_or_default()
     };
-    match (takes_part(saved), takes_part(new), lost(saved), lost(new)) {
-        (true, false, ..) if says_anything(saved) => Some(
-            if is_listed {
-                "is in none of the plays any more"
-            } else {
-                "is no longer in the inventory"
-            }
-            .to_owned(),
+    match (includes_host(saved), includes_host(new), lost(saved), lost(new)) {
+        (true, false, ..) if has_reportable_rows(saved) => Some(
+            if is_listed { "is no longer in any play" } else { "is no longer in the inventory" }
+                .to_owned(),
         ),
-        (false, true, ..) if says_anything(new) => Some(
-            "was not in the inventory when the plan was made, or in none of its plays".to_owned(),
+        (false, true, ..) if has_reportable_rows(new) => Some(
+            "was not in the inventory when the plan was made, or was not in any of its plays"
+                .to_owned(),
         ),
         (_, _, None, Some(row)) => Some(format!("cannot be reached now{}", why(row))),
         (_, _, Some(_), None) => Some("could not be reached when the plan was made".to_owned()),
@@ -151,7 +148,7 @@ mod tests {
         let long: Vec<String> = (0..40).map(|n| format!("line {n}")).collect();
         let long: Vec<&str> = long.iter().map(String::as_str).collect();
         let with = |at: usize, line: &'static str| [&long[..at], &[line], &long[at..]].concat();
-        for (then, now, goal, told) in [
+        for (then, now, goal, expected) in [
             (
                 vec!["port: 80", "name"],
                 vec!["port: 80", "name", "note"],
@@ -166,11 +163,11 @@ mod tests {
             let (then, now, goal) = (text(&then), text(&now), text(&goal));
             assert_eq!(
                 lines_since(&unified(&then, &goal), &unified(&now, &goal), Common::After),
-                told
+                expected
             );
             assert_eq!(
                 lines_since(&unified(&goal, &then), &unified(&goal, &now), Common::Before),
-                told
+                expected
             );
         }
     }

@@ -47,20 +47,20 @@ impl Run {
     pub async fn playbooks(self: &Arc<Run>, paths: &[PathBuf]) -> Result<(), Vec<Diagnostic>> {
         // Load everything before running anything, so that all errors are reported at once.
         let read = self.graphs(paths);
-        self.warn_of_files();
+        self.report_file_warnings();
         read?;
         // When invoked under an Ansible command name, keep the output the same as Ansible's.
         if !self.settings.forgetful {
             self.compiler.unknown_tags().into_iter().for_each(|warning| self.warn(warning));
         }
         if let Some(run) = &self.more.takes_over {
-            self.take_up(run, &self.hosts_of(paths)?).await?;
+            self.take_over(run, &self.hosts_of(paths)?).await?;
         } else if self.settings.resumes {
             self.resume(&self.hosts_of(paths)?).await?;
         } else if let Some(plan) = self.more.plan.as_ref().filter(|_| self.live) {
-            self.use_up(plan, &self.hosts_of(paths)?).await?;
+            self.mark_plan_applied(plan, &self.hosts_of(paths)?).await?;
         }
-        self.keep_on_bus(paths).await;
+        self.publish_takeover_data(paths).await;
         let mut number = 0;
         for path in paths {
             for used in self.flatten(path, &[], 0)? {
@@ -69,7 +69,7 @@ impl Run {
                 let dir = used.play.path.parent().map_or_else(PathBuf::new, Path::to_path_buf);
                 self.fleet.enter_playbook_dir(&dir, self.templates.vault())?;
                 play::run(self, &used, &dir).await?;
-                self.warn_of_files();
+                self.report_file_warnings();
                 let errors = std::mem::take(&mut *language::locks::lock(&self.errors));
                 if !errors.is_empty() {
                     return Err(errors);
@@ -89,10 +89,10 @@ impl Run {
         let name = language::locks::lock(&self.start_at).clone().filter(|_| !self.stopped())?;
         let error = Diagnostic::input(format!("no task is called `{name}`, so nothing was run"));
         let error = error.hint("`--start-at-task` finds tasks by their `name`, also with `*`, but not tasks loaded by `include_…`");
-        let said = format!(
+        let message = format!(
             "No matching task \"{name}\" found. Note: --start-at-task can only follow static includes."
         );
-        Some(error.said(said))
+        Some(error.said(message))
     }
 
     /// Returns the name and graph of each play, without running anything.

@@ -94,7 +94,7 @@ impl Step {
     }
 
     /// Returns true if the step acts on the whole play, so the first host runs it on behalf of all.
-    pub(crate) fn is_for_all(&self) -> bool {
+    pub(crate) fn applies_to_whole_play(&self) -> bool {
         let meta = || {
             self.task()
                 .and_then(|t| t.action.free_form.as_ref())

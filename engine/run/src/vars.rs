@@ -19,8 +19,8 @@ use language::locks::{lock, read, write};
 use language::template::Binding;
 use language::vault::Vault;
 use language::yaml::Node;
+pub(crate) use magic::CROSS_HOST_VARIABLES;
 pub use magic::NAMES as MAGIC;
-pub(crate) use magic::OF_OTHERS;
 pub use pending::{ExpectedEffects, ExpectedFacts, PendingView};
 pub use play::{PlayInstance, RoleInstance, RoleRun, VisibleHosts};
 use playbook::Loader;
@@ -189,7 +189,7 @@ impl HostMemory {
             .filter(|bare| !plain.contains(*bare))
             .or_else(|| plain.contains(name).then_some(name))?;
         // Most names are not facts, and that check is cheaper than the one for restricted names.
-        read(&self.facts).get(key).filter(|_| facts::counts(name)).cloned()
+        read(&self.facts).get(key).filter(|_| facts::becomes_variable(name)).cloned()
     }
 }
 
@@ -239,7 +239,7 @@ impl Fleet {
     pub(crate) fn note_vars(&self) {
         if self.warns_of_vars.load(Ordering::Relaxed) {
             self.loader.warn(Diagnostic::input(
-                "The internal \"vars\" dictionary is deprecated: ansible-core 2.24 will not have it. Name the variable itself",
+                "The internal \"vars\" dictionary is deprecated: ansible-core 2.24 will remove it. Refer to the variable directly",
             ));
         }
     }
@@ -267,8 +267,8 @@ impl Fleet {
         {
             return found.clone();
         }
-        let beside = read(&self.playbook_vars).clone();
-        let layers = Arc::new(read(&self.inventory).variables(&host.name, Some(&beside)));
+        let playbook_vars = read(&self.playbook_vars).clone();
+        let layers = Arc::new(read(&self.inventory).variables(&host.name, Some(&playbook_vars)));
         *write(&host.layers) = Some((generation, layers.clone()));
         layers
     }
@@ -324,8 +324,8 @@ impl Fleet {
 
     /// Switches to the `group_vars/` and `host_vars/` of another playbook, and invalidates cached
     /// values.
-    pub fn enter_playbook(&self, beside: PlaybookVars) {
-        *write(&self.playbook_vars) = Arc::new(beside);
+    pub fn enter_playbook(&self, playbook_vars: PlaybookVars) {
+        *write(&self.playbook_vars) = Arc::new(playbook_vars);
         self.invalidate_caches();
     }
 
@@ -393,8 +393,9 @@ impl Fleet {
 
     /// Warns about each fact whose name is restricted and so does not become a variable.
     fn warn_of_restricted(&self, facts: &Map, host: &str) {
-        let names = facts.keys().map(Value::to_string).filter(|name| !facts::counts(name));
-        names.for_each(|name| self.loader.warn(facts::left_out(&name, host)));
+        let names =
+            facts.keys().map(Value::to_string).filter(|name| !facts::becomes_variable(name));
+        names.for_each(|name| self.loader.warn(facts::restricted_fact_warning(&name, host)));
     }
 
     /// Clears a host's facts, including those in the cache.
@@ -430,17 +431,17 @@ impl Fleet {
         self.note_change();
     }
 
-    /// In a plan, records variables that a host may have. `whence` describes their origin as a
+    /// In a plan, records variables that a host may have. `origin` describes their origin as a
     /// clause: `which … may set`.
-    pub fn add_uncertain(&self, host: &str, names: UncertainNames, whence: String) {
+    pub fn add_uncertain(&self, host: &str, names: UncertainNames, origin: String) {
         let memory = self.memory(host);
         if let UncertainNames::Set(name) = &names
             && let Some(known) = write(&memory.set).get_mut(name.as_str())
         {
             // The variable exists either way, but its value is uncertain.
-            *known = Value::unknown(format!("{name}, {whence}"));
+            *known = Value::unknown(format!("{name}, {origin}"));
         } else {
-            write(&memory.open).add(names, whence);
+            write(&memory.open).add(names, origin);
         }
         self.note_change();
     }

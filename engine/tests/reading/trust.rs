@@ -107,7 +107,7 @@ fn facts_do_not_lead_tasks_away() {
     ] {
         assert!(said.contains(words), "no {words}:\n{said}");
     }
-    assert!(said.contains("the fact `ansible_host` of host `web` does not count"), "{said}");
+    assert!(said.contains("the fact `ansible_host` of host `web` is not available"), "{said}");
     assert!(
         !said.contains("fact `ansible_kernel`") && !said.contains("fact `ansible_ssh_host_key"),
         "{said}"

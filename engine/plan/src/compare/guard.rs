@@ -1,7 +1,7 @@
 //! Enforces a reviewed plan during a run: looks up what each task may do, and records deviations.
 
 use super::task_review::Difference;
-use super::{Deviation, TaskReview, has_paths, may_bring_tasks, same};
+use super::{Deviation, TaskReview, find_matching_row, has_paths, is_unknown_include};
 use crate::event::{Event, Observer, Status, TaskName, TaskResult};
 use crate::unreported::{Unreported, UnreportedAction};
 use crate::{Plan, PlannedChange, PlannedTask, Row, record};
@@ -281,7 +281,7 @@ impl Guard {
         state.running.remove(&task.id);
         if rows
             .iter()
-            .any(|&((play, at), row)| may_bring_tasks(&self.saved.plays[play].tasks[at], row))
+            .any(|&((play, at), row)| is_unknown_include(&self.saved.plays[play].tasks[at], row))
         {
             state.unknown_includes.push(format!("{}[", task.path));
         }
@@ -301,7 +301,7 @@ impl Guard {
                 .iter()
                 .filter(|(position, row)| !state.used.contains(position) && row.says_anything())
                 .collect();
-            let this_run = same(unused.iter().map(|(_, row)| *row), &Row::of(result));
+            let this_run = find_matching_row(unused.iter().map(|(_, row)| *row), &Row::of(result));
             state.used.extend(this_run.map(|(at, _)| unused[at].0));
         }
     }

@@ -1,8 +1,9 @@
 //! What a reviewed plan permits one task to do on one host.
 
 use super::{
-    Rules, covers_action, describe_change, fields, is_open, is_open_package, is_package_to_come,
-    is_path, reaches, resource, stands_in,
+    Rules, covers_action, creates_planned_parent, describe_change, fields,
+    has_unknown_before_state, has_unknown_version, is_package_install_or_update, is_path,
+    only_sets_attributes_below, resource,
 };
 use crate::event::Status;
 use crate::unreported::UnreportedAction;
@@ -76,7 +77,7 @@ impl TaskReview {
                 review.unreported.insert((action.kind.clone(), action.name.clone()));
             }
         }
-        review.has_open_package = changes.iter().any(|change| is_open_package(change));
+        review.has_open_package = changes.iter().any(|change| has_unknown_version(change));
         (review.patterns, review.changes) =
             changes.into_iter().cloned().partition(|change| is_pattern(&change.name));
         review.changes.sort_by(|a, b| a.name.cmp(&b.name));
@@ -94,7 +95,7 @@ impl TaskReview {
     pub fn allows_subject(&self, subject: &str) -> bool {
         self.unknown_subjects
             .iter()
-            .any(|shown| shown.is_empty() || part::fills(shown.trim(), subject.trim()))
+            .any(|shown| shown.is_empty() || part::matches_pattern(shown.trim(), subject.trim()))
     }
 
     /// Returns true if the plan comes from a release that did not list unreported actions.
@@ -113,7 +114,7 @@ impl TaskReview {
         };
         let has_same_arguments =
             |planned: &PlannedChange| match arguments(planned).zip(arguments(call)) {
-                Some((planned, now)) => planned.comes_to(&now),
+                Some((planned, now)) => planned.has_same_new_value(&now),
                 None => self.is_legacy,
             };
         let is_unreported = self
@@ -137,14 +138,16 @@ impl TaskReview {
         }
         let rules =
             Rules { all_needed: false, shown: false, is_part: false, is_legacy: self.is_legacy };
-        let patterns =
-            self.patterns.iter().filter(|planned| part::fills(&planned.name, &found.name));
+        let patterns = self
+            .patterns
+            .iter()
+            .filter(|planned| part::matches_pattern(&planned.name, &found.name));
         let mut closest: Option<Vec<Difference>> = None;
-        for planned in self.named(&found.name).iter().chain(patterns) {
+        for planned in self.changes_named(&found.name).iter().chain(patterns) {
             // The type of a file to be removed may be unknown at plan time.
             let removes = planned.action == Action::Delete
                 && found.action == Action::Delete
-                && is_open(planned);
+                && has_unknown_before_state(planned);
             if planned.kind != found.kind
                 && !(removes && is_path(&planned.kind) && is_path(&found.kind))
             {
@@ -168,23 +171,23 @@ impl TaskReview {
     /// Returns true if a change is not listed itself but is implied by a listed one.
     fn permits_implicitly(&self, found: &PlannedChange) -> bool {
         let is_unreported = |(kind, name): &(String, String)| {
-            *kind == found.kind && is_pattern(name) && part::fills(name, &found.name)
+            *kind == found.kind && is_pattern(name) && part::matches_pattern(name, &found.name)
         };
         let ancestors = Path::new(&found.name)
             .ancestors()
             .filter_map(Path::to_str)
-            .flat_map(|name| self.named(name));
+            .flat_map(|name| self.changes_named(name));
         self.unreported.contains(&(found.kind.clone(), found.name.clone()))
             || self.unreported.iter().any(is_unreported)
-            || self.has_open_package && is_package_to_come(found) && self.named(&found.name).is_empty()
+            || self.has_open_package && is_package_install_or_update(found) && self.changes_named(&found.name).is_empty()
             // The task's changes are still checked when it records them.
             || found.kind == UNPREDICTABLE_TASK && !(self.changes.is_empty() && self.patterns.is_empty())
-            || is_path(&found.kind) && self.below(&found.name).iter().any(|planned| stands_in(planned, found))
-            || is_path(&found.kind) && ancestors.into_iter().any(|planned| reaches(planned, found))
+            || is_path(&found.kind) && self.below(&found.name).iter().any(|planned| creates_planned_parent(planned, found))
+            || is_path(&found.kind) && ancestors.into_iter().any(|planned| only_sets_attributes_below(planned, found))
     }
 
     /// Returns the changes to resources with this name.
-    fn named(&self, name: &str) -> &[PlannedChange] {
+    fn changes_named(&self, name: &str) -> &[PlannedChange] {
         self.range(name, |other| other == name)
     }
 
@@ -214,7 +217,7 @@ impl TaskReview {
         let own = Path::new(subject)
             .ancestors()
             .filter_map(Path::to_str)
-            .flat_map(|name| self.named(name).iter().take(MAX_SENT_PER_NAME));
+            .flat_map(|name| self.changes_named(name).iter().take(MAX_SENT_PER_NAME));
         let command = ("command".to_owned(), subject.to_owned());
         let unreported = self.unreported.get(&command).map(|(kind, name)| run(kind, name));
         own.chain(self.below(subject)).map(for_agent).chain(unreported).collect()
@@ -225,14 +228,17 @@ impl TaskReview {
     pub fn packages(&self) -> ReviewedPackages {
         let version = |change: &PlannedChange| {
             let field = change.fields.iter().find(|field| field.name == "version")?;
-            field.after.as_str().filter(|_| !is_open_package(change)).map(str::to_owned)
+            field.after.as_str().filter(|_| !has_unknown_version(change)).map(str::to_owned)
         };
         let packages = self.changes.iter().filter(|change| change.kind == "package");
-        let (go, come): (Vec<_>, Vec<_>) =
+        let (removals, installs): (Vec<_>, Vec<_>) =
             packages.partition(|change| change.action == Action::Delete);
         ReviewedPackages {
-            come: come.into_iter().map(|change| (change.name.clone(), version(change))).collect(),
-            go: go.into_iter().map(|change| change.name.clone()).collect(),
+            come: installs
+                .into_iter()
+                .map(|change| (change.name.clone(), version(change)))
+                .collect(),
+            go: removals.into_iter().map(|change| change.name.clone()).collect(),
             open: self.has_open_package,
         }
     }
@@ -254,7 +260,8 @@ fn for_agent(change: &PlannedChange) -> ReviewedChange {
         let seal = field.seal.clone().filter(|_| field.partial.is_none())?;
         Some(ReviewedField::new(field.name.clone(), seal.before, seal.after))
     };
-    let action = Some(change.action).filter(|action| !is_open(change) || *action == Action::Delete);
+    let action = Some(change.action)
+        .filter(|action| !has_unknown_before_state(change) || *action == Action::Delete);
     ReviewedChange::new(
         action,
         change.kind.clone(),

@@ -85,7 +85,7 @@ fn the_same_is_no_deviation_and_the_unknown_may_become_known() {
         )
         .is_empty()
     );
-    let made = |action| {
+    let make_row = |action| {
         let mut row = row(vec![field("mode", "1", Some("2"))]);
         row.changes[0].action = action;
         vec![row]
@@ -93,7 +93,7 @@ fn the_same_is_no_deviation_and_the_unknown_may_become_known() {
     let before_unknown =
         || vec![row(vec![field("mode", "?", Some("2")), field("owner", "?", Some("me"))])];
     assert!(
-        told(before_unknown(), made(Action::Create)).is_empty(),
+        told(before_unknown(), make_row(Action::Create)).is_empty(),
         "what a command makes may be there or not"
     );
     assert!(!told(before_unknown(), vec![row(vec![field("mode", "1", Some("3"))])]).is_empty());

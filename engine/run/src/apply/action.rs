@@ -16,7 +16,7 @@ mod variables;
 pub(crate) use variables::{add_host, facts, include_vars, set_stats};
 
 use crate::apply::context::TaskContext;
-use crate::apply::module::arguments::{arguments, content, module_called};
+use crate::apply::module::arguments::{arguments, content, render_module_name};
 use crate::apply::module::request::throttle;
 use crate::apply::module::target::with_delegated_vars;
 use crate::apply::module::{background, depends_on_unknown, external, on_host, subject};
@@ -36,7 +36,7 @@ const ACTIONS_WITHOUT_ASYNC: [&str; 6] =
 /// Renders a task's arguments, runs its action once (for the task or for one loop item), and
 /// redacts secrets in the result.
 pub(crate) async fn perform(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<ActionResult> {
-    let called = module_called(ctx, scope)?;
+    let called = render_module_name(ctx, scope)?;
     let name = short_name(&called);
     throttle(ctx, scope)?;
     let scope = &with_delegated_vars(ctx, scope)?;
@@ -56,15 +56,20 @@ pub(crate) async fn perform(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<
     if name == "fetch" {
         ctx.run.host_secrets.share(ctx.host);
     }
-    let covered = Arc::new(Redactor::of_task(&args, &[], ctx.run.templates.vault()));
+    let redactor = Arc::new(Redactor::of_task(&args, &[], ctx.run.templates.vault()));
     let may_be_unknown = !ctx.run.live || !ctx.run.settings.aims.is_empty();
     let subject_argument = may_be_unknown.then(|| subject::arguments(&args));
-    let mut done = if ctx.run.held_to.get().is_some() {
+    let mut done = if ctx.run.reviewed_plan.get().is_some() {
         let subject = subject::of(ctx, scope, &args);
-        Box::pin(ctx.run_reviewed(scope, subject, covered.clone(), act(ctx, scope, &called, args)))
-            .await
+        Box::pin(ctx.run_reviewed(
+            scope,
+            subject,
+            redactor.clone(),
+            dispatch(ctx, scope, &called, args),
+        ))
+        .await
     } else {
-        act(ctx, scope, &called, args).await
+        dispatch(ctx, scope, &called, args).await
     };
     if let Some(argument) = subject_argument {
         done = done.map(|done| subject::name_if_unknown(ctx, scope, name, &argument, done));
@@ -72,16 +77,16 @@ pub(crate) async fn perform(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<
     // `async_status` forwards a module's result.
     done.iter_mut().for_each(|done| external::register_secrets(ctx, done));
     let is_read = ctx.task.register.is_some() || ctx.task.reads_own_results;
-    let done = covered.done(done.map(|done| limit_output_lines(done, is_read)));
+    let done = redactor.redact_result(done.map(|done| limit_output_lines(done, is_read)));
     match ctx.run.host_secrets.of(ctx.host) {
-        Some(earlier) => earlier.done(done),
+        Some(earlier) => earlier.redact_result(done),
         None => done,
     }
 }
 
 /// Dispatches rendered arguments to the controller action, action plugin or module named `called`,
 /// and returns its result.
-pub(crate) async fn act(
+pub(crate) async fn dispatch(
     ctx: &TaskContext<'_>,
     scope: &HostScope,
     called: &str,
@@ -115,7 +120,7 @@ pub(crate) async fn act(
                 on_host(ctx, scope, &module, args).await
             }
             Ok(content::ModuleCall::MissingTemplate(error)) => {
-                Ok(ActionResult { broken: false, ..ActionResult::broken(&error) })
+                Ok(ActionResult { broken: false, ..ActionResult::task_error(&error) })
             }
             Err(error) if error.kind == Kind::Unknown => {
                 Ok(depends_on_unknown(ctx, scope, name, &args, &error.summary).await)

@@ -181,7 +181,7 @@ impl TaskContext<'_> {
 
     /// Returns true if the task was prepared speculatively on assumptions that did not hold, or the
     /// host refused it: its result is discarded and it runs again.
-    pub(crate) fn is_void(&self, scope: &HostScope) -> bool {
+    pub(crate) fn is_speculation_invalid(&self, scope: &HostScope) -> bool {
         let is_final = scope.pending.as_ref().is_none_or(|pending| pending.is_valid());
         let may_count =
             self.started.get().copied().unwrap_or_else(|| self.slot.is_valid(self.snapshot));

@@ -14,12 +14,14 @@ pub(crate) mod subject;
 pub(crate) mod target;
 
 use crate::apply::context::TaskContext;
-use crate::apply::outcome::action_result::{ActionResult, performed};
+use crate::apply::outcome::action_result::{ActionResult, result_from_response};
 use crate::apply::run::connection_options::Target;
 use crate::vars::HostScope;
 use crate::vars::prediction::{must_not_execute, without_executing};
 use arguments::{at_argument, invocation, packages};
-use check_mode::{NOT_IN_CHECK_MODE, changes_host, checks, without_output, without_unknown};
+use check_mode::{
+    NOT_IN_CHECK_MODE, changes_host, runs_in_check_mode, without_output, without_unknown,
+};
 use contract::module::Effects;
 use language::diagnostic::{Diagnostic, Kind, Result};
 use language::template::{Binding, Scope};
@@ -31,7 +33,7 @@ use protocol::change::{Action as ChangeAction, Change};
 use protocol::messages::{Request, Status as WireStatus};
 use protocol::value::{GAP, Map, Value};
 use request::send;
-use target::{here, target};
+use target::{controller_target, target};
 
 /// The internal argument that marks content as having placeholders for values unknown at plan time.
 /// Its value names what they depend on.
@@ -100,7 +102,8 @@ fn with_placeholders_for(
             *value = GAP.into();
             continue;
         }
-        let text = ctx.run.templates.sketch(subject::written(ctx, name)?, &scope.shared())?;
+        let text =
+            ctx.run.templates.sketch(subject::unrendered_argument(ctx, name)?, &scope.shared())?;
         secret |= value.has_secret() || text.contains(REDACTED);
         *value = text.into();
     }
@@ -121,7 +124,7 @@ pub(crate) async fn on_host(
         )));
     };
     let mut gaps = args.shift_remove(PLACEHOLDERS_ARGUMENT);
-    let covered = args.shift_remove(REDACTED_CONTENT_ARGUMENT);
+    let redacted_content = args.shift_remove(REDACTED_CONTENT_ARGUMENT);
     let given = ACCOUNT_ARGUMENTS
         .iter()
         .any(|name| args.get(*name).is_some_and(|value| value.first_unknown().is_some()))
@@ -135,21 +138,27 @@ pub(crate) async fn on_host(
         args = known.args;
     }
     if let Err(error) = (known.check)(&args) {
-        let said = error.familiar.clone();
-        let mut done = ActionResult::broken(&at_argument(ctx, error));
-        if let Some(said) = said {
-            done.returns.insert("msg".into(), said.into());
+        let message = error.familiar.clone();
+        let mut done = ActionResult::task_error(&at_argument(ctx, error));
+        if let Some(message) = message {
+            done.returns.insert("msg".into(), message.into());
         }
         return Ok(done);
     }
-    let target = if known.effects == Effects::Controller { here() } else { target(ctx, scope)? };
+    let target = if known.effects == Effects::Controller {
+        controller_target()
+    } else {
+        target(ctx, scope)?
+    };
     // Even a GET request may have side effects.
     if known.name == "uri" && must_not_execute() {
         return Ok(ActionResult::unknown(NOT_IN_CHECK_MODE));
     }
-    let job = background::wanted(ctx, scope)?;
-    if let Some(how) = job.filter(|_| ctx.run.live && ctx.only().is_none()) {
-        return Box::pin(background::run(ctx, scope, &target, known.name, args, how)).await;
+    let job = background::async_settings(ctx, scope)?;
+    if let Some(async_options) = job.filter(|_| ctx.run.live && ctx.targeted_resources().is_none())
+    {
+        return Box::pin(background::run(ctx, scope, &target, known.name, args, async_options))
+            .await;
     }
     let traits = modules::registry::traits(known.name);
     // `creates` and `removes` depend only on files, so even a plan can determine whether the
@@ -160,12 +169,12 @@ pub(crate) async fn on_host(
     let invocation = (includes_invocation(ctx, scope) && known.name != "foreign")
         .then(|| invocation::invocation(known, &args));
     args.extend(gaps.map(|what| (PLACEHOLDERS_ARGUMENT.into(), what)));
-    args.extend(covered.map(|text| (REDACTED_CONTENT_ARGUMENT.into(), text)));
+    args.extend(redacted_content.map(|text| (REDACTED_CONTENT_ARGUMENT.into(), text)));
     let asked = packages::names(&args);
     let mut response = send(ctx, scope, &target, known.name, args)
         .await
         .map_err(|error| not_in_inventory(ctx, &target, error))?;
-    packages::mark(&mut response.changes, &asked);
+    packages::mark_dependencies(&mut response.changes, &asked);
     // If the owner is unknown, there is no way to tell whether an existing file has a different
     // one.
     let may_be_others = |change: &Change| {
@@ -177,11 +186,11 @@ pub(crate) async fn on_host(
     {
         return Ok(depends_on_unknown(ctx, scope, module, &args, what).await);
     }
-    if ctx.only().is_some() {
+    if ctx.targeted_resources().is_some() {
         return Ok(ctx.selected_result(response, &target));
     }
     let left_out = traits.reports_skipped && matches!(response.status, WireStatus::Skipped);
-    let mut done = performed(response, target.delegate);
+    let mut done = result_from_response(response, target.delegate);
     done.returns.extend(invocation.map(|value| ("invocation".into(), value)));
     if done.returns.contains_key("invocation") && !includes_invocation(ctx, scope) {
         // Ansible's module library adds it.
@@ -196,7 +205,8 @@ pub(crate) async fn on_host(
         done.status = Status::Skipped;
     }
     let runs = |change: &Change| change.action == ChangeAction::Run;
-    if checks(ctx, scope)? && !done.changes.is_empty() && done.changes.iter().all(runs) {
+    if runs_in_check_mode(ctx, scope)? && !done.changes.is_empty() && done.changes.iter().all(runs)
+    {
         let is_command = traits.runs_command;
         let mut returns = if is_command { without_output(done.returns) } else { Map::default() };
         let msg = if is_command {
@@ -231,13 +241,13 @@ pub(crate) async fn on_target(
     let known = modules::registry::find(module)
         .ok_or_else(|| Diagnostic::input(format!("this build has no module `{module}`")))?;
     if let Err(error) = (known.check)(&args) {
-        return Ok(ActionResult::broken(&at_argument(ctx, error)));
+        return Ok(ActionResult::task_error(&at_argument(ctx, error)));
     }
     let response = send(ctx, scope, target, known.name, args).await?;
-    if ctx.only().is_some() {
+    if ctx.targeted_resources().is_some() {
         return Ok(ctx.selected_result(response, target));
     }
-    let done = performed(response, target.delegate.clone());
+    let done = result_from_response(response, target.delegate.clone());
     Ok(if ctx.run.live && !changes_host(ctx, scope)? { without_unknown(done) } else { done })
 }
 
@@ -285,7 +295,7 @@ pub(crate) async fn leave_open(ctx: &TaskContext<'_>, scope: &HostScope, args: &
         let stops_unit = known.is_some_and(|known| modules::registry::stops_unit(known.name, args));
         let partly_known: &[&str] = if stops_unit { &["name"] } else { &["_raw_params", "cmd"] };
         let args = without_executing(|| with_placeholders_for(ctx, scope, args, partly_known))
-            .map(|sketch| sketch.args);
+            .map(|partial_call| partial_call.args);
         let args = args.filter(|args| known.is_some_and(|known| (known.check)(args).is_ok()));
         // If the host is unreachable, the task itself reports that.
         let _ = match known.zip(args) {

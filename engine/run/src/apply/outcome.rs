@@ -38,7 +38,7 @@ pub(crate) struct TaskOutcome {
     pub(crate) broken: bool,
     pub(crate) value: Value,
     pub(crate) facts: Option<Map>,
-    pub(crate) learner: FactOwner,
+    pub(crate) fact_owner: FactOwner,
     pub(crate) set: Vec<(String, Value)>,
     /// Variables that the task may have set, each with its origin as a clause: `which … may set`.
     pub(crate) may_set: Vec<(UncertainNames, String)>,
@@ -78,7 +78,7 @@ pub(crate) const QUIET: &str = "_quiet";
 
 impl TaskOutcome {
     /// Returns an outcome with this status and registered value, and no changes or messages.
-    fn plain(status: Status, value: Value) -> TaskOutcome {
+    fn with_status(status: Status, value: Value) -> TaskOutcome {
         TaskOutcome {
             status,
             changed: Changed::No,
@@ -88,7 +88,7 @@ impl TaskOutcome {
             broken: false,
             value,
             facts: None,
-            learner: FactOwner::Own,
+            fact_owner: FactOwner::Own,
             set: Vec::new(),
             may_set: Vec::new(),
             changes: Vec::new(),
@@ -119,7 +119,10 @@ impl TaskOutcome {
             value.insert("false_condition".into(), shown);
         }
         value.insert("failed".into(), Value::Bool(false));
-        TaskOutcome { message: condition, ..TaskOutcome::plain(Status::Skipped, value.into()) }
+        TaskOutcome {
+            message: condition,
+            ..TaskOutcome::with_status(Status::Skipped, value.into())
+        }
     }
 
     /// Returns an outcome that is known only after apply.
@@ -127,20 +130,20 @@ impl TaskOutcome {
         TaskOutcome {
             changed: Changed::Unknown,
             message: Some(why),
-            ..TaskOutcome::plain(Status::Unknown, Value::unknown(register))
+            ..TaskOutcome::with_status(Status::Unknown, Value::unknown(register))
         }
     }
 
     /// Returns the outcome for an error in the task itself, such as a bad template or argument: a
     /// failure, or unknown if the error is of the kind `Unknown`.
-    pub(crate) fn broken(error: &Diagnostic) -> TaskOutcome {
-        TaskOutcome::of(ActionResult::broken(error), "")
+    pub(crate) fn task_error(error: &Diagnostic) -> TaskOutcome {
+        TaskOutcome::of(ActionResult::task_error(error), "")
     }
 
     /// Returns the outcome of an include that cannot be evaluated or loaded. The error is
     /// registered as `reason`.
     pub(crate) fn include_failed(error: &Diagnostic) -> TaskOutcome {
-        let mut outcome = TaskOutcome::broken(error);
+        let mut outcome = TaskOutcome::task_error(error);
         if outcome.status == Status::Failed {
             outcome.set_value("reason", error.words().into());
             // Only template errors are worded as a task failure.
@@ -156,7 +159,7 @@ impl TaskOutcome {
     /// or the equivalent for `keyword`.
     pub(crate) fn fail_condition(&mut self, keyword: &str, error: &Diagnostic) {
         let failed_before = self.status == Status::Failed;
-        let broken = ActionResult::broken(error);
+        let broken = ActionResult::task_error(error);
         (self.status, self.broken) = (Status::Failed, true);
         if failed_before {
             self.rename_entry("exception", &format!("{keyword}_suppressed_exception"));
@@ -179,10 +182,11 @@ impl TaskOutcome {
     /// Sets `msg` in the registered result unless the module has set it.
     fn set_default_message(&mut self, message: &str) {
         // A message with this prefix was generated from an exception, not by the module.
-        let is_said = |said: &Value| {
-            said.truthy() && !said.as_str().is_some_and(|text| text.starts_with("Task failed: "))
+        let is_meaningful = |existing: &Value| {
+            existing.truthy()
+                && !existing.as_str().is_some_and(|text| text.starts_with("Task failed: "))
         };
-        if !self.value.get("msg").is_some_and(is_said) {
+        if !self.value.get("msg").is_some_and(is_meaningful) {
             self.set_value("msg", message.into());
         }
     }
@@ -190,7 +194,7 @@ impl TaskOutcome {
     /// Fails the task because a value that belongs to its result cannot be evaluated. The module's
     /// return values are kept.
     pub(crate) fn fail_evaluation(&mut self, entry: &str, error: &Diagnostic) {
-        let broken = ActionResult::broken(error);
+        let broken = ActionResult::task_error(error);
         self.status = Status::Failed;
         self.broken = true;
         let message = broken.message.clone().unwrap_or_default();
@@ -206,11 +210,11 @@ impl TaskOutcome {
 
     /// Fails the task because an item's label cannot be rendered.
     pub(crate) fn fail_label(&mut self, error: &Diagnostic) {
-        let broken = ActionResult::broken(error);
+        let broken = ActionResult::task_error(error);
         self.status = Status::Failed;
         self.broken = true;
-        let said = error.words();
-        self.set_value("msg", format!("Failed to template loop_control.label: {said}").into());
+        let message = error.words();
+        self.set_value("msg", format!("Failed to template loop_control.label: {message}").into());
         self.set_value("failed", Value::Bool(true));
         (self.message, self.hint, self.problem) = (broken.message, broken.hint, broken.problem);
     }
@@ -226,7 +230,7 @@ impl TaskOutcome {
             warnings,
             message,
             hint,
-            learner,
+            fact_owner,
             set,
             delegate,
             broken,
@@ -245,7 +249,7 @@ impl TaskOutcome {
                 changes,
                 warnings,
                 delegate,
-                ..TaskOutcome::plain(status, Value::unknown(register))
+                ..TaskOutcome::with_status(status, Value::unknown(register))
             };
         }
         let quiet = returns.shift_remove(QUIET).is_some();
@@ -305,7 +309,7 @@ impl TaskOutcome {
             broken,
             value: returns.into(),
             facts,
-            learner,
+            fact_owner,
             set,
             may_set: Vec::new(),
             changes,
@@ -336,17 +340,17 @@ impl TaskOutcome {
     }
 
     /// Redacts secrets in all messages.
-    pub(crate) fn covered(mut self, cover: &Redaction) -> TaskOutcome {
-        let text = |text: Option<String>| text.map(|text| cover.text(&text));
+    pub(crate) fn redacted(mut self, redaction: &Redaction) -> TaskOutcome {
+        let text = |text: Option<String>| text.map(|text| redaction.text(&text));
         self.message = text(self.message);
         self.hint = text(self.hint);
         self.delegate = text(self.delegate);
         self.problem =
-            self.problem.map(|problem| Arc::new(cover.diagnostic(problem.as_ref().clone())));
-        self.warnings.iter_mut().for_each(|warning| *warning = cover.text(warning));
+            self.problem.map(|problem| Arc::new(redaction.diagnostic(problem.as_ref().clone())));
+        self.warnings.iter_mut().for_each(|warning| *warning = redaction.text(warning));
         for entry in ["msg", "exception"] {
-            if let Some(Value::Str(said)) = self.value.get(entry).cloned() {
-                self.set_value(entry, cover.text(&said).into());
+            if let Some(Value::Str(message)) = self.value.get(entry).cloned() {
+                self.set_value(entry, redaction.text(&message).into());
             }
         }
         self
@@ -390,14 +394,14 @@ impl TaskOutcome {
         if matches!(self.status, Status::Failed | Status::Unreachable) {
             return;
         }
-        let broken = ActionResult::broken(error);
+        let broken = ActionResult::task_error(error);
         (self.status, self.broken, self.looped) = (Status::Failed, true, false);
         self.set_value("failed", Value::Bool(true));
         (self.message, self.hint, self.problem) = (broken.message, broken.hint, broken.problem);
     }
 
     /// Applies the result of `changed_when`, and registers it as `changed_when_result`.
-    pub(crate) fn judge_changed(&mut self, changed: Changed) {
+    pub(crate) fn apply_changed_when(&mut self, changed: Changed) {
         self.set_changed(changed);
         if let Some(verdict) = self.value.get("changed").cloned() {
             self.set_value("changed_when_result", verdict);
@@ -408,7 +412,7 @@ impl TaskOutcome {
         self.changed = changed;
         if changed == Changed::No && self.changes.iter().all(protocol::change::Change::may_be_none)
         {
-            self.unreport_changes();
+            self.suppress_changes();
         }
         self.set_value(
             "changed",
@@ -421,7 +425,7 @@ impl TaskOutcome {
     }
 
     /// Stops reporting the task's changes, because the playbook declares that it changes nothing.
-    pub(crate) fn unreport_changes(&mut self) {
+    pub(crate) fn suppress_changes(&mut self) {
         let unknown = self.status == Status::Unknown;
         self.unreported.extend(self.changes.drain(..).map(|change| Unreported { change, unknown }));
     }
@@ -431,7 +435,7 @@ impl TaskOutcome {
         self.unreported.iter().map(|Unreported { change, unknown }| {
             let change = Change::new(change.action, &change.kind, &change.name);
             Unreported {
-                change: if self.hidden { covered(&change, Value::into_secret) } else { change },
+                change: if self.hidden { hide_change(&change, Value::into_secret) } else { change },
                 unknown: *unknown,
             }
         })
@@ -464,7 +468,9 @@ impl TaskOutcome {
             return;
         }
         self.value = std::mem::take(&mut self.value).into_secret();
-        self.changes.iter_mut().for_each(|change| *change = covered(change, Value::into_secret));
+        self.changes
+            .iter_mut()
+            .for_each(|change| *change = hide_change(change, Value::into_secret));
         self.unreported = self.redacted_unreported().collect();
         self.message = self.message.take().map(|_| HIDDEN_MESSAGE.into());
         (self.hint, self.problem) = (None, None);
@@ -478,13 +484,16 @@ impl TaskOutcome {
             self.changes.iter().for_each(hidden_names::hide);
         }
         let seen = |change: &Change| Change {
-            brought_by: change.brought_by.as_deref().map(hidden_names::covered),
+            brought_by: change.brought_by.as_deref().map(hidden_names::redact_hidden_names),
             ..change.clone()
         };
         let changed = || self.value.get("changed").cloned().unwrap_or(Value::Bool(false));
         let censored = || Value::map([("censored", Value::str(CENSORED)), ("changed", changed())]);
         let changes = || {
-            self.changes.iter().map(|change| seen(&covered(change, |_| REDACTED.into()))).collect()
+            self.changes
+                .iter()
+                .map(|change| seen(&hide_change(change, |_| REDACTED.into())))
+                .collect()
         };
         TaskResult {
             status: self.status,
@@ -497,7 +506,7 @@ impl TaskOutcome {
             message: if hidden {
                 self.message.as_ref().map(|_| HIDDEN_MESSAGE.into())
             } else {
-                self.message.as_deref().map(hidden_names::covered)
+                self.message.as_deref().map(hidden_names::redact_hidden_names)
             },
             hint: if hidden { None } else { self.hint.clone() },
             problem: if hidden { None } else { self.problem.clone() },
@@ -514,7 +523,7 @@ impl TaskOutcome {
 }
 
 /// Hides a change's values, and also its name if that is a command line.
-fn covered(change: &Change, hide: fn(Value) -> Value) -> Change {
+fn hide_change(change: &Change, hide: fn(Value) -> Value) -> Change {
     let mut change = change.clone();
     for field in &mut change.fields {
         (field.before, field.after) =

@@ -18,13 +18,13 @@ use crate::graph::scheduler::{walk, walk_in_chains};
 use crate::graph::{Context, Step, StepKind, dag};
 use crate::vars::{HostScope, PlayInstance};
 use futures::FutureExt;
-use hosts::{batches, empty, order, pattern_text, refuse_unmatched, select};
+use hosts::{batches, no_hosts_warning, order, pattern_text, refuse_unmatched, select};
 use indexmap::{IndexMap, IndexSet};
 use language::diagnostic::{Diagnostic, Result};
 use language::locks::lock;
 use language::template::Scope;
 use language::yaml::Node;
-use order::{add_turns, is_here, waiting_rules};
+use order::{add_turns, may_run_on_controller, waiting_rules};
 use plan::Wave;
 use plan::event::Event;
 use playbook::Vars;
@@ -92,9 +92,9 @@ pub(crate) fn listing(
     let SelectedPlay { name, vars, hosts, scope, .. } = prepare(run, used, dir)?;
     let instance = instance(run, used, dir, name.clone(), vars, hosts.clone(), hosts.clone())?;
     let (_, steps) = compile(run, used, instance, Vec::new(), &scope)?;
-    let around =
+    let outer_keywords =
         used.imports.iter().chain([&used.play.keywords]).flat_map(|keywords| &keywords.tags);
-    let tags = around.filter_map(Node::as_str).flat_map(|t| t.split(','));
+    let tags = outer_keywords.filter_map(Node::as_str).flat_map(|t| t.split(','));
     let tags = tags.map(|t| t.trim().to_string()).collect();
     let tasks = steps.iter().filter_map(|step| {
         let task = step.task().filter(|_| step.module() != "setup")?;
@@ -115,7 +115,7 @@ pub(crate) async fn run(run: &Arc<Run>, used: &PlayUse, dir: &Path) -> Result<()
     run.package_tasks.begin_play();
     refuse_unmatched(run, &pattern, &used.play.hosts)?;
     if hosts.is_empty() {
-        run.warn(empty(run, &name, &pattern, &used.play.hosts));
+        run.warn(no_hosts_warning(run, &name, &pattern, &used.play.hosts));
         run.observer.observe(&Event::PlayEmpty { play: name, pattern });
         return Ok(());
     }
@@ -131,7 +131,7 @@ pub(crate) async fn run(run: &Arc<Run>, used: &PlayUse, dir: &Path) -> Result<()
         .try_for_each(|host| run.fleet.require_variables(host))?;
     // As in Ansible, hosts that failed in an earlier play keep their places in the batches.
     let batches = batches(run, used.play.serial.as_ref(), &hosts, &scope)?;
-    let (of, most_failed) = (batches.len(), max_fail_percentage(run, used, &scope)?);
+    let (of, max_failed_percent) = (batches.len(), max_fail_percentage(run, used, &scope)?);
     let mut batches = batches.into_iter().enumerate();
     while let Some((number, hosts_of_batch)) = batches.next() {
         let size = hosts_of_batch.len();
@@ -152,8 +152,12 @@ pub(crate) async fn run(run: &Arc<Run>, used: &PlayUse, dir: &Path) -> Result<()
                 .play
                 .keywords
                 .other("check_mode")
-                .map_or(!run.live, |node| run.says_yes(node, &scope)),
-            wave: (of > 1).then_some(Wave { number: number + 1, of, most_failed }),
+                .map_or(!run.live, |node| run.is_known_true(node, &scope)),
+            wave: (of > 1).then_some(Wave {
+                number: number + 1,
+                of,
+                most_failed: max_failed_percent,
+            }),
         });
         let (failed, ended) = walk_batch(run, batch, steps.clone()).await;
         if failed == size || run.exceeded_max_failures.load(Ordering::Relaxed) {
@@ -198,7 +202,7 @@ async fn walk_batch(run: &Arc<Run>, batch: Arc<Batch>, steps: Vec<Arc<Step>>) ->
         .rfind(|step| run.settings.prune.is_some() && matches!(step.kind, StepKind::Flush(None)))
         .cloned();
     walk_steps(run, &batch, steps, batch.hosts()).await;
-    batch.settle(run).await;
+    batch.clear_finished_handlers(run).await;
     lock(&run.finished_batches).extend(flush.map(|flush| (batch.clone(), flush)));
     let mut failed = count_failed(run, &batch.instance.batch);
     if failed > 0 && batch.has_fatal_failure.load(Ordering::Relaxed) {
@@ -218,15 +222,21 @@ fn count_failed(run: &Run, hosts: &[String]) -> usize {
 async fn walk_steps(run: &Arc<Run>, batch: &Arc<Batch>, steps: Steps, hosts: dag::Hosts) {
     let (shared, inside) = (run.clone(), batch.clone());
     // Steps that act on the controller for several hosts run in host order as far as possible.
-    let spread = !is_here(run, batch);
+    let use_worker_threads = !may_run_on_controller(run, batch);
     // Run the walk itself on a worker thread, so that steps do not have to wake another thread.
     let mut walking = JoinSet::new();
     walking.spawn(async move {
         let mut dag = Dag::new();
         dag::append(&mut dag, &[(steps, hosts)], None, &waiting_rules(&shared, &inside));
         add_turns(&shared, &inside, &dag, 0, None);
-        let visit = move |vertex, way| visit(shared.clone(), inside.clone(), vertex, way).boxed();
-        if spread { walk_in_chains(dag, visit).await } else { walk(&mut dag, false, visit).await }
+        let visit = move |vertex, continuation| {
+            visit(shared.clone(), inside.clone(), vertex, continuation).boxed()
+        };
+        if use_worker_threads {
+            walk_in_chains(dag, visit).await
+        } else {
+            walk(&mut dag, false, visit).await
+        }
     });
     if let Some(Err(broken)) = walking.join_next().await {
         std::panic::resume_unwind(broken.into_panic());
@@ -253,7 +263,7 @@ pub(crate) async fn run_handlers(
     for (host, names) in notified {
         run.progress.enter_play(host);
         names.iter().for_each(|name| {
-            run.progress.notify(host, name, &batch.handlers_called(run, name), true)
+            run.progress.notify(host, name, &batch.handlers_notified_by(run, name), true)
         });
     }
     // A handler may notify one that is defined before it.
@@ -265,7 +275,7 @@ pub(crate) async fn run_handlers(
     )
     .await;
     for host in &hosts {
-        batch.settle_host(run, host, true).await;
+        batch.clear_finished_handlers_on(run, host, true).await;
     }
     if count_failed(run, &hosts) == batch.size() {
         // As in a play, a rolling update ends when a whole batch has failed.
@@ -290,9 +300,9 @@ fn compile(
         trail: used.number.to_string().into(),
         ..Context::default()
     };
-    for around in &used.imports {
-        base.when.extend(around.when.iter().cloned());
-        for tag in around.tags.iter().filter_map(Node::as_str) {
+    for outer_keywords in &used.imports {
+        base.when.extend(outer_keywords.when.iter().cloned());
+        for tag in outer_keywords.tags.iter().filter_map(Node::as_str) {
             base.tags.extend(tag.split(',').map(|t| t.trim().to_string()));
         }
     }

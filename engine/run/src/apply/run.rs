@@ -78,7 +78,7 @@ pub struct Run {
     /// With `--prune`, the batches that have run, each with the step that flushes its handlers.
     pub(crate) finished_batches: Mutex<Vec<(Arc<Batch>, Arc<Step>)>>,
     /// The saved plan being applied. Only its changes are allowed.
-    pub(crate) held_to: OnceLock<Arc<Guard>>,
+    pub(crate) reviewed_plan: OnceLock<Arc<Guard>>,
     /// Connections over which the run has changed login access.
     pub(crate) access_changes: AccessChanges,
     /// The `--target` resources that matched a task.
@@ -171,7 +171,7 @@ impl Run {
             queues: HostQueues::default(),
             package_tasks: PackageTasks::default(),
             records: RunRecords::start(),
-            held_to: OnceLock::new(),
+            reviewed_plan: OnceLock::new(),
             access_changes: AccessChanges::default(),
             matched_targets: MatchedTargets::default(),
             inventory: InventoryState::new(setup.inventory_sources),
@@ -207,7 +207,7 @@ impl Run {
     /// Restricts the run to the changes in a saved plan.
     pub fn hold_to(&self, plan: Arc<Guard>) {
         // A run applies one plan, so this is set once.
-        let _ = self.held_to.set(plan);
+        let _ = self.reviewed_plan.set(plan);
     }
 
     /// Returns true if the run has been stopped and must not start new work.
@@ -241,14 +241,14 @@ impl Run {
     }
 
     /// Returns true if a boolean keyword is known to be true.
-    pub(crate) fn says_yes(&self, node: &Node, scope: &Arc<dyn Scope>) -> bool {
+    pub(crate) fn is_known_true(&self, node: &Node, scope: &Arc<dyn Scope>) -> bool {
         self.templates
             .value(node, scope)
             .is_ok_and(|value| bool::from_value(&value).unwrap_or(false))
     }
 
     /// Reports warnings about files that were read since the last call, such as duplicate keys.
-    pub(crate) fn warn_of_files(&self) {
+    pub(crate) fn report_file_warnings(&self) {
         self.compiler.loader.warnings().into_iter().for_each(|warning| self.warn(warning));
         self.templates.take_warnings().into_iter().for_each(|warning| self.warn(warning));
     }

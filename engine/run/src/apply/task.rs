@@ -34,7 +34,7 @@ use std::time::{Duration, Instant};
 
 /// Runs a `meta: flush_handlers` task, which may have a condition. Returns true if handlers should
 /// run on `host` now.
-pub(crate) async fn flushes(
+pub(crate) async fn should_flush_handlers(
     run: &Arc<Run>,
     batch: &Arc<Batch>,
     step: &Arc<Step>,
@@ -84,19 +84,22 @@ async fn perform_tracked(
     let Some(task) = step.task() else { return Ok(None) };
     let scope = scope_of(run, batch, step, host, snapshot);
     // `group_by` may have added the host to a group whose variables cannot be read.
-    let called =
-        match run.fleet.require_variables(host).and_then(|()| module_called(run, task, &scope)) {
-            Ok(called) => called,
-            Err(_) if !slot.is_valid(snapshot) => {
-                return Err(RolledBack {
-                    depends_on_pending_hosts: snapshot.depends_on_pending_hosts(),
-                });
-            }
-            Err(error) => {
-                run.reject(*error);
-                return Ok(None);
-            }
-        };
+    let called = match run
+        .fleet
+        .require_variables(host)
+        .and_then(|()| render_module_name(run, task, &scope))
+    {
+        Ok(called) => called,
+        Err(_) if !slot.is_valid(snapshot) => {
+            return Err(RolledBack {
+                depends_on_pending_hosts: snapshot.depends_on_pending_hosts(),
+            });
+        }
+        Err(error) => {
+            run.reject(*error);
+            return Ok(None);
+        }
+    };
     let task = called.as_ref().unwrap_or(task);
     let handler = if let StepKind::Handler(_, number) = step.kind { Some(number) } else { None };
     let may_not_be_notified =
@@ -114,14 +117,14 @@ async fn perform_tracked(
     let started = Instant::now();
     let outcome = match step.is_include() {
         true => include::request(&ctx, step, host).await,
-        false => ctx.looped().await,
+        false => ctx.run_loop().await,
     };
-    check_mode_dependence::pass_on(&ctx, step);
-    let outcome = ctx.covered(outcome);
+    check_mode_dependence::propagate(&ctx, step);
+    let outcome = ctx.redact_outcome(outcome);
     ctx.publish(&outcome);
-    let has_begun = ctx.start().await;
-    if !has_begun || ctx.was_refused.load(Ordering::Relaxed) {
-        if has_begun {
+    let has_started = ctx.start().await;
+    if !has_started || ctx.was_refused.load(Ordering::Relaxed) {
+        if has_started {
             // The host refused the task, so it is no longer running and still has to be done.
             run.progress.end(host);
         }
@@ -147,12 +150,18 @@ async fn perform_tracked(
     run.progress.end(host);
     if unchanged {
         // The host recorded handlers as pending that turned out not to be notified.
-        match ctx.notified(&ctx.scope) {
+        match ctx.notified_handlers(&ctx.scope) {
             Ok(names) if task.looped.is_none() => {
-                batch.withdraw(run, host, names.into_iter().map(|(name, _)| name).collect()).await
+                batch
+                    .withdraw_notifications(
+                        run,
+                        host,
+                        names.into_iter().map(|(name, _)| name).collect(),
+                    )
+                    .await
             }
             // The names may differ between items.
-            _ => batch.settle_host(run, host, false).await,
+            _ => batch.clear_finished_handlers_on(run, host, false).await,
         }
     }
     Ok(Some(status))
@@ -160,7 +169,7 @@ async fn perform_tracked(
 
 /// Returns the task with its module name rendered, if that is a template
 /// (`action: "{{ module }} …"`).
-fn module_called(run: &Run, task: &Task, scope: &HostScope) -> Result<Option<Arc<Task>>> {
+fn render_module_name(run: &Run, task: &Task, scope: &HostScope) -> Result<Option<Arc<Task>>> {
     if !task.action.module.contains("{{") {
         return Ok(None);
     }
@@ -182,7 +191,7 @@ fn apply_outcome(
     elapsed: Duration,
 ) -> bool {
     let run = ctx.run;
-    let registered = ctx.registers(&mut outcome);
+    let registered = ctx.registered_variables(&mut outcome);
     if matches!(outcome.status, Status::Failed | Status::Unreachable) && !outcome.cannot_be_ignored
     {
         let keyword =
@@ -190,13 +199,13 @@ fn apply_outcome(
         // A loop has already evaluated this for each item.
         match if outcome.looped { Ok(outcome.ignored) } else { ctx.flag(keyword) } {
             Ok(ignored) => outcome.ignored |= ignored,
-            Err(error) => outcome = TaskOutcome::broken(&error),
+            Err(error) => outcome = TaskOutcome::task_error(&error),
         }
     }
     outcome.ignored &= !run.has_deviated(ctx.host);
     // All hosts get the result of a `run_once` task, including those that left the play and may be
     // in the next one.
-    let once = ctx.batch.is_linear() && ctx.flag_or("run_once", false).unwrap_or(false);
+    let runs_once = ctx.batch.is_linear() && ctx.flag_or("run_once", false).unwrap_or(false);
     let others = ctx
         .batch
         .instance
@@ -206,20 +215,20 @@ fn apply_outcome(
         .map(String::as_str)
         .filter(|host| *host != ctx.host);
     let others = others.filter(|host| run.progress.gone(host) != Some(HostExit::Unreachable));
-    for host in std::iter::once(ctx.host).chain(once.then_some(others).into_iter().flatten()) {
+    for host in std::iter::once(ctx.host).chain(runs_once.then_some(others).into_iter().flatten()) {
         for (name, value) in &registered {
             run.fleet.remember(host, name, value.clone());
         }
-        learn(run, host, &outcome);
-        let owner = match &outcome.learner {
+        store_facts(run, host, &outcome);
+        let owner = match &outcome.fact_owner {
             FactOwner::Delegate(other) => other.as_str(),
             _ => host,
         };
         for (name, fact) in &outcome.set {
             run.fleet.remember(owner, name, fact.clone());
         }
-        for (names, whence) in &outcome.may_set {
-            run.fleet.add_uncertain(owner, names.clone(), whence.clone());
+        for (names, origin) in &outcome.may_set {
+            run.fleet.add_uncertain(owner, names.clone(), origin.clone());
         }
     }
     let has_run =
@@ -232,15 +241,16 @@ fn apply_outcome(
         // be too.
         let names = match (&outcome.notifies, &ctx.task.looped) {
             (Some(names), _) => Ok(names.clone()),
-            (None, Some(_)) => Ok(ctx.notified(&ctx.scope).unwrap_or_default()),
-            (None, None) => ctx.notified(&ctx.scope),
+            (None, Some(_)) => Ok(ctx.notified_handlers(&ctx.scope).unwrap_or_default()),
+            (None, None) => ctx.notified_handlers(&ctx.scope),
         };
         // The change may already have happened by apply time, but it is planned like any other.
         let is_planned =
             outcome.changes.iter().any(|change| !change.is_sure() && !change.may_find_nothing());
-        let sure =
-            outcome.changed == Changed::Yes || is_planned || unknown::surely_runs(ctx, &outcome);
-        match names.map(|names| handlers::notify(ctx, names, sure)) {
+        let is_certain = outcome.changed == Changed::Yes
+            || is_planned
+            || unknown::definitely_runs(ctx, &outcome);
+        match names.map(|names| handlers::notify(ctx, names, is_certain)) {
             // An error in the playbook ends the run and cannot be rescued.
             Ok(Err(error)) => run.reject(*error),
             // The host has changed, but its handlers are unknown. Only this host fails.
@@ -250,12 +260,13 @@ fn apply_outcome(
     }
     let mut result = outcome.report(elapsed, None);
     // The plan guard has already checked the changes.
-    let sealer = run.settings.sealer.as_ref().filter(|_| run.held_to.get().is_none());
+    let sealer = run.settings.sealer.as_ref().filter(|_| run.reviewed_plan.get().is_none());
     result.seals =
         sealer.map(|sealer| sealer.seals(&outcome.changes, outcome.hidden)).unwrap_or_default();
     ctx.report_unreported(&outcome);
     if outcome.is_failure() {
-        result.rescued = failure::fail(ctx, step, &outcome, once || step.is_for_all());
+        result.rescued =
+            failure::fail(ctx, step, &outcome, runs_once || step.applies_to_whole_play());
     }
     if step.module() == "meta" {
         // As in Ansible, `meta` is not reported or counted unless it fails.
@@ -284,9 +295,9 @@ fn apply_outcome(
 }
 
 /// Stores the facts in a result for the host that they belong to.
-fn learn(run: &Run, host: &str, outcome: &TaskOutcome) {
+fn store_facts(run: &Run, host: &str, outcome: &TaskOutcome) {
     let Some(facts) = &outcome.facts else { return };
-    match &outcome.learner {
+    match &outcome.fact_owner {
         FactOwner::Own => run.fleet.hear(host, facts),
         // `set_fact`: values set by the user, which also become variables.
         FactOwner::Delegate(other) if !outcome.set.is_empty() => run.fleet.learn(other, facts),
@@ -298,33 +309,33 @@ fn learn(run: &Run, host: &str, outcome: &TaskOutcome) {
 impl TaskContext<'_> {
     /// Runs the task for one loop item, or once if there is no loop: evaluates the condition,
     /// retries, and determines the outcome.
-    async fn once(&self, scope: &HostScope) -> TaskOutcome {
-        let scope = &scope.hiding(self.hides(scope));
-        let outcome = self.done(scope).await;
+    async fn run_single(&self, scope: &HostScope) -> TaskOutcome {
+        let scope = &scope.hiding(self.evaluate_no_log(scope));
+        let outcome = self.run_and_redact(scope).await;
         TaskOutcome { hidden: outcome.hidden || scope.hidden, ..outcome }
     }
 
     /// Runs the task once, subject to its `when`, and redacts secrets in the outcome's messages. An
     /// unknown outcome counts as unchanged if the task is read-only or not selected by `--target`.
-    async fn done(&self, scope: &HostScope) -> TaskOutcome {
-        if let Some(error) =
-            crate::graph::check::late_flags(self.task).or_else(|| empty_delegate(self, scope))
+    async fn run_and_redact(&self, scope: &HostScope) -> TaskOutcome {
+        if let Some(error) = crate::graph::check::invalid_boolean_keyword(self.task)
+            .or_else(|| empty_delegate(self, scope))
         {
-            return TaskOutcome::broken(&error);
+            return TaskOutcome::task_error(&error);
         }
-        let mut outcome = self.fail_if_out_of_reach(self.run_if_condition_holds(scope).await);
-        self.leave_failure_open(scope, &mut outcome);
-        self.covered(self.without_unreported(outcome))
+        let mut outcome = self.fail_if_target_unknown(self.run_if_condition_holds(scope).await);
+        self.mark_failure_unknown(scope, &mut outcome);
+        self.redact_outcome(self.without_unreported(outcome))
     }
 
     /// Stops reporting changes that are uncertain at plan time if the task declares that it changes
     /// nothing or is not selected by `--target`.
     fn without_unreported(&self, mut outcome: TaskOutcome) -> TaskOutcome {
         // A temporary file is a change unless `changed_when` overrides that.
-        let fleeting = !self.run.live
+        let is_transient = !self.run.live
             && modules::registry::traits(short_name(&self.task.action.module))
                 .returns_temporary_path;
-        if outcome.status != Status::Unknown && !fleeting {
+        if outcome.status != Status::Unknown && !is_transient {
             return outcome;
         }
         if self.is_unselected(&outcome.changes) {
@@ -332,7 +343,7 @@ impl TaskContext<'_> {
             outcome.changes.clear();
         } else if self.changes_nothing() {
             outcome.changed = Changed::No;
-            outcome.unreport_changes();
+            outcome.suppress_changes();
         }
         outcome
     }
@@ -353,12 +364,12 @@ impl TaskContext<'_> {
     }
 
     /// Redacts the secrets that were used to render a result's messages.
-    fn covered(&self, outcome: TaskOutcome) -> TaskOutcome {
+    fn redact_outcome(&self, outcome: TaskOutcome) -> TaskOutcome {
         let secrets = language::locks::lock(&self.scope.secrets);
         if secrets.is_empty() || outcome.has_no_messages() {
             return outcome;
         }
-        outcome.covered(&Redaction::of(secrets.iter(), self.run.templates.vault()))
+        outcome.redacted(&Redaction::of(secrets.iter(), self.run.templates.vault()))
     }
 
     /// Returns the outcome for a false condition. The task is still treated as declared.
@@ -371,8 +382,8 @@ impl TaskContext<'_> {
     pub(crate) fn changes_nothing(&self) -> bool {
         let name = playbook::short_name(&self.task.action.module);
         // `changed_when` can declare a change even for a read-only module.
-        if let Some(says) = &self.task.changed_when {
-            return matches!(says.data(), language::yaml::Data::Bool(false));
+        if let Some(changed_when) = &self.task.changed_when {
+            return matches!(changed_when.data(), language::yaml::Data::Bool(false));
         }
         modules::registry::only_reads(name) || controller_actions::has(name, Trait::OnlyLooks)
     }
@@ -381,7 +392,8 @@ impl TaskContext<'_> {
     /// unknown at plan time, so is the outcome.
     async fn run_if_condition_holds(&self, scope: &HostScope) -> TaskOutcome {
         let is_meta = short_name(&self.task.action.module) == "meta";
-        match self.holds(&self.inherited.when, &self.scope_with_earlier_items(scope)) {
+        match self.evaluate_conditions(&self.inherited.when, &self.scope_with_earlier_items(scope))
+        {
             Ok((Condition::True, _)) if self.may_not_be_notified => {
                 return self
                     .may_run(scope, "runs only if a task that notifies it changes something".into())
@@ -411,9 +423,9 @@ impl TaskContext<'_> {
                     .await;
             }
             Err(error) => {
-                return TaskOutcome::broken(&error.said_while("A 'when' expression failed"));
+                return TaskOutcome::task_error(&error.said_while("A 'when' expression failed"));
             }
         }
-        self.tries(scope).await.unwrap_or_else(|error| TaskOutcome::broken(&error))
+        self.run_with_retries(scope).await.unwrap_or_else(|error| TaskOutcome::task_error(&error))
     }
 }

@@ -71,7 +71,7 @@ impl Fleet {
 
     /// In a plan, records that any of the host's variables may be set. Equivalent to
     /// `add_uncertain` with `UncertainNames::Any`.
-    pub fn leave_open(&self, host: &str, whence: String) {
-        self.add_uncertain(host, UncertainNames::Any, whence);
+    pub fn leave_open(&self, host: &str, origin: String) {
+        self.add_uncertain(host, UncertainNames::Any, origin);
     }
 }

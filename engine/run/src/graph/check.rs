@@ -17,7 +17,7 @@ const ALLOWED_UNDERSCORE_ARGUMENTS: [&str; 2] = [FREE, "_diff_peek"];
 /// `module_defaults` may supply missing arguments.
 pub fn mistakes(task: &Task, templates: &Templates, defaults: bool) -> Vec<Diagnostic> {
     let mut found: Vec<Diagnostic> = syntax_error(task, templates).into_iter().collect();
-    found.extend(late_flags(task));
+    found.extend(invalid_boolean_keyword(task));
     found.extend(arguments(task, defaults).map(|error| located_error(task, error)));
     found
 }
@@ -44,7 +44,7 @@ pub(crate) fn stray_text(task: &Task) -> Diagnostic {
 }
 
 /// Returns an error for the task's first boolean keyword whose string value is not a valid boolean.
-pub(crate) fn late_flags(task: &Task) -> Option<Diagnostic> {
+pub(crate) fn invalid_boolean_keyword(task: &Task) -> Option<Diagnostic> {
     task.keywords.others.iter().find_map(|(name, node)| {
         let text = node.as_str().filter(|text| playbook::is_no_flag(name, text))?;
         let error =
@@ -261,13 +261,14 @@ fn module_argument_error(
 /// Returns true if any of these `module_defaults` may apply to a task's module.
 pub fn may_have_defaults<'a>(task: &Task, mut defaults: impl Iterator<Item = &'a Node>) -> bool {
     let short = short_name(&task.action.module);
-    let is_meant =
+    let applies_to_module =
         |name: &str| name.starts_with("group/") || short_name(name) == short || !known_module(name);
     defaults.any(|node| {
         let dictionaries = node.as_list().unwrap_or(std::slice::from_ref(node));
         dictionaries.iter().any(|one| {
-            one.as_map()
-                .is_none_or(|map| map.iter().any(|(name, _)| name.as_str().is_none_or(is_meant)))
+            one.as_map().is_none_or(|map| {
+                map.iter().any(|(name, _)| name.as_str().is_none_or(applies_to_module))
+            })
         })
     })
 }
@@ -310,18 +311,16 @@ fn located_error(task: &Task, error: ArgumentError) -> Diagnostic {
 /// otherwise that of the value.
 fn argument_name_place(value: &Place, name: &str) -> Place {
     let line = value.source.line(value.line).unwrap_or_default();
-    let lead: String = line
+    let indentation: String = line
         .chars()
         .take((value.column as usize).saturating_sub(1) + name.chars().count() + 1)
         .collect();
-    match lead
-        .rmatch_indices(name)
-        .map(|(at, _)| at)
-        .find(|at| lead[at + name.len()..].trim_start_matches(['"', '\'']).starts_with([':', '=']))
-    {
+    match indentation.rmatch_indices(name).map(|(at, _)| at).find(|at| {
+        indentation[at + name.len()..].trim_start_matches(['"', '\'']).starts_with([':', '='])
+    }) {
         Some(at) => {
             let count = |text: &str| u32::try_from(text.chars().count()).unwrap_or(0);
-            Place { column: count(&lead[..at]) + 1, length: count(name), ..value.clone() }
+            Place { column: count(&indentation[..at]) + 1, length: count(name), ..value.clone() }
         }
         None => value.clone(),
     }

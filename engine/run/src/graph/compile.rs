@@ -27,7 +27,7 @@ pub use files::{missing_file, task_file};
 pub use roles::RoleCall;
 
 /// The nesting depth of imports, includes and roles beyond which recursion is assumed.
-const DEPTH: usize = 50;
+const MAX_NESTING_DEPTH: usize = 50;
 
 /// Compiles plays into steps. Each run has one.
 pub struct Compiler {
@@ -69,7 +69,7 @@ pub struct Unfolded {
 }
 
 /// The expansion of one play.
-struct Unfold<'a> {
+struct PlayExpander<'a> {
     compiler: &'a Compiler,
     fleet: &'a Arc<Fleet>,
     play: &'a Arc<PlayInstance>,
@@ -84,7 +84,7 @@ struct Unfold<'a> {
 impl Compiler {
     /// Creates a compiler whose step ids begin at 1.
     pub fn new(loader: Arc<Loader>, templates: Arc<Templates>, selection: Selection) -> Compiler {
-        let names_tags = selection.named().next().is_some();
+        let names_tags = selection.explicit_tags().next().is_some();
         Compiler {
             loader,
             templates,
@@ -110,7 +110,7 @@ impl Compiler {
         play: &Arc<PlayInstance>,
         base: &Context,
     ) -> Result<Unfolded> {
-        let mut unfold = Unfold::new(self, fleet, play, 0);
+        let mut unfold = PlayExpander::new(self, fleet, play, 0);
         let written = play.play.clone();
         // Play variables have their own precedence, below that of block and task variables.
         let keywords = Keywords { vars: Vars::new(), ..(*written.keywords).clone() };
@@ -134,7 +134,7 @@ impl Compiler {
         let imported_by_pre_tasks = take(&mut unfold.out.handlers);
         unfold.flush(&context);
         for (instance, context) in roles {
-            unfold.validation(&instance, "main", &context, &written.place);
+            unfold.add_role_validation(&instance, "main", &context, &written.place);
             unfold.role_tasks(&instance, "main", &context)?;
         }
         let imported_by_roles = take(&mut unfold.out.handlers);
@@ -173,7 +173,7 @@ impl Compiler {
         file: &Path,
         context: &Context,
     ) -> Result<Unfolded> {
-        let mut unfold = Unfold::new(self, fleet, play, context.dirs.len());
+        let mut unfold = PlayExpander::new(self, fleet, play, context.dirs.len());
         let items = self.loader.tasks(file)?;
         let context = in_dir(context, file);
         unfold.check_depth(file)?;
@@ -189,7 +189,7 @@ impl Compiler {
         role: &RoleCall,
         context: &Context,
     ) -> Result<Unfolded> {
-        let mut unfold = Unfold::new(self, fleet, play, context.dirs.len());
+        let mut unfold = PlayExpander::new(self, fleet, play, context.dirs.len());
         unfold.call_role(role, context)?;
         Ok(unfold.out)
     }
@@ -204,12 +204,16 @@ impl Compiler {
     ) -> Result<Vec<Handler>> {
         let mut handlers = Vec::new();
         for (item, context) in items {
-            let mut unfold = Unfold::new(self, fleet, play, 0);
+            let mut unfold = PlayExpander::new(self, fleet, play, 0);
             // The handler has the same identity in the play, regardless of which include added it.
-            let trail = context.trail.split('/').next().unwrap_or_default().into();
+            let path_prefix = context.trail.split('/').next().unwrap_or_default().into();
             // It inherits the keywords of the blocks around that include, but not their `rescue`.
-            let context =
-                &Context { handler: true, trail, sections: Vec::new(), ..context.clone() };
+            let context = &Context {
+                handler: true,
+                trail: path_prefix,
+                sections: Vec::new(),
+                ..context.clone()
+            };
             // A handler runs regardless of its tags, because a selected task notified it.
             unfold.each_item(std::slice::from_ref(item), context, false)?;
             for step in unfold.out.steps {
@@ -230,14 +234,14 @@ fn in_dir(context: &Context, file: &Path) -> Context {
     context
 }
 
-impl<'a> Unfold<'a> {
+impl<'a> PlayExpander<'a> {
     fn new(
         compiler: &'a Compiler,
         fleet: &'a Arc<Fleet>,
         play: &'a Arc<PlayInstance>,
         depth: usize,
-    ) -> Unfold<'a> {
-        Unfold {
+    ) -> PlayExpander<'a> {
+        PlayExpander {
             compiler,
             fleet,
             play,
@@ -260,9 +264,9 @@ impl<'a> Unfold<'a> {
         let file = task.place.source.path().file_name().unwrap_or_default().to_string_lossy();
         let role = context.role.as_ref().map(|role| format!("{}:", role.name)).unwrap_or_default();
         let own = format!("{}/{role}{file}:{}", context.trail, task.place.line);
-        let met = self.lines.entry(own.clone()).or_default();
-        *met += 1;
-        if *met == 1 { own.into() } else { format!("{own}#{met}").into() }
+        let occurrences = self.lines.entry(own.clone()).or_default();
+        *occurrences += 1;
+        if *occurrences == 1 { own.into() } else { format!("{own}#{occurrences}").into() }
     }
 
     /// Returns the variables of the run, the play and `context`, without those of any host.
@@ -284,8 +288,8 @@ impl<'a> Unfold<'a> {
     }
 
     fn check_depth(&self, what: &Path) -> Result<()> {
-        match self.depth > DEPTH {
-            true => Err(recursive(&what.display().to_string())),
+        match self.depth > MAX_NESTING_DEPTH {
+            true => Err(recursion_error(&what.display().to_string())),
             false => Ok(()),
         }
     }
@@ -452,12 +456,12 @@ impl<'a> Unfold<'a> {
                 return Err(Box::new(error.said("flush_handlers cannot be used as a handler")));
             }
             _ if meta("end_role") && (outer.handler || context.role.is_none()) => {
-                let whence = if outer.handler { "a handler" } else { "outside of a role" };
+                let location = if outer.handler { "a handler" } else { "outside of a role" };
                 let error =
                     Diagnostic::input("`meta: end_role` is used outside a role").at(&task.place);
                 let error = error.hint("use `end_play` or `end_host` outside of roles");
                 return Err(Box::new(
-                    error.said(format!("Cannot execute 'end_role' from {whence}")),
+                    error.said(format!("Cannot execute 'end_role' from {location}")),
                 ));
             }
             "import_tasks" => return self.import_tasks(task, &notifying()),
@@ -595,14 +599,15 @@ fn always_runs_and_is_fatal(task: &Task, context: &Context) -> bool {
 /// Returns true if a task's failure definitely ends the play: it has no loop, `failed_when`,
 /// `ignore_errors` or `rescue`.
 fn failure_is_fatal(task: &Task, context: &Context) -> bool {
-    let forgiven = task.failed_when.is_some() || context.others.contains_key("ignore_errors");
+    let failure_ignored =
+        task.failed_when.is_some() || context.others.contains_key("ignore_errors");
     let rescued = context.sections.iter().any(|s| s.rescues && s.part == Part::Body);
-    task.looped.is_none() && !forgiven && !rescued
+    task.looped.is_none() && !failure_ignored && !rescued
 }
 
 /// Builds an implicit task, such as the one that gathers facts at the start of a play or checks the
 /// arguments of a role.
-fn own_task(module: &str, place: Place, path: &Path, name: Node, args: Vars) -> Task {
+fn implicit_task(module: &str, place: Place, path: &Path, name: Node, args: Vars) -> Task {
     Task {
         action: Action {
             place: place.clone(),
@@ -636,14 +641,14 @@ fn own_task(module: &str, place: Place, path: &Path, name: Node, args: Vars) -> 
 }
 
 /// Returns the source location of the role name in a task.
-pub(crate) fn named_at(task: &Task) -> Place {
+pub(crate) fn role_name_location(task: &Task) -> Place {
     let name = task.action.args.iter().find(|(k, _)| matches!(k.as_str(), "name" | "role"));
     name.map_or(&task.place, |(_, node)| node.place()).clone()
 }
 
-/// Returns the error for includes of `what` that are nested more than `DEPTH` levels deep.
-fn recursive(what: &str) -> Box<Diagnostic> {
-    let summary = format!("`{what}` includes itself: more than {DEPTH} levels deep");
+/// Returns the error for includes of `what` that are nested more than `MAX_NESTING_DEPTH` levels deep.
+fn recursion_error(what: &str) -> Box<Diagnostic> {
+    let summary = format!("`{what}` includes itself: more than {MAX_NESTING_DEPTH} levels deep");
     Box::new(
         Diagnostic::input(summary).hint("break the cycle, or put a condition on a dynamic include"),
     )

@@ -39,7 +39,7 @@ pub enum Vertex {
         hosts: Hosts,
     },
     /// An include or handler flush. More nodes are added here once all these hosts have reached it.
-    Unfold {
+    PlayExpander {
         /// The include or flush.
         step: Arc<Step>,
         /// The hosts that it applies to.
@@ -124,7 +124,7 @@ pub fn append(
             tails: &mut tails,
             order,
             observed: false,
-            stirred: entry.is_some(),
+            controller_files_dirty: entry.is_some(),
         };
         steps.iter().for_each(|step| track.add(step));
     }
@@ -190,7 +190,7 @@ struct GraphBuilder<'a> {
     /// started it.
     observed: bool,
     /// True if steps since the last barrier may have changed files on the controller.
-    stirred: bool,
+    controller_files_dirty: bool,
 }
 
 impl GraphBuilder<'_> {
@@ -200,11 +200,11 @@ impl GraphBuilder<'_> {
         let linear = self.order.strategy == Strategy::Linear;
         let all = || self.hosts.clone();
         match step.kind {
-            StepKind::Flush(_) => self.unfold(step),
+            StepKind::Flush(_) => self.add_expansion_node(step),
             StepKind::Task(_) | StepKind::Handler(..) if (self.order.once)(step) => {
                 self.join(Vertex::Once { step: step.clone(), hosts: all() });
                 if step.is_include() {
-                    self.join(Vertex::Unfold { step: step.clone(), hosts: all() });
+                    self.join(Vertex::PlayExpander { step: step.clone(), hosts: all() });
                 }
             }
             _ => {
@@ -220,7 +220,7 @@ impl GraphBuilder<'_> {
                     }
                 }
                 if step.is_include() {
-                    self.unfold(step);
+                    self.add_expansion_node(step);
                 }
             }
         }
@@ -231,10 +231,14 @@ impl GraphBuilder<'_> {
 
     /// Adds a barrier if the step needs one, and returns true if the step may observe other hosts.
     fn synchronize_before(&mut self, step: &Step) -> bool {
-        let (needs, wide) = ((self.order.needs)(step), is_wide(step));
-        let observes = wide || needs.others || needs.files && self.stirred;
+        let (needs, affects_other_hosts) = ((self.order.needs)(step), reaches_other_hosts(step));
+        let observes =
+            affects_other_hosts || needs.others || needs.files && self.controller_files_dirty;
         let observed = std::mem::replace(&mut self.observed, observes);
-        self.stirred = self.stirred && !observes || wide || step.is_include() || self.order.here;
+        self.controller_files_dirty = self.controller_files_dirty && !observes
+            || affects_other_hosts
+            || step.is_include()
+            || self.order.here;
         let before: BTreeSet<NodeIndex> =
             self.hosts.iter().filter_map(|host| self.tails.get(host).copied()).collect();
         // Hosts that come from one of these nodes have already synchronized.
@@ -254,14 +258,16 @@ impl GraphBuilder<'_> {
 
     /// Adds the node at which an include or a flush of handlers is expanded: one for all hosts
     /// under the linear strategy, else one per host.
-    fn unfold(&mut self, step: &Arc<Step>) {
+    fn add_expansion_node(&mut self, step: &Arc<Step>) {
         if self.order.strategy == Strategy::Linear {
-            return self.join(Vertex::Unfold { step: step.clone(), hosts: self.hosts.clone() });
+            return self
+                .join(Vertex::PlayExpander { step: step.clone(), hosts: self.hosts.clone() });
         }
         for host in self.hosts.iter() {
-            let node = self
-                .dag
-                .add_node(Vertex::Unfold { step: step.clone(), hosts: [host.clone()].into() });
+            let node = self.dag.add_node(Vertex::PlayExpander {
+                step: step.clone(),
+                hosts: [host.clone()].into(),
+            });
             if let Some(before) = self.tails.insert(host.clone(), node) {
                 self.dag.add_edge(before, node, Edge::Order);
             }
@@ -278,7 +284,7 @@ impl GraphBuilder<'_> {
 
 /// Returns true if a step can observe other hosts, because of its module or its arguments.
 pub fn observes(step: &Step, order: &Order<'_>) -> bool {
-    is_wide(step) || (order.needs)(step).others
+    reaches_other_hosts(step) || (order.needs)(step).others
 }
 
 /// Returns true if the step runs on a machine other than its host.
@@ -288,7 +294,7 @@ fn is_delegated(step: &Step) -> bool {
 }
 
 /// Returns true if a step may observe or change more than its own host.
-pub(crate) fn is_wide(step: &Step) -> bool {
+pub(crate) fn reaches_other_hosts(step: &Step) -> bool {
     if matches!(step.kind, StepKind::BlockEnd(_)) {
         return false;
     }

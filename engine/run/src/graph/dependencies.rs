@@ -7,7 +7,7 @@
 //! [`crate::vars::PendingView`].
 
 use super::Step;
-use crate::vars::{Fleet, OF_OTHERS, PlayInstance, RoleInstance};
+use crate::vars::{CROSS_HOST_VARIABLES, Fleet, PlayInstance, RoleInstance};
 use inventory::{LOCAL_NAMES, PlaybookVars, Var};
 use language::locks::read;
 use language::template::Binding;
@@ -82,11 +82,11 @@ impl Dependencies {
     /// Indexes the template identifiers in inventory and command-line variables.
     pub fn of(fleet: &Fleet) -> Dependencies {
         let mut outlook = Dependencies::default();
-        let beside = read(&fleet.playbook_vars).clone();
+        let playbook_vars = read(&fleet.playbook_vars).clone();
         let inventory = read(&fleet.inventory);
         let hosts = inventory.hosts.values().flat_map(|host| [&host.vars, &host.files]);
         let groups = inventory.groups.values().flat_map(|group| [&group.vars, &group.files]);
-        let PlaybookVars { groups: beside_groups, hosts: beside_hosts, .. } = &*beside;
+        let PlaybookVars { groups: beside_groups, hosts: beside_hosts, .. } = &*playbook_vars;
         for (name, var) in hosts
             .chain(groups)
             .chain(beside_groups.values())
@@ -164,7 +164,7 @@ impl Dependencies {
         let mut words = HashSet::new();
         collect_template_words(node, &mut words);
         if !words.is_empty() {
-            self.leads |= OF_OTHERS.iter().any(|word| words.contains(*word));
+            self.leads |= CROSS_HOST_VARIABLES.iter().any(|word| words.contains(*word));
             self.words.entry(name.to_owned()).or_default().extend(words);
         }
     }
@@ -202,14 +202,14 @@ impl Dependencies {
         if step.module() == "template" {
             self.collect_file_words(step, play, &mut words);
         }
-        let looks = task.looped.as_ref().and_then(|looped| looped.lookup.as_deref());
-        let looks = looks.is_some_and(|lookup| {
+        let lookup_name = task.looped.as_ref().and_then(|looped| looped.lookup.as_deref());
+        let lookup_may_read_files = lookup_name.is_some_and(|lookup| {
             !VARIABLE_ONLY_LOOKUPS.contains(&lookup.rsplit('.').next().unwrap_or(lookup))
         });
         let needs = self.lead_to(words);
         Needs {
             files: needs.files
-                || looks
+                || lookup_may_read_files
                 || modules::registry::traits(step.module()).reads_controller_files
                 || controller_actions::has(step.module(), Trait::ReadsControllerFiles),
             ..needs
@@ -260,8 +260,8 @@ impl Dependencies {
         let (mut needs, mut seen) = (Needs::default(), HashSet::new());
         let mut open: Vec<&str> = words.iter().map(|word| &**word).collect();
         while let Some(word) = open.pop().filter(|_| !needs.others) {
-            needs.others =
-                OF_OTHERS.contains(&word) || self.leads && DYNAMIC_VARIABLE_WORDS.contains(&word);
+            needs.others = CROSS_HOST_VARIABLES.contains(&word)
+                || self.leads && DYNAMIC_VARIABLE_WORDS.contains(&word);
             needs.files |=
                 FILE_ACCESS_WORDS.contains(&word) || DYNAMIC_VARIABLE_WORDS.contains(&word);
             if seen.insert(word) {

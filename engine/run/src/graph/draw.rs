@@ -108,7 +108,7 @@ fn label(vertex: &Vertex) -> String {
         Vertex::Once { step, hosts } => {
             format!("once for {} hosts: {}", hosts.len(), step_name(&step.kind))
         }
-        Vertex::Unfold { step, .. } => match step.kind {
+        Vertex::PlayExpander { step, .. } => match step.kind {
             StepKind::Flush(_) => "run notified handlers".to_string(),
             _ => format!("unfold: {}", step_name(&step.kind)),
         },
@@ -155,8 +155,9 @@ pub fn svg(plays: &[Play]) -> String {
     let (mut top, mut width) = (MARGIN, 0);
     for (name, dag) in plays {
         let rows = rows(dag);
-        let wide = rows.iter().map(Vec::len).max().unwrap_or(0);
-        let frame = (wide.max(1) * (BOX.0 + GAP.0) + GAP.0, rows.len() * (BOX.1 + GAP.1) + 44);
+        let max_row_length = rows.iter().map(Vec::len).max().unwrap_or(0);
+        let frame =
+            (max_row_length.max(1) * (BOX.0 + GAP.0) + GAP.0, rows.len() * (BOX.1 + GAP.1) + 44);
         let _ = writeln!(
             body,
             r##"<rect x="{MARGIN}" y="{top}" width="{}" height="{}" rx="8" fill="#f6f8fa" stroke="#d0d7de"/><text x="{}" y="{}" font-weight="bold">{}</text>"##,
@@ -194,9 +195,9 @@ fn rows(dag: &Dag) -> Vec<Vec<NodeIndex>> {
 
 fn draw_play(body: &mut String, dag: &Dag, rows: &[Vec<NodeIndex>], top: usize) {
     let mut at: HashMap<NodeIndex, (usize, usize)> = HashMap::new();
-    let wide = rows.iter().map(Vec::len).max().unwrap_or(0);
+    let max_row_length = rows.iter().map(Vec::len).max().unwrap_or(0);
     for (row, nodes) in rows.iter().enumerate() {
-        let indent = (wide - nodes.len()) * (BOX.0 + GAP.0) / 2;
+        let indent = (max_row_length - nodes.len()) * (BOX.0 + GAP.0) / 2;
         for (column, node) in nodes.iter().enumerate() {
             at.insert(
                 *node,

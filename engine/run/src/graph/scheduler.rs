@@ -39,26 +39,26 @@ impl Continuation {
     }
 }
 
-/// Runs every node once, with as many running concurrently as are ready. If `spread` is true they
+/// Runs every node once, with as many running concurrently as are ready. If `use_worker_threads` is true they
 /// run on all cores. Otherwise they start in index order. Returns when all nodes have finished.
 ///
 /// Plays that run on all cores use `walk_in_chains` instead. It is faster, but must own the graph
 /// and share `run` between threads.
-pub async fn walk<N, E, F>(dag: &mut StableDiGraph<N, E>, spread: bool, mut run: F)
+pub async fn walk<N, E, F>(dag: &mut StableDiGraph<N, E>, use_worker_threads: bool, mut run: F)
 where
     N: Clone + 'static,
     E: 'static,
     F: FnMut(N, Continuation) -> BoxFuture<'static, Growth<N, E>>,
 {
     let (free, mut freed) = unbounded_channel();
-    let mut running = if spread {
+    let mut running = if use_worker_threads {
         Running::Spread(JoinSet::new())
     } else {
         Running::InOrder(FuturesUnordered::new())
     };
     let mut waiting = Waiting::default();
     let mut ready: Vec<NodeIndex> =
-        dag.node_indices().filter(|node| waiting.look_at(dag, *node)).collect();
+        dag.node_indices().filter(|node| waiting.count_predecessors(dag, *node)).collect();
     loop {
         for node in ready.drain(..) {
             let work = run(dag[node].clone(), Continuation { node, free: free.clone() });
@@ -139,7 +139,7 @@ impl Waiting {
 
     /// Counts and stores how many predecessors a node still waits for. Returns true if there are
     /// none.
-    fn look_at<N, E>(&mut self, dag: &StableDiGraph<N, E>, node: NodeIndex) -> bool {
+    fn count_predecessors<N, E>(&mut self, dag: &StableDiGraph<N, E>, node: NodeIndex) -> bool {
         let count = dag
             .neighbors_directed(node, Direction::Incoming)
             .filter(|before| !self.has_released(*before))
@@ -164,7 +164,7 @@ impl Waiting {
         grow(dag, node);
         touched.extend((first..dag.node_count()).map(NodeIndex::new));
         for node in touched {
-            self.look_at(dag, node);
+            self.count_predecessors(dag, node);
         }
     }
 
@@ -198,18 +198,18 @@ mod tests {
     fn trace(
         dag: &mut StableDiGraph<&'static str, ()>,
         grow_at: &'static str,
-        makes_way: &'static str,
+        releasing_node: &'static str,
     ) -> Vec<String> {
         let seen = Arc::new(Mutex::new(Vec::new()));
         let runtime = tokio::runtime::Builder::new_current_thread().build().expect("a runtime");
         let log = seen.clone();
-        runtime.block_on(walk(dag, true, move |name, way| {
+        runtime.block_on(walk(dag, true, move |name, continuation| {
             let log = log.clone();
             Box::pin(async move {
                 let note = |text: String| log.lock().expect("not poisoned").push(text);
                 note(name.to_string());
-                if name == makes_way {
-                    way.make();
+                if name == releasing_node {
+                    continuation.make();
                     for _ in 0..9 {
                         tokio::task::yield_now().await;
                     }

@@ -15,7 +15,7 @@ const SPECIAL_TAGS: [&str; 5] = ["all", "always", "never", "tagged", "untagged"]
 impl Selection {
     /// Returns each tag of the selection, other than the special ones, with the option that names
     /// it.
-    pub(crate) fn named(&self) -> impl Iterator<Item = (&'static str, &str)> {
+    pub(crate) fn explicit_tags(&self) -> impl Iterator<Item = (&'static str, &str)> {
         let only = self.only.iter().map(|tag| ("--tags", tag.as_str()));
         let skip = self.skip.iter().map(|tag| ("--skip-tags", tag.as_str()));
         only.chain(skip).filter(|(_, tag)| !tag.is_empty() && !SPECIAL_TAGS.contains(tag))

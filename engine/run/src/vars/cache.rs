@@ -39,7 +39,7 @@ impl FactCache {
         }
         let file: Json = serde_json::from_slice(&std::fs::read(path).ok()?).ok()?;
         let facts: Json = serde_json::from_str(file.get("__payload__")?.as_str()?).ok()?;
-        Value::from_json(&plain(facts)).as_map().cloned()
+        Value::from_json(&strip_type_tags(facts)).as_map().cloned()
     }
 
     /// Caches a host's facts. If that fails, they are gathered again next time.
@@ -82,15 +82,15 @@ fn write_atomically(folder: &Path, path: &Path, bytes: &[u8]) -> std::io::Result
 }
 
 /// Removes the type tags that Ansible adds to values.
-fn plain(json: Json) -> Json {
+fn strip_type_tags(json: Json) -> Json {
     match json {
         Json::Object(mut map)
             if map.contains_key("__ansible_type") && map.contains_key("value") =>
         {
-            plain(map.remove("value").unwrap_or_default())
+            strip_type_tags(map.remove("value").unwrap_or_default())
         }
-        Json::Object(map) => map.into_iter().map(|(k, v)| (k, plain(v))).collect(),
-        Json::Array(items) => items.into_iter().map(plain).collect(),
+        Json::Object(map) => map.into_iter().map(|(k, v)| (k, strip_type_tags(v))).collect(),
+        Json::Array(items) => items.into_iter().map(strip_type_tags).collect(),
         other => other,
     }
 }

@@ -88,7 +88,7 @@ const TASK_VARIABLES: [&str; 7] = [
 
 /// Returns true if a variable controls the connection to a host or what runs on it. Only the user
 /// may set it.
-pub(crate) fn reaches(name: &str) -> bool {
+pub(crate) fn is_connection_variable(name: &str) -> bool {
     // These are the host's public keys, which `setup` reports.
     if name.starts_with("ansible_ssh_host_key_") && name != "ansible_ssh_host_key_checking" {
         return false;
@@ -109,22 +109,22 @@ pub(crate) fn reaches(name: &str) -> bool {
 }
 
 /// Returns true if a fact with this name becomes a variable.
-pub(super) fn counts(name: &str) -> bool {
-    !reaches(name)
+pub(super) fn becomes_variable(name: &str) -> bool {
+    !is_connection_variable(name)
         && ![magic::NAMES, &TASK_VARIABLES, &SETTING_VARIABLES, FUNCTIONS]
             .iter()
             .any(|names| names.contains(&name))
 }
 
 /// Returns the warning that a host's fact has a restricted name and does not become a variable.
-pub(super) fn left_out(name: &str, host: &str) -> Diagnostic {
-    let why = if reaches(name) {
+pub(super) fn restricted_fact_warning(name: &str, host: &str) -> Diagnostic {
+    let why = if is_connection_variable(name) {
         "facts may not change connection settings"
     } else {
         "the name is reserved for internal use"
     };
     let warning = Diagnostic::input(format!(
-        "the fact `{name}` of host `{host}` does not count as a variable: {why}"
+        "the fact `{name}` of host `{host}` is not available as a variable: {why}"
     ));
     warning.said(format!("Removed restricted key from module data: {name}"))
 }
@@ -136,12 +136,12 @@ mod tests {
 
     #[test]
     fn hosts_do_not_say_how_they_are_reached() {
-        let way = "connection host ssh_host user ssh_user port password ssh_pass private_key_file ssh_common_args ssh_executable become \
+        let connection_names = "connection host ssh_host user ssh_user port password ssh_pass private_key_file ssh_common_args ssh_executable become \
                    become_exe become_password sudo_pass python_interpreter host_key_checking ssh_host_key_checking timeout remote_tmp \
                    sftp_extra_args scp_executable control_path_dir private_key sshpass_prompt winrm_host doas_exe shell_executable \
                    system_tmpdirs interpreter_python_fallback facts_modules hashi_vault_url lookup_url_agent";
-        for name in way.split_whitespace() {
-            assert!(!counts(&format!("ansible_{name}")), "{name}");
+        for name in connection_names.split_whitespace() {
+            assert!(!becomes_variable(&format!("ansible_{name}")), "{name}");
         }
         for name in [
             "engine_site",
@@ -154,13 +154,13 @@ mod tests {
             "playbook_dir",
             "ansible_check_mode",
         ] {
-            assert!(!counts(name), "{name}");
+            assert!(!becomes_variable(name), "{name}");
         }
         let own = "distribution hostname user_id user_dir ssh_host_key_rsa_public docker_gwbridge docker0 local python python_version";
         for name in own.split_whitespace() {
-            assert!(counts(&format!("ansible_{name}")), "{name}");
+            assert!(becomes_variable(&format!("ansible_{name}")), "{name}");
         }
-        assert!(counts("discovered_interpreter_python"));
+        assert!(becomes_variable("discovered_interpreter_python"));
     }
 
     #[test]
@@ -177,7 +177,7 @@ mod tests {
             )
             .unwrap();
             asked.push(format!("ansible_{kind}_user"));
-            assert_eq!(asked.iter().find(|name| counts(name)), None);
+            assert_eq!(asked.iter().find(|name| becomes_variable(name)), None);
         }
     }
 }

@@ -52,14 +52,14 @@ pub const NAMES: &[&str] = &[
 ];
 
 /// Variables that expose the state of other hosts.
-pub(crate) const OF_OTHERS: [&str; 4] =
+pub(crate) const CROSS_HOST_VARIABLES: [&str; 4] =
     ["hostvars", "ansible_play_hosts", "play_hosts", "ansible_play_batch"];
 
 /// Returns an absolute path as a string without a trailing slash. An empty path means the current
 /// directory.
 fn absolute_path(path: &Path) -> String {
     let shown = match std::env::current_dir() {
-        Ok(here) if path.as_os_str().is_empty() => here,
+        Ok(current_dir) if path.as_os_str().is_empty() => current_dir,
         _ => std::path::absolute(path).unwrap_or_else(|_| path.to_path_buf()),
     };
     shown.display().to_string().trim_end_matches('/').to_string()
@@ -77,7 +77,7 @@ fn value(v: impl Into<Value>) -> Option<Binding> {
 /// Looks up a magic variable that cannot be overridden.
 pub(super) fn lookup(scope: &Levels, name: &str) -> Option<Binding> {
     let fleet = &scope.fleet;
-    if let Some(pending) = scope.pending.as_ref().filter(|_| OF_OTHERS.contains(&name)) {
+    if let Some(pending) = scope.pending.as_ref().filter(|_| CROSS_HOST_VARIABLES.contains(&name)) {
         pending.read_all_hosts();
     }
     match name {
@@ -132,17 +132,17 @@ fn host_variable(scope: &Levels, name: &str) -> Option<Binding> {
             })
         }
         "ansible_facts" => {
-            let to_come = || scope.pending.as_ref().and_then(|pending| pending.all_facts());
+            let pending_value = || scope.pending.as_ref().and_then(|pending| pending.all_facts());
             let known = || {
                 let facts = read(&host.facts).clone();
                 match read(&host.open).facts() {
-                    Some(whence) => {
-                        Binding::Scope(Arc::new(OpenFacts { facts, whence: whence.clone() }))
+                    Some(origin) => {
+                        Binding::Scope(Arc::new(PartlyKnownFacts { facts, whence: origin.clone() }))
                     }
                     None => Binding::Value(Value::Map(facts)),
                 }
             };
-            scope.set(name).or_else(to_come).or_else(|| Some(known()))
+            scope.set(name).or_else(pending_value).or_else(|| Some(known()))
         }
         "inventory_dir" | "inventory_file" => {
             let inventory = read(&scope.fleet.inventory);
@@ -170,12 +170,12 @@ fn host_variable(scope: &Levels, name: &str) -> Option<Binding> {
 }
 
 /// The facts of a host that may have reported additional ones.
-struct OpenFacts {
+struct PartlyKnownFacts {
     facts: Arc<Map>,
     whence: String,
 }
 
-impl Scope for OpenFacts {
+impl Scope for PartlyKnownFacts {
     fn lookup(&self, name: &str) -> Option<Binding> {
         self.facts.get(name).cloned().map(Binding::Value)
     }
@@ -207,16 +207,16 @@ const CONNECTION_ALIASES: [&[&str]; 8] = [
 
 /// Looks up a connection variable by its aliases, such as `ansible_ssh_host` for `ansible_host`.
 /// Tasks see the result, but `hostvars` does not.
-pub(super) fn otherwise_named(scope: &Levels, name: &str) -> Option<Binding> {
+pub(super) fn lookup_connection_alias(scope: &Levels, name: &str) -> Option<Binding> {
     scope.play.as_ref()?;
     let names = CONNECTION_ALIASES.iter().find(|names| names.contains(&name))?;
-    names.iter().filter(|other| **other != name).find_map(|other| scope.leveled(other))
+    names.iter().filter(|other| **other != name).find_map(|other| scope.lookup_by_precedence(other))
 }
 
 /// Returns the default of a connection variable (`ansible_host`, `ansible_user`,
 /// `ansible_connection` …) that no variable sets, from keywords and options. Tasks see it, but
 /// `hostvars` does not.
-pub(super) fn way(scope: &Levels, name: &str) -> Option<Binding> {
+pub(super) fn connection_default(scope: &Levels, name: &str) -> Option<Binding> {
     let host = scope.host_name().filter(|_| scope.play.is_some())?;
     let implicit = || host == "localhost" && !read(&scope.fleet.inventory).hosts.contains_key(host);
     let options = &scope.fleet.options;

@@ -161,7 +161,7 @@ impl PendingView {
             ExpectedFacts::Gathered => name.starts_with("ansible_"),
             ExpectedFacts::Any => true,
         };
-        (is_expected && !self.is_settled() && facts::counts(name))
+        (is_expected && !self.is_settled() && facts::becomes_variable(name))
             .then(|| Binding::Value(self.not_known_yet(name)))
     }
 

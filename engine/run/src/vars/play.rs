@@ -89,9 +89,9 @@ impl RoleRun {
         let raw = |nodes: &[Node]| nodes.iter().map(Node::raw).collect::<Vec<Value>>();
         let Some(own) = &self.keywords else { return false };
         self.instance.role.path == other.role.path
-            && same(&self.instance.params, &other.params)
-            && same(&own.vars, &keywords.vars)
-            && same(&own.others, &keywords.others)
+            && same_variables(&self.instance.params, &other.params)
+            && same_variables(&own.vars, &keywords.vars)
+            && same_variables(&own.others, &keywords.others)
             && raw(&own.when) == raw(&keywords.when)
             && raw(&own.tags) == raw(&keywords.tags)
     }
@@ -103,7 +103,7 @@ impl RoleRun {
 }
 
 /// Returns true if two variable lists have the same names and unrendered values, in the same order.
-fn same(a: &playbook::Vars, b: &playbook::Vars) -> bool {
+fn same_variables(a: &playbook::Vars, b: &playbook::Vars) -> bool {
     a.len() == b.len() && a.iter().zip(b).all(|(x, y)| x.0 == y.0 && x.1.raw() == y.1.raw())
 }
 
@@ -153,18 +153,20 @@ impl PlayInstance {
     /// Returns the host lists behind `ansible_play_hosts_all`, `ansible_play_hosts` and
     /// `ansible_play_batch`, cached until a host leaves the play.
     pub fn shown(&self) -> VisibleHosts {
-        let gone = read(&self.gone);
+        let departed = read(&self.gone);
         let mut shown = lock(&self.shown);
         match &*shown {
-            Some(known) if known.gone == gone.len() => known.clone(),
+            Some(known) if known.gone == departed.len() => known.clone(),
             _ => {
                 let all = Value::list(self.all_hosts.iter().map(Value::str));
                 let left = |hosts: &[String]| {
-                    Value::list(hosts.iter().filter(|host| !gone.contains(*host)).map(Value::str))
+                    Value::list(
+                        hosts.iter().filter(|host| !departed.contains(*host)).map(Value::str),
+                    )
                 };
                 shown
                     .insert(VisibleHosts {
-                        gone: gone.len(),
+                        gone: departed.len(),
                         all,
                         active: left(&self.all_hosts),
                         batch: left(&self.batch),

@@ -188,38 +188,38 @@ impl Levels {
 
     /// Passes to `take` the value from each level that defines `name`, highest precedence first,
     /// until it breaks.
-    fn levels(&self, name: &str, take: &mut Take<'_>) -> ControlFlow<()> {
-        self.set_for_task(name, take)?;
-        self.hidden_by(name, UncertainVariables::may_be_set, take, |take| {
-            self.below_set(name, take)
+    fn levels(&self, name: &str, take: &mut LevelVisitor<'_>) -> ControlFlow<()> {
+        self.visit_task_levels(name, take)?;
+        self.visit_uncertain_override(name, UncertainVariables::may_be_set, take, |take| {
+            self.visit_below_set_fact(name, take)
         })?;
-        self.below_set(name, take)
+        self.visit_below_set_fact(name, take)
     }
 
     /// Passes to `take` the values of `name` in the precedence levels below `register` and
     /// `set_fact`, highest first.
-    fn below_set(&self, name: &str, take: &mut Take<'_>) -> ControlFlow<()> {
-        let below = |take: &mut Take<'_>| {
+    fn visit_below_set_fact(&self, name: &str, take: &mut LevelVisitor<'_>) -> ControlFlow<()> {
+        let below = |take: &mut LevelVisitor<'_>| {
             self.included(name, take)?;
-            self.set_by_play(name, take)?;
+            self.visit_play_levels(name, take)?;
             self.visit_host_and_defaults(name, take)
         };
-        self.hidden_by(name, UncertainVariables::may_be_included, take, below)?;
+        self.visit_uncertain_override(name, UncertainVariables::may_be_included, take, below)?;
         below(take)
     }
 
     /// In a plan, passes an unknown value to `take` if the levels `below` define `name` and a task
-    /// that may run would override it. `whence` looks up such a task.
-    fn hidden_by(
+    /// that may run would override it. `origin` looks up such a task.
+    fn visit_uncertain_override(
         &self,
         name: &str,
-        whence: for<'a> fn(&'a UncertainVariables, &str) -> Option<&'a String>,
-        take: &mut Take<'_>,
-        below: impl FnOnce(&mut Take<'_>) -> ControlFlow<()>,
+        origin: for<'a> fn(&'a UncertainVariables, &str) -> Option<&'a String>,
+        take: &mut LevelVisitor<'_>,
+        below: impl FnOnce(&mut LevelVisitor<'_>) -> ControlFlow<()>,
     ) -> ControlFlow<()> {
-        let whence = self.host.as_ref().and_then(|host| whence(&read(&host.open), name).cloned());
-        match whence.filter(|_| first(below).is_some()) {
-            Some(whence) => take(Binding::Value(Value::unknown(format!("{name}, {whence}")))),
+        let origin = self.host.as_ref().and_then(|host| origin(&read(&host.open), name).cloned());
+        match origin.filter(|_| first(below).is_some()) {
+            Some(origin) => take(Binding::Value(Value::unknown(format!("{name}, {origin}")))),
             None => ControlFlow::Continue(()),
         }
     }
@@ -227,15 +227,15 @@ impl Levels {
     /// Returns the value of `name` from the precedence levels above facts.
     pub(super) fn set(&self, name: &str) -> Option<Binding> {
         first(|take| {
-            self.set_for_task(name, take)?;
+            self.visit_task_levels(name, take)?;
             self.included(name, take)?;
-            self.set_by_play(name, take)
+            self.visit_play_levels(name, take)
         })
     }
 
     /// Passes to `take` the values of `name` in precedence levels 22 to 19: extra variables, loop
     /// variables, include and role parameters, `set_fact` and `register`.
-    fn set_for_task(&self, name: &str, take: &mut Take<'_>) -> ControlFlow<()> {
+    fn visit_task_levels(&self, name: &str, take: &mut LevelVisitor<'_>) -> ControlFlow<()> {
         if let Some(found) = self.fleet.extra.get(name) {
             take(found.clone())?;
         }
@@ -255,9 +255,10 @@ impl Levels {
             each([&role.params], name, take)?;
         }
         if let Some(host) = &self.host {
-            if let Some(to_come) = self.pending.as_ref().and_then(|pending| pending.variable(name))
+            if let Some(pending_value) =
+                self.pending.as_ref().and_then(|pending| pending.variable(name))
             {
-                take(to_come)?;
+                take(pending_value)?;
             }
             if let Some(value) = read(&host.set).get(name) {
                 take(Binding::Value(value.clone()))?;
@@ -268,7 +269,7 @@ impl Levels {
 
     /// Passes to `take` the values of `name` in precedence levels 18 to 15: `include_vars`, then
     /// the `vars` of tasks, blocks and roles.
-    fn included(&self, name: &str, take: &mut Take<'_>) -> ControlFlow<()> {
+    fn included(&self, name: &str, take: &mut LevelVisitor<'_>) -> ControlFlow<()> {
         if let Some(host) = &self.host
             && let Some(node) = read(&host.included).get(name)
         {
@@ -292,7 +293,7 @@ impl Levels {
 
     /// Passes to `take` the values of `name` in precedence levels 14 to 12: the play's
     /// `vars_files`, `vars_prompt` and `vars`.
-    fn set_by_play(&self, name: &str, take: &mut Take<'_>) -> ControlFlow<()> {
+    fn visit_play_levels(&self, name: &str, take: &mut LevelVisitor<'_>) -> ControlFlow<()> {
         let Some(play) = &self.play else { return ControlFlow::Continue(()) };
         let files = read(&play.files);
         let own = self.host_name().and_then(|host| files.get(host));
@@ -305,7 +306,7 @@ impl Levels {
 
     /// Passes to `take` the values of `name` in precedence levels 11 to 2: facts, inventory, role
     /// defaults. With `as_told`, facts come last.
-    fn visit_host_and_defaults(&self, name: &str, take: &mut Take<'_>) -> ControlFlow<()> {
+    fn visit_host_and_defaults(&self, name: &str, take: &mut LevelVisitor<'_>) -> ControlFlow<()> {
         if !self.as_told {
             self.visit_facts(name, take)?;
         }
@@ -320,10 +321,10 @@ impl Levels {
 
     /// Passes to `take` the host's fact of this name (precedence level 11), after an unknown value
     /// if a pending step may report it.
-    fn visit_facts(&self, name: &str, take: &mut Take<'_>) -> ControlFlow<()> {
+    fn visit_facts(&self, name: &str, take: &mut LevelVisitor<'_>) -> ControlFlow<()> {
         let Some(host) = &self.host else { return ControlFlow::Continue(()) };
-        if let Some(to_come) = self.pending.as_ref().and_then(|pending| pending.fact(name)) {
-            take(to_come)?;
+        if let Some(pending_value) = self.pending.as_ref().and_then(|pending| pending.fact(name)) {
+            take(pending_value)?;
         }
         let fact = if self.fleet.options.hides_facts { None } else { host.fact(name) };
         fact.map_or(ControlFlow::Continue(()), |value| take(Binding::Value(value)))
@@ -331,7 +332,7 @@ impl Levels {
 
     /// Returns the value of `name` from the highest level that defines it, or the merged
     /// dictionaries.
-    pub(super) fn leveled(&self, name: &str) -> Option<Binding> {
+    pub(super) fn lookup_by_precedence(&self, name: &str) -> Option<Binding> {
         if !self.fleet.options.merge {
             return first(|take| self.levels(name, take));
         }
@@ -350,10 +351,10 @@ impl Levels {
 }
 
 /// Receives the value from one level, and breaks to stop the search.
-type Take<'a> = dyn FnMut(Binding) -> ControlFlow<()> + 'a;
+type LevelVisitor<'a> = dyn FnMut(Binding) -> ControlFlow<()> + 'a;
 
 /// Returns the first value that a search finds.
-fn first(search: impl FnOnce(&mut Take<'_>) -> ControlFlow<()>) -> Option<Binding> {
+fn first(search: impl FnOnce(&mut LevelVisitor<'_>) -> ControlFlow<()>) -> Option<Binding> {
     let mut found = None;
     let _ = search(&mut |binding| {
         found = Some(binding);
@@ -366,13 +367,13 @@ fn first(search: impl FnOnce(&mut Take<'_>) -> ControlFlow<()>) -> Option<Bindin
 fn each<'a>(
     vars: impl IntoIterator<Item = &'a playbook::Vars>,
     name: &str,
-    take: &mut Take<'_>,
+    take: &mut LevelVisitor<'_>,
 ) -> ControlFlow<()> {
     vars.into_iter().try_for_each(|vars| found(last(vars, name), take))
 }
 
 /// Passes `node` to `take` if it is `Some`, else continues the search.
-fn found(node: Option<&Node>, take: &mut Take<'_>) -> ControlFlow<()> {
+fn found(node: Option<&Node>, take: &mut LevelVisitor<'_>) -> ControlFlow<()> {
     node.map_or(ControlFlow::Continue(()), |node| take(Binding::Source(node.clone())))
 }
 
@@ -381,8 +382,9 @@ impl Scope for Levels {
         if let Some(prediction) = &self.fleet.prediction {
             prediction.note_read(name);
         }
-        let set = magic::lookup(self, name).or_else(|| self.leveled(name));
-        set.or_else(|| magic::otherwise_named(self, name)).or_else(|| magic::way(self, name))
+        let set = magic::lookup(self, name).or_else(|| self.lookup_by_precedence(name));
+        set.or_else(|| magic::lookup_connection_alias(self, name))
+            .or_else(|| magic::connection_default(self, name))
     }
 
     fn names(&self) -> Vec<String> {
@@ -408,7 +410,10 @@ impl Scope for Levels {
             names.extend(read(&host.included).keys().cloned());
             if !self.fleet.options.hides_facts {
                 names.extend(
-                    host.by_name().keys().map(Value::to_string).filter(|name| facts::counts(name)),
+                    host.by_name()
+                        .keys()
+                        .map(Value::to_string)
+                        .filter(|name| facts::becomes_variable(name)),
                 );
             }
             names.extend(self.fleet.layers(host).iter().flat_map(|l| l.keys().cloned()));

@@ -43,10 +43,10 @@ impl TaskResults {
     /// The results of the items so far, as a loop registers them.
     fn loop_result(&self) -> Option<Value> {
         let items = self.items.as_ref()?;
-        let so_far = || {
+        let previous_results = || {
             Value::map([("results", Value::list(lock(items).iter().chain(&self.latest).cloned()))])
         };
-        Some(self.whole.clone().unwrap_or_else(so_far))
+        Some(self.whole.clone().unwrap_or_else(previous_results))
     }
 }
 

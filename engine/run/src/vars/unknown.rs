@@ -30,13 +30,13 @@ pub struct UncertainVariables {
 }
 
 impl UncertainVariables {
-    pub(super) fn add(&mut self, names: UncertainNames, whence: String) {
+    pub(super) fn add(&mut self, names: UncertainNames, origin: String) {
         match names {
-            UncertainNames::Set(name) => _ = self.set.insert(name, whence),
-            UncertainNames::Included(name) => _ = self.included.insert(name, whence),
-            UncertainNames::Default(name) => _ = self.defaults.insert(name, whence),
-            UncertainNames::Facts => self.facts = Some(whence),
-            UncertainNames::Any => self.any = Some(whence),
+            UncertainNames::Set(name) => _ = self.set.insert(name, origin),
+            UncertainNames::Included(name) => _ = self.included.insert(name, origin),
+            UncertainNames::Default(name) => _ = self.defaults.insert(name, origin),
+            UncertainNames::Facts => self.facts = Some(origin),
+            UncertainNames::Any => self.any = Some(origin),
         }
     }
 
@@ -63,8 +63,11 @@ impl UncertainVariables {
     /// Returns the clause (`which … may set`) that explains why an otherwise undefined variable may
     /// exist, or `None` if nothing may set it.
     pub(super) fn whence(&self, name: &str) -> Option<&String> {
-        let fact =
-            || self.facts.as_ref().filter(|_| name.starts_with("ansible_") && facts::counts(name));
+        let fact = || {
+            self.facts
+                .as_ref()
+                .filter(|_| name.starts_with("ansible_") && facts::becomes_variable(name))
+        };
         let named = self
             .set
             .get(name)

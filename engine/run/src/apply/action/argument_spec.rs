@@ -28,7 +28,7 @@ pub(crate) fn validate(
     let Some(options) = spec.as_map() else {
         return Ok(ActionResult::failed(format!(
             "Incorrect type for argument_spec, expected dict and got {}",
-            types::class_of(spec)
+            types::python_type_name(spec)
         )));
     };
     no_log::mark_variables(scope, options);
@@ -114,7 +114,7 @@ struct Level<'a> {
 impl Level<'_> {
     /// Returns the suffix ` found in a -> b` that names the parent options in an error message;
     /// empty at the top level.
-    fn found_in(&self) -> String {
+    fn found_in_suffix(&self) -> String {
         if self.path.is_empty() {
             String::new()
         } else {
@@ -194,7 +194,7 @@ impl Level<'_> {
             errors.push(format!(
                 "missing required arguments: {}{}",
                 missing.join(", "),
-                self.found_in()
+                self.found_in_suffix()
             ));
         }
         self.check_types(given, errors);
@@ -238,8 +238,8 @@ impl Level<'_> {
                     } else {
                         format!(" found in '{}'.", self.path.join(" -> "))
                     };
-                    let is = value.reveal().python_type();
-                    errors.push(format!("argument '{name}' is of type {is}{inside} and we were unable to convert to {wanted}: {why}"));
+                    let actual_type = value.reveal().python_type();
+                    errors.push(format!("argument '{name}' is of type {actual_type}{inside} and we were unable to convert to {wanted}: {why}"));
                     continue;
                 }
             };
@@ -267,14 +267,14 @@ impl Level<'_> {
             match types::convert(wanted, item) {
                 Ok(value) => converted.push(value),
                 Err(why) => {
-                    let is = item.reveal().python_type();
+                    let actual_type = item.reveal().python_type();
                     let inside = if self.path.is_empty() {
                         String::new()
                     } else {
                         format!(" found in '{}'.", self.path.join(" -> "))
                     };
                     errors.push(format!(
-                        "Elements value for option '{name}'{inside} is of type {is} and we were unable to convert to {wanted}: {why}"
+                        "Elements value for option '{name}'{inside} is of type {actual_type} and we were unable to convert to {wanted}: {why}"
                     ));
                     converted.push(item.clone());
                 }
@@ -294,20 +294,20 @@ impl Level<'_> {
             match value {
                 Value::Null => {}
                 Value::List(items) => {
-                    let odd: Vec<String> = items
+                    let invalid: Vec<String> = items
                         .iter()
                         .filter(|i| !choices.contains(i))
                         .map(Value::to_string)
                         .collect();
-                    if !odd.is_empty() {
-                        let odd = odd.join(", ");
-                        errors.push(format!("value of {name} must be one or more of: {shown}. Got no match for: {odd}{}", self.found_in()));
+                    if !invalid.is_empty() {
+                        let invalid = invalid.join(", ");
+                        errors.push(format!("value of {name} must be one or more of: {shown}. Got no match for: {invalid}{}", self.found_in_suffix()));
                     }
                 }
                 value if !choices.contains(value) => {
                     errors.push(format!(
                         "value of {name} must be one of: {shown}, got: {value}{}",
-                        self.found_in()
+                        self.found_in_suffix()
                     ));
                 }
                 _ => {}

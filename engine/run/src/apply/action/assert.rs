@@ -24,23 +24,24 @@ pub(crate) fn assert(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<ActionR
         args.extend(arguments_from_template(ctx, template, scope)?);
     }
     args.extend(ctx.task.action.args.iter().cloned());
-    let written = |name: &str| args.iter().rev().find(|(key, _)| key == name).map(|(_, node)| node);
+    let argument =
+        |name: &str| args.iter().rev().find(|(key, _)| key == name).map(|(_, node)| node);
     if let Some((name, node)) = args.iter().find(|(name, _)| !ARGUMENTS.contains(&name.as_str())) {
         let error =
             Diagnostic::input(format!("`assert` has no argument `{name}`")).at(node.place());
         return Err(Box::new(error.nearest(name, ["that", "fail_msg", "success_msg", "quiet"])));
     }
-    let Some(that) = written("that") else {
+    let Some(that) = argument("that") else {
         return Ok(ActionResult::failed("missing required arguments: that"));
     };
     let shared = scope.shared();
     let text = |names: &[&str]| -> Result<Option<String>> {
-        let node = names.iter().find_map(|name| written(name));
+        let node = names.iter().find_map(|name| argument(name));
         node.map(|n| ctx.run.templates.value(n, &shared).map(|v| v.redacted().to_string()))
             .transpose()
     };
     let mut quiet = Map::default();
-    if let Some(node) = written("quiet") {
+    if let Some(node) = argument("quiet") {
         let value = ctx.run.templates.value(node, &shared)?;
         if bool::from_value(&value).unwrap_or(false) {
             quiet.insert(QUIET.into(), true.into());
@@ -85,7 +86,7 @@ pub(crate) fn assert(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<ActionR
 /// Returns the conditions in `that`, which may be a list, a list variable, or a template that
 /// yields a list. An empty item is an empty condition, which is false.
 fn conditions(ctx: &TaskContext<'_>, that: &Node, scope: &HostScope) -> Result<Vec<Node>> {
-    let said = |node: &Node| {
+    let as_condition = |node: &Node| {
         if node.is_null() {
             Node::new(node.place().clone(), Data::Str("".into()))
         } else {
@@ -93,13 +94,13 @@ fn conditions(ctx: &TaskContext<'_>, that: &Node, scope: &HostScope) -> Result<V
         }
     };
     if let Some(items) = that.as_list() {
-        return Ok(items.iter().map(said).collect());
+        return Ok(items.iter().map(as_condition).collect());
     }
-    let Some(name) = that.as_str().and_then(lone) else { return Ok(vec![said(that)]) };
+    let Some(name) = that.as_str().and_then(lone) else { return Ok(vec![as_condition(that)]) };
     if let Some(Binding::Source(node)) = scope.lookup(name) {
         return Ok(node
             .as_list()
-            .map_or_else(|| vec![that.clone()], |items| items.iter().map(said).collect()));
+            .map_or_else(|| vec![that.clone()], |items| items.iter().map(as_condition).collect()));
     }
     // Any error is reported later, when `that` is evaluated as a condition.
     match ctx.run.templates.value(that, &scope.shared()) {
@@ -144,7 +145,7 @@ fn arguments_from_template(
 fn arguments_as_nodes(scope: &HostScope, pairs: &Map, place: &Place) -> Result<Vars> {
     let argument = |(name, value): (&Value, &Value)| match name.as_str() {
         Some("that") => Ok((name.to_string(), condition(scope, value, place)?)),
-        _ => Ok((name.to_string(), data(value, place))),
+        _ => Ok((name.to_string(), scalar_node(value, place))),
     };
     pairs.iter().map(argument).collect()
 }
@@ -164,13 +165,13 @@ fn condition(scope: &HostScope, value: &Value, place: &Place) -> Result<Node> {
                     .at(place);
             Err(Box::new(error.said("Encountered untrusted template or expression.")))
         }
-        _ => Ok(data(value, place)),
+        _ => Ok(scalar_node(value, place)),
     }
 }
 
 /// Wraps a value in a scalar YAML node at `place`. Anything but null, a boolean or an integer
 /// becomes a string.
-fn data(value: &Value, place: &Place) -> Node {
+fn scalar_node(value: &Value, place: &Place) -> Node {
     let data = match value.reveal() {
         Value::Null => Data::Null,
         Value::Bool(flag) => Data::Bool(*flag),

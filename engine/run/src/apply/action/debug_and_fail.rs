@@ -10,7 +10,7 @@ use playbook::Vars;
 use protocol::value::{Map, Value};
 
 /// Returns a task argument in its unrendered form.
-fn written<'a>(args: &'a Vars, name: &str) -> Option<&'a Node> {
+fn unrendered_argument<'a>(args: &'a Vars, name: &str) -> Option<&'a Node> {
     args.iter().rev().find(|(k, _)| k == name).map(|(_, v)| v)
 }
 
@@ -49,7 +49,7 @@ pub(crate) fn debug(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) -> Res
                 )));
             }
             let name = var.reveal().to_string();
-            let node = written(&ctx.task.action.args, "var");
+            let node = unrendered_argument(&ctx.task.action.args, "var");
             if let Some(why) = untrusted_reason(scope, node, &name) {
                 let error = Diagnostic::new(Kind::Template, why)
                     .at(node.map_or(&ctx.task.action.place, Node::place));
@@ -58,8 +58,8 @@ pub(crate) fn debug(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) -> Res
                     .said_while("Error while resolving `var` expression");
                 return Err(Box::new(error.hint("use `msg` to show a computed value")));
             }
-            let mut troubles = Vec::new();
-            let shown = variable(ctx, scope, &name, &mut troubles)?;
+            let mut errors = Vec::new();
+            let shown = variable(ctx, scope, &name, &mut errors)?;
             if shown.as_str() == Some(OMIT) {
                 returns.insert(Value::str(&name), "<<Omit>>".into());
                 let warning = format!("`{name}` is `omit`, which could not be omitted here");
@@ -67,12 +67,12 @@ pub(crate) fn debug(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) -> Res
                 return Ok(ActionResult { warnings: vec![warning], ..ActionResult::ok(returns) });
             }
             returns.insert(Value::str(&name), shown);
-            if !troubles.is_empty() {
-                let many = if troubles.len() == 1 { "" } else { "s" };
+            if !errors.is_empty() {
+                let many = if errors.len() == 1 { "" } else { "s" };
                 let warning = format!(
                     "Encountered {} template error{many}.\n{}",
-                    troubles.len(),
-                    troubles.join("\n")
+                    errors.len(),
+                    errors.join("\n")
                 );
                 returns.insert("warnings".into(), Value::list([Value::str(&warning)]));
                 return Ok(ActionResult { warnings: vec![warning], ..ActionResult::ok(returns) });
@@ -84,7 +84,7 @@ pub(crate) fn debug(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) -> Res
         }
     }
     // The printed variable may be named `ansible_facts`, which must not set facts.
-    Ok(ActionResult { learner: FactOwner::Nobody, ..ActionResult::ok(returns) })
+    Ok(ActionResult { fact_owner: FactOwner::Nobody, ..ActionResult::ok(returns) })
 }
 
 /// Returns the reason why `var` must not be evaluated as an expression, or `None` if it is trusted.
@@ -106,54 +106,54 @@ fn untrusted_reason(scope: &HostScope, written: Option<&Node>, text: &str) -> Op
 }
 
 /// Evaluates the expression of `debug: var=…`. An undefined part is replaced by its error text,
-/// which is also added to `troubles`.
+/// which is also added to `errors`.
 fn variable(
     ctx: &TaskContext<'_>,
     scope: &HostScope,
     expression: &str,
-    troubles: &mut Vec<String>,
+    errors: &mut Vec<String>,
 ) -> Result<Value> {
     let node = match scope.lookup(expression) {
         Some(Binding::Value(value)) => return Ok(value),
         Some(Binding::Source(node)) => node,
         _ => {
-            let place = written(&ctx.task.action.args, "var")
+            let place = unrendered_argument(&ctx.task.action.args, "var")
                 .map_or(&ctx.task.action.place, Node::place)
                 .clone();
             Node::new(place, Data::Str(format!("{{{{ {expression} }}}}").into()))
         }
     };
-    render_leniently(ctx, &node, scope, troubles)
+    render_leniently(ctx, &node, scope, errors)
         .map_err(|error| Box::new(error.said_while("Error while resolving `var` expression")))
 }
 
 /// Renders a value part by part, so that one undefined part does not hide the others: its error
-/// text replaces it and is added to `troubles`.
+/// text replaces it and is added to `errors`.
 fn render_leniently(
     ctx: &TaskContext<'_>,
     node: &Node,
     scope: &HostScope,
-    troubles: &mut Vec<String>,
+    errors: &mut Vec<String>,
 ) -> Result<Value> {
     match node.data() {
         Data::List(items) => {
-            let items = items.iter().map(|item| render_leniently(ctx, item, scope, troubles));
+            let items = items.iter().map(|item| render_leniently(ctx, item, scope, errors));
             Ok(Value::list(items.collect::<Result<Vec<Value>>>()?))
         }
         Data::Map(pairs) => {
             let pair = |(key, value): &(Node, Node)| {
                 Ok((
-                    render_leniently(ctx, key, scope, troubles)?,
-                    render_leniently(ctx, value, scope, troubles)?,
+                    render_leniently(ctx, key, scope, errors)?,
+                    render_leniently(ctx, value, scope, errors)?,
                 ))
             };
             Ok(pairs.iter().map(pair).collect::<Result<Map>>()?.into())
         }
         _ => match ctx.run.templates.value(node, &scope.shared()) {
             Err(error) if error.kind == Kind::Undefined => {
-                let trouble = format!("error {} - {}", troubles.len() + 1, error.words());
-                let shown = Value::str(format!("<< {trouble} >>"));
-                troubles.push(trouble);
+                let problem_text = format!("error {} - {}", errors.len() + 1, error.words());
+                let shown = Value::str(format!("<< {problem_text} >>"));
+                errors.push(problem_text);
                 Ok(shown)
             }
             other => other,

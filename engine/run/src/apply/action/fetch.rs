@@ -5,7 +5,7 @@ use crate::apply::module::arguments::content::flag;
 use crate::apply::module::check_mode::changes_host;
 use crate::apply::module::request::send_as;
 use crate::apply::module::target::target;
-use crate::apply::outcome::action_result::{ActionResult, performed};
+use crate::apply::outcome::action_result::{ActionResult, result_from_response};
 use crate::vars::HostScope;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -69,11 +69,11 @@ pub(crate) async fn fetch(
         let asked = asked.map(|(name, value)| (name.into(), value)).collect();
         // Not journaled: a resumed run checks the file again.
         let answer = send_as(ctx, scope, &target, "slurp", asked, None).await?;
-        Ok::<_, Box<Diagnostic>>(performed(answer, target.delegate.clone()))
+        Ok::<_, Box<Diagnostic>>(result_from_response(answer, target.delegate.clone()))
     };
     let first = ask(0, !matches!(target.connection.kind, ConnectionKind::Local)).await?;
     if first.status == Status::Failed {
-        return Ok(not_fetched(first, &source, flag(args, "fail_on_missing", true)));
+        return Ok(adjust_read_failure(first, &source, flag(args, "fail_on_missing", true)));
     }
     let path = match destination(ctx, args, &source, &dest) {
         Ok(path) => path,
@@ -102,7 +102,7 @@ pub(crate) async fn fetch(
     let action = if before.is_some() { Action::Update } else { Action::Create };
     let change = Change::new(action, "fetched file", path.display().to_string());
     if changes_host(ctx, scope)? {
-        if let Some(refused) = ctx.refusal(scope, &change).await {
+        if let Some(refused) = ctx.review_controller_change(scope, &change).await {
             return Ok(refused);
         }
         let refused = |e: io::Error| {
@@ -113,7 +113,7 @@ pub(crate) async fn fetch(
         };
         // Keep a symlink and write to its target.
         let place = path.canonicalize().unwrap_or_else(|_| path.clone());
-        let mut file = temp_file_beside(&place).map_err(refused)?;
+        let mut file = temp_file_next_to(&place).map_err(refused)?;
         // The remaining chunks probably compress as well as the first.
         let (mut written, packs) = (0, is_compressed(&first));
         loop {
@@ -130,7 +130,7 @@ pub(crate) async fn fetch(
         let arrived = digests(file.path()).await.filter(|(sha1, _)| sha1 == checksum);
         let Some((_, md5)) = arrived else {
             return Ok(ActionResult::failed(format!(
-                "{source} changed while it was fetched, or did not arrive whole"
+                "{source} changed while it was being fetched, or the transfer was incomplete"
             )));
         };
         file.persist(&place).map_err(|e| refused(e.error))?;
@@ -167,12 +167,14 @@ fn decoded_content(answer: &ActionResult) -> Option<Vec<u8>> {
 
 /// Creates a temporary file in the directory of `path`, creating the directory if needed. The file
 /// gets the permissions of `path` if that exists, and default permissions otherwise.
-fn temp_file_beside(path: &Path) -> io::Result<tempfile::NamedTempFile> {
+fn temp_file_next_to(path: &Path) -> io::Result<tempfile::NamedTempFile> {
     let folder = path.parent().unwrap_or(Path::new("."));
     std::fs::create_dir_all(folder)?;
-    let usual = std::fs::Permissions::from_mode(0o666);
-    let file =
-        tempfile::Builder::new().prefix(".fetched-").permissions(usual).tempfile_in(folder)?;
+    let default_mode = std::fs::Permissions::from_mode(0o666);
+    let file = tempfile::Builder::new()
+        .prefix(".fetched-")
+        .permissions(default_mode)
+        .tempfile_in(folder)?;
     if let Ok(before) = path.metadata() {
         file.as_file().set_permissions(before.permissions())?;
     }
@@ -197,16 +199,17 @@ fn destination(
 ) -> std::result::Result<PathBuf, String> {
     let base = ctx.batch.instance.dir.join(dest);
     if !flag(args, "flat", false) {
-        let led_out = || {
+        let escape_error = || {
             format!(
-                "{source} would be written outside of {}: a host does not choose files of this machine",
+                "{source} would be written outside of {}: a host must not control which files are written on the controller",
                 base.display()
             )
         };
-        let own = join_within(&base, ctx.host).filter(|own| *own != base).ok_or_else(led_out)?;
+        let own =
+            join_within(&base, ctx.host).filter(|own| *own != base).ok_or_else(escape_error)?;
         return join_within(&own, source)
             .filter(|path| stays_within(&own, path))
-            .ok_or_else(led_out);
+            .ok_or_else(escape_error);
     }
     if !dest.ends_with('/') {
         let why = "dest is an existing directory, use a trailing slash if you want to fetch src into that directory";
@@ -236,15 +239,15 @@ fn join_within(folder: &Path, path: &str) -> Option<PathBuf> {
 
 /// Returns true if no symlink in `path` leads outside `folder`.
 fn stays_within(folder: &Path, path: &Path) -> bool {
-    let Ok(real) = folder.canonicalize() else { return true };
+    let Ok(canonical) = folder.canonicalize() else { return true };
     path.ancestors()
         .find_map(|part| part.canonicalize().ok())
-        .is_none_or(|part| part.starts_with(real))
+        .is_none_or(|part| part.starts_with(canonical))
 }
 
 /// Adjusts the failed result of reading `source`. A missing file or a directory becomes a success
 /// unless `fails` (`fail_on_missing`) is set; other failures stay.
-fn not_fetched(mut done: ActionResult, source: &str, fails: bool) -> ActionResult {
+fn adjust_read_failure(mut done: ActionResult, source: &str, fails: bool) -> ActionResult {
     // `slurp` returns the cause for this function only, so playbooks must not see it.
     let mut has_cause = |cause: &str| done.returns.shift_remove(cause).is_some();
     let plain = if has_cause("missing") {
@@ -275,10 +278,10 @@ mod tests {
             failure.returns.extend(cause.map(|cause| (Value::str(cause), Value::Bool(true))));
             failure
         };
-        assert!(not_fetched(failure(None), "/a", false).status == Status::Failed);
+        assert!(adjust_read_failure(failure(None), "/a", false).status == Status::Failed);
         for cause in ["missing", "is_directory"] {
-            assert!(not_fetched(failure(Some(cause)), "/a", false).status == Status::Ok);
-            let failed = not_fetched(failure(Some(cause)), "/a", true);
+            assert!(adjust_read_failure(failure(Some(cause)), "/a", false).status == Status::Ok);
+            let failed = adjust_read_failure(failure(Some(cause)), "/a", true);
             assert!(failed.status == Status::Failed && !failed.returns.contains_key(cause));
         }
     }

@@ -17,7 +17,7 @@ pub(crate) async fn meta(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<Act
         .transpose()?
         .unwrap_or_default();
     let progress: &Progress = &ctx.run.progress;
-    let said = match what.as_str() {
+    let result_message = match what.as_str() {
         "noop" | "role_complete" => "noop".to_string(),
         // Handlers run in a separate step, so this only builds the message.
         "flush_handlers" => format!("triggered running handlers for {}", ctx.host),
@@ -46,13 +46,13 @@ pub(crate) async fn meta(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<Act
             }
         },
         "end_host" => {
-            ctx.batch.leave(ctx.run, ctx.host, HostExit::Ended);
+            ctx.batch.remove_host(ctx.run, ctx.host, HostExit::Ended);
             format!("ending play for {}", ctx.host)
         }
         "end_play" | "end_batch" => {
             for host in &ctx.batch.instance.batch {
                 if progress.gone(host).is_none() {
-                    ctx.batch.leave(ctx.run, host, HostExit::Ended);
+                    ctx.batch.remove_host(ctx.run, host, HostExit::Ended);
                 }
             }
             if what == "end_play" {
@@ -76,7 +76,7 @@ pub(crate) async fn meta(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<Act
             return Err(Box::new(error.hint(format!("it takes: {}", META.join(", ")))));
         }
     };
-    Ok(ActionResult { message: Some(said), ..ActionResult::ok(Map::default()) })
+    Ok(ActionResult { message: Some(result_message), ..ActionResult::ok(Map::default()) })
 }
 
 /// Returns the result of a `meta` task whose condition is false, or `None` if the action ignores

@@ -1,7 +1,7 @@
 //! Python action plugins. They run on the controller, and the engine performs their operations on
 //! hosts.
 
-use super::act;
+use super::dispatch;
 use crate::apply::context::TaskContext;
 use crate::apply::module::check_mode::{NOT_IN_CHECK_MODE, changes_host, without_unknown};
 use crate::apply::module::target::target;
@@ -70,7 +70,7 @@ async fn run_plugin(
     }
     let plugin_context = plugin_context(ctx, scope, &name, args)?;
     let (ask, mut asked) = unbounded_channel();
-    let talk = tokio::task::spawn_blocking(move || {
+    let plugin_thread = tokio::task::spawn_blocking(move || {
         plugin.call(&[], &plugin_context, &mut |question| {
             let (answer, answered) = mpsc::channel();
             let over = || "the run is over".to_string();
@@ -83,14 +83,14 @@ async fn run_plugin(
         // If the plugin has exited in the meantime, its own result reports that.
         let _ = answer.send(Box::pin(parts.answer(ctx, scope, question)).await);
     }
-    let result = talk.await.unwrap_or_else(|e| {
+    let result = plugin_thread.await.unwrap_or_else(|e| {
         Err(Box::new(language::diagnostic::Diagnostic::new(
             language::diagnostic::Kind::System,
             e.to_string(),
         )))
     });
-    let covered = Redactor::of(&parts.secrets, ctx.run.templates.vault());
-    covered.done(parts.end(ctx, scope, &name, result))
+    let redactor = Redactor::of(&parts.secrets, ctx.run.templates.vault());
+    redactor.redact_result(parts.build_result(ctx, scope, &name, result))
 }
 
 /// Builds the `task` and `play` dictionaries that give a Python action plugin its arguments,
@@ -113,7 +113,7 @@ fn plugin_context(
         ("async_val", Value::Int(background as i64)),
         ("delegate_to", target.delegate.as_deref().map_or(Value::Null, Value::str)),
     ];
-    let (way, address, port, login) = match &target.connection.kind {
+    let (connection_name, address, port, login) = match &target.connection.kind {
         ConnectionKind::Ssh(ssh) | ConnectionKind::SshClient(_, ssh) => {
             ("ssh", ssh.address.as_str(), ssh.port, ssh.user.as_deref())
         }
@@ -132,7 +132,7 @@ fn plugin_context(
         ("check_mode", checks.into()),
         ("diff", true.into()),
         ("no_log", scope.hidden.into()),
-        ("connection", way.into()),
+        ("connection", connection_name.into()),
         ("remote_addr", address.into()),
         ("port", port.map_or(Value::Null, |port| Value::Int(port.into()))),
         ("remote_user", text(login)),
@@ -161,9 +161,9 @@ impl PluginState {
             return self.require_known(answer);
         };
         let done = self
-            .work(ctx, scope, work, args)
+            .run_requested_action(ctx, scope, work, args)
             .await
-            .unwrap_or_else(|error| ActionResult::broken(&error));
+            .unwrap_or_else(|error| ActionResult::task_error(&error));
         if done.status == Status::Unknown {
             self.open.get_or_insert_with(|| done.message.clone().unwrap_or_default());
             self.changes.extend(done.changes);
@@ -197,7 +197,7 @@ impl PluginState {
     }
 
     /// Runs the action, module or shell command that the plugin asks for.
-    async fn work(
+    async fn run_requested_action(
         &mut self,
         ctx: &TaskContext<'_>,
         scope: &HostScope,
@@ -209,7 +209,7 @@ impl PluginState {
                 .filter(|_| !known_module(&name))
             {
                 Some(plugin) => Box::pin(run_plugin(ctx, scope, plugin, args)).await,
-                None => act(ctx, scope, &name, args).await,
+                None => dispatch(ctx, scope, &name, args).await,
             },
             Work::Module(name) => {
                 if !known_module(&name) {
@@ -222,7 +222,7 @@ impl PluginState {
                 {
                     args.insert("remote_src".into(), true.into());
                 }
-                act(ctx, scope, &name, args).await
+                dispatch(ctx, scope, &name, args).await
             }
             Work::Line if !changes_host(ctx, scope)? => {
                 Ok(ActionResult::unknown("asks the host by commands, which only apply runs"))
@@ -237,7 +237,7 @@ impl PluginState {
 
     /// Builds the task's result from the plugin's return value and the changes recorded. It is
     /// unknown if the plugin needed something known only after apply.
-    fn end(
+    fn build_result(
         self,
         ctx: &TaskContext<'_>,
         scope: &HostScope,
@@ -258,13 +258,17 @@ impl PluginState {
         // As with modules, a non-zero exit code is a failure unless the plugin sets `failed`.
         let fails = !returns.contains_key("failed")
             && returns.get("rc").and_then(Value::as_int).is_some_and(|code| code != 0);
-        let mut says = |entry: &str| {
+        let mut take_flag = |entry: &str| {
             returns
                 .shift_remove(entry)
                 .is_some_and(|value| bool::from_value(&value).unwrap_or(false))
         };
-        let (changed, failed, skipped, unreachable) =
-            (says("changed"), fails || says("failed"), says("skipped"), says("unreachable"));
+        let (changed, failed, skipped, unreachable) = (
+            take_flag("changed"),
+            fails || take_flag("failed"),
+            take_flag("skipped"),
+            take_flag("unreachable"),
+        );
         let message = returns.get("msg").map(ToString::to_string);
         let done = ActionResult {
             message: message.filter(|_| failed || unreachable),

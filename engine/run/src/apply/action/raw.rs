@@ -1,8 +1,8 @@
 //! `raw` and `wait_for_connection`, which work without an agent on the host.
 
 use crate::apply::context::TaskContext;
-use crate::apply::module::check_mode::{changes_host, checks};
-use crate::apply::module::request::folder;
+use crate::apply::module::check_mode::{changes_host, runs_in_check_mode};
+use crate::apply::module::request::working_directory;
 use crate::apply::module::target::target;
 use crate::apply::outcome::action_result::ActionResult;
 use crate::apply::run::redaction::Redactor;
@@ -30,11 +30,11 @@ pub(crate) async fn raw(
         return Ok(ActionResult::unknown(format!("runs a line that depends on {what}")));
     }
     let shown = line.redacted().to_string();
-    let covered = Redactor::of_task(args, &[], ctx.run.templates.vault());
+    let redactor = Redactor::of_task(args, &[], ctx.run.templates.vault());
     let line = line.reveal().to_string();
     let change = Change::new(Action::Run, "command", shown);
     let mut returns = Map::default();
-    if checks(ctx, scope)? {
+    if runs_in_check_mode(ctx, scope)? {
         return Ok(ActionResult { status: Status::Skipped, ..ActionResult::ok(returns) });
     }
     if !changes_host(ctx, scope)? {
@@ -47,7 +47,7 @@ pub(crate) async fn raw(
             ..ActionResult::ok(returns)
         }));
     }
-    if let Some(refused) = ctx.refusal(scope, &change).await {
+    if let Some(refused) = ctx.review_controller_change(scope, &change).await {
         return Ok(refused);
     }
     let target = target(ctx, scope)?;
@@ -56,7 +56,7 @@ pub(crate) async fn raw(
             Some(shell) => format!("{shell} -c {}", single_quoted(&line)),
             None => line,
         };
-    let line = match folder(ctx, &target) {
+    let line = match working_directory(ctx, &target) {
         Some(folder) => {
             format!("cd {} 2>/dev/null; {line}", single_quoted(&folder.display().to_string()))
         }
@@ -64,14 +64,16 @@ pub(crate) async fn raw(
     };
     let _slot = ctx.run.limits.forks.acquire().await;
     let done = ctx.run.remotes.raw(&target.connection, target.user.as_ref(), &line).await;
-    let output = done.inspect_err(|error| ctx.run.check_lost(&target.connection.host, error))?;
-    if ctx.access(scope, &target.connection)?.is_some() {
+    let output = done.inspect_err(|error| {
+        ctx.run.check_login_if_connection_lost(&target.connection.host, error)
+    })?;
+    if ctx.lockout_rollback_id(scope, &target.connection)?.is_some() {
         ctx.run.note_raw(&target.connection, target.user.as_ref(), &line);
     }
     returns.insert("rc".into(), output.code.into());
     returns.insert("stdout".into(), protocol::byte_text::lossless(&output.stdout).into());
     returns.insert("stderr".into(), output.errors().into());
-    covered.map(&mut returns);
+    redactor.map(&mut returns);
     let done = ActionResult {
         changed: Changed::Yes,
         changes: vec![change],
@@ -99,15 +101,15 @@ pub(crate) async fn wait_for_connection(
     args: &Map,
 ) -> Result<ActionResult> {
     const OPTIONS: [&str; 4] = ["timeout", "delay", "sleep", "connect_timeout"];
-    let strange: Vec<String> = args
+    let unknown_options: Vec<String> = args
         .keys()
         .map(ToString::to_string)
         .filter(|name| !OPTIONS.contains(&name.as_str()))
         .collect();
-    if !strange.is_empty() {
+    if !unknown_options.is_empty() {
         return Ok(ActionResult::failed(format!(
             "Invalid options for wait_for_connection: {}",
-            strange.join(",")
+            unknown_options.join(",")
         )));
     }
     let number = |name: &str, default: f64| {
@@ -119,13 +121,15 @@ pub(crate) async fn wait_for_connection(
     let (started, limit) = (Instant::now(), Duration::from_secs_f64(number("timeout", 600.0)));
     tokio::time::sleep(Duration::from_secs_f64(number("delay", 0.0))).await;
     let target = target(ctx, scope)?;
-    let mut way = target.connection.clone();
-    if let (Some(ssh), true) = (way.kind.ssh_mut(), args.contains_key("connect_timeout")) {
+    let mut polling_connection = target.connection.clone();
+    if let (Some(ssh), true) =
+        (polling_connection.kind.ssh_mut(), args.contains_key("connect_timeout"))
+    {
         ssh.timeout = Duration::from_secs_f64(number("connect_timeout", 5.0).max(1.0));
     }
     loop {
         ctx.run.remotes.reset(&target.connection).await;
-        match ctx.run.remotes.raw(&way, None, "true").await {
+        match ctx.run.remotes.raw(&polling_connection, None, "true").await {
             Ok(_) => {
                 let mut returns = Map::default();
                 returns.insert("elapsed".into(), Value::Int(started.elapsed().as_secs() as i64));

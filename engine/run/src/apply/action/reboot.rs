@@ -65,14 +65,14 @@ impl RebootArgs {
         }
     }
 
-    /// Returns the connection used to poll the rebooting host: `usual`, with the task's
+    /// Returns the connection used to poll the rebooting host: `base`, with the task's
     /// `connect_timeout` as its SSH timeout.
-    fn way(&self, usual: &Connection) -> Connection {
-        let mut way = usual.clone();
-        if let (Some(time), Some(ssh)) = (self.connect, way.kind.ssh_mut()) {
+    fn polling_connection(&self, base: &Connection) -> Connection {
+        let mut poll_connection = base.clone();
+        if let (Some(time), Some(ssh)) = (self.connect, poll_connection.kind.ssh_mut()) {
             ssh.timeout = time;
         }
-        way
+        poll_connection
     }
 
     /// Returns the shell command that reboots the host. It prints nothing, and exits with 127 if
@@ -128,7 +128,7 @@ pub(crate) async fn reboot(
             None,
         ));
     }
-    if let Some(refused) = ctx.refusal(scope, &change).await {
+    if let Some(refused) = ctx.review_controller_change(scope, &change).await {
         return Ok(refused);
     }
     let started = Instant::now();
@@ -136,12 +136,12 @@ pub(crate) async fn reboot(
     let first =
         ctx.run.remotes.raw(&target.connection, target.user.as_ref(), &wanted.boot_id).await?;
     if !first.success() {
-        let said = format!("{}{}", first.text(), first.errors());
+        let combined_output = format!("{}{}", first.text(), first.errors());
         return Ok(failed(
             &format!(
                 "reboot: failed to get host boot time info, rc: {}, {}",
                 first.code,
-                said.trim()
+                combined_output.trim()
             ),
             Some(started),
         ));
@@ -167,25 +167,27 @@ pub(crate) async fn reboot(
     }
     tokio::time::sleep(Duration::from_secs(wanted.after)).await;
     ctx.run.remotes.reset(&target.connection).await;
-    let way = wanted.way(&target.connection);
+    let poll_connection = wanted.polling_connection(&target.connection);
     let before = first.text().trim().to_string();
-    let has_rebooted = |said: &str| said.trim() != before;
-    if !poll_until_success(ctx, &target, &way, &wanted, &wanted.boot_id, has_rebooted).await {
+    let has_rebooted = |boot_id: &str| boot_id.trim() != before;
+    if !poll_until_success(ctx, &target, &poll_connection, &wanted, &wanted.boot_id, has_rebooted)
+        .await
+    {
         let message = format!(
             "Timed out waiting for last boot time check (timeout={})",
             wanted.limit.as_secs()
         );
         return Ok(failed(&message, Some(started)));
     }
-    if !poll_until_success(ctx, &target, &way, &wanted, &wanted.test, |_| true).await {
+    if !poll_until_success(ctx, &target, &poll_connection, &wanted, &wanted.test, |_| true).await {
         let message = format!(
             "Timed out waiting for post-reboot test command (timeout={})",
             wanted.limit.as_secs()
         );
         return Ok(failed(&message, Some(started)));
     }
-    if way != target.connection {
-        ctx.run.remotes.reset(&way).await;
+    if poll_connection != target.connection {
+        ctx.run.remotes.reset(&poll_connection).await;
     }
     drop(slot);
     journal::record_controller_step(ctx, &target, step).await;
@@ -200,24 +202,24 @@ pub(crate) async fn reboot(
     })
 }
 
-/// Reconnects and runs `line` until it succeeds with stdout that `good` accepts. Returns false once
+/// Reconnects and runs `line` until it succeeds with stdout that `is_expected` accepts. Returns false once
 /// `reboot_timeout` has passed.
 async fn poll_until_success(
     ctx: &TaskContext<'_>,
     target: &Target,
-    way: &Connection,
+    poll_connection: &Connection,
     wanted: &RebootArgs,
     line: &str,
-    good: impl Fn(&str) -> bool,
+    is_expected: impl Fn(&str) -> bool,
 ) -> bool {
     let started = Instant::now();
     while started.elapsed() < wanted.limit {
-        ctx.run.remotes.reset(way).await;
-        let answer = ctx.run.remotes.raw(way, target.user.as_ref(), line);
+        ctx.run.remotes.reset(poll_connection).await;
+        let answer = ctx.run.remotes.raw(poll_connection, target.user.as_ref(), line);
         if let Ok(Ok(output)) =
             tokio::time::timeout(wanted.limit.saturating_sub(started.elapsed()), answer).await
             && output.success()
-            && good(&output.text())
+            && is_expected(&output.text())
         {
             return true;
         }
@@ -245,30 +247,30 @@ fn failed(message: &str, started: Option<Instant>) -> ActionResult {
 mod tests {
     use super::*;
 
-    fn wanted(json: serde_json::Value) -> RebootArgs {
+    fn parse_args(json: serde_json::Value) -> RebootArgs {
         RebootArgs::of(Value::from_json(&json).as_map().expect("a dictionary"))
     }
 
     #[test]
     fn lines_that_reboot() {
-        let usual = wanted(
+        let base = parse_args(
             serde_json::json!({"msg": "it's time", "pre_reboot_delay": 150, "search_paths": ["/lib/molly-guard", "/sbin"]}),
         );
         assert_eq!(
-            usual.line(),
+            base.line(),
             r#"for d in /lib/molly-guard /sbin; do if [ -x "$d/shutdown" ]; then exec "$d/shutdown" -r +2 'it'\''s time'; fi; done; exit 127"#
         );
         assert_eq!(
-            wanted(serde_json::json!({"reboot_command": "launchctl reboot userspace"})).line(),
+            parse_args(serde_json::json!({"reboot_command": "launchctl reboot userspace"})).line(),
             "launchctl reboot userspace"
         );
     }
 
     #[test]
     fn defaults_are_as_documented() {
-        let usual = wanted(serde_json::json!({}));
+        let base = parse_args(serde_json::json!({}));
         assert_eq!(
-            (usual.limit, usual.test.as_str(), usual.boot_id.as_str()),
+            (base.limit, base.test.as_str(), base.boot_id.as_str()),
             (Duration::from_secs(600), "whoami", BOOT_ID_COMMAND)
         );
     }
@@ -285,11 +287,12 @@ mod tests {
             host_key_checking: true,
             timeout: Duration::from_secs(10),
         };
-        let usual = Connection { host: "web".into(), kind: ConnectionKind::Ssh(ssh) };
-        assert_eq!(wanted(serde_json::json!({})).way(&usual), usual);
-        let way = wanted(serde_json::json!({"connect_timeout": 3})).way(&usual);
+        let base = Connection { host: "web".into(), kind: ConnectionKind::Ssh(ssh) };
+        assert_eq!(parse_args(serde_json::json!({})).polling_connection(&base), base);
+        let poll_connection =
+            parse_args(serde_json::json!({"connect_timeout": 3})).polling_connection(&base);
         assert!(
-            matches!(way.kind, ConnectionKind::Ssh(ssh) if ssh.timeout == Duration::from_secs(3))
+            matches!(poll_connection.kind, ConnectionKind::Ssh(ssh) if ssh.timeout == Duration::from_secs(3))
         );
     }
 }

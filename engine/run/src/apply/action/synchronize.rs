@@ -3,7 +3,7 @@
 
 use crate::apply::context::TaskContext;
 use crate::apply::module::on_target;
-use crate::apply::module::target::{delegate, here, target};
+use crate::apply::module::target::{controller_target, delegate, target};
 use crate::apply::outcome::action_result::ActionResult;
 use crate::apply::run::connection_options::{ConnectionOptions, Target};
 use crate::vars::HostScope;
@@ -25,10 +25,10 @@ pub(crate) async fn synchronize(
 ) -> Result<ActionResult> {
     args.retain(|name, _| !name.to_string().starts_with('_'));
     let reach = ConnectionOptions::new(ctx.run, scope, scope, ctx.inherited);
-    let (far, user) = (reach.connection()?, reach.user()?);
+    let (remote_connection, user) = (reach.connection()?, reach.user()?);
     let near = match delegate(ctx, scope)? {
         Some(_) => target(ctx, scope)?,
-        None => here(),
+        None => controller_target(),
     };
     let text = |args: &Map, name: &str| {
         args.get(name).filter(|v| !matches!(v, Value::Null)).map(|v| v.reveal().to_string())
@@ -39,8 +39,8 @@ pub(crate) async fn synchronize(
             .and_then(|path| Some(path.strip_prefix('\'')?.strip_suffix('\'')?.to_string()));
         bare.map(|path| args.insert(name.into(), Value::from(path)));
     }
-    let here = matches!(near.connection.kind, ConnectionKind::Local);
-    if here {
+    let is_local = matches!(near.connection.kind, ConnectionKind::Local);
+    if is_local {
         let pull = text(&args, "mode").as_deref() == Some("pull");
         let name = if pull { "dest" } else { "src" };
         if let Some(path) = text(&args, name) {
@@ -49,9 +49,9 @@ pub(crate) async fn synchronize(
     }
     let mut near = near;
     let is_push = text(&args, "mode").as_deref() != Some("pull");
-    let far_user = user.clone();
-    if let Some(ssh) = far.kind.ssh()
-        && far != near.connection
+    let remote_user = user.clone();
+    if let Some(ssh) = remote_connection.kind.ssh()
+        && remote_connection != near.connection
     {
         let mut ssh = ssh.clone();
         if let Some(port) = args.get("dest_port").and_then(|v| u16::from_value(v).ok()) {
@@ -63,9 +63,9 @@ pub(crate) async fn synchronize(
         if args.get("set_remote_user").is_some_and(|v| bool::from_value(v).is_ok_and(|on| !on)) {
             ssh.user = None;
         }
-        if here {
+        if is_local {
             // Open the run's SSH connection so that rsync can share it.
-            ctx.run.remotes.raw(&far, None, "true").await?;
+            ctx.run.remotes.raw(&remote_connection, None, "true").await?;
         }
         let address = if ssh.address.contains(':') {
             format!("[{}]", ssh.address)
@@ -76,9 +76,14 @@ pub(crate) async fn synchronize(
         args.insert("_remote".into(), Value::from(address));
         args.insert(
             "_shell".into(),
-            Value::from(remote_shell(&far.host, &ssh, far.kind.ssh_program(), here)?),
+            Value::from(remote_shell(
+                &remote_connection.host,
+                &ssh,
+                remote_connection.kind.ssh_program(),
+                is_local,
+            )?),
         );
-        if let Some(line) = user.as_ref().and_then(escalated) {
+        if let Some(line) = user.as_ref().and_then(become_rsync_command) {
             args.insert("_far".into(), Value::from(line));
         }
     } else {
@@ -87,17 +92,20 @@ pub(crate) async fn synchronize(
     let dest = text(&args, "dest").filter(|dest| !dest.contains("://"));
     let mut done = on_target(ctx, scope, &near, "synchronize", args).await?;
     if let Some(dest) = dest.filter(|_| ctx.run.fleet.prediction.is_some()) {
-        let receiver =
-            if is_push { Target { connection: far, user: far_user, delegate: None } } else { near };
-        allow_for_planned_destination(ctx, scope, &receiver, &dest, &mut done).await?;
-        leave_destination_open(ctx, &receiver, &dest, &done).await?;
+        let receiver = if is_push {
+            Target { connection: remote_connection, user: remote_user, delegate: None }
+        } else {
+            near
+        };
+        handle_planned_destination(ctx, scope, &receiver, &dest, &mut done).await?;
+        mark_destination_unknown(ctx, &receiver, &dest, &done).await?;
     }
     Ok(done)
 }
 
 /// rsync's dry run cannot see a destination directory that an earlier task of the plan creates. The
 /// apply only sets its attributes.
-async fn allow_for_planned_destination(
+async fn handle_planned_destination(
     ctx: &TaskContext<'_>,
     scope: &HostScope,
     receiver: &Target,
@@ -130,7 +138,7 @@ async fn allow_for_planned_destination(
 
 /// Marks the paths that rsync writes as unknown in the receiving host's plan, because the module
 /// may have run on another host.
-async fn leave_destination_open(
+async fn mark_destination_unknown(
     ctx: &TaskContext<'_>,
     receiver: &Target,
     dest: &str,
@@ -158,7 +166,7 @@ async fn leave_destination_open(
 
 /// Returns the command that runs the remote rsync as the `become` user, or `None` for methods other
 /// than `sudo` and `doas`.
-fn escalated(user: &Become) -> Option<String> {
+fn become_rsync_command(user: &Become) -> Option<String> {
     let exe = user.exe.clone().unwrap_or_else(|| user.method.clone());
     match user.method.as_str() {
         "sudo" => Some(format!("{exe} -n -u {} rsync", user.user)),
@@ -180,9 +188,9 @@ fn controller_path(scope: &HostScope, path: &str, written: bool) -> String {
         return path.to_string();
     }
     let folders = scope.search_path("files");
-    let there =
+    let existing =
         folders.iter().map(|folder| folder.join(path)).find(|full| !written && full.exists());
-    let full = there.or_else(|| std::path::absolute(path).ok());
+    let full = existing.or_else(|| std::path::absolute(path).ok());
     full.map_or_else(|| path.to_string(), |full| keep_slash(path, &full))
 }
 
@@ -212,7 +220,7 @@ mod tests {
             flags: None,
             password: None,
         };
-        assert_eq!(escalated(&user("sudo")).as_deref(), Some("sudo -n -u www rsync"));
-        assert_eq!(escalated(&user("su")), None);
+        assert_eq!(become_rsync_command(&user("sudo")).as_deref(), Some("sudo -n -u www rsync"));
+        assert_eq!(become_rsync_command(&user("su")), None);
     }
 }

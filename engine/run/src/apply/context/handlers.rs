@@ -14,7 +14,7 @@ impl TaskContext<'_> {
 
     /// Returns the handler names that the task notifies, evaluated for the task or for one loop
     /// item. Names that are unknown until the task has run are omitted.
-    pub(crate) fn notified(&self, scope: &HostScope) -> Result<Vec<(String, Node)>> {
+    pub(crate) fn notified_handlers(&self, scope: &HostScope) -> Result<Vec<(String, Node)>> {
         let mut names = Vec::new();
         // Like most keywords, a task's `notify` overrides that of the enclosing blocks.
         if let Some(node) = self.task.notify.as_ref().or(self.inherited.notify.last()) {
@@ -34,15 +34,21 @@ impl TaskContext<'_> {
     /// Returns true if every handler that the task may notify exists.
     pub(crate) fn handlers_exist(&self) -> bool {
         let found = |names: Vec<(String, Node)>| {
-            names.iter().all(|(name, _)| !self.batch.handlers_called(self.run, name).is_empty())
+            names
+                .iter()
+                .all(|(name, _)| !self.batch.handlers_notified_by(self.run, name).is_empty())
         };
-        !self.may_notify() || self.notified(&self.scope).is_ok_and(found)
+        !self.may_notify() || self.notified_handlers(&self.scope).is_ok_and(found)
     }
 
     /// Returns the handlers that the host must record as pending before this task changes it, so
     /// that they still run if the connection drops. `is_written` is true if the host also records
     /// the step in its journal.
-    pub(crate) fn owed_handlers(&self, scope: &HostScope, is_written: bool) -> Vec<PendingHandler> {
+    pub(crate) fn handlers_to_record(
+        &self,
+        scope: &HostScope,
+        is_written: bool,
+    ) -> Vec<PendingHandler> {
         let changes_nothing = self
             .task
             .changed_when
@@ -53,14 +59,15 @@ impl TaskContext<'_> {
         }
         // A name that is still unknown is added after the task has run. If the run is interrupted
         // before then, that notification is lost.
-        let names = self.notified(scope).unwrap_or_default().into_iter().map(|(name, _)| name);
-        let run = if is_written { self.run.written_run() } else { "" };
-        let owed = |handler| PendingHandler {
+        let names =
+            self.notified_handlers(scope).unwrap_or_default().into_iter().map(|(name, _)| name);
+        let run = if is_written { self.run.journal_run_id() } else { "" };
+        let to_pending = |handler| PendingHandler {
             host: self.host.to_string(),
             play: self.batch.instance.name.clone(),
             handler,
             run: run.to_owned(),
         };
-        names.map(owed).collect()
+        names.map(to_pending).collect()
     }
 }

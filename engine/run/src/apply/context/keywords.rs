@@ -29,7 +29,7 @@ impl TaskContext<'_> {
     /// Evaluates a boolean keyword in `scope`, with `setting` as the default. `ignore_errors` and
     /// `ignore_unreachable` count as true if they are known only after apply.
     fn flag_within(&self, scope: &HostScope, keyword: &str, setting: bool) -> Result<bool> {
-        let given = match self.given(keyword, scope) {
+        let given = match self.rendered_keyword(keyword, scope) {
             // A value that is unknown at plan time must not cause a failure.
             Err(error)
                 if error.kind == Kind::Unknown
@@ -40,13 +40,14 @@ impl TaskContext<'_> {
             given => given?,
         };
         let Some((value, node)) = given else { return Ok(setting) };
-        bool::from_value(&value)
-            .map_err(|why| Box::new(unconvertible(keyword, "bool", &value, &why).at(node.place())))
+        bool::from_value(&value).map_err(|why| {
+            Box::new(keyword_type_error(keyword, "bool", &value, &why).at(node.place()))
+        })
     }
 
     /// Evaluates `no_log` for one loop item. If it cannot be evaluated, the result is hidden.
-    pub(crate) fn hides(&self, scope: &HostScope) -> bool {
-        match self.given("no_log", scope) {
+    pub(crate) fn evaluate_no_log(&self, scope: &HostScope) -> bool {
+        match self.rendered_keyword("no_log", scope) {
             Ok(None) => self.run.settings.no_log,
             Ok(Some((value, _))) => bool::from_value(&value).unwrap_or(true),
             Err(error) => {
@@ -68,7 +69,7 @@ impl TaskContext<'_> {
 
     /// Evaluates `no_log` for errors in the loop expression itself, before there is any item.
     pub(crate) fn no_log_of_loop(&self) -> bool {
-        self.given("no_log", &self.scope).is_ok_and(|given| match given {
+        self.rendered_keyword("no_log", &self.scope).is_ok_and(|given| match given {
             Some((value, _)) => bool::from_value(&value).unwrap_or(true),
             None => self.run.settings.no_log,
         })
@@ -76,7 +77,11 @@ impl TaskContext<'_> {
 
     /// Returns the rendered innermost value of a keyword with its node, or `None` if it is unset or
     /// null. `omit` defers to the enclosing block.
-    pub(crate) fn given(&self, keyword: &str, scope: &HostScope) -> Result<Option<(Value, &Node)>> {
+    pub(crate) fn rendered_keyword(
+        &self,
+        keyword: &str,
+        scope: &HostScope,
+    ) -> Result<Option<(Value, &Node)>> {
         for node in self.inherited.others.get(keyword).into_iter().flatten().rev() {
             let value = self.keyword(node, keyword, scope)?;
             if value.as_str() != Some(language::template::OMIT) {
@@ -105,14 +110,14 @@ impl TaskContext<'_> {
     ) -> Result<Option<f64>> {
         let Some(node) = node else { return Ok(None) };
         let value = self.keyword(node, name, scope)?;
-        f64::from_value(&value)
-            .map(Some)
-            .map_err(|why| Box::new(unconvertible(name, "float", &value, &why).at(node.place())))
+        f64::from_value(&value).map(Some).map_err(|why| {
+            Box::new(keyword_type_error(name, "float", &value, &why).at(node.place()))
+        })
     }
 
     /// Evaluates conditions that must all be true. Returns `False` with the source of the first
     /// false one, otherwise `Unknown` with the source of the first unknown one, otherwise `True`.
-    pub(crate) fn holds(
+    pub(crate) fn evaluate_conditions(
         &self,
         conditions: &[Node],
         scope: &HostScope,
@@ -122,8 +127,12 @@ impl TaskContext<'_> {
         for node in conditions {
             match self.run.templates.condition(node, &shared) {
                 Ok(Condition::True) => {}
-                Ok(Condition::False) => return Ok((Condition::False, Some(written(node)))),
-                Ok(unknown) => _ = open.get_or_insert_with(|| (unknown, Some(written(node)))),
+                Ok(Condition::False) => {
+                    return Ok((Condition::False, Some(condition_source(node))));
+                }
+                Ok(unknown) => {
+                    _ = open.get_or_insert_with(|| (unknown, Some(condition_source(node))))
+                }
                 // The apply may never reach this condition.
                 Err(_) if open.is_some() => {}
                 Err(error) => return Err(error),
@@ -134,7 +143,7 @@ impl TaskContext<'_> {
 
     /// The task's `timeout`.
     pub(crate) fn time_limit(&self, scope: &HostScope) -> Result<Option<Duration>> {
-        let Some((value, node)) = self.given("timeout", scope)? else {
+        let Some((value, node)) = self.rendered_keyword("timeout", scope)? else {
             return Ok(self.run.more.task_timeout);
         };
         let seconds = i64::from_value(&value);
@@ -161,7 +170,7 @@ pub(crate) fn conditions_of(node: &Node) -> Vec<Node> {
 
 /// Builds the error for a keyword value of the wrong type. `kind` is the Python name of the
 /// expected type.
-pub(crate) fn unconvertible(
+pub(crate) fn keyword_type_error(
     keyword: &str,
     kind: &str,
     value: &Value,
@@ -176,6 +185,6 @@ pub(crate) fn unconvertible(
 }
 
 /// Returns a condition's source text, for messages.
-pub(crate) fn written(node: &Node) -> String {
+pub(crate) fn condition_source(node: &Node) -> String {
     node.raw().to_string()
 }

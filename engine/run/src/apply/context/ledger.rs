@@ -20,7 +20,7 @@ impl TaskContext<'_> {
     /// Records a loop item that was skipped while other items ran.
     pub(crate) fn note_skipped_item(&self, item: &Value) {
         if self.run.tracks_skipped_tasks() && !self.name.handler {
-            self.run.progress.pass_item(
+            self.run.progress.record_skipped_item(
                 self.host,
                 self.task,
                 &self.name,
@@ -31,12 +31,12 @@ impl TaskContext<'_> {
 
     /// Returns the ID under which the host stores the data needed to undo a lockout, or `None` if
     /// the task is not guarded.
-    pub(crate) fn access(
+    pub(crate) fn lockout_rollback_id(
         &self,
         scope: &HostScope,
         connection: &Connection,
     ) -> Result<Option<String>> {
-        let Some(id) = self.run.access(connection) else { return Ok(None) };
+        let Some(id) = self.run.lockout_rollback_id(connection) else { return Ok(None) };
         let value = match scope.lookup(ALLOW_LOCKOUT) {
             Some(Binding::Value(value)) => value,
             Some(Binding::Source(node)) => self.run.templates.value(&node, &scope.shared())?,

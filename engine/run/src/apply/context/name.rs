@@ -76,7 +76,7 @@ fn build_task_name(run: &Run, step: &Step, task: &Arc<Task>, scope: &HostScope) 
         checks: step
             .context
             .nearest("check_mode")
-            .map_or(!run.live, |node| run.says_yes(node, &scope.shared())),
+            .map_or(!run.live, |node| run.is_known_true(node, &scope.shared())),
         register: task.register.clone(),
         task: is_loggable(run, step).then(|| task.clone()),
     })

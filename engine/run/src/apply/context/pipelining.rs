@@ -5,7 +5,7 @@ use super::TaskContext;
 use crate::apply::outcome::TaskOutcome;
 use crate::apply::run::Run;
 use crate::apply::run::turns::TurnRule;
-use crate::graph::dag::is_wide;
+use crate::graph::dag::reaches_other_hosts;
 use crate::graph::{Step, StepKind};
 use crate::vars::{ExpectedEffects, ExpectedFacts};
 use contract::module::Effects;
@@ -28,7 +28,7 @@ pub(crate) fn may_speculate(run: &Run, step: &Step) -> bool {
 /// Returns true if the agent's response lists everything that the step changes, and the agent can
 /// run it as a read-only probe.
 pub(crate) fn reports_all_changes(run: &Run, step: &Step) -> bool {
-    may_speculate(run, step) && !is_wide(step)
+    may_speculate(run, step) && !reaches_other_hosts(step)
 }
 
 /// Decides whether a step must start or commit in its turn. `previous` is the preceding step, or
@@ -72,7 +72,7 @@ fn is_independent_in_plan(task: &Task) -> bool {
 /// Returns true if a library user may compare each task's result with a saved plan before the next
 /// task begins.
 fn has_observing_guard(run: &Run) -> bool {
-    run.live && run.settings.sealer.is_some() && run.held_to.get().is_none()
+    run.live && run.settings.sealer.is_some() && run.reviewed_plan.get().is_none()
 }
 
 /// Returns true if neither the step nor the run's options require each step to finish before the
@@ -85,9 +85,9 @@ fn allows_pipelining(run: &Run, step: &Step) -> bool {
             .any(|role| role.once);
     // These options select individual tasks.
     let selects_tasks = run.resumed_run().is_some() || !run.settings.aims.is_empty();
-    let tells_details = run.fleet.options.verbosity > 2 || run.more.steps.is_some();
+    let is_verbose = run.fleet.options.verbosity > 2 || run.more.steps.is_some();
     let waits = || BLOCKING_KEYWORDS.iter().any(|keyword| step.context.nearest(keyword).is_some());
-    let is_allowed = !run.more.lockstep && !may_repeat_role && !selects_tasks && !tells_details;
+    let is_allowed = !run.more.lockstep && !may_repeat_role && !selects_tasks && !is_verbose;
     is_allowed && *step.plain.of(|| !waits() && is_repeatable(step, task, run.live))
 }
 

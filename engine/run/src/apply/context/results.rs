@@ -71,7 +71,7 @@ impl TaskContext<'_> {
 
     /// Returns the variables that the task registers. An expression that cannot be evaluated fails
     /// the task and leaves its variable undefined.
-    pub(crate) fn registers(&self, outcome: &mut TaskOutcome) -> Vec<(String, Value)> {
+    pub(crate) fn registered_variables(&self, outcome: &mut TaskOutcome) -> Vec<(String, Value)> {
         let mut registered: Vec<_> = self
             .task
             .register
@@ -109,10 +109,12 @@ impl TaskContext<'_> {
         let count = wrong.len();
         if let Some((name, error)) = wrong.into_iter().next() {
             let all = self.task.projections.len();
-            let said =
+            let message =
                 format!("Task failed due to errors in {count} out of {all} register projections.");
             outcome.fail_register(
-                &error.note(format!("`register` gives this to `{name}`")).said(said),
+                &error
+                    .note(format!("this is the `register` expression for `{name}`"))
+                    .said(message),
             );
         }
         registered

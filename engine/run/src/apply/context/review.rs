@@ -65,7 +65,11 @@ impl TaskContext<'_> {
 
     /// Checks a change that the controller is about to make itself. Returns the task's result if
     /// the change is refused.
-    pub(crate) async fn refusal(&self, scope: &HostScope, change: &Change) -> Option<ActionResult> {
+    pub(crate) async fn review_controller_change(
+        &self,
+        scope: &HostScope,
+        change: &Change,
+    ) -> Option<ActionResult> {
         let is_approved = self.reviewer(scope)?.approve(vec![change.clone()]).await;
         (!is_approved).then(|| ActionResult::failed(REFUSED))
     }

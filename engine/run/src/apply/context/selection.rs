@@ -2,9 +2,9 @@
 
 use super::TaskContext;
 use crate::apply::outcome::TaskOutcome;
-use crate::apply::outcome::action_result::{ActionResult, performed};
+use crate::apply::outcome::action_result::{ActionResult, result_from_response};
 use crate::apply::run::connection_options::Target;
-use crate::apply::run::selection::only;
+use crate::apply::run::selection::targeted_resources;
 use language::locks::lock;
 use plan::event::{Changed, Status};
 use protocol::change::{Change, Named};
@@ -13,36 +13,39 @@ use protocol::messages::Response;
 impl TaskContext<'_> {
     /// Returns the resources of the task's host that `--target` limits the run to, or `None` if
     /// there is no limit, as for every handler.
-    pub(crate) fn only(&self) -> Option<Vec<Named>> {
+    pub(crate) fn targeted_resources(&self) -> Option<Vec<Named>> {
         // A handler reacts to a requested change, so it always runs.
-        if self.name.handler { None } else { only(self.run, self.host) }
+        if self.name.handler { None } else { targeted_resources(self.run, self.host) }
     }
 
     /// Returns the resources that `--target` selects on the host that runs the task, which may be a
     /// delegate, or `None` if there is no limit.
     pub(crate) fn selected_on(&self, target: &Target) -> Option<Vec<Named>> {
-        let own = self.only()?;
+        let own = self.targeted_resources()?;
         Some(
-            target.delegate.as_ref().map_or(own, |other| only(self.run, other).unwrap_or_default()),
+            target
+                .delegate
+                .as_ref()
+                .map_or(own, |other| targeted_resources(self.run, other).unwrap_or_default()),
         )
     }
 
     /// Converts the response to a request limited by `--target`, and records which targets matched.
     /// If none did, the result has no changes.
     pub(crate) fn selected_result(&self, response: Response, target: &Target) -> ActionResult {
-        let met = response.met.clone();
-        let done = performed(response, target.delegate.clone());
-        if met.is_empty() {
+        let matched = response.met.clone();
+        let done = result_from_response(response, target.delegate.clone());
+        if matched.is_empty() {
             return ActionResult { changed: Changed::No, changes: Vec::new(), ..done };
         }
-        lock(&self.run.matched_targets.0).extend(met);
+        lock(&self.run.matched_targets.0).extend(matched);
         done
     }
 
     /// Strips the changes from a controller action's result if `--target` limits the host to
     /// certain resources.
     pub(crate) fn without_unselected(&self, done: ActionResult) -> ActionResult {
-        if self.only().is_some() {
+        if self.targeted_resources().is_some() {
             ActionResult { changed: Changed::No, changes: Vec::new(), ..done }
         } else {
             done
@@ -52,22 +55,22 @@ impl TaskContext<'_> {
     /// Returns true if `--target` limits the host and none of these changes belongs to a selected
     /// resource, so that their being unknown does not matter. Records the targets that match.
     pub(crate) fn is_unselected(&self, changes: &[Change]) -> bool {
-        let Some(only) = self.only() else { return false };
-        let met: Vec<Named> = only
+        let Some(only) = self.targeted_resources() else { return false };
+        let matched: Vec<Named> = only
             .into_iter()
             .filter(|named| changes.iter().any(|change| named.is_called(&change.name)))
             .collect();
-        let none = met.is_empty();
-        lock(&self.run.matched_targets.0).extend(met);
+        let none = matched.is_empty();
+        lock(&self.run.matched_targets.0).extend(matched);
         none
     }
 
     /// Turns the unknown outcome of a task selected by `--target` into a failure during apply: it
     /// depends on tasks that the run leaves out.
-    pub(crate) fn fail_if_out_of_reach(&self, done: TaskOutcome) -> TaskOutcome {
+    pub(crate) fn fail_if_target_unknown(&self, done: TaskOutcome) -> TaskOutcome {
         let out = self.run.live
             && done.status == Status::Unknown
-            && self.only().is_some()
+            && self.targeted_resources().is_some()
             && !self.is_unselected(&done.changes);
         if !out {
             return done;
@@ -75,7 +78,7 @@ impl TaskContext<'_> {
         let why = done.message.unwrap_or_default();
         let hint = Some(format!("apply all of {}: `--target {0}`", self.host));
         let failed = ActionResult::failed(format!(
-            "{why}, which is known only when the tasks before it are done"
+            "{why}, which is known only after the earlier tasks have run"
         ));
         TaskOutcome::of(ActionResult { hint, ..failed }, "")
     }

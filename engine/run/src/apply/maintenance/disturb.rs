@@ -2,7 +2,7 @@
 //! apply repairs them.
 
 use super::ledgers::UserLedger;
-use crate::apply::outcome::action_result::performed;
+use crate::apply::outcome::action_result::result_from_response;
 use crate::apply::run::Run;
 use plan::event::Status;
 use protocol::change::Change;
@@ -63,7 +63,7 @@ impl Run {
                     };
                     match self.remotes.run(&connection, user.as_ref(), request).await {
                         Ok(response) => {
-                            let done = performed(response, None);
+                            let done = result_from_response(response, None);
                             disturbed.changes.extend(done.changes);
                             let failed = done.message.filter(|_| done.status == Status::Failed);
                             disturbed

@@ -63,7 +63,7 @@ impl Run {
             if let Some((name, last)) = former {
                 let until = if last.is_empty() { last } else { format!(" until {last}") };
                 self.warn(Diagnostic::input(format!(
-                    "{host} was known as {name}{until}: what was applied under that name is its own"
+                    "{host} was known as {name}{until}: resources applied under that name belong to this host"
                 )));
                 ledgers.recorded_name = name;
             }
@@ -73,7 +73,7 @@ impl Run {
         let unread: Vec<&str> = unread.map(|(host, _)| host.as_str()).collect();
         if !unread.is_empty() {
             let warning = Diagnostic::input(format!(
-                "what was applied as root was not read on {}",
+                "root's ledger could not be read on {}",
                 unread.join(", ")
             ));
             self.warn(warning.hint("add `-K` if becoming root takes a password"));
@@ -85,7 +85,7 @@ impl Run {
     /// tasks. The login user's ledger is required, and so is the `become` user's if `become` was
     /// requested.
     async fn ledgers_of(&self, host: &str) -> Result<HostLedgers> {
-        let (connection, requested) = self.way(host)?;
+        let (connection, requested) = self.connection_and_user(host)?;
         let mut ledgers = HostLedgers {
             users: Vec::new(),
             recorded_name: host.to_owned(),
@@ -94,7 +94,9 @@ impl Run {
         self.add_ledger(&mut ledgers, (connection.clone(), None)).await?;
         if requested.is_some() {
             self.add_ledger(&mut ledgers, (connection.clone(), requested)).await?;
-        } else if let Some(user) = self.becoming(host).ok().filter(|_| ledgers.lacks_root()) {
+        } else if let Some(user) =
+            self.configured_become_user(host).ok().filter(|_| ledgers.lacks_root())
+        {
             // `read_ledgers` warns if this fails.
             let _ = self.add_ledger(&mut ledgers, (connection.clone(), Some(user))).await;
         }

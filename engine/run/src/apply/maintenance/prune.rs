@@ -6,7 +6,7 @@ mod handlers;
 mod search;
 
 use super::recorded_task_name;
-use crate::apply::outcome::action_result::performed;
+use crate::apply::outcome::action_result::result_from_response;
 use crate::apply::run::Run;
 use crate::apply::run::grouped_warnings::GroupedWarnings;
 use crate::apply::run::progress::HostExit;
@@ -28,9 +28,9 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 /// Without `--prune-max`, at most `MAX_REMOVALS` resources are removed from a host. Above
-/// `ALWAYS_ALLOWED`, the limit is also one third of its managed resources.
+/// `ALWAYS_ALLOWED_REMOVALS`, the limit is also one third of its managed resources.
 const MAX_REMOVALS: usize = 10;
-const ALWAYS_ALLOWED: usize = 3;
+const ALWAYS_ALLOWED_REMOVALS: usize = 3;
 /// The number of resources that a warning lists, unless `-v` is given.
 const MAX_NAMED: usize = 10;
 
@@ -121,7 +121,8 @@ impl HostPrune<'_> {
             .collect();
         let (count, managed) =
             (removals.len(), ledgers.iter().map(|ledger| ledger.managed).sum::<usize>());
-        let is_small = count <= MAX_REMOVALS && (count <= ALWAYS_ALLOWED || count * 3 <= managed);
+        let is_small =
+            count <= MAX_REMOVALS && (count <= ALWAYS_ALLOWED_REMOVALS || count * 3 <= managed);
         if self.options.reviewed.is_some()
             || self.options.most.map_or(is_small, |most| count <= most)
         {
@@ -192,14 +193,14 @@ impl HostPrune<'_> {
             else {
                 break;
             };
-            let began = Instant::now();
+            let started_at = Instant::now();
             let mut result = match self.send(ledger, &task.name, batch).await {
                 Ok(response) => self.result_of(ledger, batch, response),
                 Err(error) => TaskResult::plain(Status::Unreachable, Some(error.summary.clone())),
             };
             task.changes.append(&mut result.changes);
             (task.requests_left, task.elapsed) =
-                (task.requests_left - 1, task.elapsed + began.elapsed());
+                (task.requests_left - 1, task.elapsed + started_at.elapsed());
             can_continue = !matches!(result.status, Status::Failed | Status::Unreachable);
             if !can_continue && !self.run.has_deviated(self.host) {
                 self.run.progress.leave(
@@ -240,7 +241,7 @@ impl HostPrune<'_> {
         let mut request = query.request(run.request_id(), run.live);
         request.module.clone_from(&name.module);
         request.owes = self.notifications.pending(run, self.host, orphans);
-        request.access = run.access(connection);
+        request.access = run.lockout_rollback_id(connection);
         if let Some(account) =
             orphans.iter().find_map(|orphan| orphan.user().filter(|_| orphan.retention.is_none()))
         {
@@ -285,12 +286,12 @@ impl HostPrune<'_> {
         }
         response.returns.clear();
         for redactor in [&ledger.redactor].into_iter().chain(&self.run.host_secrets.of(self.host)) {
-            redactor.cover(&mut response);
+            redactor.redact_response(&mut response);
         }
         std::mem::take(&mut response.warnings)
             .into_iter()
             .for_each(|warning| self.warnings.add(self.host, warning));
-        let done = performed(response, None);
+        let done = result_from_response(response, None);
         TaskResult {
             changes: done.changes,
             changed: done.changed,

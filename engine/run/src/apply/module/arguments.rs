@@ -19,7 +19,7 @@ use protocol::arguments::ArgumentError;
 use protocol::value::{Map, Value};
 
 /// Returns the module name, which may be a template: `action: "{{ … }}"`.
-pub(crate) fn module_called(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<String> {
+pub(crate) fn render_module_name(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<String> {
     let written = &ctx.task.action.module;
     if !written.contains("{{") {
         return Ok(written.clone());
@@ -35,7 +35,7 @@ pub(crate) fn module_called(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<
 /// The rendered arguments of the task.
 pub(crate) fn arguments(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<Map> {
     let (run, action, shared) = (ctx.run, &ctx.task.action, scope.shared());
-    let called = module_called(ctx, scope)?;
+    let called = render_module_name(ctx, scope)?;
     let module = short_name(&called);
     let mut args = defaults(ctx, scope, &called)?;
     for template in &action.templates {
@@ -55,7 +55,7 @@ pub(crate) fn arguments(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<Map>
     let render = |name: &str, node: &Node| {
         let explained = |error| {
             Box::new(argument_error(
-                before_2_19::explain(ctx, scope, node, error),
+                before_2_19::add_migration_hints(ctx, scope, node, error),
                 &action.module,
                 name,
             ))
@@ -77,7 +77,7 @@ pub(crate) fn arguments(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<Map>
         args.insert("_raw_params".into(), render("_raw_params", free_form)?);
     }
     before_2_19::convert_arguments(ctx, scope, module, &mut args);
-    let mut args = defaults::complete(ctx, scope, module, without_omitted(args))?;
+    let mut args = defaults::complete_arguments(ctx, scope, module, without_omitted(args))?;
     // In a plan, the validation program may not be installed yet. The content can be planned
     // without it.
     if !run.live && args.get("validate").is_some_and(|line| line.first_unknown().is_some()) {
@@ -92,8 +92,8 @@ pub(crate) fn not_a_dictionary(value: &Value, place: &Place, module: &str) -> Bo
         "the arguments must be a dictionary, not {}",
         language::diagnostic::with_article(value.type_name())
     );
-    let said = format!("Task args must resolve to a 'dict' not '{}'.", value.python_type());
-    Box::new(task_args_error(Diagnostic::input(summary).at(place).said(said), module))
+    let message = format!("Task args must resolve to a 'dict' not '{}'.", value.python_type());
+    Box::new(task_args_error(Diagnostic::input(summary).at(place).said(message), module))
 }
 
 /// Adds Ansible's wording to an error in a task's arguments.

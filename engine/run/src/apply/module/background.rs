@@ -7,7 +7,7 @@ use super::journal;
 use super::request::{send, send_as};
 use super::target::target;
 use crate::apply::context::TaskContext;
-use crate::apply::outcome::action_result::{ActionResult, performed};
+use crate::apply::outcome::action_result::{ActionResult, result_from_response};
 use crate::apply::run::connection_options::{Target, variable};
 use crate::apply::run::redaction::Redactor;
 use crate::vars::HostScope;
@@ -25,7 +25,10 @@ const DEFAULT_POLL_SECONDS: f64 = 15.0;
 
 /// Returns the task's `async` timeout and `poll` interval, both in seconds, or `None` if it does
 /// not run in the background.
-pub(crate) fn wanted(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<Option<(u64, f64)>> {
+pub(crate) fn async_settings(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+) -> Result<Option<(u64, f64)>> {
     let seconds = ctx.number(ctx.task.background.as_ref(), "async", scope)?.unwrap_or(0.0);
     if seconds <= 0.0 {
         return Ok(None);
@@ -49,9 +52,9 @@ pub(crate) async fn run(
     if let Some(response) =
         journal::resumed_result(ctx, target, end.as_deref()).await.filter(is_finished)
     {
-        return Ok(performed(response, target.delegate.clone()));
+        return Ok(result_from_response(response, target.delegate.clone()));
     }
-    let covered =
+    let redactor =
         Arc::new(Redactor::of_task(&args, &environment(ctx, scope)?.1, ctx.run.templates.vault()));
     let id = ctx.run.job_name();
     let mut order = Map::default();
@@ -63,12 +66,14 @@ pub(crate) async fn run(
         "args".into(),
         args.into_iter().map(|(k, v)| (k, v.revealed())).collect::<Map>().into(),
     );
-    let started =
-        performed(send(ctx, scope, target, STARTER, order).await?, target.delegate.clone());
+    let started = result_from_response(
+        send(ctx, scope, target, STARTER, order).await?,
+        target.delegate.clone(),
+    );
     // A resumed run continues with the job that the interrupted run started.
     let id =
         started.returns.get("ansible_job_id").and_then(Value::as_str).map_or(id, str::to_owned);
-    ctx.run.host_secrets.keep_for_job(id.clone(), covered);
+    ctx.run.host_secrets.keep_for_job(id.clone(), redactor);
     if poll == 0.0 || started.status != Status::Ok {
         let change = Change::new(Action::Run, module, format!("in the background, as {id}"));
         let changes = if started.earlier.is_none() { vec![change] } else { Vec::new() };
@@ -106,12 +111,12 @@ async fn wait(
     (id, end): (&str, Option<Box<Step>>),
     (seconds, poll): (u64, f64),
 ) -> Result<ActionResult> {
-    let (began, limit) = (Instant::now(), Duration::from_secs(seconds));
+    let (started_at, limit) = (Instant::now(), Duration::from_secs(seconds));
     loop {
         tokio::time::sleep(Duration::from_secs_f64(poll).min(limit)).await;
         match query_job(ctx, scope, target, (id, end.clone()), "status").await {
             Ok(response) => {
-                let done = performed(response, target.delegate.clone());
+                let done = result_from_response(response, target.delegate.clone());
                 if done.status != Status::Ok
                     || done.returns.get("finished").is_some_and(Value::truthy)
                 {
@@ -119,19 +124,19 @@ async fn wait(
                 }
                 report_job(ctx, id, None);
             }
-            Err(error) if error.kind == Kind::Unreachable && began.elapsed() < limit => {
+            Err(error) if error.kind == Kind::Unreachable && started_at.elapsed() < limit => {
                 ctx.run.remotes.reset(&target.connection).await;
             }
             Err(error) => return Err(error),
         }
-        if began.elapsed() >= limit {
-            let said =
+        if started_at.elapsed() >= limit {
+            let message =
                 format!("async task did not complete within the requested time - {seconds}s");
             let returns = Map::from_iter([
                 (Value::from("ansible_job_id"), Value::from(id)),
                 ("finished".into(), false.into()),
             ]);
-            return Ok(ActionResult { returns, ..ActionResult::failed(said) });
+            return Ok(ActionResult { returns, ..ActionResult::failed(message) });
         }
     }
 }
@@ -158,8 +163,8 @@ async fn query_job(
         args.into_iter().map(|(name, value)| (Value::from(name), Value::from(value))).collect();
     let end = end.map(|step| Box::new(Step { resumes: false, ..*step }));
     let mut response = send_as(ctx, scope, target, "async_status", args, end).await?;
-    let covered = ctx.run.host_secrets.of_job(id);
-    covered.iter().for_each(|covered| covered.cover(&mut response));
+    let redactor = ctx.run.host_secrets.of_job(id);
+    redactor.iter().for_each(|redactor| redactor.redact_response(&mut response));
     Ok(response)
 }
 
@@ -181,7 +186,10 @@ pub(crate) async fn status(
     let (id, mode) =
         (text("jid").unwrap_or_default(), text("mode").unwrap_or_else(|| "status".into()));
     let target = target(ctx, scope)?;
-    Ok(performed(query_job(ctx, scope, &target, (&id, None), &mode).await?, target.delegate))
+    Ok(result_from_response(
+        query_job(ctx, scope, &target, (&id, None), &mode).await?,
+        target.delegate,
+    ))
 }
 
 /// Returns the directory on the host that holds job results.

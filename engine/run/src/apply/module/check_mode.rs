@@ -15,7 +15,7 @@ pub(crate) const NOT_IN_CHECK_MODE: &str =
 
 /// Returns true if the task runs in Ansible's check mode, where results must hold no unknown
 /// values: it does not change its host, and the run is an apply or a `forgetful` plan.
-pub(crate) fn checks(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<bool> {
+pub(crate) fn runs_in_check_mode(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<bool> {
     Ok((ctx.run.live || ctx.run.settings.forgetful) && !changes_host(ctx, scope)?)
 }
 
@@ -50,12 +50,14 @@ pub(crate) fn without_unknown(mut done: ActionResult) -> ActionResult {
 
 /// Returns true if this task changes its host and `--target` does not limit it.
 pub(crate) fn changes_host(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<bool> {
-    Ok(ctx.only().is_none() && may_change(ctx, scope)?)
+    Ok(ctx.targeted_resources().is_none() && may_change(ctx, scope)?)
 }
 
 /// Returns true if this task may change its host: `check_mode` overrides the mode of the run.
 pub(crate) fn may_change(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<bool> {
-    let Some((value, node)) = ctx.given("check_mode", scope)? else { return Ok(ctx.run.live) };
+    let Some((value, node)) = ctx.rendered_keyword("check_mode", scope)? else {
+        return Ok(ctx.run.live);
+    };
     let wrong = |why| Box::new(Diagnostic::input(format!("`check_mode` {why}")).at(node.place()));
     Ok(!bool::from_value(&value).map_err(wrong)? && !must_not_execute())
 }

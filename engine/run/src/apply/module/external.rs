@@ -67,7 +67,8 @@ pub(crate) async fn run(
     let source = language::files::inputs::read(path).map_err(|e| unreadable(path, &e))?;
     let kind = kind(&source);
     let name = library::plain_name(name);
-    let aware = (kind == "packed" || String::from_utf8_lossy(&source).contains("check_mode"))
+    let supports_check_mode = (kind == "packed"
+        || String::from_utf8_lossy(&source).contains("check_mode"))
         && !must_not_execute();
     let mut arguments = args;
     if kind != "pairs" {
@@ -78,7 +79,7 @@ pub(crate) async fn run(
     call.insert("module".into(), name.into());
     call.insert("arguments".into(), arguments.into());
     call.insert("_kind".into(), kind.into());
-    call.insert("_aware".into(), Value::Bool(aware));
+    call.insert("_aware".into(), Value::Bool(supports_check_mode));
     // With `ansible-playbook` options, a module without check mode support is reported as skipped.
     call.insert("_plans".into(), Value::Bool(!ctx.run.live && !ctx.run.settings.lockstep));
     if kind == "packed" {
@@ -106,7 +107,7 @@ pub(crate) async fn run(
     if let Some(python) = python.filter(|python| !python.starts_with("auto")) {
         call.insert("_interpreter".into(), python.into());
     }
-    let planned_call = ctx.run.fleet.prediction.is_some().then(|| self::call(&call));
+    let planned_call = ctx.run.fleet.prediction.is_some().then(|| self::call_as_change(&call));
     let mut done = on_host(ctx, scope, "foreign", call).await?;
     register_secrets(ctx, &mut done);
     if let Some(planned_call) = planned_call {
@@ -155,7 +156,7 @@ pub(crate) fn register_secrets(ctx: &TaskContext<'_>, done: &mut ActionResult) {
 /// Returns the change that represents one call of an external module, given the arguments of the
 /// `foreign` module. Only the module can tell which of its arguments are secret, so a plan stores
 /// only their fingerprint.
-pub(crate) fn call(args: &Map) -> Change {
+pub(crate) fn call_as_change(args: &Map) -> Change {
     let module = args.get("module").map(ToString::to_string).unwrap_or_default();
     let mut arguments = args.get("arguments").and_then(Value::as_map).cloned().unwrap_or_default();
     arguments.retain(|name, _| !name.as_str().is_some_and(|name| name.starts_with("_ansible_")));
@@ -230,9 +231,10 @@ fn pack(package: Option<&Path>, module: &Path, source: &str) -> std::io::Result<
             },
         )),
     }
-    let beside = module.parent().and_then(Path::parent).map(|above| above.join("module_utils"));
-    if let Some(beside) = beside.filter(|folder| folder.is_dir()) {
-        add_python_files(&beside, Path::new("ansible/module_utils"), &mut files)?;
+    let adjacent_utils =
+        module.parent().and_then(Path::parent).map(|above| above.join("module_utils"));
+    if let Some(adjacent_utils) = adjacent_utils.filter(|folder| folder.is_dir()) {
+        add_python_files(&adjacent_utils, Path::new("ansible/module_utils"), &mut files)?;
     }
     let roots = library::collections(module);
     let mut pending = imported_collections(source);

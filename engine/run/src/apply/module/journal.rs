@@ -31,7 +31,7 @@ pub(crate) fn step(
     // Read-only calls are not journalled.
     if modules::registry::traits(module).not_journalled
         || ctx.flag("check_mode")?
-        || ctx.only().is_some()
+        || ctx.targeted_resources().is_some()
     {
         return Ok(None);
     }
@@ -42,7 +42,7 @@ pub(crate) fn step(
         // The job ID differs on every run.
         args.shift_remove("jid");
     }
-    let said = format!(
+    let digest_input = format!(
         "{}\n{module}\n{}\n{environment:?}",
         ctx.name.name,
         Value::from(args).revealed().to_json()
@@ -52,23 +52,25 @@ pub(crate) fn step(
     if secret && own.is_none() {
         return Ok(None);
     }
-    let digest =
-        own.as_ref().map_or_else(|| Sha256::digest(&said).to_vec(), |own| hmac_sha256(own, &said));
+    let digest = own.as_ref().map_or_else(
+        || Sha256::digest(&digest_input).to_vec(),
+        |own| hmac_sha256(own, &digest_input),
+    );
     let words: String = digest.iter().take(16).map(|byte| format!("{byte:02x}")).collect();
-    let (count, beyond) = steps.with(ctx.host, |trail| {
-        let count = trail.met.entry(words.clone()).or_default();
+    let (count, is_past_resume) = steps.with(ctx.host, |journal| {
+        let count = journal.occurrences.entry(words.clone()).or_default();
         *count += 1;
-        (*count, trail.beyond)
+        (*count, journal.is_past_resume)
     });
     let id = format!("{words}-{count}");
     let key = own.map(|own| hmac_sha256(&own, &id)).unwrap_or_default();
-    let run = ctx.run.written_run().to_owned();
+    let run = ctx.run.journal_run_id().to_owned();
     Ok(Some(Box::new(Step {
         run,
         project,
         host: ctx.host.to_owned(),
         id,
-        resumes: resumed.is_some() && !beyond,
+        resumes: resumed.is_some() && !is_past_resume,
         asks: false,
         key,
     })))
@@ -145,13 +147,13 @@ pub(crate) fn record(
 /// Returns the digest that identifies a task in ledgers. It covers the module and its arguments as
 /// JSON, with secrets redacted.
 fn identity(module: &str, args: &Map) -> String {
-    let mut said = Vec::with_capacity(512);
-    said.extend(module.as_bytes());
-    said.push(b' ');
+    let mut digest_input = Vec::with_capacity(512);
+    digest_input.extend(module.as_bytes());
+    digest_input.push(b' ');
     // Writing to memory cannot fail.
-    let _ = serde_json::Serializer::new(&mut said)
+    let _ = serde_json::Serializer::new(&mut digest_input)
         .collect_map(args.iter().map(|(name, value)| (redacted_name(name), Redacted(value))));
-    format!("{:.32x}", Sha256::digest(said))
+    format!("{:.32x}", Sha256::digest(digest_input))
 }
 
 /// Returns an argument name, redacted if it is secret.

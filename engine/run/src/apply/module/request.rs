@@ -33,7 +33,7 @@ use transport::ConnectionKind;
 
 /// Returns the playbook directory as the working directory if the task runs on the controller.
 /// Otherwise returns `None`, which means the login directory.
-pub(crate) fn folder(ctx: &TaskContext<'_>, target: &Target) -> Option<PathBuf> {
+pub(crate) fn working_directory(ctx: &TaskContext<'_>, target: &Target) -> Option<PathBuf> {
     let is_local = matches!(target.connection.kind, ConnectionKind::Local);
     // The directory is empty if the playbook was given as a bare file name.
     is_local
@@ -49,9 +49,9 @@ pub(crate) async fn send(
     module: &str,
     mut args: Map,
 ) -> Result<Response> {
-    let covered = args.shift_remove(REDACTED_CONTENT_ARGUMENT);
+    let redacted_content = args.shift_remove(REDACTED_CONTENT_ARGUMENT);
     let step = journal::step(ctx, scope, module, &args)?;
-    args.extend(covered.map(|text| (REDACTED_CONTENT_ARGUMENT.into(), text)));
+    args.extend(redacted_content.map(|text| (REDACTED_CONTENT_ARGUMENT.into(), text)));
     let executes_in_plan =
         ctx.run.fleet.prediction.is_some() && target.user.is_some() && may_change(ctx, scope)?;
     let args_to_simulate = executes_in_plan.then(|| args.clone());
@@ -111,7 +111,7 @@ pub(crate) async fn send_as(
     } else {
         None
     };
-    let covered = Arc::new(Redactor::of_task(&args, &hidden, ctx.run.templates.vault()));
+    let redactor = Arc::new(Redactor::of_task(&args, &hidden, ctx.run.templates.vault()));
     if !scope.hidden {
         ctx.run.host_secrets.keep_values(
             ctx.host,
@@ -126,19 +126,19 @@ pub(crate) async fn send_as(
         ctx.run.records.ledger_use.note_task(ctx.host, &ctx.name.name, target);
     }
     let secret = scope.hidden || has_secret_gaps || args.values().any(Value::has_secret);
-    let guard = revert_after::wanted(ctx, scope)?;
-    let looks = !live
+    let guard = revert_after::rollback_timer(ctx, scope)?;
+    let is_read_only = !live
         && ctx
             .task
             .changed_when
             .as_ref()
             .is_some_and(|node| matches!(node.data(), Data::Bool(false)));
-    let words = if ctx.run.live || live || looks {
+    let words = if ctx.run.live || live || is_read_only {
         None
     } else {
         controller_files::CommandWords::of(target, module, &args)
     };
-    let reviewer = if live { reviewer(ctx, scope, module, &args, &covered) } else { None };
+    let reviewer = if live { reviewer(ctx, scope, module, &args, &redactor) } else { None };
     let mut request = Box::new(Request {
         id: ctx.run.request_id(),
         module: module.to_string(),
@@ -148,11 +148,11 @@ pub(crate) async fn send_as(
         declarer: declarer(ctx.host, &ctx.name.name, module, &ctx.name.place),
         first: !ctx.run.live && ctx.run.progress.is_at_start(),
         aside: live && !ctx.run.live,
-        looks,
+        looks: is_read_only,
         environment,
-        folder: folder(ctx, target),
+        folder: working_directory(ctx, target),
         timeout,
-        owes: if live { ctx.owed_handlers(scope, step.step().is_some()) } else { Vec::new() },
+        owes: if live { ctx.handlers_to_record(scope, step.step().is_some()) } else { Vec::new() },
         record,
         secret,
         unseen: ctx.task.register.is_none()
@@ -161,7 +161,7 @@ pub(crate) async fn send_as(
         only,
         // A task with `revert_after` already has its own guard.
         access: if (live || !ctx.run.live) && guard.is_none() {
-            ctx.access(scope, &target.connection)?
+            ctx.lockout_rollback_id(scope, &target.connection)?
         } else {
             None
         },
@@ -172,7 +172,7 @@ pub(crate) async fn send_as(
         ..Request::default()
     });
     if request.record.as_ref().is_some_and(|record| record.secret) {
-        TaskSecrets::attach(&mut request, covered.texts(), scope.hidden);
+        TaskSecrets::attach(&mut request, redactor.texts(), scope.hidden);
     }
     let throttle = throttle(ctx, scope)?;
     let _turn = match &throttle {
@@ -214,7 +214,7 @@ pub(crate) async fn send_as(
         }
         Err(error) if error.kind != Kind::Unknown => {
             drop(step.take());
-            ctx.run.check_lost(&target.connection.host, error);
+            ctx.run.check_login_if_connection_lost(&target.connection.host, error);
         }
         // The request was sent too early and will be sent again.
         _ => {}
@@ -244,10 +244,10 @@ pub(crate) async fn send_as(
     if response.access {
         ctx.run.access_changes.note(&target.connection, target.user.as_ref());
     }
-    covered.cover(&mut response);
+    redactor.redact_response(&mut response);
     // The values of a `no_log` task may legitimately appear elsewhere.
     if !scope.hidden && !response.changes.is_empty() {
-        ctx.run.host_secrets.keep(ctx.host, &covered);
+        ctx.run.host_secrets.keep(ctx.host, &redactor);
     }
     Ok(response)
 }
@@ -296,7 +296,7 @@ fn reviewer<'a>(
             .iter()
             .any(|call| reviewer.review().lists_external_module(call))
     };
-    if module == "foreign" && is_listed(external::call(args)) {
+    if module == "foreign" && is_listed(external::call_as_change(args)) {
         return None;
     }
     Some(reviewer)
@@ -404,15 +404,15 @@ pub(crate) fn throttle(
 ) -> Result<Option<Arc<tokio::sync::Semaphore>>> {
     let Some(node) = ctx.inherited.nearest("throttle") else { return Ok(None) };
     let value = ctx.keyword(node, "throttle", scope).map_err(|e| {
-        let said = format!("Failed to convert the throttle value to an integer: {}", e.words());
-        Box::new(e.said(said))
+        let message = format!("Failed to convert the throttle value to an integer: {}", e.words());
+        Box::new(e.said(message))
     })?;
-    let most = f64::from_value(&value).map_err(|why| {
-        let said = format!("Failed to convert the throttle value to an integer: invalid literal for int() with base 10: '{value}'");
-        Box::new(Diagnostic::input(format!("`throttle` {why}")).at(node.place()).said(said))
+    let max_hosts = f64::from_value(&value).map_err(|why| {
+        let message = format!("Failed to convert the throttle value to an integer: invalid literal for int() with base 10: '{value}'");
+        Box::new(Diagnostic::input(format!("`throttle` {why}")).at(node.place()).said(message))
     })? as usize;
-    if most == 0 {
+    if max_hosts == 0 {
         return Ok(None);
     }
-    Ok(Some(ctx.run.limits.throttle(ctx.name.id, most)))
+    Ok(Some(ctx.run.limits.throttle(ctx.name.id, max_hosts)))
 }

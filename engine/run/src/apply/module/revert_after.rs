@@ -20,8 +20,11 @@ const ROLLBACK_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Returns a task's rollback timer, from its own `revert_after`, an enclosing block's, or for a
 /// handler the notifying task's. Returns `None` if it needs none.
-pub(crate) fn wanted(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<Option<RollbackTimer>> {
-    let Some((value, node)) = ctx.given("revert_after", scope)? else {
+pub(crate) fn rollback_timer(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+) -> Result<Option<RollbackTimer>> {
+    let Some((value, node)) = ctx.rendered_keyword("revert_after", scope)? else {
         let guard = ctx.handler.and_then(|number| ctx.run.progress.guard_of(ctx.host, number));
         return Ok(guard.map(|guard| RollbackTimer { again: true, ..guard }));
     };
@@ -76,7 +79,7 @@ pub(crate) async fn run(
     let (remotes, user) = (&ctx.run.remotes, target.user.as_ref());
     let revert_delay = Duration::from_secs(guard.seconds);
     let new_connection = target.connection.anew();
-    let look = async |disarm: bool| {
+    let check_timer = async |disarm: bool| {
         let found = tokio::time::timeout(
             ATTEMPT_TIMEOUT,
             remotes.look_at_guard(&new_connection, user, &guard.id, disarm),
@@ -97,7 +100,7 @@ pub(crate) async fn run(
             Ok(Err(error)) if error.kind != Kind::Unreachable => return Err(error),
             Ok(Err(_)) => break None,
             // If a new connection succeeds, the change is just slow, so keep waiting.
-            Err(_) => match look(false).await {
+            Err(_) => match check_timer(false).await {
                 Some(RollbackState::PutBack(what)) => {
                     return Err(rolled_back_error(ctx, guard, &what));
                 }
@@ -107,10 +110,10 @@ pub(crate) async fn run(
         }
     };
     drop(running);
-    let began = Instant::now();
+    let started_at = Instant::now();
     if let Some(response) = answer {
-        while began.elapsed() < revert_delay {
-            match look(true).await {
+        while started_at.elapsed() < revert_delay {
+            match check_timer(true).await {
                 Some(RollbackState::PutBack(what)) => {
                     return Err(rolled_back_error(ctx, guard, &what));
                 }
@@ -126,8 +129,8 @@ pub(crate) async fn run(
     ctx.run.observer.observe(&Event::Message { host: ctx.host.to_string(), text });
     // The old connection may hang.
     let _ = tokio::time::timeout(ATTEMPT_TIMEOUT, remotes.reset(&target.connection)).await;
-    while began.elapsed() < revert_delay + ROLLBACK_TIMEOUT {
-        match look(false).await {
+    while started_at.elapsed() < revert_delay + ROLLBACK_TIMEOUT {
+        match check_timer(false).await {
             Some(RollbackState::PutBack(what)) => return Err(rolled_back_error(ctx, guard, &what)),
             _ => tokio::time::sleep(RETRY_INTERVAL).await,
         }

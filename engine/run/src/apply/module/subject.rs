@@ -35,8 +35,8 @@ pub(crate) fn of(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) -> String
     if value.first_unknown().is_none() {
         return value.redacted().to_string();
     }
-    let partly_known =
-        written(ctx, name).and_then(|node| ctx.run.templates.sketch(node, &scope.shared()));
+    let partly_known = unrendered_argument(ctx, name)
+        .and_then(|node| ctx.run.templates.sketch(node, &scope.shared()));
     partly_known.unwrap_or_else(|| GAP.to_owned())
 }
 
@@ -44,7 +44,7 @@ pub(crate) fn of(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) -> String
 /// rendered.
 pub(crate) fn render_arguments(ctx: &TaskContext<'_>, scope: &HostScope) -> Map {
     let Some((name, node)) =
-        SUBJECT_ARGUMENTS.iter().find_map(|name| Some((*name, written(ctx, name)?)))
+        SUBJECT_ARGUMENTS.iter().find_map(|name| Some((*name, unrendered_argument(ctx, name)?)))
     else {
         return Map::default();
     };
@@ -55,7 +55,7 @@ pub(crate) fn render_arguments(ctx: &TaskContext<'_>, scope: &HostScope) -> Map 
 }
 
 /// Returns an argument as it is written in the playbook.
-pub(super) fn written<'a>(ctx: &'a TaskContext<'_>, name: &str) -> Option<&'a Node> {
+pub(super) fn unrendered_argument<'a>(ctx: &'a TaskContext<'_>, name: &str) -> Option<&'a Node> {
     let action = &ctx.task.action;
     let free_form = action.free_form.as_ref().filter(|_| name == "_raw_params");
     free_form.or_else(|| action.args.iter().find(|(key, _)| key == name).map(|(_, node)| node))

@@ -13,9 +13,13 @@ use transport::{Connection, ConnectionKind};
 /// `become` user.
 pub(crate) fn target(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<Target> {
     let delegate = delegate(ctx, scope)?;
-    let elsewhere = delegate.as_ref().map(|name| scope.elsewhere(name));
-    let reach =
-        ConnectionOptions::new(ctx.run, scope, elsewhere.as_ref().unwrap_or(scope), ctx.inherited);
+    let delegate_scope = delegate.as_ref().map(|name| scope.elsewhere(name));
+    let reach = ConnectionOptions::new(
+        ctx.run,
+        scope,
+        delegate_scope.as_ref().unwrap_or(scope),
+        ctx.inherited,
+    );
     let connection =
         reach.connection().map_err(|e| match ctx.inherited.nearest("delegate_to") {
             Some(node) => Box::new(e.at(node.place())),
@@ -26,7 +30,7 @@ pub(crate) fn target(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<Target>
 }
 
 /// The controller, as the user who runs `engine`.
-pub(crate) fn here() -> Target {
+pub(crate) fn controller_target() -> Target {
     Target {
         connection: Connection { host: "localhost".into(), kind: ConnectionKind::Local },
         user: None,
@@ -87,8 +91,9 @@ pub(crate) fn facts_owner(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<Op
 pub(crate) fn empty_delegate(ctx: &TaskContext<'_>, scope: &HostScope) -> Option<Diagnostic> {
     let node = ctx.inherited.nearest("delegate_to").filter(|node| has_template(node))?;
     let value = ctx.run.templates.value(node, &scope.shared()).ok()?;
-    let error =
-        || Diagnostic::input("`delegate_to` names no host: its template is empty").at(node.place());
+    let error = || {
+        Diagnostic::input("the `delegate_to` template rendered an empty host name").at(node.place())
+    };
     let words = || format!("Empty hostname produced from delegate_to: \"{}\"", node.raw());
     (value.as_str() == Some(""))
         .then(|| error().said(words()).hint("use `default(omit)` to keep the task on its own host"))

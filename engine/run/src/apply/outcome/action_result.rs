@@ -28,7 +28,7 @@ pub(crate) struct ActionResult {
     pub(crate) warnings: Vec<String>,
     pub(crate) message: Option<String>,
     pub(crate) hint: Option<String>,
-    pub(crate) learner: FactOwner,
+    pub(crate) fact_owner: FactOwner,
     pub(crate) set: Vec<(String, Value)>,
     pub(crate) delegate: Option<String>,
     pub(crate) broken: bool,
@@ -49,7 +49,7 @@ impl ActionResult {
             warnings: Vec::new(),
             message: None,
             hint: None,
-            learner: FactOwner::Own,
+            fact_owner: FactOwner::Own,
             set: Vec::new(),
             delegate: None,
             broken: false,
@@ -79,7 +79,7 @@ impl ActionResult {
 
     /// Returns the result for an error in the task itself, which `failed_when` cannot override. An
     /// error of the kind `Unknown` gives an unknown result.
-    pub(crate) fn broken(error: &Diagnostic) -> ActionResult {
+    pub(crate) fn task_error(error: &Diagnostic) -> ActionResult {
         if error.kind == Kind::Unknown {
             return ActionResult::unknown(error.summary.clone());
         }
@@ -93,12 +93,12 @@ impl ActionResult {
     /// by its `timeout`.
     pub(crate) fn timed_out(mut self, limit: std::time::Duration) -> ActionResult {
         let seconds = limit.as_secs();
-        let said = format!("Timed out after {seconds} second(s).");
-        let mut how = Map::default();
-        how.insert("period".into(), Value::Int(seconds.cast_signed()));
-        self.returns.insert("timedout".into(), how.into());
-        self.returns.insert("msg".into(), said.as_str().into());
-        let message = self.message.take().filter(|m| !m.is_empty()).unwrap_or(said);
+        let timeout_message = format!("Timed out after {seconds} second(s).");
+        let mut timeout_details = Map::default();
+        timeout_details.insert("period".into(), Value::Int(seconds.cast_signed()));
+        self.returns.insert("timedout".into(), timeout_details.into());
+        self.returns.insert("msg".into(), timeout_message.as_str().into());
+        let message = self.message.take().filter(|m| !m.is_empty()).unwrap_or(timeout_message);
         ActionResult { message: Some(message), ..self }
     }
 
@@ -107,7 +107,7 @@ impl ActionResult {
         ActionResult {
             status: Status::Unreachable,
             message: Some(error_message(error)),
-            ..ActionResult::broken(error)
+            ..ActionResult::task_error(error)
         }
     }
 }
@@ -125,7 +125,7 @@ fn error_message(error: &Diagnostic) -> String {
 
 /// Converts an agent's response to an action result. `delegate` names the host that the task was
 /// delegated to.
-pub(crate) fn performed(response: Response, delegate: Option<String>) -> ActionResult {
+pub(crate) fn result_from_response(response: Response, delegate: Option<String>) -> ActionResult {
     let earlier = response.earlier;
     let changed = match response.changes.as_slice() {
         [] if !earlier.is_some_and(|earlier| earlier.changed) => Changed::No,
@@ -162,6 +162,6 @@ pub(crate) fn performed(response: Response, delegate: Option<String>) -> ActionR
             delegate: done.delegate,
             ..ActionResult::unknown(what)
         },
-        WireStatus::Refused => ActionResult::unknown("the host was not to begin it any more"),
+        WireStatus::Refused => ActionResult::unknown("the host refused to start the task"),
     }
 }

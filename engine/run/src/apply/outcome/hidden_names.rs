@@ -24,7 +24,7 @@ pub(crate) fn hide(change: &Change) {
 }
 
 /// Redacts all hidden names in a string.
-pub(crate) fn covered(text: &str) -> String {
+pub(crate) fn redact_hidden_names(text: &str) -> String {
     lock(&HIDDEN_NAMES)
         .iter()
         .rev()
@@ -39,13 +39,13 @@ mod tests {
     fn a_hidden_line_is_told_nowhere() {
         hide(&Change::new(Action::Run, "command", "/bin/sh -c 'echo unseen-word'"));
         assert_eq!(
-            covered("may be made by `/bin/sh -c 'echo unseen-word'`"),
+            redact_hidden_names("may be made by `/bin/sh -c 'echo unseen-word'`"),
             "may be made by `(sensitive)`"
         );
-        assert_eq!(covered("/bin/sh"), "/bin/sh");
+        assert_eq!(redact_hidden_names("/bin/sh"), "/bin/sh");
         hide(&Change::new(Action::Create, "package", "unseen-package"));
         assert_eq!(
-            covered("may come from the package unseen-package"),
+            redact_hidden_names("may come from the package unseen-package"),
             "may come from (sensitive)"
         );
     }

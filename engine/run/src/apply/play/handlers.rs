@@ -1,6 +1,6 @@
 //! Flushes handlers by adding the notified ones to the graph.
 
-use super::order::grow;
+use super::order::insert_steps;
 use super::steps::should_run_step;
 use crate::apply::run::Run;
 use crate::apply::run::batch::Batch;
@@ -31,23 +31,23 @@ impl Batch {
                 )
             });
         }
-        let mut here = Vec::new();
+        let mut notified_hosts = Vec::new();
         for host in all.iter().filter(|h| self.is_forced(run, h) || should_run_step(run, step, h)) {
             if !matches!(step.kind, StepKind::Flush(Some(_)))
-                || task::flushes(run, self, step, host).await
+                || task::should_flush_handlers(run, self, step, host).await
             {
-                here.push(host.clone());
+                notified_hosts.push(host.clone());
             }
         }
-        here.iter().for_each(|host| self.notify_pending(run, host));
+        notified_hosts.iter().for_each(|host| self.notify_pending(run, host));
         let hosts: Vec<Arc<str>> =
-            here.into_iter().filter(|h| run.progress.any_notified(h)).collect();
+            notified_hosts.into_iter().filter(|h| run.progress.any_notified(h)).collect();
         if hosts.is_empty() {
             return None;
         }
         // A failing handler is rescued by the blocks around the flush, not by those around the
         // handler's definition.
-        let here = |own: &Arc<Step>| match step.context.sections.is_empty() {
+        let in_flush_context = |own: &Arc<Step>| match step.context.sections.is_empty() {
             true => own.clone(),
             false => {
                 let context = |own: &Context| {
@@ -60,7 +60,7 @@ impl Batch {
                 })
             }
         };
-        let steps: Vec<Arc<Step>> = lock(&self.handlers).steps().map(here).collect();
-        grow(run, self, vec![(steps, hosts.into())], all.clone())
+        let steps: Vec<Arc<Step>> = lock(&self.handlers).steps().map(in_flush_context).collect();
+        insert_steps(run, self, vec![(steps, hosts.into())], all.clone())
     }
 }

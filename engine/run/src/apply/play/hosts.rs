@@ -53,7 +53,7 @@ pub(crate) fn refuse_unmatched(run: &Run, pattern: &str, node: &Node) -> Result<
 }
 
 /// Builds the warning for a play without hosts.
-pub(crate) fn empty(run: &Run, name: &str, pattern: &str, node: &Node) -> Diagnostic {
+pub(crate) fn no_hosts_warning(run: &Run, name: &str, pattern: &str, node: &Node) -> Diagnostic {
     let inventory = read(&run.fleet.inventory);
     let warning = Diagnostic::input(format!("play `{name}` has no hosts")).at(node.place());
     if inventory.hosts.is_empty() {
@@ -64,7 +64,7 @@ pub(crate) fn empty(run: &Run, name: &str, pattern: &str, node: &Node) -> Diagno
     let reasons = inventory.warnings_for(pattern);
     let label = match (&reasons[..], &run.settings.limit) {
         ([], Some(limit)) if inventory.select(pattern).is_ok_and(|hosts| !hosts.is_empty()) => {
-            format!("`--limit {limit}` leaves none of its hosts")
+            format!("`--limit {limit}` excludes all of its hosts")
         }
         ([only], _) => only.summary.clone(),
         _ => format!("no host matches `{pattern}`"),

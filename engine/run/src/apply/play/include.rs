@@ -1,6 +1,6 @@
 //! Expands includes: once all hosts have evaluated an include, its steps are added to the graph.
 
-use super::order::grow;
+use super::order::insert_steps;
 use crate::apply::run::Run;
 use crate::apply::run::batch::Batch;
 use crate::apply::run::batch::includes::{IncludeRequest, expand};
@@ -10,7 +10,7 @@ use crate::graph::scheduler::Growth;
 use std::sync::Arc;
 
 /// Adds the steps that the hosts requested. Hosts with the same include run it together.
-pub(crate) fn unfold(
+pub(crate) fn expand_includes(
     run: &Arc<Run>,
     batch: &Arc<Batch>,
     step: &Arc<Step>,
@@ -63,7 +63,7 @@ pub(crate) fn unfold(
     }
     // Hosts that have left the play take no part in synchronization.
     let all = hosts.iter().filter(|host| run.progress.gone(host).is_none()).cloned().collect();
-    grow(run, batch, fragments, all)
+    insert_steps(run, batch, fragments, all)
 }
 
 /// Returns true if two requests include the same file or role with the same local variables.

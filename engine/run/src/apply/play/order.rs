@@ -15,7 +15,7 @@ use std::sync::Arc;
 
 /// Returns the extension of the graph that inserts these steps after the current node, before the
 /// nodes that wait for it.
-pub(crate) fn grow(
+pub(crate) fn insert_steps(
     run: &Arc<Run>,
     batch: &Arc<Batch>,
     fragments: Vec<Fragment>,
@@ -28,15 +28,15 @@ pub(crate) fn grow(
         let after = dag::successors(dag, at);
         // If only some hosts get new steps, the others wait for them, unless those steps affect no
         // other host.
-        let meets = |step: &Arc<Step>| {
+        let needs_barrier = |step: &Arc<Step>| {
             step.is_include()
                 || dag::observes(step, &order)
                 || (order.once)(step)
                 || (order.meets)(step)
         };
-        let parted = |(_, hosts): &Fragment| hosts.len() < all.len();
+        let has_fewer_hosts = |(_, hosts): &Fragment| hosts.len() < all.len();
         let together = batch.strategy == Strategy::Linear
-            && fragments.iter().any(|f| parted(f) && f.0.iter().any(meets));
+            && fragments.iter().any(|f| has_fewer_hosts(f) && f.0.iter().any(needs_barrier));
         let entry = if together { dag::barrier(dag, at, &all) } else { at };
         let tails = dag::append(dag, &fragments, Some(entry), &order);
         dag::insert(dag, &after, tails, together);
@@ -54,7 +54,7 @@ pub(crate) fn with_turns(
     let grow = growth?;
     Some(Box::new(move |dag, at| {
         let first = dag.node_count();
-        grow(dag, at);
+        insert_steps(dag, at);
         add_turns(&run, &batch, dag, first, parent.as_ref());
     }))
 }
@@ -73,22 +73,22 @@ pub(crate) fn add_turns(
 }
 
 /// Returns true if steps of a batch may act on the controller.
-pub(crate) fn is_here(run: &Run, batch: &Batch) -> bool {
+pub(crate) fn may_run_on_controller(run: &Run, batch: &Batch) -> bool {
     lock(&batch.outlook).here || run.settings.connection.as_deref() == Some("local")
 }
 
 /// Returns the rules that decide where the hosts of a batch wait for each other.
 pub(crate) fn waiting_rules<'a>(run: &'a Arc<Run>, batch: &'a Arc<Batch>) -> Order<'a> {
-    let once = |step: &Step| {
-        if step.is_for_all() {
+    let runs_once = |step: &Step| {
+        if step.applies_to_whole_play() {
             return true;
         }
         let Some(node) = step.context.nearest("run_once") else { return false };
         let scope = HostScope::of_run(&run.fleet)
             .in_play(batch.instance.clone())
             .in_context(step.context.clone());
-        let says_yes = run.says_yes(node, &scope.shared());
-        if says_yes && batch.strategy == Strategy::Free {
+        let is_enabled = run.is_known_true(node, &scope.shared());
+        if is_enabled && batch.strategy == Strategy::Free {
             run.warn(
                 Diagnostic::input(
                     "`run_once` has no effect if hosts run independently: each host runs this task",
@@ -97,22 +97,22 @@ pub(crate) fn waiting_rules<'a>(run: &'a Arc<Run>, batch: &'a Arc<Batch>) -> Ord
             );
             return false;
         }
-        says_yes
+        is_enabled
     };
     let needs = |step: &Step| match run.settings.lockstep || run.more.lockstep {
         true => Needs { others: !matches!(step.kind, StepKind::BlockEnd(_)), files: false },
         false => lock(&batch.outlook).needs(step, &batch.instance),
     };
-    let here = is_here(run, batch);
+    let on_controller = may_run_on_controller(run, batch);
     let fatal = |step: &Step| {
         run.settings.any_errors_fatal || step.context.nearest("any_errors_fatal").is_some()
     };
-    let meets = move |step: &Step| batch.max_fail_percentage.is_some() || fatal(step);
+    let needs_barrier = move |step: &Step| batch.max_fail_percentage.is_some() || fatal(step);
     Order {
         strategy: batch.strategy,
         needs: Box::new(needs),
-        here,
-        once: Box::new(once),
-        meets: Box::new(meets),
+        here: on_controller,
+        once: Box::new(runs_once),
+        meets: Box::new(needs_barrier),
     }
 }

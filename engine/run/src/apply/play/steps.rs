@@ -17,24 +17,29 @@ use language::locks::read;
 use std::sync::Arc;
 
 /// Executes one node of a play's graph: a step, a barrier, an include or a handler flush. Returns
-/// the nodes to add to the graph, if any. `way` lets the host's next step start early.
+/// the nodes to add to the graph, if any. `continuation` lets the host's next step start early.
 pub(crate) async fn visit(
     run: Arc<Run>,
     batch: Arc<Batch>,
     vertex: Vertex,
-    way: Continuation,
+    continuation: Continuation,
 ) -> Growth<Vertex, Edge> {
     let is_barrier = matches!(vertex, Vertex::Gate | Vertex::Barrier { .. });
-    let ticket =
-        batch.turns.as_ref().filter(|_| !is_barrier).and_then(|turns| turns.ticket(way.node()));
+    let ticket = batch
+        .turns
+        .as_ref()
+        .filter(|_| !is_barrier)
+        .and_then(|turns| turns.ticket(continuation.node()));
     if let Some(ticket) = ticket.as_ref().filter(|_| !matches!(vertex, Vertex::Run { .. })) {
         ticket.wait_until_open().await;
     }
     if run.stopped() {
         match &vertex {
-            Vertex::Run { step, host, .. } => leave_undone(&run, step, std::slice::from_ref(host)),
-            Vertex::Once { step, hosts } | Vertex::Unfold { step, hosts } => {
-                leave_undone(&run, step, hosts)
+            Vertex::Run { step, host, .. } => {
+                record_unreached_task(&run, step, std::slice::from_ref(host))
+            }
+            Vertex::Once { step, hosts } | Vertex::PlayExpander { step, hosts } => {
+                record_unreached_task(&run, step, hosts)
             }
             Vertex::Gate | Vertex::Barrier { .. } | Vertex::Meet { .. } => {}
         }
@@ -52,7 +57,8 @@ pub(crate) async fn visit(
             None
         }
         Vertex::Run { step, host, .. } => {
-            let slot = run.queues.push(&host, Some(way), ticket, batch.instance.batch.len());
+            let slot =
+                run.queues.push(&host, Some(continuation), ticket, batch.instance.batch.len());
             batch.step(&run, &step, &host, std::slice::from_ref(&host), &slot).await;
             None
         }
@@ -73,12 +79,12 @@ pub(crate) async fn visit(
             }
             None
         }
-        Vertex::Unfold { step, hosts } => {
+        Vertex::PlayExpander { step, hosts } => {
             let growth = if matches!(step.kind, StepKind::Flush(_)) {
                 run.queues.drain(&hosts).await;
                 batch.flush(&run, &step, &hosts).await
             } else {
-                include::unfold(&run, &batch, &step, &hosts)
+                include::expand_includes(&run, &batch, &step, &hosts)
             };
             with_turns(run, batch, ticket, growth)
         }
@@ -137,25 +143,25 @@ impl Batch {
                         run.progress.gone(host).is_none_or(|why| why == HostExit::Ended)
                     };
                     for host in for_hosts.iter().filter(well) {
-                        self.handled(run, host, *number).await;
+                        self.clear_pending_handler(run, host, *number).await;
                     }
                 }
             }
             StepKind::Task(task) => {
-                let mut may_begin = pipelining::may_speculate(run, step);
+                let mut may_start_early = pipelining::may_speculate(run, step);
                 loop {
-                    let snapshot = slot.snapshot(may_begin, step.is_include()).await;
+                    let snapshot = slot.snapshot(may_start_early, step.is_include()).await;
                     let runs = should_run_step(run, step, host)
                         || step.context.handler && self.is_forced(run, host);
                     let runs = runs && self.is_wanted(run, step).await;
-                    if runs && !knows_facts(run, task, host) {
+                    if runs && !can_skip_gathering(run, task, host) {
                         match task::perform(run, self, step, host, slot, &snapshot).await {
                             Ok(_) => return,
                             Err(early) if early.depends_on_pending_hosts => {
                                 slot.wait_for_turn().await
                             }
                             Err(_) if snapshot.is_next || run.stopped() => {
-                                leave_undone(run, step, std::slice::from_ref(host));
+                                record_unreached_task(run, step, std::slice::from_ref(host));
                                 return;
                             }
                             Err(_) => {}
@@ -163,11 +169,11 @@ impl Batch {
                     } else if snapshot.is_next {
                         self.skip_step(run, step, host, slot, &snapshot, runs).await;
                         return;
-                    } else if run.live || !unknown::rescues(step) {
+                    } else if run.live || !unknown::is_in_rescue(step) {
                         // The host may still reach this step if an earlier step fails.
                         slot.release_next(ExpectedEffects::default());
                     }
-                    may_begin = false;
+                    may_start_early = false;
                 }
             }
         }
@@ -195,23 +201,23 @@ impl Batch {
             run.progress.gone(host),
             Some(HostExit::Failed | HostExit::Unreachable | HostExit::Stale)
         ) {
-            leave_undone(run, step, std::slice::from_ref(host));
+            record_unreached_task(run, step, std::slice::from_ref(host));
         } else if !runs && !run.progress.has_run(host, step.context.role.as_ref()) {
             run.note_unreached(host, step);
         }
         if !run.live
             && !runs
-            && unknown::rescues(step)
+            && unknown::is_in_rescue(step)
             && run.progress.rescues_failed_change(host, &step.context.sections)
         {
-            unknown::imagine(run, self, step, host, slot, snapshot).await;
+            unknown::plan_possible_rescue(run, self, step, host, slot, snapshot).await;
         }
     }
 }
 
 /// Returns true if fact gathering can be skipped for this host, because `gathering` is `smart` and
 /// its facts are known.
-pub(crate) fn knows_facts(run: &Run, task: &playbook::Task, host: &str) -> bool {
+pub(crate) fn can_skip_gathering(run: &Run, task: &playbook::Task, host: &str) -> bool {
     let gathers = task.own && task.action.module == "ansible.builtin.setup";
     let smart = run.fleet.options.gathering == crate::vars::Gathering::Smart;
     gathers && smart && read(&run.fleet.memory(host).facts).contains_key("module_setup")
@@ -227,7 +233,7 @@ pub(crate) fn should_run_step(run: &Run, step: &Step, host: &str) -> bool {
 }
 
 /// Records a task that hosts did not reach, so that the remaining work can be reported.
-fn leave_undone(run: &Run, step: &Step, hosts: &[Arc<str>]) {
+fn record_unreached_task(run: &Run, step: &Step, hosts: &[Arc<str>]) {
     let StepKind::Task(task) = &step.kind else { return };
     if step.module() == "meta"
         || step.context.sections.iter().any(|section| section.part == Part::Rescue)

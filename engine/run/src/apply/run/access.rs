@@ -63,17 +63,17 @@ impl AccessChanges {
     /// Removes and returns all unchecked logins, grouped by host.
     fn take(&self) -> Vec<(String, Vec<Login>)> {
         let mut hosts: Vec<(String, Vec<Login>)> = Vec::new();
-        for way in std::mem::take(&mut *lock(&self.unchecked)) {
-            match hosts.iter_mut().find(|(host, _)| *host == way.0.host) {
-                Some((_, ways)) => ways.push(way),
-                None => hosts.push((way.0.host.clone(), vec![way])),
+        for login in std::mem::take(&mut *lock(&self.unchecked)) {
+            match hosts.iter_mut().find(|(host, _)| *host == login.0.host) {
+                Some((_, logins)) => logins.push(login),
+                None => hosts.push((login.0.host.clone(), vec![login])),
             }
         }
         hosts
     }
 
     /// Removes and returns the unchecked logins of one host.
-    fn take_of(&self, host: &str) -> Vec<Login> {
+    fn take_for_host(&self, host: &str) -> Vec<Login> {
         lock(&self.unchecked).extract_if(.., |(connection, _)| connection.host == host).collect()
     }
 }
@@ -81,8 +81,8 @@ impl AccessChanges {
 impl Run {
     /// Returns the ID under which a host keeps rollback data for changes that may lock out logins,
     /// or `None` unless the connection is SSH.
-    pub(crate) fn access(&self, connection: &Connection) -> Option<String> {
-        connection.kind.ssh().map(|_| self.access_name())
+    pub(crate) fn lockout_rollback_id(&self, connection: &Connection) -> Option<String> {
+        connection.kind.ssh().map(|_| self.run_rollback_id())
     }
 
     /// Schedules a login check if a `raw` command, for which the host keeps no rollback data, may
@@ -97,13 +97,16 @@ impl Run {
             user.is_some()
                 || self.remotes.ways(&connection.host).iter().any(|(known, _)| known == connection)
         };
-        if self.access(connection).is_some() && host::may_decide_access(line) && has_shell() {
+        if self.lockout_rollback_id(connection).is_some()
+            && host::may_decide_access(line)
+            && has_shell()
+        {
             self.access_changes.note(connection, user);
         }
     }
 
     /// Returns this run's ID for the rollback of changes that may lock out logins.
-    fn access_name(&self) -> String {
+    fn run_rollback_id(&self) -> String {
         format!("{} access", self.records.started.id())
     }
 
@@ -133,33 +136,33 @@ impl Run {
         let early = std::mem::take(&mut *lock(&self.access_changes.early));
         let early = futures::future::join_all(early).await;
         let hosts = self.access_changes.take();
-        let shut = futures::future::join_all(
-            hosts.iter().map(|(host, ways)| self.check_logins(host, ways, may_open_port)),
+        let login_checks = futures::future::join_all(
+            hosts.iter().map(|(host, logins)| self.check_logins(host, logins, may_open_port)),
         )
         .await;
-        lockouts.extend(early.into_iter().filter_map(Result::ok).chain(shut).flatten());
+        lockouts.extend(early.into_iter().filter_map(Result::ok).chain(login_checks).flatten());
         if lockouts.is_empty() { Ok(()) } else { Err(lockouts.clone()) }
     }
 
     /// If the error means a lost connection during apply, starts a background login check for that
     /// host. A new login cancels any rollback that the host has scheduled. The run may continue for
     /// hours on other hosts, so the check cannot wait until the end.
-    pub(crate) fn check_lost(self: &Arc<Self>, host: &str, error: &Diagnostic) {
+    pub(crate) fn check_login_if_connection_lost(self: &Arc<Self>, host: &str, error: &Diagnostic) {
         if !self.live || error.kind != Kind::Unreachable {
             return;
         }
-        let ways = self.access_changes.take_of(host);
-        if ways.is_empty() {
+        let logins = self.access_changes.take_for_host(host);
+        if logins.is_empty() {
             return;
         }
         let (run, host) = (self.clone(), host.to_string());
         let check = async move {
-            match run.enter(&ways, None).await {
+            match run.try_new_login(&logins, None).await {
                 Ok(kept) if kept.is_empty() => None,
-                Ok(kept) => Some(run.shut(&host, &kept, None)),
+                Ok(kept) => Some(run.fail_locked_out_host(&host, &kept, None)),
                 Err(_) => {
                     // The host may be rebooting. Check again at the end of the run.
-                    ways.iter().for_each(|(connection, user)| {
+                    logins.iter().for_each(|(connection, user)| {
                         run.access_changes.note(connection, user.as_ref())
                     });
                     None
@@ -172,9 +175,9 @@ impl Run {
     /// At the end of a plan, warns about hosts whose firewall would refuse new logins.
     pub async fn foresee_access(&self) {
         let hosts = self.access_changes.take();
-        let ask = async |ways: &[Login]| {
+        let ask = async |logins: &[Login]| {
             // The agent that planned last has seen all planned changes.
-            let (connection, user) = ways.last()?;
+            let (connection, user) = logins.last()?;
             tokio::time::timeout(
                 ATTEMPT_TIMEOUT,
                 self.remotes.would_shut(connection, user.as_ref()),
@@ -184,13 +187,13 @@ impl Run {
             .ok()?
         };
         let lockout_reasons =
-            futures::future::join_all(hosts.iter().map(|(_, ways)| ask(ways))).await;
+            futures::future::join_all(hosts.iter().map(|(_, logins)| ask(logins))).await;
         for ((host, _), what) in hosts.iter().zip(lockout_reasons) {
             if let Some(what) = what {
                 let warning = Diagnostic::input(format!(
-                    "nobody could log in to {host} any more: {what}, as no rule lets it in"
+                    "all logins to {host} would be blocked: {what}, because no firewall rule allows it"
                 ));
-                self.warn(warning.hint("add a task that opens the port of ssh; otherwise an apply leaves it open or rolls the change back"));
+                self.warn(warning.hint("add a task that opens the SSH port; otherwise an apply leaves it open or rolls the change back"));
             }
         }
     }
@@ -201,38 +204,39 @@ impl Run {
     async fn check_logins(
         &self,
         host: &str,
-        ways: &[Login],
+        logins: &[Login],
         may_open_port: bool,
     ) -> Option<Diagnostic> {
         if lock(&self.access_changes.allowed).contains(host) {
-            let restored = self.keep_changes(ways).await;
-            return (!restored.is_empty()).then(|| self.shut(host, &restored, None));
+            let restored = self.cancel_rollback(logins).await;
+            return (!restored.is_empty())
+                .then(|| self.fail_locked_out_host(host, &restored, None));
         }
-        let why = match self.enter(ways, None).await {
+        let why = match self.try_new_login(logins, None).await {
             Ok(kept) if kept.is_empty() => return None,
             // The host detected that it was cut off and has already rolled back the changes.
-            Ok(kept) => return Some(self.shut(host, &kept, None)),
+            Ok(kept) => return Some(self.fail_locked_out_host(host, &kept, None)),
             Err(why) => why,
         };
         // A host that does not respond at all is down or rebooting, which does not mean that the
         // changes locked it out.
-        let standing = self.remotes.ways(host);
-        let ways: Vec<Login> = ways
+        let open_logins = self.remotes.ways(host);
+        let logins: Vec<Login> = logins
             .iter()
-            .filter(|way| standing.iter().any(|(connection, _)| *connection == way.0))
+            .filter(|login| open_logins.iter().any(|(connection, _)| *connection == login.0))
             .cloned()
             .collect();
-        if ways.is_empty() {
+        if logins.is_empty() {
             let warning = Diagnostic::input(format!(
                 "{host} no longer responds: it is unknown whether this run caused a lockout"
             ));
             self.warn(warning.note(why.summary.clone()));
             return None;
         }
-        let ways = ways.as_slice();
+        let logins = logins.as_slice();
         if may_open_port
-            && let Some(open) = self.let_in(ways).await
-            && self.enter(ways, None).await.is_ok()
+            && let Some(open) = self.open_firewall_for_ssh(logins).await
+            && self.try_new_login(logins, None).await.is_ok()
         {
             let warning = Diagnostic::input(format!(
                 "the firewall of {host} would have blocked all logins: {open} was left open for ssh"
@@ -243,9 +247,11 @@ impl Run {
         // sshd listens on these ports but rejects this user, or the user cannot become root.
         let mut refusing_ports: Vec<Option<u16>> =
             is_refusal(&why).then_some(None).into_iter().collect();
-        for port in self.other_ssh_ports(ways).await {
-            match self.enter(ways, Some(port)).await {
-                Ok(kept) if !kept.is_empty() => return Some(self.shut(host, &kept, None)),
+        for port in self.other_ssh_ports(logins).await {
+            match self.try_new_login(logins, Some(port)).await {
+                Ok(kept) if !kept.is_empty() => {
+                    return Some(self.fail_locked_out_host(host, &kept, None));
+                }
                 Ok(_) => {
                     let warning = Diagnostic::input(format!(
                         "{host} refuses logins on the port that this run used, but accepts them on port {port}"
@@ -256,10 +262,10 @@ impl Run {
                 Err(why) => refusing_ports.extend(is_refusal(&why).then_some(Some(port))),
             }
         }
-        if let Some((user, port)) = self.other_account(ways, &refusing_ports).await {
-            let restored = self.keep_changes(ways).await;
+        if let Some((user, port)) = self.other_account(logins, &refusing_ports).await {
+            let restored = self.cancel_rollback(logins).await;
             if !restored.is_empty() {
-                return Some(self.shut(host, &restored, None));
+                return Some(self.fail_locked_out_host(host, &restored, None));
             }
             let warning = Diagnostic::input(format!(
                 "{host} no longer accepts the login that this run used, but `{user}` can log in"
@@ -268,9 +274,9 @@ impl Run {
             self.warn(warning.hint(format!("set `ansible_user: {user}`{port} for later runs")));
             return None;
         }
-        let name = self.access_name();
+        let name = self.run_rollback_id();
         let mut kept = Vec::new();
-        for (connection, user) in ways {
+        for (connection, user) in logins {
             if let Ok(Ok(RollbackState::PutBack(what))) = tokio::time::timeout(
                 ATTEMPT_TIMEOUT,
                 self.remotes.put_back(connection, user.as_ref(), &name),
@@ -280,41 +286,41 @@ impl Run {
                 kept.extend(what);
             }
         }
-        Some(self.shut(
+        Some(self.fail_locked_out_host(
             host,
             &kept,
-            self.enter(ways, None).await.err().map(|_| why.summary.as_str()),
+            self.try_new_login(logins, None).await.err().map(|_| why.summary.as_str()),
         ))
     }
 
     /// Logs in over a new connection, on `port` if given, as every user who made a change, retrying
     /// for up to `LOGIN_RETRY_TIMEOUT`. Returns what the host has rolled back in the meantime, or
     /// the login error.
-    async fn enter(
+    async fn try_new_login(
         &self,
-        ways: &[Login],
+        logins: &[Login],
         port: Option<u16>,
     ) -> Result<Vec<String>, Box<Diagnostic>> {
         let mut connections: Vec<Connection> = Vec::new();
         // The run itself may have switched to another port or user.
-        let others = ways
+        let others = logins
             .first()
             .map(|(connection, _)| self.remotes.ways(&connection.host))
             .unwrap_or_default();
-        for (connection, _) in ways.iter().chain(&others) {
-            let mut anew = connection.anew();
-            if let (Some(ssh), Some(_)) = (anew.kind.ssh_mut(), port) {
+        for (connection, _) in logins.iter().chain(&others) {
+            let mut new_connection = connection.anew();
+            if let (Some(ssh), Some(_)) = (new_connection.kind.ssh_mut(), port) {
                 ssh.port = port;
             }
-            if anew.kind.ssh().is_some() && !connections.contains(&anew) {
-                connections.push(anew);
+            if new_connection.kind.ssh().is_some() && !connections.contains(&new_connection) {
+                connections.push(new_connection);
             }
         }
-        let began = Instant::now();
+        let started_at = Instant::now();
         loop {
             let mut refused = None;
             for connection in &connections {
-                let entered = self.log_in_over(connection, ways).await;
+                let entered = self.log_in_over(connection, logins).await;
                 // Each attempt needs a new connection.
                 self.remotes.reset(connection).await;
                 match entered {
@@ -324,25 +330,28 @@ impl Run {
             }
             // A denied login will be denied again, and sshd blocks clients that retry too often.
             let is_final = refused.as_ref().is_none_or(|why| is_denied(why));
-            if is_final || began.elapsed() >= LOGIN_RETRY_TIMEOUT {
+            if is_final || started_at.elapsed() >= LOGIN_RETRY_TIMEOUT {
                 return Err(refused.unwrap_or_else(|| {
-                    Box::new(Diagnostic::new(Kind::Unreachable, "no way is known"))
+                    Box::new(Diagnostic::new(
+                        Kind::Unreachable,
+                        "no connection to the host is known",
+                    ))
                 }));
             }
             tokio::time::sleep(RETRY_INTERVAL).await;
         }
     }
 
-    /// Logs in over this connection as each user of `ways` and cancels the pending rollback.
+    /// Logs in over this connection as each user of `logins` and cancels the pending rollback.
     /// Returns what the host has rolled back already.
     async fn log_in_over(
         &self,
         connection: &Connection,
-        ways: &[Login],
+        logins: &[Login],
     ) -> Result<Vec<String>, Box<Diagnostic>> {
-        let (name, mut kept) = (self.access_name(), Vec::new());
-        for (_, user) in ways {
-            let look = self.remotes.look_at_guard(connection, user.as_ref(), &name, true);
+        let (name, mut kept) = (self.run_rollback_id(), Vec::new());
+        for (_, user) in logins {
+            let cancellation = self.remotes.look_at_guard(connection, user.as_ref(), &name, true);
             let silent = |_| {
                 Box::new(Diagnostic::new(
                     Kind::Unreachable,
@@ -350,7 +359,7 @@ impl Run {
                 ))
             };
             if let RollbackState::PutBack(what) =
-                tokio::time::timeout(ATTEMPT_TIMEOUT, look).await.map_err(silent)??
+                tokio::time::timeout(ATTEMPT_TIMEOUT, cancellation).await.map_err(silent)??
             {
                 kept.extend(what);
             }
@@ -360,15 +369,15 @@ impl Run {
 
     /// Cancels the pending rollback over the existing connections. Returns what the host has rolled
     /// back already.
-    async fn keep_changes(&self, ways: &[Login]) -> Vec<String> {
+    async fn cancel_rollback(&self, logins: &[Login]) -> Vec<String> {
         let mut restored = Vec::new();
-        for way in ways.iter().filter(|way| {
-            self.remotes.ways(&way.0.host).iter().any(|(connection, _)| *connection == way.0)
+        for login in logins.iter().filter(|login| {
+            self.remotes.ways(&login.0.host).iter().any(|(connection, _)| *connection == login.0)
         }) {
-            match self.log_in_over(&way.0, std::slice::from_ref(way)).await {
+            match self.log_in_over(&login.0, std::slice::from_ref(login)).await {
                 Ok(resources) => restored.extend(resources),
                 Err(error) => tracing::debug!(
-                    host = way.0.host,
+                    host = login.0.host,
                     error = error.summary,
                     "the rollback was not cancelled"
                 ),
@@ -378,9 +387,9 @@ impl Run {
     }
 
     /// Opens the firewall for SSH. Returns a description of the port and firewall.
-    async fn let_in(&self, ways: &[Login]) -> Option<String> {
-        let name = self.access_name();
-        for (connection, user) in ways {
+    async fn open_firewall_for_ssh(&self, logins: &[Login]) -> Option<String> {
+        let name = self.run_rollback_id();
+        for (connection, user) in logins {
             let asked = self.remotes.let_in(connection, user.as_ref(), &name);
             if let Ok(Ok(Some(open))) = tokio::time::timeout(ATTEMPT_TIMEOUT, asked).await {
                 return Some(open);
@@ -390,9 +399,9 @@ impl Run {
     }
 
     /// Returns the ports that sshd now listens on, except the one already tried.
-    async fn other_ssh_ports(&self, ways: &[Login]) -> Vec<u16> {
+    async fn other_ssh_ports(&self, logins: &[Login]) -> Vec<u16> {
         let mut ports = Vec::new();
-        for (connection, user) in ways {
+        for (connection, user) in logins {
             let Some(ssh) = connection.kind.ssh() else { continue };
             let Ok(Ok(output)) = tokio::time::timeout(
                 ATTEMPT_TIMEOUT,
@@ -415,22 +424,28 @@ impl Run {
     }
 
     /// Marks a host that refused new logins as failed, and returns the error. `kept` lists what was
-    /// rolled back. `still` is the login error if logins fail even after the rollback.
-    fn shut(&self, host: &str, kept: &[String], still: Option<&str>) -> Diagnostic {
+    /// rolled back. `remaining_error` is the login error if logins fail even after the rollback.
+    fn fail_locked_out_host(
+        &self,
+        host: &str,
+        kept: &[String],
+        remaining_error: Option<&str>,
+    ) -> Diagnostic {
         self.progress.count(host, |counts| counts.failed += 1);
         self.progress.leave(host, HostExit::Failed);
-        let did = match (kept, still) {
+        let rollback_outcome = match (kept, remaining_error) {
             ([], _) => "and they could not be rolled back",
-            (_, Some(_)) => "and still does although they were rolled back",
+            (_, Some(_)) => "and still refuses them although the changes were rolled back",
             (_, None) => "and they were rolled back",
         };
         let error = Diagnostic::new(
             Kind::Failed,
-            format!("{host} refused all logins after this run's changes, {did}"),
+            format!("{host} refused all logins after this run's changes, {rollback_outcome}"),
         );
         let error = kept.iter().fold(error, |error, what| error.note(format!("as before: {what}")));
-        let error =
-            still.iter().fold(error, |error, why| error.note(format!("a new connection: {why}")));
+        let error = remaining_error
+            .iter()
+            .fold(error, |error, why| error.note(format!("a new connection: {why}")));
         error.hint("check that the changes allow the login user to connect over SSH from the controller").hint(format!(
             "if the lockout is intended, set `{ALLOW_LOCKOUT}: true` for the host or the play, or pass `-e {ALLOW_LOCKOUT}=true`"
         ))

@@ -136,13 +136,13 @@ impl Batch {
     fn end_all(&self, run: &Run) {
         for host in &self.instance.batch {
             if run.progress.gone(host).is_none() {
-                self.leave(run, host, HostExit::Failed);
+                self.remove_host(run, host, HostExit::Failed);
             }
         }
     }
 
     /// Removes a host from the play.
-    pub(crate) fn leave(&self, run: &Run, host: &str, why: HostExit) {
+    pub(crate) fn remove_host(&self, run: &Run, host: &str, why: HostExit) {
         run.progress.leave(host, why);
         write(&self.instance.gone).insert(host.to_string());
     }

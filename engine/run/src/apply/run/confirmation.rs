@@ -50,7 +50,7 @@ impl Confirmation {
             line(&format!("{role}{own}"))
         );
         let answer = tokio::task::spawn_blocking(move || ask(&question)).await.unwrap_or_default();
-        let (runs, ends) = verdict(&answer);
+        let (runs, ends) = parse_step_answer(&answer);
         *lock(&self.continues) = ends;
         lock(&self.answers).push((batch.clone(), step.clone(), runs));
         runs
@@ -69,7 +69,7 @@ fn ask(question: &str) -> String {
 
 /// Parses an answer to `--step` into whether to run this task, and whether to run all later ones
 /// without asking.
-fn verdict(answer: &str) -> (bool, bool) {
+fn parse_step_answer(answer: &str) -> (bool, bool) {
     match answer.trim().to_lowercase().as_str() {
         "y" | "yes" => (true, false),
         "c" | "continue" => (true, true),
@@ -81,7 +81,8 @@ fn verdict(answer: &str) -> (bool, bool) {
 mod tests {
     #[test]
     fn no_is_the_usual_answer() {
-        let all = ["y\n", "Yes", "c", "continue\r\n", "n", "", "maybe"].map(super::verdict);
+        let all =
+            ["y\n", "Yes", "c", "continue\r\n", "n", "", "maybe"].map(super::parse_step_answer);
         assert_eq!(
             all,
             [

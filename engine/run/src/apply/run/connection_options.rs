@@ -115,14 +115,14 @@ impl<'a> ConnectionOptions<'a> {
         let host = self.scope.host_name().unwrap_or_default().to_owned();
         self.run.fleet.require_variables(&host)?;
         let settings = &self.run.settings;
-        let is_here = || {
+        let is_local = || {
             let named = matches!(host.as_str(), "localhost" | "127.0.0.1" | "::1");
             named && !language::locks::read(&self.run.fleet.inventory).hosts.contains_key(&host)
         };
         let given = self
             .text(&["ansible_connection"], "connection")?
             .or_else(|| settings.connection.clone());
-        let kind = given.unwrap_or_else(|| if is_here() { "local" } else { "ssh" }.to_string());
+        let kind = given.unwrap_or_else(|| if is_local() { "local" } else { "ssh" }.to_string());
         let short = match kind.rsplit('.').next().unwrap_or(&kind) {
             // The Docker CLI talks to the same daemon.
             "docker_api" => "docker",
@@ -155,7 +155,7 @@ impl<'a> ConnectionOptions<'a> {
                 return Ok(Connection { host, kind: ConnectionKind::Bus(Outward { name, user }) });
             }
             inside if container::KINDS.contains(&inside) => {
-                let kind = ConnectionKind::Inside(self.inside(inside, &host)?);
+                let kind = ConnectionKind::Inside(self.container_connection(inside, &host)?);
                 return Ok(Connection { host, kind });
             }
             other => {
@@ -194,7 +194,7 @@ impl<'a> ConnectionOptions<'a> {
     }
 
     /// Resolves the connection to a container or similar environment.
-    fn inside(&self, kind: &str, host: &str) -> Result<ContainerConnection> {
+    fn container_connection(&self, kind: &str, host: &str) -> Result<ContainerConnection> {
         let name = self.text(&["ansible_host"], "")?.unwrap_or_else(|| host.to_owned());
         let user = self.text(&[&format!("ansible_{kind}_user"), "ansible_user"], "remote_user")?;
         let mut option = |ending: &str| {
@@ -261,11 +261,11 @@ impl<'a> ConnectionOptions<'a> {
     pub(crate) fn user(&self) -> Result<Option<Become>> {
         let settings = &self.run.settings;
         let wanted = self.flag(&["ansible_become"], "become")?.unwrap_or(settings.becomes);
-        if wanted { self.becoming().map(Some) } else { Ok(None) }
+        if wanted { self.configured_become_user().map(Some) } else { Ok(None) }
     }
 
     /// Returns the `become` user, whether or not `become` is on.
-    fn becoming(&self) -> Result<Become> {
+    fn configured_become_user(&self) -> Result<Become> {
         let settings = &self.run.settings;
         let method = self
             .text(&["ansible_become_method"], "become_method")?
@@ -310,7 +310,7 @@ pub(crate) struct Target {
 
 impl Run {
     /// Resolves a host's connection and `become` user outside any task.
-    pub(crate) fn way(&self, host: &str) -> Result<(Connection, Option<Become>)> {
+    pub(crate) fn connection_and_user(&self, host: &str) -> Result<(Connection, Option<Become>)> {
         let scope = HostScope::of_host(&self.fleet, host);
         let context = Context::default();
         let reach = ConnectionOptions::new(self, &scope, &scope, &context);
@@ -318,8 +318,8 @@ impl Run {
     }
 
     /// Returns the user that a host's tasks would become if a play enabled `become`.
-    pub(crate) fn becoming(&self, host: &str) -> Result<Become> {
+    pub(crate) fn configured_become_user(&self, host: &str) -> Result<Become> {
         let scope = HostScope::of_host(&self.fleet, host);
-        ConnectionOptions::new(self, &scope, &scope, &Context::default()).becoming()
+        ConnectionOptions::new(self, &scope, &scope, &Context::default()).configured_become_user()
     }
 }

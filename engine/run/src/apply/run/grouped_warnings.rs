@@ -33,7 +33,7 @@ impl GroupedWarnings {
         let warnings = std::mem::take(&mut *lock(&self.0));
         for ((text, hints), hosts) in warnings {
             let hosts: Vec<String> = hosts.into_iter().collect();
-            let warning = Diagnostic::input(format!("{}: {text}", named(&hosts)));
+            let warning = Diagnostic::input(format!("{}: {text}", format_host_list(&hosts)));
             run.warn(hints.into_iter().fold(warning, Diagnostic::hint));
         }
     }
@@ -41,7 +41,7 @@ impl GroupedWarnings {
 
 /// Joins host names with commas, shortening a long list to the first `MAX_LISTED_HOSTS` and "and N
 /// more".
-fn named(hosts: &[String]) -> String {
+fn format_host_list(hosts: &[String]) -> String {
     match hosts.len().checked_sub(MAX_LISTED_HOSTS) {
         None | Some(0 | 1) => hosts.join(", "),
         Some(more) => format!("{} and {more} more", hosts[..MAX_LISTED_HOSTS].join(", ")),
@@ -50,17 +50,17 @@ fn named(hosts: &[String]) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::named;
+    use super::format_host_list;
 
     #[test]
     fn many_hosts_are_counted() {
         let hosts: Vec<String> = (1..=20).map(|number| format!("h{number}")).collect();
-        assert_eq!(named(&hosts[..2]), "h1, h2");
+        assert_eq!(format_host_list(&hosts[..2]), "h1, h2");
         assert_eq!(
-            named(&hosts[..9]),
+            format_host_list(&hosts[..9]),
             hosts[..9].join(", "),
             "one more name is as short as its number"
         );
-        assert_eq!(named(&hosts), format!("{} and 12 more", hosts[..8].join(", ")));
+        assert_eq!(format_host_list(&hosts), format!("{} and 12 more", hosts[..8].join(", ")));
     }
 }

@@ -356,9 +356,9 @@ impl QueueState {
     /// Returns true if an earlier step has not published its effects, or is being repeated after a
     /// failure.
     fn must_wait(&self, number: u64, is_final: bool) -> bool {
-        let is_sure = |effects: &Arc<ExpectedEffects>| !(is_final && effects.survives_failure);
+        let is_certain = |effects: &Arc<ExpectedEffects>| !(is_final && effects.survives_failure);
         self.before(number).any(|step| {
-            !step.effects.as_ref().is_some_and(is_sure) || step.number <= self.rollback_to
+            !step.effects.as_ref().is_some_and(is_certain) || step.number <= self.rollback_to
         })
     }
 }

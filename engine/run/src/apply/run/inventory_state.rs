@@ -33,7 +33,7 @@ impl InventoryState {
 
     /// Adds a host or group to the inventory. Returns true if it is new.
     pub(crate) fn add(&self, fleet: &Fleet, addition: InventoryAddition) -> bool {
-        let is_new = fleet.change_inventory(|inventory| addition.put_into(inventory));
+        let is_new = fleet.change_inventory(|inventory| addition.apply_to(inventory));
         lock(&self.additions).push(addition);
         is_new
     }
@@ -45,7 +45,7 @@ impl InventoryState {
         let mut inventory = reloaded.map_err(|mut errors| Box::new(errors.swap_remove(0)))?;
         let additions = lock(&self.additions);
         for addition in additions.iter() {
-            addition.put_into(&mut inventory);
+            addition.apply_to(&mut inventory);
         }
         fleet.change_inventory(|old| *old = inventory);
         Ok(())
@@ -68,7 +68,7 @@ impl InventoryState {
 impl InventoryAddition {
     /// Applies this `add_host` or `group_by` to an inventory. Returns true if it added something
     /// new.
-    fn put_into(&self, inventory: &mut inventory::Inventory) -> bool {
+    fn apply_to(&self, inventory: &mut inventory::Inventory) -> bool {
         match self {
             InventoryAddition::Host(name, groups, vars) => {
                 inventory.add_host(name, groups, vars.clone())

@@ -13,7 +13,7 @@ const MAX_SECRETS: usize = 1024;
 
 #[derive(Debug, Default)]
 pub(crate) struct HostSecrets {
-    hosts: Mutex<HashMap<String, Known>>,
+    hosts: Mutex<HashMap<String, KnownSecrets>>,
     /// The secrets of hosts from which files were fetched. A lookup may read them for any host.
     shared: Mutex<Arc<Redactor>>,
     /// The secrets of background jobs, by job ID.
@@ -21,7 +21,7 @@ pub(crate) struct HostSecrets {
 }
 
 #[derive(Debug, Default)]
-struct Known {
+struct KnownSecrets {
     /// Used for results. Also includes the other lines of any content with a secret that tasks have
     /// written.
     results: Arc<Redactor>,

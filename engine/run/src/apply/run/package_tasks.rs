@@ -120,7 +120,7 @@ impl PackageTasks {
             let scope = HostScope::of_host(fleet, host)
                 .in_play(group.play.clone())
                 .in_context(step.context.clone());
-            guessing(|| Guess { templates, step }.packages(&scope)).unwrap_or_default()
+            guessing(|| PackagePredictor { templates, step }.packages(&scope)).unwrap_or_default()
         });
         let mut seen = HashSet::new();
         names
@@ -131,12 +131,12 @@ impl PackageTasks {
 }
 
 /// Renders as much of a task as possible before its turn.
-struct Guess<'a> {
+struct PackagePredictor<'a> {
     templates: &'a Templates,
     step: &'a Step,
 }
 
-impl Guess<'_> {
+impl PackagePredictor<'_> {
     /// Returns the packages of all the task's items, or `None` if they cannot be determined or are
     /// hidden.
     fn packages(&self, scope: &HostScope) -> Option<Vec<String>> {
@@ -148,7 +148,7 @@ impl Guess<'_> {
                 .templates
                 .lookup(name, &looped.items, &task.action.module, &scope.shared())
                 .ok()
-                .filter(is_open)?,
+                .filter(is_safe_to_send)?,
         };
         let variable = task
             .loop_control
@@ -194,11 +194,11 @@ impl Guess<'_> {
     }
 
     fn value(&self, node: &Node, scope: &HostScope) -> Option<Value> {
-        self.templates.value(node, &scope.shared()).ok().filter(is_open)
+        self.templates.value(node, &scope.shared()).ok().filter(is_safe_to_send)
     }
 }
 
 /// Returns true if a value is safe to send to a host speculatively.
-fn is_open(value: &Value) -> bool {
+fn is_safe_to_send(value: &Value) -> bool {
     !value.has_secret()
 }

@@ -30,7 +30,7 @@ pub enum HostExit {
 struct BlockState {
     failed: bool,
     /// True if it is unknown at plan time whether the block fails.
-    doubtful: bool,
+    may_fail: bool,
     /// True if the plan has changes in the block. Any change can fail.
     has_changes: bool,
     rescue_failed: bool,
@@ -47,8 +47,8 @@ struct HostProgress {
     /// The rollback timers of the changes that notified handlers.
     guards: HashMap<usize, RollbackTimer>,
     /// Each notified name, with its handlers that have not run yet.
-    owed: HashMap<String, BTreeSet<usize>>,
-    /// The inverse of `owed`.
+    pending: HashMap<String, BTreeSet<usize>>,
+    /// The inverse of `pending`.
     names_by_handler: HashMap<usize, BTreeSet<String>>,
     failure: Map,
     ended: Vec<Arc<RoleInstance>>,
@@ -132,7 +132,7 @@ impl Progress {
     pub fn doubt(&self, host: &str, sections: &[Section]) {
         self.with(host, |h| {
             for section in sections.iter().filter(|s| s.part == Part::Body && s.rescues) {
-                h.blocks.entry(section.block).or_default().doubtful = true;
+                h.blocks.entry(section.block).or_default().may_fail = true;
             }
         });
     }
@@ -148,13 +148,13 @@ impl Progress {
 
     /// Returns true if a plan cannot predict whether the host reaches a step in a `rescue`.
     pub fn may_rescue(&self, host: &str, sections: &[Section]) -> bool {
-        self.reaches_rescue_if(host, sections, |block| block.doubtful)
+        self.reaches_rescue_if(host, sections, |block| block.may_fail)
     }
 
     /// Returns true if the host would reach a step in a `rescue` if one of the planned changes
     /// failed.
     pub(crate) fn rescues_failed_change(&self, host: &str, sections: &[Section]) -> bool {
-        self.reaches_rescue_if(host, sections, |block| block.doubtful || block.has_changes)
+        self.reaches_rescue_if(host, sections, |block| block.may_fail || block.has_changes)
     }
 
     /// Returns true if the host reaches a step in these sections, assuming that the blocks for
@@ -167,13 +167,13 @@ impl Progress {
     ) -> bool {
         self.with(host, |h| {
             let block = |s: &Section| h.blocks.get(&s.block);
-            let doubtful =
+            let may_fail =
                 |s: &Section| block(s).is_some_and(|block| fails(block) && !block.failed);
             h.gone.is_none()
                 && sections.iter().all(|s| match s.part {
                     Part::Body => block(s).is_none_or(|block| !block.failed),
                     Part::Rescue => {
-                        doubtful(s)
+                        may_fail(s)
                             || block(s).is_some_and(|block| block.failed && !block.rescue_failed)
                     }
                     Part::Always => block(s).is_none_or(|block| !block.always_failed),
@@ -257,11 +257,11 @@ impl Progress {
         self.with(host, |h| h.failure.clone())
     }
 
-    /// Marks handlers as notified. `sure` is false if the notification is uncertain at plan time.
-    pub fn notify(&self, host: &str, name: &str, handlers: &[usize], sure: bool) {
+    /// Marks handlers as notified. `is_certain` is false if the notification is uncertain at plan time.
+    pub fn notify(&self, host: &str, name: &str, handlers: &[usize], is_certain: bool) {
         self.with(host, |h| {
             for handler in handlers {
-                match sure {
+                match is_certain {
                     true => drop(h.may_not_be_notified.remove(handler)),
                     false if h.notified.contains(handler) => {}
                     false => drop(h.may_not_be_notified.insert(*handler)),
@@ -269,7 +269,7 @@ impl Progress {
             }
             h.notified.extend(handlers);
             if !handlers.is_empty() {
-                h.owed.entry(name.to_string()).or_default().extend(handlers);
+                h.pending.entry(name.to_string()).or_default().extend(handlers);
             }
             handlers.iter().for_each(|handler| {
                 _ = h.names_by_handler.entry(*handler).or_default().insert(name.to_string())
@@ -299,11 +299,11 @@ impl Progress {
         self.with(host, |h| {
             let mut settled = Vec::new();
             for name in h.names_by_handler.remove(&handler).unwrap_or_default() {
-                if h.owed
+                if h.pending
                     .get_mut(&name)
                     .is_some_and(|handlers| handlers.remove(&handler) && handlers.is_empty())
                 {
-                    h.owed.remove(&name);
+                    h.pending.remove(&name);
                     settled.push(name);
                 }
             }
@@ -313,12 +313,12 @@ impl Progress {
 
     /// Returns true if this name was notified, and one of its handlers has not run yet.
     pub(crate) fn is_pending(&self, host: &str, name: &str) -> bool {
-        self.with(host, |h| h.owed.contains_key(name))
+        self.with(host, |h| h.pending.contains_key(name))
     }
 
     /// The notified names with handlers that have not run yet.
     pub fn owed(&self, host: &str) -> Vec<String> {
-        self.with(host, |h| h.owed.keys().cloned().collect())
+        self.with(host, |h| h.pending.keys().cloned().collect())
     }
 
     /// Returns true if a handler was notified, and marks it as running.
@@ -351,7 +351,7 @@ impl Progress {
             h.notified.clear();
             h.guards.clear();
             h.may_not_be_notified.clear();
-            h.owed.clear();
+            h.pending.clear();
             h.names_by_handler.clear();
             if h.gone == Some(HostExit::Ended) {
                 h.gone = None;
@@ -434,7 +434,7 @@ impl Progress {
     /// while one is still running.
     pub fn undone(&self) -> Vec<UnfinishedHost> {
         let all = lock(&self.hosts);
-        let is_out = |h: &HostProgress| {
+        let is_unfinished = |h: &HostProgress| {
             h.undone > 0
                 || h.current.is_some()
                 || matches!(
@@ -443,7 +443,7 @@ impl Progress {
                 )
         };
         let one = |(host, h): (&String, &HostProgress)| {
-            let mut handlers: Vec<String> = h.owed.keys().cloned().collect();
+            let mut handlers: Vec<String> = h.pending.keys().cloned().collect();
             handlers.sort();
             // While a task is running, the number of remaining tasks is unknown.
             let tasks = if h.current.is_some() { usize::MAX } else { h.undone };
@@ -454,7 +454,7 @@ impl Progress {
                 handlers,
             }
         };
-        let all = all.iter().filter(|(_, h)| is_out(h)).map(one);
+        let all = all.iter().filter(|(_, h)| is_unfinished(h)).map(one);
         all.filter(|undone| undone.tasks > 0 || !undone.handlers.is_empty()).collect()
     }
 
@@ -464,8 +464,8 @@ impl Progress {
     }
 
     /// Records a loop item that was skipped while other items ran.
-    pub(crate) fn pass_item(&self, host: &str, task: &Task, name: &TaskName, item: &str) {
-        self.with(host, |h| h.declared.pass_item(task, name, item));
+    pub(crate) fn record_skipped_item(&self, host: &str, task: &Task, name: &TaskName, item: &str) {
+        self.with(host, |h| h.declared.record_skipped_item(task, name, item));
     }
 
     /// The tasks that were seen but not run.

@@ -72,9 +72,9 @@ pub(crate) fn with_secrets_marked(module: &str, mut args: Map, is_hidden: bool) 
 
 /// Marks secrets in Kubernetes object definitions.
 pub(crate) fn with_content_marked(module: &str, args: Map) -> Map {
-    let speaks_to_cluster =
+    let is_kubernetes =
         module.starts_with("k8s") || module.starts_with("helm") || module == "kubernetes";
-    if speaks_to_cluster { modules::containers::kubernetes::secrets::marked(args) } else { args }
+    if is_kubernetes { modules::containers::kubernetes::secrets::marked(args) } else { args }
 }
 
 /// Holds the secrets that a task was given, and redacts them in its result.
@@ -145,7 +145,7 @@ impl Redactor {
 
     /// Redacts the secrets in an agent's response. Return values that contain a secret stay usable
     /// but are marked as secret.
-    pub(crate) fn cover(&self, response: &mut Response) {
+    pub(crate) fn redact_response(&self, response: &mut Response) {
         if self.secrets.is_empty() {
             return;
         }
@@ -165,7 +165,7 @@ impl Redactor {
     }
 
     /// Redacts the secrets in an action's result or error.
-    pub(crate) fn done(&self, done: Result<ActionResult>) -> Result<ActionResult> {
+    pub(crate) fn redact_result(&self, done: Result<ActionResult>) -> Result<ActionResult> {
         if self.secrets.is_empty() {
             return done;
         }
@@ -217,11 +217,15 @@ impl Redactor {
     /// Marks the keys and values that contain a secret as secret, and all of a program's output if
     /// its command line or input is secret.
     pub(crate) fn map(&self, map: &mut Map) {
-        let cover = |(name, value): (Value, Value)| {
-            let said = self.program && name.as_str().is_some_and(|n| OUTPUT_KEYS.contains(&n));
-            (self.value(&name), if said { value.into_secret() } else { self.value(&value) })
+        let redact_entry = |(name, value): (Value, Value)| {
+            let is_program_output =
+                self.program && name.as_str().is_some_and(|n| OUTPUT_KEYS.contains(&n));
+            (
+                self.value(&name),
+                if is_program_output { value.into_secret() } else { self.value(&value) },
+            )
         };
-        *map = std::mem::take(map).into_iter().map(cover).collect();
+        *map = std::mem::take(map).into_iter().map(redact_entry).collect();
     }
 
     /// Returns true if a string is Base64, as returned by `slurp`, and its decoded form contains a
@@ -282,7 +286,7 @@ mod tests {
             warnings: vec!["S3cret!".into()],
             ..Response::default()
         };
-        Redactor::of([&line, &Value::str("mysql")], &vault).cover(&mut response);
+        Redactor::of([&line, &Value::str("mysql")], &vault).redact_response(&mut response);
         let Status::Failed(failure) = &response.status else { panic!("no failure") };
         assert_eq!(
             (failure.message.as_str(), failure.hint.as_deref()),

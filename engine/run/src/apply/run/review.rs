@@ -38,7 +38,7 @@ impl Run {
         task: &'a TaskName,
         host: &'a str,
     ) -> Option<Reviewer<'a>> {
-        let guard = self.held_to.get()?;
+        let guard = self.reviewed_plan.get()?;
         Some(Reviewer {
             run: self,
             guard,
@@ -52,7 +52,7 @@ impl Run {
 
     /// Returns true if the host was stopped because it deviated from the reviewed plan.
     pub(crate) fn has_deviated(&self, host: &str) -> bool {
-        self.held_to.get().is_some_and(|guard| guard.has_stopped(host))
+        self.reviewed_plan.get().is_some_and(|guard| guard.has_stopped(host))
     }
 }
 

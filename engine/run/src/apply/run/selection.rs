@@ -39,7 +39,7 @@ impl TargetFilter {
             let error = Diagnostic::input(format!("`--target {text}` matches no host"));
             let error = error.nearest(pattern, inventory.hosts.keys().map(String::as_str));
             return Err(Box::new(
-                error.hint("it takes HOST or HOST:RESOURCE, such as `web-1:/etc/motd`"),
+                error.hint("use HOST or HOST:RESOURCE, such as `web-1:/etc/motd`"),
             ));
         }
         let resource = rest.strip_prefix(':').map(str::trim).filter(|name| !name.is_empty());
@@ -58,7 +58,7 @@ impl TargetFilter {
 pub(crate) struct MatchedTargets(pub(crate) Mutex<HashSet<Named>>);
 
 /// Returns the resources that the run is limited to on a host, or `None` if there is no limit.
-pub(crate) fn only(run: &Run, host: &str) -> Option<Vec<Named>> {
+pub(crate) fn targeted_resources(run: &Run, host: &str) -> Option<Vec<Named>> {
     if run.settings.aims.is_empty() {
         return None;
     }
@@ -66,24 +66,24 @@ pub(crate) fn only(run: &Run, host: &str) -> Option<Vec<Named>> {
         .settings
         .aims
         .iter()
-        .filter(|aim| aim.hosts.iter().any(|other| other == host))
+        .filter(|filter| filter.hosts.iter().any(|other| other == host))
         .collect();
-    if own.iter().any(|aim| aim.resource.is_none()) {
+    if own.iter().any(|filter| filter.resource.is_none()) {
         return None;
     }
-    Some(own.into_iter().filter_map(|aim| aim.resource.clone()).collect())
+    Some(own.into_iter().filter_map(|filter| filter.resource.clone()).collect())
 }
 
 impl Run {
     /// Warns about targeted resources that no task manages.
     pub(crate) fn warn_of_unmatched_targets(&self) {
-        let met = lock(&self.matched_targets.0);
-        for aim in &self.settings.aims {
-            if aim.resource.as_ref().is_some_and(|resource| !met.contains(resource)) {
+        let matched = lock(&self.matched_targets.0);
+        for filter in &self.settings.aims {
+            if filter.resource.as_ref().is_some_and(|resource| !matched.contains(resource)) {
                 let warning = Diagnostic::input(format!(
-                    "`--target {}`: no task of {} is for it",
-                    aim.text,
-                    aim.hosts.join(", ")
+                    "`--target {}`: no task on {} manages this resource",
+                    filter.text,
+                    filter.hosts.join(", ")
                 ));
                 self.warn(
                     warning.hint("write the resource as a plan shows it: `+ file /etc/motd`"),
@@ -100,7 +100,7 @@ mod tests {
     #[test]
     fn hosts_and_resources_are_told_apart() {
         let inventory = Inventory::read(&["web-1,web-2,::1,".to_string()]).unwrap();
-        let aim = |text: &str| {
+        let filter = |text: &str| {
             let TargetFilter { hosts, resource, .. } =
                 TargetFilter::parse(text, &inventory).unwrap();
             format!(
@@ -109,10 +109,10 @@ mod tests {
                 resource.map_or_else(String::new, |named| format!("{}|{}", named.kind, named.name))
             )
         };
-        assert_eq!(aim("web-1"), "web-1 ");
-        assert_eq!(aim("web-*:/etc/a b:c"), "web-1,web-2 *|/etc/a b:c");
-        assert_eq!(aim("web-2:unit nginx.service"), "web-2 unit|nginx.service");
-        assert_eq!(aim("::1:/x"), "::1 *|/x");
+        assert_eq!(filter("web-1"), "web-1 ");
+        assert_eq!(filter("web-*:/etc/a b:c"), "web-1,web-2 *|/etc/a b:c");
+        assert_eq!(filter("web-2:unit nginx.service"), "web-2 unit|nginx.service");
+        assert_eq!(filter("::1:/x"), "::1 *|/x");
         assert!(TargetFilter::parse("web:/x", &inventory).is_err());
     }
 }

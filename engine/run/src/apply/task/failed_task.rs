@@ -8,7 +8,7 @@ use language::yaml::Node;
 use protocol::value::{Map, Value};
 
 /// Inheritable keywords that default to null.
-const OPTIONAL: [&str; 9] = [
+const NULL_DEFAULT_KEYWORDS: [&str; 9] = [
     "become_exe",
     "become_flags",
     "become_user",
@@ -20,7 +20,7 @@ const OPTIONAL: [&str; 9] = [
     "run_once",
 ];
 /// Inheritable keywords that default to false.
-const FLAGS: [&str; 7] = [
+const FALSE_DEFAULT_KEYWORDS: [&str; 7] = [
     "any_errors_fatal",
     "become",
     "check_mode",
@@ -72,7 +72,7 @@ pub(super) fn failed_task(ctx: &TaskContext<'_>) -> Value {
     let entries = [
         ("name", Value::str(name)),
         ("action", Value::str(&ctx.name.module)),
-        ("args", if ctx.hides(&ctx.scope) { arguments.into_secret() } else { arguments }),
+        ("args", if ctx.evaluate_no_log(&ctx.scope) { arguments.into_secret() } else { arguments }),
         ("async", own(&task.background, Value::Int(0))),
         ("become_method", keyword("become_method", Value::str("sudo"))),
         ("changed_when", conditions(&task.changed_when)),
@@ -113,7 +113,7 @@ pub(super) fn failed_task(ctx: &TaskContext<'_>) -> Value {
         ("vars", Value::map(task.keywords.vars.iter().map(|(name, node)| (name, node.raw())))),
         ("when", Value::list(inherited.when.iter().map(Node::raw))),
     ];
-    let optional = OPTIONAL.map(|name| (name, keyword(name, Value::Null)));
-    let flags = FLAGS.map(|name| (name, keyword(name, Value::Bool(false))));
+    let optional = NULL_DEFAULT_KEYWORDS.map(|name| (name, keyword(name, Value::Null)));
+    let flags = FALSE_DEFAULT_KEYWORDS.map(|name| (name, keyword(name, Value::Bool(false))));
     Value::map(entries.into_iter().chain(optional).chain(flags))
 }

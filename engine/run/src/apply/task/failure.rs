@@ -24,9 +24,10 @@ pub(crate) fn fail(ctx: &TaskContext<'_>, step: &Step, outcome: &TaskOutcome, al
     let has_deviated = run.has_deviated(ctx.host);
     // `ignore_errors` cannot save a host that is unreachable or whose include is missing. As in
     // Ansible, it still keeps that failure from stopping the other hosts.
-    let spares_others = (outcome.status == Status::Unreachable || outcome.cannot_be_ignored)
+    let affects_only_this_host = (outcome.status == Status::Unreachable
+        || outcome.cannot_be_ignored)
         && ctx.flag("ignore_errors").unwrap_or(false);
-    let fails_others = all && !has_deviated && !spares_others;
+    let fails_others = all && !has_deviated && !affects_only_this_host;
     if fails_others {
         let others = ctx
             .batch
@@ -40,17 +41,17 @@ pub(crate) fn fail(ctx: &TaskContext<'_>, step: &Step, outcome: &TaskOutcome, al
     }
     let rescued = match outcome.status {
         Status::Unreachable => {
-            ctx.batch.leave(run, ctx.host, HostExit::Unreachable);
+            ctx.batch.remove_host(run, ctx.host, HostExit::Unreachable);
             false
         }
         // A `rescue` is meant for task failures, and may be destructive.
         _ if has_deviated => {
-            ctx.batch.leave(run, ctx.host, HostExit::Stale);
+            ctx.batch.remove_host(run, ctx.host, HostExit::Stale);
             false
         }
         _ => ctx.batch.fail_host(run, ctx.host, sections, step.context.handler, failure),
     };
-    let is_fatal = !spares_others
+    let is_fatal = !affects_only_this_host
         && ctx.flag_or("any_errors_fatal", run.settings.any_errors_fatal).unwrap_or(false);
     if is_fatal {
         ctx.batch.fail_all(ctx.run, step);

@@ -7,11 +7,15 @@ use language::yaml::Node;
 use plan::event::Notice;
 
 /// Notifies the handlers that match these names by name, by `role : name`, or by a `listen` topic.
-/// `sure` is false if it is unknown at plan time whether the task changes anything.
-pub(crate) fn notify(ctx: &TaskContext<'_>, names: Vec<(String, Node)>, sure: bool) -> Result<()> {
-    let guard = if ctx.run.live { revert_after::wanted(ctx, &ctx.scope)? } else { None };
+/// `is_certain` is false if it is unknown at plan time whether the task changes anything.
+pub(crate) fn notify(
+    ctx: &TaskContext<'_>,
+    names: Vec<(String, Node)>,
+    is_certain: bool,
+) -> Result<()> {
+    let guard = if ctx.run.live { revert_after::rollback_timer(ctx, &ctx.scope)? } else { None };
     for (name, node) in names {
-        let found = ctx.batch.handlers_called(ctx.run, &name);
+        let found = ctx.batch.handlers_notified_by(ctx.run, &name);
         if found.is_empty() {
             let handlers = language::locks::lock(&ctx.batch.handlers);
             let known: Vec<String> = handlers
@@ -30,7 +34,7 @@ pub(crate) fn notify(ctx: &TaskContext<'_>, names: Vec<(String, Node)>, sure: bo
             }
             ctx.run.warn(error);
         }
-        ctx.run.progress.notify(ctx.host, &name, &found, sure);
+        ctx.run.progress.notify(ctx.host, &name, &found, is_certain);
         found.iter().for_each(|_| {
             ctx.run
                 .observer

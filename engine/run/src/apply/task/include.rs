@@ -9,7 +9,7 @@ use crate::apply::module::arguments::arguments;
 use crate::apply::outcome::TaskOutcome;
 use crate::apply::outcome::action_result::ActionResult;
 use crate::apply::run::batch::includes::{IncludeRequest, IncludeTarget};
-use crate::graph::compile::{RoleCall, missing_file, named_at, task_file};
+use crate::graph::compile::{RoleCall, missing_file, role_name_location, task_file};
 use crate::graph::{Context, Step};
 use crate::vars::HostScope;
 use language::diagnostic::{Diagnostic, Kind, Result};
@@ -21,7 +21,7 @@ use protocol::arguments::FromValue;
 use protocol::value::{Map, Value};
 use std::sync::Arc;
 
-pub(crate) use unknown::imagine;
+pub(crate) use unknown::plan_uncertain_include;
 
 /// Evaluates an include on a host, and stores the request until all hosts have reached the include.
 pub(crate) async fn request(ctx: &TaskContext<'_>, step: &Step, host: &Arc<str>) -> TaskOutcome {
@@ -50,7 +50,7 @@ pub(crate) async fn request(ctx: &TaskContext<'_>, step: &Step, host: &Arc<str>)
         Ok(IncludeDecision::Skipped(condition)) => ctx.skipped_by_condition(condition),
         Ok(IncludeDecision::Unknown(why)) => {
             let may_set = if !ctx.run.live && ctx.start().await {
-                imagine(ctx, step).await
+                plan_uncertain_include(ctx, step).await
             } else {
                 Vec::new()
             };
@@ -110,12 +110,12 @@ fn requests(ctx: &TaskContext<'_>, step: &Step) -> Result<IncludeDecision> {
                 "includes for items that depend on {what}"
             )));
         }
-        Err(error) => match ctx.holds(&ctx.inherited.when, &ctx.scope) {
+        Err(error) => match ctx.evaluate_conditions(&ctx.inherited.when, &ctx.scope) {
             Ok((Condition::False, condition)) => return Ok(IncludeDecision::Skipped(condition)),
             _ => return Err(error),
         },
     };
-    let control = ctx.control()?;
+    let control = ctx.read_loop_control()?;
     let (mut wanted, mut skipped, mut ignored_error) = (Vec::new(), None, None);
     for number in 0..items.len() {
         let locals = control.locals(&items, number);
@@ -167,7 +167,7 @@ fn evaluate_item(
     scope: &HostScope,
     locals: Map,
 ) -> Result<IncludeDecision> {
-    match ctx.holds(&ctx.inherited.when, scope)? {
+    match ctx.evaluate_conditions(&ctx.inherited.when, scope)? {
         (Condition::True, _) => {}
         (Condition::False, condition) => return Ok(IncludeDecision::Skipped(condition)),
         (Condition::Unknown(what), _) => {
@@ -180,7 +180,7 @@ fn evaluate_item(
     if let Some(what) = args.values().find_map(Value::first_unknown) {
         return Ok(IncludeDecision::Unknown(format!("includes what depends on {what}")));
     }
-    match wanted(ctx, step, scope, locals, &args) {
+    match resolve_include(ctx, step, scope, locals, &args) {
         Ok(wanted) => Ok(IncludeDecision::Wanted(vec![wanted])),
         Err(error) if error.kind == Kind::Unknown => {
             Ok(IncludeDecision::Unknown(format!("includes {}", error.summary)))
@@ -191,7 +191,7 @@ fn evaluate_item(
 
 /// Resolves and loads the file or role that these arguments name, and returns the request to
 /// include it.
-pub(crate) fn wanted(
+pub(crate) fn resolve_include(
     ctx: &TaskContext<'_>,
     step: &Step,
     scope: &HostScope,
@@ -259,7 +259,7 @@ pub(crate) fn wanted(
         place,
         number: 0,
         label: None,
-        hidden: ctx.hides(scope),
+        hidden: ctx.evaluate_no_log(scope),
     })
 }
 
@@ -312,7 +312,7 @@ fn role_call(
         validates: args
             .get("rolespec_validate")
             .is_none_or(|v| bool::from_value(v).unwrap_or(true)),
-        place: named_at(ctx.task),
+        place: role_name_location(ctx.task),
     })
 }
 

@@ -2,7 +2,7 @@
 
 use crate::apply::action::facts::is_name;
 use crate::apply::context::TaskContext;
-use crate::apply::context::keywords::{conditions_of, unconvertible};
+use crate::apply::context::keywords::{conditions_of, keyword_type_error};
 use crate::apply::module::arguments::before_2_19;
 use crate::apply::outcome::TaskOutcome;
 use crate::apply::outcome::action_result::FactOwner;
@@ -59,7 +59,7 @@ impl TaskContext<'_> {
             }
         };
         let value = value.map_err(|error| {
-            Box::new(before_2_19::explain(self, &self.scope, &looped.items, *error))
+            Box::new(before_2_19::add_migration_hints(self, &self.scope, &looped.items, *error))
         })?;
         let value = before_2_19::convert_string(self, "loop", &value, looped.items.place())
             .unwrap_or(value);
@@ -90,14 +90,14 @@ impl TaskContext<'_> {
                 .at(looped.items.place())
                 .hint(match value.type_name() {
                     "dictionary" => "loop over `dict | dict2items`",
-                    _ => "give a list, or use `| list`",
+                    _ => "pass a list, or use `| list`",
                 }),
             )),
         }
     }
 
     /// Reads `loop_control`.
-    pub(crate) fn control(&self) -> Result<LoopControl> {
+    pub(crate) fn read_loop_control(&self) -> Result<LoopControl> {
         let mut control = LoopControl {
             variable: "item".into(),
             index: None,
@@ -124,8 +124,9 @@ impl TaskContext<'_> {
         };
         let flag = |key: &str, node: &Node| -> Result<bool> {
             let value = self.run.templates.value(node, &shared)?;
-            bool::from_value(&value)
-                .map_err(|why| Box::new(unconvertible(key, "bool", &value, &why).at(node.place())))
+            bool::from_value(&value).map_err(|why| {
+                Box::new(keyword_type_error(key, "bool", &value, &why).at(node.place()))
+            })
         };
         for (key, value) in node.as_map().unwrap_or_default() {
             match key.as_str().unwrap_or_default() {
@@ -161,19 +162,21 @@ impl TaskContext<'_> {
 
     /// Returns the scope for an item that depends on `what`, which is known only after apply.
     pub(crate) fn with_unknown_item(&self, what: &str) -> HostScope {
-        let mut locals =
-            self.control().map(|control| control.locals(&[Value::Null], 0)).unwrap_or_default();
+        let mut locals = self
+            .read_loop_control()
+            .map(|control| control.locals(&[Value::Null], 0))
+            .unwrap_or_default();
         locals.retain(|name, _| {
             !matches!(name.as_str(), Some("ansible_loop_var" | "ansible_index_var"))
         });
         locals.values_mut().for_each(|value| *value = Value::unknown(what));
         let scope = self.scope.with_locals(locals);
-        scope.hiding(self.hides(&scope))
+        scope.hiding(self.evaluate_no_log(&scope))
     }
 
     /// Runs the task once, or for each item of its loop.
-    pub(crate) async fn looped(&self) -> TaskOutcome {
-        let Some(looped) = &self.task.looped else { return self.once(&self.scope).await };
+    pub(crate) async fn run_loop(&self) -> TaskOutcome {
+        let Some(looped) = &self.task.looped else { return self.run_single(&self.scope).await };
         match self.run_items(looped).await {
             Ok(outcome) => outcome,
             Err(error) => {
@@ -181,11 +184,11 @@ impl TaskContext<'_> {
                 // loop expression.
                 if error.kind == Kind::Undefined
                     && let Ok((Condition::False, condition)) =
-                        self.holds(&self.inherited.when, &self.scope)
+                        self.evaluate_conditions(&self.inherited.when, &self.scope)
                 {
                     return self.skipped_by_condition(condition);
                 }
-                TaskOutcome { hidden: self.no_log_of_loop(), ..TaskOutcome::broken(&error) }
+                TaskOutcome { hidden: self.no_log_of_loop(), ..TaskOutcome::task_error(&error) }
             }
         }
     }
@@ -197,7 +200,8 @@ impl TaskContext<'_> {
             Items::Known(items) => items,
             Items::Unknown(what) => {
                 let scope = self.with_unknown_item(&what);
-                if let Ok((Condition::False, condition)) = self.holds(&self.inherited.when, &scope)
+                if let Ok((Condition::False, condition)) =
+                    self.evaluate_conditions(&self.inherited.when, &scope)
                 {
                     return Ok(self.skipped_by_condition(condition));
                 }
@@ -209,28 +213,30 @@ impl TaskContext<'_> {
                 });
             }
         };
-        let control = match self.control() {
+        let control = match self.read_loop_control() {
             Ok(control) => control,
             Err(error) => {
                 // The task has not started, so Ansible reports the error without a prefix.
-                let mut outcome =
-                    TaskOutcome { hidden: self.no_log_of_loop(), ..TaskOutcome::broken(&error) };
+                let mut outcome = TaskOutcome {
+                    hidden: self.no_log_of_loop(),
+                    ..TaskOutcome::task_error(&error)
+                };
                 outcome.set_value("msg", error.words().into());
                 return Ok(outcome);
             }
         };
         self.items_to_send.store(items.len(), Ordering::Relaxed);
-        let most = if self.may_send_ahead(&control) { MAX_ITEMS_IN_FLIGHT } else { 1 };
+        let max_in_flight = if self.may_send_ahead(&control) { MAX_ITEMS_IN_FLIGHT } else { 1 };
         let (before, last) = (Arc::new(self.effects_between_items()), Mutex::default());
         // Items are prepared lazily and sent one after another, so that the host receives them in
         // order.
         let mut running = stream::iter(0..items.len())
             .map(|number| self.item(&control, &items, number, &before, &last))
-            .buffered(most);
+            .buffered(max_in_flight);
         let mut outcomes = Vec::new();
         // As in ansible-core 2.21 and later, if one item ignores failures, the failures of all
         // items are ignored.
-        let mut forgiven = false;
+        let mut failure_ignored = false;
         let mut taken = self.run.records.journal.taken(self.host);
         while let Some((mut scope, mut outcome, elapsed)) = running.next().await {
             let item = &items[outcomes.len()];
@@ -241,9 +247,9 @@ impl TaskContext<'_> {
             scope = scope.with_pending(None);
             if is_void {
                 // All earlier items have now finished, and no later one has started.
-                self.run.records.journal.void(self.host, taken);
+                self.run.records.journal.discard_steps_after(self.host, taken);
                 scope = self.with_previous_result(scope, &last);
-                outcome = self.once(&scope).await;
+                outcome = self.run_single(&scope).await;
             }
             taken = self.run.records.journal.taken(self.host);
             outcome.set_value("item", item.clone());
@@ -252,7 +258,7 @@ impl TaskContext<'_> {
                 outcome.set_value(&control.variable, item.clone());
             }
             // The next item may need this item's facts.
-            super::learn(self.run, self.host, &outcome);
+            super::store_facts(self.run, self.host, &outcome);
             let ends = self.should_break(&control, &scope, &mut outcome);
             match outcome.status {
                 Status::Skipped => {}
@@ -262,10 +268,10 @@ impl TaskContext<'_> {
                 Status::Failed => {
                     outcome.ignored = self.flag_in(&scope, "ignore_errors").unwrap_or(false)
                 }
-                _ => forgiven |= self.flag_in(&scope, "ignore_errors").unwrap_or(false),
+                _ => failure_ignored |= self.flag_in(&scope, "ignore_errors").unwrap_or(false),
             }
             if self.may_notify() && matches!(outcome.status, Status::Ok | Status::Unknown) {
-                match self.notified(&self.scope_with_result(&scope, &outcome)) {
+                match self.notified_handlers(&self.scope_with_result(&scope, &outcome)) {
                     Ok(names) => outcome.notifies = Some(names),
                     Err(error) => outcome.fail_evaluation("notify", &error),
                 }
@@ -285,7 +291,7 @@ impl TaskContext<'_> {
                     None
                 }
             };
-            forgiven |= outcome.ignored && outcome.status == Status::Failed;
+            failure_ignored |= outcome.ignored && outcome.status == Status::Failed;
             let result =
                 Arc::new(outcome.report(elapsed, Some(label.unwrap_or_else(|| "None".into()))));
             self.run.observer.observe(&Event::ItemDone {
@@ -317,7 +323,7 @@ impl TaskContext<'_> {
         } else {
             skipped.into_iter().for_each(|item| self.note_skipped_item(item));
         }
-        Ok(combine_items(outcomes, forgiven))
+        Ok(combine_items(outcomes, failure_ignored))
     }
 
     /// Returns true if the loop ends after this item. A `break_when` that cannot be evaluated fails
@@ -331,7 +337,8 @@ impl TaskContext<'_> {
         if control.break_when.is_empty() {
             return false;
         }
-        match self.holds(&control.break_when, &self.scope_with_result(scope, outcome)) {
+        match self.evaluate_conditions(&control.break_when, &self.scope_with_result(scope, outcome))
+        {
             Ok((verdict, _)) => {
                 outcome.set_value("break_when_result", Value::Bool(verdict == Condition::True));
                 verdict == Condition::True
@@ -365,7 +372,7 @@ impl TaskContext<'_> {
             scope.pending.iter().for_each(|pending| pending.invalidate());
             return (scope, TaskOutcome::skipped(None), Duration::ZERO);
         }
-        let outcome = self.once(&scope).await;
+        let outcome = self.run_single(&scope).await;
         let asked = scope.pending.as_ref().is_some_and(|pending| pending.was_sent());
         if outcome.status == Status::Skipped && !asked && self.may_send(&scope) {
             self.item_sent(self.may_release_next());
@@ -389,9 +396,9 @@ impl TaskContext<'_> {
 
     /// Returns true if an item may be sent before the previous one has finished.
     fn may_send_ahead(&self, control: &LoopControl) -> bool {
-        let carried = modules::registry::find(&self.task.action.module).is_some()
+        let is_builtin = modules::registry::find(&self.task.action.module).is_some()
             || self.task.action.module.ends_with("template");
-        self.may_speculate && carried && control.pause == 0.0 && control.break_when.is_empty()
+        self.may_speculate && is_builtin && control.pause == 0.0 && control.break_when.is_empty()
     }
 
     /// The label of an item in reports.
@@ -430,7 +437,7 @@ impl LoopControl {
             set("ansible_index_var", Value::str(index));
         }
         if self.extended {
-            let mut around = Map::default();
+            let mut loop_details = Map::default();
             let length = items.len();
             for (name, value) in [
                 ("index", Value::from(number + 1)),
@@ -443,28 +450,28 @@ impl LoopControl {
                 ("allitems", Value::list(items.iter().cloned())),
             ] {
                 if self.allitems || name != "allitems" {
-                    around.insert(Value::str(name), value);
+                    loop_details.insert(Value::str(name), value);
                 }
             }
             if number > 0 {
-                around.insert("previtem".into(), items[number - 1].clone());
+                loop_details.insert("previtem".into(), items[number - 1].clone());
             }
             if number + 1 < length {
-                around.insert("nextitem".into(), items[number + 1].clone());
+                loop_details.insert("nextitem".into(), items[number + 1].clone());
             }
-            set("ansible_loop", around.into());
+            set("ansible_loop", loop_details.into());
         }
         locals
     }
 }
 
-/// Combines the outcomes of all items into the task's outcome. `forgiven` is true if
+/// Combines the outcomes of all items into the task's outcome. `failure_ignored` is true if
 /// `ignore_errors` was true for any item, which ignores all failures.
-fn combine_items(outcomes: Vec<TaskOutcome>, forgiven: bool) -> TaskOutcome {
+fn combine_items(outcomes: Vec<TaskOutcome>, failure_ignored: bool) -> TaskOutcome {
     let any = |status: Status| outcomes.iter().any(|o| o.status == status);
     let ignored = match any(Status::Unreachable) {
         true => outcomes.iter().any(|o| o.status == Status::Unreachable && o.ignored),
-        false => forgiven && any(Status::Failed),
+        false => failure_ignored && any(Status::Failed),
     };
     let all_skipped = outcomes.iter().all(|o| o.status == Status::Skipped);
     let status = if any(Status::Unreachable) {
@@ -553,7 +560,7 @@ fn combine_items(outcomes: Vec<TaskOutcome>, forgiven: bool) -> TaskOutcome {
             && outcomes.iter().all(|o| o.earlier || o.status == Status::Skipped)
             && !all_skipped,
         facts,
-        learner: outcomes.last().map_or(FactOwner::Own, |o| o.learner.clone()),
+        fact_owner: outcomes.last().map_or(FactOwner::Own, |o| o.fact_owner.clone()),
         set: outcomes.iter().flat_map(|o| o.set.clone()).collect(),
         may_set: outcomes.iter().flat_map(|o| o.may_set.clone()).collect(),
         warnings: outcomes.iter().flat_map(|o| o.warnings.clone()).collect(),

@@ -3,7 +3,7 @@
 
 use crate::apply::action;
 use crate::apply::context::TaskContext;
-use crate::apply::context::keywords::{conditions_of, written};
+use crate::apply::context::keywords::{condition_source, conditions_of};
 use crate::apply::outcome::TaskOutcome;
 use crate::apply::outcome::action_result::ActionResult;
 use crate::apply::outcome::diff::diff;
@@ -22,39 +22,39 @@ impl TaskContext<'_> {
     /// Runs the task once or, with `until` or `retries`, until it succeeds or the retries run out.
     /// If `until` is set, it defines success. A plan retries only briefly, and only tasks that
     /// change nothing.
-    pub(crate) async fn tries(&self, scope: &HostScope) -> Result<TaskOutcome> {
+    pub(crate) async fn run_with_retries(&self, scope: &HostScope) -> Result<TaskOutcome> {
         let retries = self.number(self.task.retries.as_ref(), "retries", scope)?;
         let tries = match (&self.task.until, retries) {
             (None, None) => 1,
             (_, retries) => retries.unwrap_or(3.0).max(0.0) as i64 + 1,
         };
         let delay = self.number(self.task.delay.as_ref(), "delay", scope)?.unwrap_or(5.0).max(0.0);
-        let (mut attempt, taken, began) =
+        let (mut attempt, taken, started_at) =
             (1, self.run.records.journal.taken(self.host), Instant::now());
         loop {
             // If loop items were pipelined, other items may have finished in the meantime.
             if attempt == 1 || scope.pending.is_none() {
-                self.run.records.journal.try_again(self.host, taken);
+                self.run.records.journal.discard_attempt(self.host, taken);
             }
             let mut performed = self.attempt(scope).await;
-            if self.is_void(scope) {
-                return self.verdict(scope, performed);
+            if self.is_speculation_invalid(scope) {
+                return self.apply_result_conditions(scope, performed);
             }
             if performed.status == Status::Failed && self.run.has_deviated(self.host) {
                 // Neither `failed_when` nor a retry can override a refusal.
                 return Ok(TaskOutcome::of(performed, self.register_name()));
             }
-            let (before, only_looked) = (performed.earlier, performed.changes.is_empty());
+            let (before, was_read_only) = (performed.earlier, performed.changes.is_empty());
             // The conditions below may use the number of attempts.
             if tries > 1 && performed.status != Status::Unknown {
                 performed.returns.insert("attempts".into(), Value::Int(attempt));
             }
-            let mut outcome = self.verdict(scope, performed)?;
-            let good = match &self.task.until {
+            let mut outcome = self.apply_result_conditions(scope, performed)?;
+            let is_expected = match &self.task.until {
                 Some(node) if tries > 1 => {
                     let seen = self.scope_with_result(scope, &outcome);
                     match self
-                        .holds(&conditions_of(node), &seen)
+                        .evaluate_conditions(&conditions_of(node), &seen)
                         .map_err(|error| error.said_while("An 'until' expression failed"))?
                         .0
                     {
@@ -65,19 +65,19 @@ impl TaskContext<'_> {
                 }
                 _ => outcome.status != Status::Failed,
             };
-            if !good && before.is_some_and(|earlier| earlier.finished && !earlier.stands) {
+            if !is_expected && before.is_some_and(|earlier| earlier.finished && !earlier.stands) {
                 // This result was replayed from the interrupted run, which had not finished
                 // retrying. Continue with the next attempt.
                 continue;
             }
-            if good || tries == 1 || outcome.status == Status::Unreachable {
+            if is_expected || tries == 1 || outcome.status == Status::Unreachable {
                 return Ok(outcome);
             }
             // Waiting does not help if a change is pending, because a plan does not make it.
             let may_help = || {
-                only_looked
+                was_read_only
                     && attempt < tries
-                    && began.elapsed() < PLAN_RETRY_TIMEOUT
+                    && started_at.elapsed() < PLAN_RETRY_TIMEOUT
                     && self.run.progress.is_untouched()
             };
             if !self.run.live && !may_help() {
@@ -91,7 +91,7 @@ impl TaskContext<'_> {
                 if outcome.status != Status::Failed && self.task.failed_when.is_none() {
                     outcome.status = Status::Failed;
                     outcome.message.get_or_insert_with(|| {
-                        format!("gave up after {tries} tries: `until` never held")
+                        format!("gave up after {tries} tries: the `until` condition was never true")
                     });
                 }
                 return Ok(outcome);
@@ -117,7 +117,7 @@ impl TaskContext<'_> {
     async fn attempt(&self, scope: &HostScope) -> ActionResult {
         let limit = match self.time_limit(scope) {
             Ok(limit) => limit,
-            Err(error) => return ActionResult::broken(&error),
+            Err(error) => return ActionResult::task_error(&error),
         };
         let started = Instant::now();
         let done = match limit {
@@ -149,7 +149,7 @@ impl TaskContext<'_> {
         match done {
             Ok(performed) => self.with_diff(performed),
             Err(error) if error.kind == Kind::Unreachable => ActionResult::unreachable(&error),
-            Err(error) => ActionResult::broken(&error),
+            Err(error) => ActionResult::task_error(&error),
         }
     }
 
@@ -173,14 +173,20 @@ impl TaskContext<'_> {
     }
 
     /// Applies `changed_when` and `failed_when`.
-    fn verdict(&self, scope: &HostScope, performed: ActionResult) -> Result<TaskOutcome> {
+    fn apply_result_conditions(
+        &self,
+        scope: &HostScope,
+        performed: ActionResult,
+    ) -> Result<TaskOutcome> {
         let mut outcome = TaskOutcome::of(performed, self.register_name());
         if matches!(outcome.status, Status::Unreachable | Status::Skipped) || outcome.broken {
             return Ok(outcome);
         }
         if let Some(node) = &self.task.changed_when {
-            match self.holds(&conditions_of(node), &self.scope_with_result(scope, &outcome)) {
-                Ok((verdict, _)) => outcome.judge_changed(match verdict {
+            match self
+                .evaluate_conditions(&conditions_of(node), &self.scope_with_result(scope, &outcome))
+            {
+                Ok((verdict, _)) => outcome.apply_changed_when(match verdict {
                     Condition::True => Changed::Yes,
                     Condition::False => Changed::No,
                     Condition::Unknown(_) => Changed::Unknown,
@@ -189,8 +195,12 @@ impl TaskContext<'_> {
             }
         }
         if let Some(node) = &self.task.failed_when {
-            match self.holds(&conditions_of(node), &self.scope_with_result(scope, &outcome)) {
-                Ok((verdict, _)) => outcome.set_failed(verdict == Condition::True, &written(node)),
+            match self
+                .evaluate_conditions(&conditions_of(node), &self.scope_with_result(scope, &outcome))
+            {
+                Ok((verdict, _)) => {
+                    outcome.set_failed(verdict == Condition::True, &condition_source(node))
+                }
                 Err(error) => outcome.fail_condition("failed_when", &error),
             }
         }

@@ -39,9 +39,9 @@ pub(crate) fn count(run: &Run, host: &str, module: &str, result: &TaskResult) {
             && !declares_nothing(module);
         let open = result.status == Status::Unknown && result.changed != Changed::No;
         c.undecided += usize::from(lost || open);
-        let forgiven = result.status == Status::Failed && result.ignored;
+        let failure_ignored = result.status == Status::Failed && result.ignored;
         c.changed += usize::from(
-            result.changed == Changed::Yes && (result.status == Status::Ok || forgiven),
+            result.changed == Changed::Yes && (result.status == Status::Ok || failure_ignored),
         );
     });
 }

@@ -45,12 +45,12 @@ impl TaskContext<'_> {
         let mut outcome =
             TaskOutcome { runs: false, ..TaskOutcome::unknown(self.register_name(), why) };
         let module = short_name(&self.task.action.module);
-        let whence = self.whence();
+        let origin = self.variable_origin();
         without_executing(|| {
             outcome.may_set = self
-                .names_set(scope, module)
+                .variables_set(scope, module)
                 .into_iter()
-                .map(|names| (names, whence.clone()))
+                .map(|names| (names, origin.clone()))
                 .collect();
             if !subject::may_change_host(module) {
                 return (outcome, None);
@@ -65,7 +65,7 @@ impl TaskContext<'_> {
 
     /// In a plan, makes `failed` unknown in the result of a task that may fail without stopping its
     /// host.
-    pub(crate) fn leave_failure_open(&self, scope: &HostScope, outcome: &mut TaskOutcome) {
+    pub(crate) fn mark_failure_unknown(&self, scope: &HostScope, outcome: &mut TaskOutcome) {
         if self.run.fleet.prediction.is_none() || outcome.status != Status::Ok {
             return;
         }
@@ -93,7 +93,7 @@ impl TaskContext<'_> {
     }
 
     /// Returns the variables that the task sets if it runs, excluding the registered result.
-    pub(super) fn names_set(&self, scope: &HostScope, module: &str) -> Vec<UncertainNames> {
+    pub(super) fn variables_set(&self, scope: &HostScope, module: &str) -> Vec<UncertainNames> {
         match module {
             "set_fact" => {
                 let names = self
@@ -152,7 +152,7 @@ impl TaskContext<'_> {
 /// Lists a task in a `rescue` as one that may run. If the plan cannot predict whether the block
 /// fails, the task's effects are unknown from then on. If the block can only fail through a planned
 /// change, the rest of the plan assumes that it succeeds.
-pub(crate) async fn imagine(
+pub(crate) async fn plan_possible_rescue(
     run: &Arc<Run>,
     batch: &Arc<Batch>,
     step: &Arc<Step>,
@@ -173,9 +173,9 @@ pub(crate) async fn imagine(
     let describe = async {
         if step.is_include() {
             ctx.report_possible_run(&TaskOutcome::unknown(&ctx.name.name, why.into()));
-            Box::pin(include::imagine(&ctx, step)).await;
+            Box::pin(include::plan_uncertain_include(&ctx, step)).await;
         } else {
-            ctx.imagined(why, is_expected).await;
+            ctx.plan_possible_task(why, is_expected).await;
         }
     };
     // Check mode would not reach the task, so its lookups must not run.
@@ -184,46 +184,47 @@ pub(crate) async fn imagine(
 
 /// Handles a task in a file or role that may or may not be included. Returns the variables that it
 /// may set.
-pub(crate) async fn imagine_included(
-    around: &TaskContext<'_>,
+pub(crate) async fn plan_possibly_included_task(
+    parent_ctx: &TaskContext<'_>,
     step: &Arc<Step>,
     inclusion: &Arc<UncertainInclude>,
 ) -> Vec<(UncertainNames, String)> {
     let Some(task) = step.task() else { return Vec::new() };
-    let host: Arc<str> = around.host.into();
-    let scope = scope_of(around.run, around.batch, step, &host, around.snapshot);
+    let host: Arc<str> = parent_ctx.host.into();
+    let scope = scope_of(parent_ctx.run, parent_ctx.batch, step, &host, parent_ctx.snapshot);
     let started = OnceCell::new_with(Some(true));
     let of = TaskContext::new(
-        (around.run, around.batch),
+        (parent_ctx.run, parent_ctx.batch),
         (step, task),
         &host,
         scope,
-        (around.slot, around.snapshot),
+        (parent_ctx.slot, parent_ctx.snapshot),
     );
     let ctx = TaskContext { started, uncertain_include: Some(inclusion.clone()), ..of };
     // The task's own condition may rule it out.
-    if matches!(ctx.holds(&ctx.inherited.when, &ctx.scope), Ok((Condition::False, _))) {
+    if matches!(ctx.evaluate_conditions(&ctx.inherited.when, &ctx.scope), Ok((Condition::False, _)))
+    {
         return ctx.leave_open(ctx.may_register().collect());
     }
     if step.is_include() {
-        return Box::pin(include::imagine(&ctx, step)).await;
+        return Box::pin(include::plan_uncertain_include(&ctx, step)).await;
     }
-    ctx.imagined(&format!("runs only if {} is included", inclusion.name), true).await
+    ctx.plan_possible_task(&format!("runs only if {} is included", inclusion.name), true).await
 }
 
 impl TaskContext<'_> {
     /// Returns the task's registered names as variables that may be set.
     fn may_register(&self) -> impl Iterator<Item = (UncertainNames, String)> + '_ {
-        let whence = self.whence();
+        let origin = self.variable_origin();
         self.task
             .registered_names()
-            .map(move |name| (UncertainNames::Set(name.clone()), whence.clone()))
+            .map(move |name| (UncertainNames::Set(name.clone()), origin.clone()))
     }
 
     /// Lists a task that the plan does not reach as one that may run, together with its handlers.
     /// With `affects_later_tasks`, everything that it may set or change becomes unknown, and the
     /// variables are returned.
-    async fn imagined(
+    async fn plan_possible_task(
         &self,
         why: &str,
         affects_later_tasks: bool,
@@ -241,18 +242,18 @@ impl TaskContext<'_> {
         if !changes.is_empty() {
             let outcome = TaskOutcome {
                 changes,
-                hidden: self.hides(&self.scope),
+                hidden: self.evaluate_no_log(&self.scope),
                 ..TaskOutcome::unknown(self.register_name(), why.into())
             };
             self.report_possible_run(&self.without_unreported(outcome));
         }
         if !self.changes_nothing()
-            && let Ok(names) = self.notified(&self.scope)
+            && let Ok(names) = self.notified_handlers(&self.scope)
         {
             // A missing handler is reported only if its task definitely runs.
             let known = names
                 .into_iter()
-                .filter(|(name, _)| !self.batch.handlers_called(self.run, name).is_empty())
+                .filter(|(name, _)| !self.batch.handlers_notified_by(self.run, name).is_empty())
                 .collect();
             let _ = handlers::notify(self, known, false);
         }
@@ -267,16 +268,16 @@ impl TaskContext<'_> {
     /// own scope if it has no loop.
     fn possible_items(&self) -> Vec<HostScope> {
         let Some(looped) = &self.task.looped else {
-            return vec![self.scope.hiding(self.hides(&self.scope))];
+            return vec![self.scope.hiding(self.evaluate_no_log(&self.scope))];
         };
         let (Ok(Items::Known(items)), Ok(control)) =
-            (without_executing(|| self.items(looped)), self.control())
+            (without_executing(|| self.items(looped)), self.read_loop_control())
         else {
             return vec![self.with_unknown_item("the loop's items")];
         };
         let scopes =
             (0..items.len()).map(|number| self.scope.with_locals(control.locals(&items, number)));
-        scopes.map(|scope| scope.hiding(self.hides(&scope))).collect()
+        scopes.map(|scope| scope.hiding(self.evaluate_no_log(&scope))).collect()
     }
 
     /// Reports a task that the plan does not reach, so that it is listed in the plan.
@@ -292,7 +293,7 @@ impl TaskContext<'_> {
     }
 
     /// The origin of the variables that the task may set, as a clause for messages.
-    fn whence(&self) -> String {
+    fn variable_origin(&self) -> String {
         match &self.uncertain_include {
             Some(inclusion) => format!("which {} may set", inclusion.name),
             None => format!("which the task `{}` may set", self.name.name),
@@ -304,8 +305,8 @@ impl TaskContext<'_> {
         &self,
         may_set: Vec<(UncertainNames, String)>,
     ) -> Vec<(UncertainNames, String)> {
-        for (names, whence) in &may_set {
-            self.run.fleet.add_uncertain(self.host, names.clone(), whence.clone());
+        for (names, origin) in &may_set {
+            self.run.fleet.add_uncertain(self.host, names.clone(), origin.clone());
         }
         may_set
     }
@@ -317,8 +318,8 @@ pub(crate) fn may_fail(outcome: &TaskOutcome) -> bool {
 }
 
 /// Returns true if the task runs a command that is only partly unknown. That is always a change.
-pub(crate) fn surely_runs(ctx: &TaskContext<'_>, outcome: &TaskOutcome) -> bool {
-    let may_not = ctx.task.changed_when.is_some()
+pub(crate) fn definitely_runs(ctx: &TaskContext<'_>, outcome: &TaskOutcome) -> bool {
+    let is_conditional = ctx.task.changed_when.is_some()
         || ctx
             .task
             .action
@@ -326,7 +327,7 @@ pub(crate) fn surely_runs(ctx: &TaskContext<'_>, outcome: &TaskOutcome) -> bool 
             .iter()
             .any(|(name, _)| matches!(name.as_str(), "creates" | "removes"));
     outcome.runs
-        && !may_not
+        && !is_conditional
         && outcome
             .changes
             .iter()
@@ -334,6 +335,6 @@ pub(crate) fn surely_runs(ctx: &TaskContext<'_>, outcome: &TaskOutcome) -> bool 
 }
 
 /// Returns true if a step is in a `rescue` section.
-pub(crate) fn rescues(step: &Step) -> bool {
+pub(crate) fn is_in_rescue(step: &Step) -> bool {
     step.context.sections.iter().any(|section| section.part == Part::Rescue)
 }

@@ -1,7 +1,7 @@
 //! Steps that validate variables against the `argument_specs` of a role or of a playbook
 //! (`validate_argspec`).
 
-use super::{Unfold, own_task};
+use super::{PlayExpander, implicit_task};
 use crate::graph::{Context, StepKind};
 use crate::vars::RoleInstance;
 use language::diagnostic::{Diagnostic, Result};
@@ -14,7 +14,7 @@ use std::sync::Arc;
 const META_EXTENSIONS: [&str; 4] = [".yml", ".yaml", ".json", ""];
 
 /// Ansible's error message for an unnamed play.
-const NO_NAME: &str = "A play name is required when validate_argspec is True. Alternatively, set validate_argspec to the name of an argument spec.";
+const UNNAMED_PLAY_MESSAGE: &str = "A play name is required when validate_argspec is True. Alternatively, set validate_argspec to the name of an argument spec.";
 
 /// Returns the absolute form of a path, for messages.
 fn absolute_text(path: &Path) -> String {
@@ -39,10 +39,10 @@ struct Subject<'a> {
     place: &'a Place,
 }
 
-impl Unfold<'_> {
+impl PlayExpander<'_> {
     /// Adds the step that checks the arguments of a role, if its `argument_specs` have the entry
     /// point `from`.
-    pub(super) fn validation(
+    pub(super) fn add_role_validation(
         &mut self,
         instance: &Arc<RoleInstance>,
         from: &str,
@@ -90,13 +90,13 @@ impl Unfold<'_> {
         let scope = self.scope(context);
         let value = self.compiler.templates.value(asked, &scope)?;
         let stem = play.path.with_extension("");
-        let beside: Vec<PathBuf> = META_EXTENSIONS
+        let meta_files: Vec<PathBuf> = META_EXTENSIONS
             .iter()
             .map(|ending| PathBuf::from(format!("{}.meta{ending}", stem.display())))
             .collect();
-        let file = beside.iter().find(|path| path.is_file());
+        let file = meta_files.iter().find(|path| path.is_file());
         let no_file =
-            || format!("A playbook meta file is required. Considered:{}", listed(&beside));
+            || format!("A playbook meta file is required. Considered:{}", listed(&meta_files));
         let entry = match (value.as_bool(), value.as_str()) {
             (Some(false), _) => return Ok(()),
             (_, Some(name)) if name == language::template::OMIT => return Ok(()),
@@ -111,19 +111,19 @@ impl Unfold<'_> {
                     Box::new(error.said_while("Error processing keyword 'name'"))
                 })?;
                 let error = Diagnostic::input(
-                    "`validate_argspec: true` takes the spec of the play's name, and the play has none",
+                    "`validate_argspec: true` uses the play's name as the spec name, but the play has no name",
                 );
                 let error = error
                     .at(asked.place())
                     .hint("name the play, or write the name of a spec in place of `true`");
-                let said = if file.is_some() {
-                    NO_NAME.to_owned()
+                let message = if file.is_some() {
+                    UNNAMED_PLAY_MESSAGE.to_owned()
                 } else {
-                    format!("{NO_NAME} {}", no_file())
+                    format!("{UNNAMED_PLAY_MESSAGE} {}", no_file())
                 };
                 let name = name
                     .filter(|name| !matches!(name.as_str(), Some("" | language::template::OMIT)));
-                name.ok_or_else(|| error.said(said))?.to_string()
+                name.ok_or_else(|| error.said(message))?.to_string()
             }
         };
         let Some(path) = file else {
@@ -131,7 +131,7 @@ impl Unfold<'_> {
                 "`validate_argspec` needs a file with `argument_specs` beside the playbook",
             )
             .at(asked.place());
-            let error = error.note(format!("looked for {}", language::files::listed(&beside)));
+            let error = error.note(format!("looked for {}", language::files::listed(&meta_files)));
             return Err(Box::new(error.said(no_file())));
         };
         let document = self.compiler.loader.document(path)?;
@@ -187,22 +187,23 @@ impl Unfold<'_> {
         let text = |text: &str| Node::new(subject.place.clone(), Data::Str(text.into()));
         let literal = |node: Node| Node::new(node.place().clone(), Data::Unsafe(node));
         let path = subject.path.display().to_string();
-        let around = [
+        let validation_context = [
             ("type", subject.kind),
             ("name", subject.name),
             ("argument_spec_name", subject.entry),
             ("path", &path),
         ];
-        let around = around.map(|(key, value)| (text(key), text(value))).to_vec();
+        let validation_context =
+            validation_context.map(|(key, value)| (text(key), text(value))).to_vec();
         let args = vec![
             ("argument_spec".to_string(), literal(options.clone())),
             (
                 "validate_args_context".to_string(),
-                literal(Node::new(subject.place.clone(), Data::Map(around))),
+                literal(Node::new(subject.place.clone(), Data::Map(validation_context))),
             ),
         ];
         let title = literal(text(title));
-        let task = own_task(
+        let task = implicit_task(
             "ansible.builtin.validate_argument_spec",
             subject.place.clone(),
             subject.path,

@@ -1,6 +1,6 @@
 //! The tasks that gather facts at the start of a play.
 
-use super::{Unfold, own_task};
+use super::{PlayExpander, implicit_task};
 use crate::graph::{Context, StepKind};
 use crate::vars::Gathering;
 use language::diagnostic::Result;
@@ -8,7 +8,7 @@ use language::template::Binding;
 use language::yaml::{Data, Node};
 use std::sync::Arc;
 
-impl Unfold<'_> {
+impl PlayExpander<'_> {
     /// Adds the fact-gathering tasks, if the play enables them.
     pub(super) fn gather(&mut self, context: &Context) -> Result<()> {
         let play = &self.play.play;
@@ -34,7 +34,7 @@ impl Unfold<'_> {
         let is_usual = |module: &&String| matches!(playbook::short_name(module), "smart" | "setup");
         let mut tasks = Vec::new();
         if modules.is_empty() || modules.iter().any(|module| is_usual(&module)) {
-            tasks.push(own_task(
+            tasks.push(implicit_task(
                 "ansible.builtin.setup",
                 place.clone(),
                 &play.path,
@@ -43,11 +43,9 @@ impl Unfold<'_> {
             ));
         }
         let others = modules.iter().filter(|module| !is_usual(module));
-        tasks.extend(
-            others.map(|module| {
-                own_task(module, place.clone(), &play.path, name.clone(), Vec::new())
-            }),
-        );
+        tasks.extend(others.map(|module| {
+            implicit_task(module, place.clone(), &play.path, name.clone(), Vec::new())
+        }));
         let mut own = context.clone();
         if !own.tags.iter().any(|t| t == "always") {
             own.tags.push("always".into());

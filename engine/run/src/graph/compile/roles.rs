@@ -1,6 +1,6 @@
 //! Expands roles: those listed in plays, role dependencies, and imported or included roles.
 
-use super::{DEPTH, Unfold, in_dir, named_at, recursive};
+use super::{MAX_NESTING_DEPTH, PlayExpander, in_dir, recursion_error, role_name_location};
 use crate::graph::Context;
 use crate::vars::{RoleInstance, RoleRun};
 use language::diagnostic::{Diagnostic, Result};
@@ -57,15 +57,16 @@ impl RoleCall {
     }
 }
 
-impl Unfold<'_> {
+impl PlayExpander<'_> {
     /// Renders the arguments of an `import_role` task, without any host.
     pub(super) fn role_call(&self, task: &Task, context: &Context) -> Result<RoleCall> {
         let text = |name: &str| -> Result<Option<String>> {
             let node = task.action.args.iter().find(|(k, _)| k == name).map(|(_, v)| v);
             node.map(|n| self.static_text(n, context, "import_role")).transpose()
         };
-        let flag = |name: &str, usual: bool| -> Result<bool> {
-            Ok(text(name)?.map_or(usual, |given| bool::from_value(&given.into()).unwrap_or(false)))
+        let flag = |name: &str, default: bool| -> Result<bool> {
+            Ok(text(name)?
+                .map_or(default, |given| bool::from_value(&given.into()).unwrap_or(false)))
         };
         let name = match text("name")?.or(text("role")?) {
             Some(name) => name,
@@ -84,7 +85,7 @@ impl Unfold<'_> {
             public: flag("public", self.compiler.private_roles != Some(true))?,
             repeats: flag("allow_duplicates", true)?,
             validates: flag("rolespec_validate", true)?,
-            place: named_at(task),
+            place: role_name_location(task),
         })
     }
 
@@ -102,8 +103,8 @@ impl Unfold<'_> {
     /// arguments, then its tasks. Also registers its handlers and, if it is public, its variables.
     pub(super) fn call_role(&mut self, call: &RoleCall, context: &Context) -> Result<()> {
         self.depth += 1;
-        if self.depth > DEPTH {
-            return Err(recursive(&call.name).at(&call.place).into());
+        if self.depth > MAX_NESTING_DEPTH {
+            return Err(recursion_error(&call.name).at(&call.place).into());
         }
         let role = self.load_role(&call.name, context, &call.place)?;
         let mut before = Vec::new();
@@ -112,7 +113,7 @@ impl Unfold<'_> {
         }
         let before_roles = before.iter().map(|(instance, _)| instance.role.clone()).collect();
         for (instance, context) in before {
-            self.validation(&instance, "main", &context, &call.place);
+            self.add_role_validation(&instance, "main", &context, &call.place);
             self.role_tasks(&instance, "main", &context)?;
         }
         let variables = |kind: &str, from: &Option<String>, main: &Table| match from {
@@ -142,7 +143,7 @@ impl Unfold<'_> {
         }
         self.role_handlers(&instance, &call.handlers_from, &context)?;
         if call.validates {
-            self.validation(&instance, &call.tasks_from, &context, &call.place);
+            self.add_role_validation(&instance, &call.tasks_from, &context, &call.place);
         }
         let done = self.role_tasks(&instance, &call.tasks_from, &context);
         self.depth -= 1;
@@ -187,8 +188,8 @@ impl Unfold<'_> {
     ) -> Result<()> {
         self.depth += 1;
         let name = self.static_text(&used.name, outer, "roles")?;
-        if self.depth > DEPTH {
-            return Err(recursive(&name).at(&used.place).into());
+        if self.depth > MAX_NESTING_DEPTH {
+            return Err(recursion_error(&name).at(&used.place).into());
         }
         let near = Context { role: parent.clone(), ..outer.clone() };
         let role = self.load_role(&name, &near, used.name.place())?;

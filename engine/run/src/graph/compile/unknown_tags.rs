@@ -44,10 +44,10 @@ impl Compiler {
             visited: HashSet::new(),
             is_complete: true,
         };
-        if self.selection.named().any(|(_, tag)| !search.tags.contains(tag)) {
+        if self.selection.explicit_tags().any(|(_, tag)| !search.tags.contains(tag)) {
             includes.iter().for_each(|(task, context, play)| search.task(task, context, play));
         }
-        let unknown = self.selection.named().filter(|(_, tag)| !search.tags.contains(*tag));
+        let unknown = self.selection.explicit_tags().filter(|(_, tag)| !search.tags.contains(*tag));
         unknown.map(|(option, tag)| search.warning(option, tag)).collect()
     }
 }

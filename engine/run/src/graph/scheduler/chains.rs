@@ -38,7 +38,7 @@ where
 {
     let mut waiting = Waiting::default();
     let mut ready: Vec<NodeIndex> =
-        dag.node_indices().filter(|node| waiting.look_at(&dag, *node)).collect();
+        dag.node_indices().filter(|node| waiting.count_predecessors(&dag, *node)).collect();
     let (branches, mut branched) = unbounded_channel();
     let walk = Arc::new(Walk { graph: Mutex::new((dag, waiting)), run, branches });
     let mut chains = JoinSet::new();
@@ -74,8 +74,8 @@ where
         let mut running = FuturesUnordered::new();
         let mut next = Some((first, lock(&self.graph).0[first].clone()));
         poll_fn(|context| {
-            let began = Instant::now();
-            while began.elapsed() < TIME_SLICE {
+            let started_at = Instant::now();
+            while started_at.elapsed() < TIME_SLICE {
                 if let Some((node, weight)) = next.take() {
                     let work = (self.run)(weight, Continuation { node, free: free.clone() });
                     running.push(async move { (node, work.await) });
@@ -148,7 +148,7 @@ mod tests {
             Arc::new((0..NODES).map(|_| AtomicUsize::new(0)).collect());
         let (counts, ended) = (released.clone(), Arc::new(AtomicUsize::new(0)));
         let ends = ended.clone();
-        walk_in_chains(graph(NODES, edges), move |node, way| {
+        walk_in_chains(graph(NODES, edges), move |node, continuation| {
             let (counts, ends) = (counts.clone(), ends.clone());
             Box::pin(async move {
                 assert!(
@@ -161,7 +161,7 @@ mod tests {
                 tokio::task::yield_now().await;
                 counts[node].fetch_add(1, Ordering::SeqCst);
                 if node.is_multiple_of(3) {
-                    way.make();
+                    continuation.make();
                     tokio::task::yield_now().await;
                 }
                 ends.fetch_add(1, Ordering::SeqCst);
@@ -178,7 +178,7 @@ mod tests {
         let (seen, last_began) =
             (Arc::new(Mutex::new(Vec::new())), Arc::new(tokio::sync::Notify::new()));
         let log = seen.clone();
-        walk_in_chains(graph(5, [(0, 1), (1, 2), (2, 3), (2, 4)]), move |node, way| {
+        walk_in_chains(graph(5, [(0, 1), (1, 2), (2, 3), (2, 4)]), move |node, continuation| {
             let (log, last_began) = (log.clone(), last_began.clone());
             Box::pin(async move {
                 lock(&log).push((node, tokio::task::id()));
@@ -188,7 +188,7 @@ mod tests {
                 };
                 match node {
                     0 => {
-                        way.make();
+                        continuation.make();
                         last_began.notified().await;
                     }
                     1 => return Some(Box::new(grow) as Box<_>),

@@ -4,7 +4,7 @@ use protocol::arguments::FromValue;
 use protocol::value::{Map, Value};
 
 /// Returns a value's type name as it appears in Ansible's messages.
-pub(crate) fn class_of(value: &Value) -> String {
+pub(crate) fn python_type_name(value: &Value) -> String {
     let tagged = match value.reveal() {
         Value::Null => return "<class 'NoneType'>".into(),
         Value::Bool(_) => return "<class 'bool'>".into(),
@@ -19,42 +19,45 @@ pub(crate) fn class_of(value: &Value) -> String {
 
 /// Converts a value to the given type, or returns an error message.
 pub(crate) fn convert(wanted: &str, value: &Value) -> Result<Value, String> {
-    let cannot = |what: &str| format!("{} cannot be converted to {what}", class_of(value));
+    let conversion_error =
+        |what: &str| format!("{} cannot be converted to {what}", python_type_name(value));
     match wanted {
         "str" | "path" | "raw" => Ok(match (wanted, value.reveal()) {
             ("raw", _) | (_, Value::Null | Value::Str(_)) => value.clone(),
             _ => Value::from(value.to_string()),
         }),
-        "int" => int(value),
-        "float" => float(value).ok_or_else(|| cannot("a float")),
+        "int" => to_int(value),
+        "float" => to_float(value).ok_or_else(|| conversion_error("a float")),
         "bool" => match value.reveal() {
             Value::Bool(_) => Ok(value.clone()),
-            Value::Null | Value::List(_) | Value::Map(_) => Err(cannot("a bool")),
-            _ => bool::from_value(value).map(Value::Bool).map_err(|_| not_boolean(value)),
+            Value::Null | Value::List(_) | Value::Map(_) => Err(conversion_error("a bool")),
+            _ => {
+                bool::from_value(value).map(Value::Bool).map_err(|_| invalid_boolean_message(value))
+            }
         },
-        "list" => list(value).ok_or_else(|| cannot("a list")),
-        "dict" => dict(value, &cannot("a dict")),
-        "bytes" => size(value).ok_or_else(|| cannot("a Byte value")),
-        "bits" => size(value).ok_or_else(|| cannot("a Bit value")),
+        "list" => to_list(value).ok_or_else(|| conversion_error("a list")),
+        "dict" => to_dict(value, &conversion_error("a dict")),
+        "bytes" => check_size(value).ok_or_else(|| conversion_error("a Byte value")),
+        "bits" => check_size(value).ok_or_else(|| conversion_error("a Bit value")),
         "json" | "jsonarg" => match value.reveal() {
             Value::Str(_) => Ok(value.clone()),
             Value::List(_) | Value::Map(_) => Ok(value.to_json().to_string().into()),
             _ if wanted == "jsonarg" => Ok(value.clone()),
-            _ => Err(cannot("a json string")),
+            _ => Err(conversion_error("a json string")),
         },
         _ => Err("'NoneType' object is not callable".into()),
     }
 }
 
 /// Returns Ansible's error message for a value that is not a valid boolean.
-fn not_boolean(value: &Value) -> String {
+fn invalid_boolean_message(value: &Value) -> String {
     let known = "'y', 1, '0', 'on', 'false', 0, 'off', 'f', 'no', 'true', 't', 'n', 'yes', '1'";
     format!("The value '{value}' is not a valid boolean. Valid booleans include: {known}")
 }
 
 /// Converts a boolean, a whole float or a numeric string to an integer, or returns Ansible's error
 /// message.
-fn int(value: &Value) -> Result<Value, String> {
+fn to_int(value: &Value) -> Result<Value, String> {
     let converted = match value.reveal() {
         Value::Int(_) => return Ok(value.clone()),
         Value::Bool(b) => Some(i64::from(*b)),
@@ -76,7 +79,7 @@ fn int(value: &Value) -> Result<Value, String> {
 }
 
 /// Converts a number, boolean or numeric string to a float.
-fn float(value: &Value) -> Option<Value> {
+fn to_float(value: &Value) -> Option<Value> {
     match value.reveal() {
         Value::Float(_) => Some(value.clone()),
         Value::Int(i) => Some(Value::Float(*i as f64)),
@@ -88,7 +91,7 @@ fn float(value: &Value) -> Option<Value> {
 
 /// Converts a value to a list: a string is split at commas, and a number becomes a list of one
 /// string.
-fn list(value: &Value) -> Option<Value> {
+fn to_list(value: &Value) -> Option<Value> {
     match value.reveal() {
         Value::List(_) => Some(value.clone()),
         Value::Str(text) => Some(Value::list(text.split(',').map(|part| Value::str(part.trim())))),
@@ -98,7 +101,7 @@ fn list(value: &Value) -> Option<Value> {
 }
 
 /// Converts a dictionary, a JSON string or `key=value` pairs to a dictionary.
-fn dict(value: &Value, cannot: &str) -> Result<Value, String> {
+fn to_dict(value: &Value, conversion_error: &str) -> Result<Value, String> {
     let unreadable = || "dictionary requested, could not parse JSON or key=value".to_owned();
     match value.reveal() {
         Value::Map(_) => Ok(value.reveal().clone()),
@@ -115,12 +118,12 @@ fn dict(value: &Value, cannot: &str) -> Result<Value, String> {
             pairs.collect::<Option<Map>>().map(Value::from).ok_or_else(unreadable)
         }
         Value::Str(_) => Err(unreadable()),
-        _ => Err(cannot.to_owned()),
+        _ => Err(conversion_error.to_owned()),
     }
 }
 
 /// Checks that a value is a size with a unit, and returns it unchanged.
-fn size(value: &Value) -> Option<Value> {
+fn check_size(value: &Value) -> Option<Value> {
     let text = value.to_string();
     let number = text.trim_end_matches(|c: char| c.is_ascii_alphabetic());
     let unit = text[number.len()..].trim();

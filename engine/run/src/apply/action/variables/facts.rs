@@ -4,7 +4,7 @@ use crate::apply::context::TaskContext;
 use crate::apply::module::arguments::at_argument;
 use crate::apply::module::request::send;
 use crate::apply::module::target::{facts_owner, target};
-use crate::apply::outcome::action_result::{ActionResult, FactOwner, performed};
+use crate::apply::outcome::action_result::{ActionResult, FactOwner, result_from_response};
 use crate::apply::run::batch::instance::vars_files;
 use crate::vars::HostScope;
 use language::diagnostic::{Diagnostic, Result};
@@ -20,7 +20,7 @@ pub(crate) fn set_fact(
 ) -> Result<ActionResult> {
     let cacheable =
         args.shift_remove("cacheable").is_some_and(|v| bool::from_value(&v).unwrap_or(false));
-    let (owner, learner) = match facts_owner(ctx, scope)? {
+    let (owner, fact_owner) = match facts_owner(ctx, scope)? {
         Some(other) => (other.clone(), FactOwner::Delegate(other)),
         None => (ctx.host.to_string(), FactOwner::Nobody),
     };
@@ -29,7 +29,7 @@ pub(crate) fn set_fact(
             "No key/value pairs provided, at least one is required for this action to succeed",
         ));
     }
-    let args = match named(ctx, scope, args)? {
+    let args = match render_variable_names(ctx, scope, args)? {
         Ok(args) => args,
         Err(failed) => return Ok(*failed),
     };
@@ -52,13 +52,13 @@ pub(crate) fn set_fact(
     // gathered facts.
     let mut performed = ActionResult::ok(returns);
     performed.set = set;
-    performed.learner = learner;
+    performed.fact_owner = fact_owner;
     Ok(performed)
 }
 
 /// Renders the names of the variables, which may be templates. The inner `Err` is the task's failed
 /// result for an invalid name.
-fn named(
+fn render_variable_names(
     ctx: &TaskContext<'_>,
     scope: &HostScope,
     args: Map,
@@ -93,7 +93,7 @@ fn named(
             return Ok(Err(Box::new(ActionResult {
                 returns,
                 broken: false,
-                ..ActionResult::broken(&error)
+                ..ActionResult::task_error(&error)
             })));
         }
         ctx.run.compiler.loader.warn_if_reserved(&name.to_string(), place);
@@ -131,7 +131,7 @@ pub(crate) async fn gather(
         .ok_or_else(|| Diagnostic::input("this build has no module `setup`"))?;
     (module.check)(&args).map_err(|e| at_argument(ctx, e))?;
     let response = send(ctx, scope, &target, "setup", args).await?;
-    let mut done = performed(response, target.delegate.clone());
+    let mut done = result_from_response(response, target.delegate.clone());
     if let Some(gathered) =
         done.returns.get_mut("ansible_facts").filter(|_| ctx.run.fleet.prediction.is_some())
         && let Some(mut facts) = gathered.as_map().cloned()
@@ -144,7 +144,7 @@ pub(crate) async fn gather(
         // Store the facts now, because the `vars_files` paths below may depend on them.
         ctx.run.fleet.hear(other.as_deref().unwrap_or(ctx.host), facts);
     }
-    done.learner = other.map_or(FactOwner::Own, FactOwner::Delegate);
+    done.fact_owner = other.map_or(FactOwner::Own, FactOwner::Delegate);
     vars_files(ctx.run, &ctx.batch.instance, Some(ctx.host))?;
     Ok(done)
 }

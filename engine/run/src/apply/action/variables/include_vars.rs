@@ -63,7 +63,7 @@ pub(crate) fn include_vars(
         ctx.run.compiler.loader.warn_if_reserved(name, node.place());
     }
     let text = |name: &str| args.get(name).map(|v| v.reveal().to_string());
-    let vars = named(ctx, text("name"), included);
+    let vars = nest_under_name(ctx, text("name"), included);
     let vars = if text("hash_behaviour").as_deref() == Some("merge") {
         merged_with_existing(scope, vars)
     } else {
@@ -83,7 +83,7 @@ pub(crate) fn include_vars(
     if hidden {
         returns.insert("censored".into(), CENSORED.into());
     }
-    Ok(ActionResult { learner: FactOwner::Nobody, ..ActionResult::ok(returns) })
+    Ok(ActionResult { fact_owner: FactOwner::Nobody, ..ActionResult::ok(returns) })
 }
 
 /// Returns the names of the variables that the task would set, for use when it is unknown at plan
@@ -93,7 +93,7 @@ pub(crate) fn names(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) -> Vec
     match known.then(|| read(ctx, scope, args)) {
         Some(Ok(Ok((_, included)))) => {
             let name = args.get("name").map(|name| name.reveal().to_string());
-            named(ctx, name, included).into_keys().map(UncertainNames::Included).collect()
+            nest_under_name(ctx, name, included).into_keys().map(UncertainNames::Included).collect()
         }
         _ => vec![UncertainNames::Any],
     }
@@ -172,7 +172,11 @@ fn argument_error(args: &Map) -> Option<String> {
 }
 
 /// Returns the variables keyed by name, or nested in a single dictionary if the task sets `name`.
-fn named(ctx: &TaskContext<'_>, name: Option<String>, included: Vars) -> IndexMap<String, Node> {
+fn nest_under_name(
+    ctx: &TaskContext<'_>,
+    name: Option<String>,
+    included: Vars,
+) -> IndexMap<String, Node> {
     let Some(name) = name else { return included.into_iter().collect() };
     let all: IndexMap<String, Node> = included.into_iter().collect();
     let pairs = all
@@ -199,7 +203,7 @@ fn merged_with_existing(scope: &HostScope, vars: IndexMap<String, Node>) -> Inde
 
 /// Returns a failed result with the same keys as Ansible's.
 fn failed(message: &str, problem: Diagnostic) -> ActionResult {
-    let broken = ActionResult::broken(&problem);
+    let broken = ActionResult::task_error(&problem);
     let mut returns = Map::default();
     returns.insert("ansible_facts".into(), Map::default().into());
     returns.insert("ansible_included_var_files".into(), Value::list([]));
@@ -244,11 +248,14 @@ fn files_in_dir(
     let Some(root) = folders.iter().map(|base| base.join(dir)).find(|p| p.is_dir()) else {
         if let Some(file) = folders.iter().map(|base| base.join(dir)).find(|path| path.is_file()) {
             let message = format!("{} is not a directory", file.display());
-            let error = Diagnostic::input(format!("`dir` names a file: {message}"))
+            let error = Diagnostic::input(format!("`dir` must be a directory: {message}"))
                 .at(&ctx.task.action.place);
-            return Ok(Err(Box::new(failed(&message, error.hint("name single files in `file`")))));
+            return Ok(Err(Box::new(failed(
+                &message,
+                error.hint("use `file` to load a single file"),
+            ))));
         }
-        let error = Diagnostic::input(format!("the folder of variables `{dir}` does not exist"))
+        let error = Diagnostic::input(format!("the variables directory `{dir}` does not exist"))
             .at(&ctx.task.action.place);
         let path = folders.last().map_or_else(|| PathBuf::from(dir), |base| base.join(dir));
         let error = error.note(format!("looked in {}", language::files::listed(&folders)));
@@ -295,12 +302,15 @@ fn files_in_dir(
     let allowed = |file: &PathBuf| {
         endings.iter().any(|e| **e == *file.extension().unwrap_or_default().to_string_lossy())
     };
-    if let Some(odd) = files.iter().find(|f| !skips_unknown && !allowed(f)) {
+    if let Some(invalid) = files.iter().find(|f| !skips_unknown && !allowed(f)) {
         let error =
-            Diagnostic::input(format!("`{}` does not have a valid extension", odd.display()))
+            Diagnostic::input(format!("`{}` does not have a valid extension", invalid.display()))
                 .at(&ctx.task.action.place);
-        let message =
-            format!("{} does not have a valid extension: {}", odd.display(), endings.join(", "));
+        let message = format!(
+            "{} does not have a valid extension: {}",
+            invalid.display(),
+            endings.join(", ")
+        );
         return Ok(Err(Box::new(failed(&message, error))));
     }
     files.retain(allowed);

@@ -38,12 +38,12 @@ pub(crate) fn set_stats(ctx: &TaskContext<'_>, args: &Map) -> Result<ActionResul
             None => drop(kept.insert(name.clone(), value.clone())),
         }
     }
-    let said = Value::map([
+    let reported_stats = Value::map([
         ("data", data.clone().into()),
         ("per_host", Value::Bool(per_host)),
         ("aggregate", Value::Bool(aggregate)),
     ]);
-    Ok(ActionResult::ok(Map::from_iter([(Value::from("ansible_stats"), said)])))
+    Ok(ActionResult::ok(Map::from_iter([(Value::from("ansible_stats"), reported_stats)])))
 }
 
 /// Returns true if the text is a valid variable name: ASCII letters, digits and underscores, not

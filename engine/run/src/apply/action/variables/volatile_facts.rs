@@ -3,7 +3,7 @@
 use protocol::value::{Map, Value};
 
 /// Paths of volatile facts. `*` matches every element of a list.
-const VOLATILE: [&str; 15] = [
+const VOLATILE_FACTS: [&str; 15] = [
     "loadavg",
     "memfree_mb",
     "memory_mb.nocache",
@@ -22,11 +22,11 @@ const VOLATILE: [&str; 15] = [
 ];
 
 /// The entries of `date_time` that are not volatile.
-const TIME_ZONE: [&str; 3] = ["tz", "tz_dst", "tz_offset"];
+const TIME_ZONE_FACTS: [&str; 3] = ["tz", "tz_dst", "tz_offset"];
 
 /// Replaces volatile facts with unknown values.
 pub(super) fn mark_unknown(facts: &mut Map) {
-    for path in VOLATILE {
+    for path in VOLATILE_FACTS {
         let names: Vec<&str> = path.split('.').collect();
         if let Some(fact) = facts.get_mut(format!("ansible_{}", names[0]).as_str()) {
             *fact = with_unknown(fact, &names[1..], path);
@@ -36,7 +36,7 @@ pub(super) fn mark_unknown(facts: &mut Map) {
         && let Some(entries) = date_time.as_map()
     {
         let entry = |(name, value): (&Value, &Value)| {
-            let is_stable = name.as_str().is_some_and(|name| TIME_ZONE.contains(&name));
+            let is_stable = name.as_str().is_some_and(|name| TIME_ZONE_FACTS.contains(&name));
             (
                 name.clone(),
                 if is_stable { value.clone() } else { Value::unknown("the current time") },

@@ -42,8 +42,8 @@ impl Notifications {
     /// play may have been renamed since.
     fn batch_of(&self, run: &Run, host: &str, (play, handler): &(String, String)) -> Option<usize> {
         let own = self.batches_by_host.get(host)?.iter().copied();
-        let with_handler =
-            own.filter(|index| !self.batches[*index].0.handlers_called(run, handler).is_empty());
+        let with_handler = own
+            .filter(|index| !self.batches[*index].0.handlers_notified_by(run, handler).is_empty());
         with_handler.max_by_key(|index| self.batches[*index].0.instance.name == *play)
     }
 
@@ -58,7 +58,7 @@ impl Notifications {
                 host: host.to_owned(),
                 play,
                 handler: handler.1.clone(),
-                run: run.written_run().to_owned(),
+                run: run.journal_run_id().to_owned(),
             })
         };
         handlers.into_iter().filter_map(pending).collect()

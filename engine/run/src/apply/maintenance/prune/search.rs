@@ -111,7 +111,7 @@ impl Run {
         report: &RunReport,
         warnings: &GroupedWarnings,
     ) -> Result<Vec<(Login, Inspection)>> {
-        let (connection, user) = self.way(host)?;
+        let (connection, user) = self.connection_and_user(host)?;
         let mut logins = self.remotes.ways(host);
         // The login user and the `become` user may also have ledgers, regardless of which users the
         // plays ran as.
@@ -154,7 +154,7 @@ impl Run {
                 // another ledger.
                 Err(error) if report.users.contains(&user) => return Err(error),
                 Err(_) => {
-                    warnings.add(host, format!("what was applied as {user} was not read: add `-K` if becoming {user} takes a password"))
+                    warnings.add(host, format!("the ledger of {user} could not be read: add `-K` if becoming {user} requires a password"))
                 }
             }
         }

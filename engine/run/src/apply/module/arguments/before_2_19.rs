@@ -35,7 +35,7 @@ pub(super) fn convert_arguments(
                     && comes_from_composed(node, scope) =>
             {
                 let warning = Diagnostic::input(format!(
-                    "`{name}` is taken as an empty string: {EMPTY_IS_NULL}"
+                    "`{name}` is treated as an empty string: {EMPTY_IS_NULL}"
                 ));
                 ctx.run.compiler.loader.warn(warning.at(node.place()).hint(EMPTY_IS_NULL_HINT));
                 Some(Value::str(""))
@@ -64,7 +64,7 @@ pub(crate) fn convert_string(
 ) -> Option<Value> {
     let converted = parse_collection_literal(value, place)?;
     let warning = Diagnostic::input(format!(
-        "the string in `{what}` is taken as a {}: {STRING_STAYS}",
+        "the string in `{what}` is treated as a {}: {STRING_STAYS}",
         converted.reveal().type_name()
     ));
     ctx.run.compiler.loader.warn(warning.at(place).hint(STRING_STAYS_HINT));
@@ -72,7 +72,7 @@ pub(crate) fn convert_string(
 }
 
 /// Annotates an error from rendering `node` with the 2.19 changes that affect its variables.
-pub(crate) fn explain(
+pub(crate) fn add_migration_hints(
     ctx: &TaskContext<'_>,
     scope: &HostScope,
     node: &Node,

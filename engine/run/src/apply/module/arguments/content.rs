@@ -70,25 +70,25 @@ pub(crate) fn prepare(
     let remote = ["remote_src", "copy"]
         .iter()
         .find_map(|n| args.get(*n).map(|v| (*n, bool::from_value(v).unwrap_or(false))));
-    let here = match remote {
+    let is_on_controller = match remote {
         Some(("copy", copied)) => copied,
         Some((_, remote)) => !remote,
         None => true,
     };
     let source = args.get("src").map(|v| v.reveal().to_string());
-    let carried = matches!(name, "copy" | "binary" | "uri")
+    let sends_content = matches!(name, "copy" | "binary" | "uri")
         || name == "unarchive" && !source.as_deref().unwrap_or_default().contains("://");
-    if let (Some(source), true, true) = (source, here, carried) {
+    if let (Some(source), true, true) = (source, is_on_controller, sends_content) {
         if let Some(what) = args.get("src").and_then(Value::first_unknown) {
             return Ok(ModuleCall::Unknown(what.to_string()));
         }
         let path = find(ctx, scope, "files", &source)?;
-        if attach(ctx, &mut args, &source, &path)? {
-            secret(name, &mut args);
+        if attach_source(ctx, &mut args, &source, &path)? {
+            mark_content_secret(name, &mut args);
         }
     }
     if args.get("content").is_some_and(Value::has_secret) || scope.hidden {
-        secret(name, &mut args);
+        mark_content_secret(name, &mut args);
         let node = ctx
             .task
             .action
@@ -142,13 +142,13 @@ fn check_src_and_dest(name: &str, args: &Map) -> Option<(String, &'static str)> 
 
 /// Adds the redacted rendering of content with secrets as the `_covered` argument, if anything in
 /// it is redacted.
-fn add_redacted_content(args: &mut Map, sketch: Option<String>) {
-    let covered = sketch.filter(|text| text.contains(REDACTED));
-    args.extend(covered.map(|text| (REDACTED_CONTENT_ARGUMENT.into(), text.into())));
+fn add_redacted_content(args: &mut Map, redacted_text: Option<String>) {
+    let redacted = redacted_text.filter(|text| text.contains(REDACTED));
+    args.extend(redacted.map(|text| (REDACTED_CONTENT_ARGUMENT.into(), text.into())));
 }
 
 /// Sets `_secret` in the arguments if the module is `copy`, so that its content is not shown.
-fn secret(name: &str, args: &mut Map) {
+fn mark_content_secret(name: &str, args: &mut Map) {
     if name == "copy" {
         args.insert("_secret".into(), Value::Bool(true));
     }
@@ -220,7 +220,12 @@ fn attach_form_files(ctx: &TaskContext<'_>, scope: &HostScope, args: &mut Map) -
 
 /// Replaces `src` with the content hash of a controller file, or with a directory listing. Returns
 /// true if any content was encrypted.
-fn attach(ctx: &TaskContext<'_>, args: &mut Map, written: &str, path: &Path) -> Result<bool> {
+fn attach_source(
+    ctx: &TaskContext<'_>,
+    args: &mut Map,
+    written: &str,
+    path: &Path,
+) -> Result<bool> {
     let decrypt = args.get("decrypt").is_none_or(|v| bool::from_value(v).unwrap_or(true));
     let mut keep = Uploads { ctx, decrypt, encrypted: false };
     let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
@@ -283,12 +288,12 @@ impl Uploads<'_> {
     /// Makes a file available for hosts to download, decrypted if needed, and returns its content
     /// hash.
     fn file(&mut self, path: &Path) -> Result<String> {
-        self.sized(path, 0).map(|(hash, _)| hash)
+        self.file_with_size(path, 0).map(|(hash, _)| hash)
     }
 
     /// Makes a file available for hosts to download, decrypted if needed. Returns its content hash
     /// and length. `size` is the length on disk.
-    pub(super) fn sized(&mut self, path: &Path, size: u64) -> Result<(String, u64)> {
+    pub(super) fn file_with_size(&mut self, path: &Path, size: u64) -> Result<(String, u64)> {
         let contents = self.ctx.run.remotes.contents();
         if let Ok(Some((content, secret))) = planned::content(path) {
             self.encrypted |= secret;
@@ -330,19 +335,19 @@ fn template(ctx: &TaskContext<'_>, scope: &HostScope, mut args: Map) -> Result<M
         Err(error) if error.kind == Kind::Input => return Ok(ModuleCall::MissingTemplate(error)),
         found => found?,
     };
-    let (mut rendered, sketch) = render(ctx, scope, &source, &path, &mut args)?;
+    let (mut rendered, partial_text) = render(ctx, scope, &source, &path, &mut args)?;
     if let Some(what) = rendered.first_unknown() {
-        let Some(text) = sketch else { return Ok(ModuleCall::Unknown(what.to_string())) };
+        let Some(text) = partial_text else { return Ok(ModuleCall::Unknown(what.to_string())) };
         if text.contains(REDACTED) {
-            secret("copy", &mut args);
+            mark_content_secret("copy", &mut args);
         }
         args.insert(PLACEHOLDERS_ARGUMENT.into(), what.into());
         rendered = text.into();
     } else if rendered.has_secret() {
-        add_redacted_content(&mut args, sketch);
+        add_redacted_content(&mut args, partial_text);
     }
     if rendered.has_secret() || scope.hidden {
-        secret("copy", &mut args);
+        mark_content_secret("copy", &mut args);
     }
     let encoding =
         args.shift_remove("output_encoding").map(|v| v.reveal().to_string()).unwrap_or_default();
@@ -413,15 +418,18 @@ fn render(
             .keep_values(ctx.host, &Redactor::of_parts([&rendered], ctx.run.templates.vault()));
     }
     let is_unknown = rendered.first_unknown().is_some();
-    let may_sketch = (is_unknown && !ctx.run.live || rendered.has_secret())
+    let may_render_partially = (is_unknown && !ctx.run.live || rendered.has_secret())
         && !scope.hidden
         && !text.is_secret();
-    let sketch = if may_sketch {
+    let partial_text = if may_render_partially {
         ctx.run.templates.sketch_file(&text, &options, &scope.shared())
     } else {
         None
     };
-    Ok((if text.is_secret() && !is_unknown { rendered.into_secret() } else { rendered }, sketch))
+    Ok((
+        if text.is_secret() && !is_unknown { rendered.into_secret() } else { rendered },
+        partial_text,
+    ))
 }
 
 /// `k8s`: if `src` names a file in the role's or playbook's `files` directory, loads it as the

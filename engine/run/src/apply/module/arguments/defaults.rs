@@ -19,7 +19,7 @@ const DEFAULT_SHELL: &str = "/bin/sh";
 /// Completes a module's arguments. For `shell`, adds the shell selected by a variable or the
 /// configuration. For `package` and `service`, adds the defaults of the backend module, which a
 /// variable may also select.
-pub(crate) fn complete(
+pub(crate) fn complete_arguments(
     ctx: &TaskContext<'_>,
     scope: &HostScope,
     module: &str,
@@ -90,12 +90,12 @@ fn defaults_apply_to(name: &str, called: &str, near: &Path) -> bool {
         return name.strip_prefix("ansible.legacy.").unwrap_or(name) == plain;
     }
     let is_full = |name: &str| name.split('.').count() > 2;
-    let are_apart = is_full(name)
+    let are_different_modules = is_full(name)
         && is_full(called)
         && name != called
         && !known_module(name)
         && !known_module(called);
-    short_name(name) == short_name(called) && !are_apart || is_same(name, called, near)
+    short_name(name) == short_name(called) && !are_different_modules || is_same(name, called, near)
 }
 
 /// Returns a module's `module_defaults`. Entries under its own name override those under its

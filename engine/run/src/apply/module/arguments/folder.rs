@@ -38,7 +38,7 @@ pub(super) fn listing(
         above: Vec::new(),
         listing: ListingBuilder::default(),
     };
-    walk.folder(folder, prefix)?;
+    walk.add_directory(folder, prefix)?;
     Ok(walk.listing.finish())
 }
 
@@ -57,12 +57,12 @@ pub(super) fn fragments(uploads: &mut Uploads<'_>, folder: &Path) -> Result<Valu
 }
 
 impl Walk<'_, '_> {
-    /// Adds a directory and its contents to the listing under the path `beneath`, files first.
-    fn folder(&mut self, folder: &Path, beneath: &Path) -> Result<()> {
+    /// Adds a directory and its contents to the listing under the path `prefix`, files first.
+    fn add_directory(&mut self, folder: &Path, prefix: &Path) -> Result<()> {
         let unread = |e: std::io::Error| unreadable(folder, &e);
-        if !beneath.as_os_str().is_empty() {
+        if !prefix.as_os_str().is_empty() {
             let mode = std::fs::metadata(folder).map_err(unread)?.permissions().mode() & 0o7777;
-            self.add(&Listed { path: beneath.into(), mode, kind: ListedKind::Directory })?;
+            self.add(&Listed { path: prefix.into(), mode, kind: ListedKind::Directory })?;
         }
         self.above.push(folder.canonicalize().map_err(unread)?);
         let mut all = Vec::new();
@@ -74,13 +74,13 @@ impl Walk<'_, '_> {
         // As in Ansible, files come before directories.
         all.sort();
         for (is_folder, path, is_link) in all {
-            let inner = beneath.join(path.file_name().unwrap_or_default());
-            if is_link && let Some(target) = self.kept_link(&path) {
+            let inner = prefix.join(path.file_name().unwrap_or_default());
+            if is_link && let Some(target) = self.preserved_link_target(&path) {
                 self.add(&Listed { path: inner, mode: 0o777, kind: ListedKind::Link(target) })?;
                 continue;
             }
             if is_folder {
-                self.folder(&path, &inner)?;
+                self.add_directory(&path, &inner)?;
                 continue;
             }
             let found = std::fs::metadata(&path).map_err(|e| unreadable(&path, &e))?;
@@ -91,7 +91,7 @@ impl Walk<'_, '_> {
                 ));
                 return Err(Box::new(error));
             }
-            let (hash, size) = self.uploads.sized(&path, found.len())?;
+            let (hash, size) = self.uploads.file_with_size(&path, found.len())?;
             self.add(&Listed {
                 path: inner,
                 mode: found.permissions().mode() & 0o7777,
@@ -104,10 +104,10 @@ impl Walk<'_, '_> {
 
     /// Returns a symbolic link's target if it is to be copied as a link: links are not followed, or
     /// this one dangles or forms a cycle.
-    fn kept_link(&self, path: &Path) -> Option<PathBuf> {
+    fn preserved_link_target(&self, path: &Path) -> Option<PathBuf> {
         let target = std::fs::read_link(path).ok()?;
         let is_kept = !self.follow
-            || path.canonicalize().is_ok_and(|real| self.above.contains(&real))
+            || path.canonicalize().is_ok_and(|canonical| self.above.contains(&canonical))
             || !path.exists();
         is_kept.then_some(target)
     }
@@ -121,13 +121,15 @@ impl Walk<'_, '_> {
             return Ok(());
         }
         let error = Diagnostic::input(format!(
-            "the folder `{}` holds too much to be copied file by file",
+            "the directory `{}` is too large to copy file by file",
             self.root.display()
         ));
-        let most = format!(
+        let limit_hint = format!(
             "at most {MAX_ENTRIES} files and folders, whose names and digests take no more than {} MiB",
             MAX_LISTING_BYTES >> 20
         );
-        Err(Box::new(error.note(most).hint("pack it and use `unarchive`, or use `synchronize`")))
+        Err(Box::new(
+            error.note(limit_hint).hint("archive it and use `unarchive`, or use `synchronize`"),
+        ))
     }
 }

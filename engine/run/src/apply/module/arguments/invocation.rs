@@ -32,7 +32,7 @@ pub(crate) fn invocation(module: &Module, args: &Map) -> Value {
                 NO_LOG_PLACEHOLDER.into()
             }
             Some(value) => value.clone(),
-            None => argument.default.map_or(Value::Null, written),
+            None => argument.default.map_or(Value::Null, parse_declared_default),
         };
         reported.insert(argument.name.into(), value);
     }
@@ -41,7 +41,7 @@ pub(crate) fn invocation(module: &Module, args: &Map) -> Value {
 
 /// Parses the Rust source of a default in a module's declaration. Returns null unless it is a
 /// boolean, integer or string literal.
-fn written(default: &str) -> Value {
+fn parse_declared_default(default: &str) -> Value {
     let text = default.strip_suffix(".to_string()").unwrap_or(default);
     match (text, text.parse::<i64>()) {
         ("true", _) => Value::Bool(true),

@@ -24,8 +24,8 @@ pub(crate) fn names(args: &Map) -> Vec<String> {
 
 /// Sets `needed` on newly installed packages that `names` does not list, as they are dependencies.
 /// If it lists none of them, the task may have named a virtual package, and none is marked.
-pub(crate) fn mark(changes: &mut [Change], names: &[String]) {
-    let is_asked = |change: &Change| names.iter().any(|name| asks_for(name, &change.name));
+pub(crate) fn mark_dependencies(changes: &mut [Change], names: &[String]) {
+    let is_asked = |change: &Change| names.iter().any(|name| refers_to_package(name, &change.name));
     let is_package = |change: &Change| change.kind == "package" && change.action == Action::Create;
     if changes.iter().any(|change| is_package(change) && is_asked(change)) {
         changes
@@ -37,7 +37,7 @@ pub(crate) fn mark(changes: &mut [Change], names: &[String]) {
 
 /// Returns true if `name` refers to `package`, possibly with a version or architecture, or as a
 /// package file name.
-fn asks_for(name: &str, package: &str) -> bool {
+fn refers_to_package(name: &str, package: &str) -> bool {
     let package = package.split(':').next().unwrap_or(package);
     let is_version = |rest: &str| {
         rest.strip_prefix('-').is_some_and(|rest| rest.starts_with(|c: char| c.is_ascii_digit()))
@@ -73,7 +73,7 @@ mod tests {
             let mut changes: Vec<Change> = ["curl", "libcurl:amd64", "nginx", "nginx-light"]
                 .map(|name| Change::new(Action::Create, "package", name))
                 .into();
-            mark(&mut changes, &names(args.as_map().unwrap_or(&Map::default())));
+            mark_dependencies(&mut changes, &names(args.as_map().unwrap_or(&Map::default())));
             let asked: Vec<&str> = changes
                 .iter()
                 .filter(|change| !change.needed)

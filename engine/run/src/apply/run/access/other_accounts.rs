@@ -38,16 +38,16 @@ impl Run {
     /// it does. `None` means the configured port.
     pub(super) async fn other_account(
         &self,
-        ways: &[Login],
+        logins: &[Login],
         ports: &[Option<u16>],
     ) -> Option<(String, Option<u16>)> {
-        let (connection, _) = ways.first().filter(|_| !ports.is_empty())?;
-        for account in self.accounts(ways).await {
+        let (connection, _) = logins.first().filter(|_| !ports.is_empty())?;
+        for account in self.accounts(logins).await {
             for port in ports {
                 let mut fresh = connection.anew();
                 let ssh = fresh.kind.ssh_mut()?;
                 (ssh.user, ssh.port) = (Some(account.name.clone()), port.or(ssh.port));
-                let is_usable = self.is_administrator(&fresh, &account, ways).await;
+                let is_usable = self.is_administrator(&fresh, &account, logins).await;
                 self.remotes.reset(&fresh).await;
                 tracing::debug!(
                     host = connection.host,
@@ -65,8 +65,8 @@ impl Run {
     }
 
     /// Lists candidate accounts over a connection that is still open.
-    async fn accounts(&self, ways: &[Login]) -> Vec<Account> {
-        for (connection, user) in ways {
+    async fn accounts(&self, logins: &[Login]) -> Vec<Account> {
+        for (connection, user) in logins {
             let own = connection.kind.ssh().and_then(|ssh| ssh.user.as_deref());
             let Ok(Ok(output)) = tokio::time::timeout(
                 ATTEMPT_TIMEOUT,
@@ -125,7 +125,7 @@ impl Run {
         &self,
         connection: &Connection,
         account: &Account,
-        ways: &[Login],
+        logins: &[Login],
     ) -> bool {
         let prints = async |user: Option<&Become>, line: &str, expected: &str| {
             let output =
@@ -136,10 +136,10 @@ impl Run {
         if !prints(None, "id -un", &account.name).await {
             return false;
         }
-        let escalation = ways
+        let escalation = logins
             .iter()
             .find_map(|(_, user)| user.clone())
-            .or_else(|| self.becoming(&connection.host).ok());
+            .or_else(|| self.configured_become_user(&connection.host).ok());
         let root = escalation.map(|escalation| Become { user: "root".into(), ..escalation });
         account.has_sudo_password || prints(root.as_ref(), "id -u", "0").await
     }

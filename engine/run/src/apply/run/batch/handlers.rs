@@ -24,11 +24,11 @@ impl Batch {
         // A resumed run replays the steps up to the first unfinished one, and those notify their
         // handlers again. Later steps run from scratch, so they may find nothing to change and
         // notify nothing.
-        let waiting = run.resumed_run().filter(|_| !run.records.journal.is_beyond(host));
+        let waiting = run.resumed_run().filter(|_| !run.records.journal.is_past_resume_point(host));
         for PendingHandler { handler, run: by, .. } in
             run.remotes.take_owed(host, &self.instance.name, waiting)
         {
-            let found = self.handlers_called(run, &handler);
+            let found = self.handlers_notified_by(run, &handler);
             if found.is_empty() {
                 continue;
             }
@@ -44,24 +44,24 @@ impl Batch {
     /// Removes a handler that has run from the host's record of pending handlers. In a resumed run,
     /// this waits until the host has reached new steps: before that, only an earlier run of the
     /// handler was found, and it may have been notified again since.
-    pub(crate) async fn handled(&self, run: &Run, host: &str, number: usize) {
+    pub(crate) async fn clear_pending_handler(&self, run: &Run, host: &str, number: usize) {
         let names = run.progress.settle(host, number);
-        if run.live && run.settings.remembers && run.records.journal.is_beyond(host) {
+        if run.live && run.settings.remembers && run.records.journal.is_past_resume_point(host) {
             run.remotes.handled(host, &self.instance.name, &names).await;
         }
     }
 
     /// Removes the handlers that have run from each host's record of pending handlers, at the end
     /// of the batch.
-    pub(crate) async fn settle(&self, run: &Run) {
+    pub(crate) async fn clear_finished_handlers(&self, run: &Run) {
         for host in &self.instance.batch {
-            self.settle_host(run, host, true).await;
+            self.clear_finished_handlers_on(run, host, true).await;
         }
     }
 
     /// Removes the handlers that have run from one host's record of pending handlers. `whole` is
     /// true if the host has finished the play.
-    pub(crate) async fn settle_host(&self, run: &Run, host: &str, whole: bool) {
+    pub(crate) async fn clear_finished_handlers_on(&self, run: &Run, host: &str, whole: bool) {
         if run.live && run.settings.remembers {
             // A failed host may not have reached all the steps that notified them.
             let has_failed = run.progress.gone(host).is_some_and(|exit| exit != HostExit::Ended);
@@ -72,7 +72,12 @@ impl Batch {
 
     /// Removes names from the host's record of pending handlers, if `changed_when` kept the task
     /// that recorded them from notifying.
-    pub(crate) async fn withdraw(&self, run: &Run, host: &str, mut names: Vec<String>) {
+    pub(crate) async fn withdraw_notifications(
+        &self,
+        run: &Run,
+        host: &str,
+        mut names: Vec<String>,
+    ) {
         if run.live && run.settings.remembers {
             names.retain(|name| !run.progress.is_pending(host, name));
             run.remotes.withdraw(host, &self.instance.name, &names).await;
@@ -86,18 +91,18 @@ impl Batch {
         items: &[(playbook::Item, Context)],
     ) -> Result<()> {
         let handlers = run.compiler.handlers(&run.fleet, &self.instance, items, 0)?;
-        lock(&self.handlers).include(handlers, &|step| self.own_name(run, step, false));
+        lock(&self.handlers).include(handlers, &|step| self.render_handler_name(run, step, false));
         Ok(())
     }
 
     /// Returns the numbers of the handlers that a name notifies.
-    pub(crate) fn handlers_called(&self, run: &Run, name: &str) -> Vec<usize> {
-        lock(&self.handlers).notified_by(name, &|step| self.own_name(run, step, true))
+    pub(crate) fn handlers_notified_by(&self, run: &Run, name: &str) -> Vec<usize> {
+        lock(&self.handlers).notified_by(name, &|step| self.render_handler_name(run, step, true))
     }
 
     /// Renders the name of a handler. If that fails, the handler can only be notified by a topic
     /// that it listens to.
-    fn own_name(&self, run: &Run, step: &Step, warns: bool) -> Option<String> {
+    fn render_handler_name(&self, run: &Run, step: &Step, warns: bool) -> Option<String> {
         let task = step.task()?;
         let written = task.name.as_ref()?;
         let scope = HostScope::of_run(&run.fleet)
@@ -109,12 +114,12 @@ impl Batch {
                 if warns && task.listen.is_none() {
                     let text = written.as_str().unwrap_or_default();
                     let warning = Diagnostic::input(format!(
-                        "the name of the handler `{text}` cannot be rendered, and it listens to nothing"
+                        "the name of the handler `{text}` cannot be rendered, and the handler has no `listen` topic"
                     ));
                     let why = "because it has no listen topics and the name could not be templated (host-specific variables are not \
                                supported in handler names). The error";
-                    let said = format!("Handler '{text}' is unusable {why}: {}", error.summary);
-                    run.warn(warning.at(written.place()).note(error.summary.clone()).said(said));
+                    let message = format!("Handler '{text}' is unusable {why}: {}", error.summary);
+                    run.warn(warning.at(written.place()).note(error.summary.clone()).said(message));
                 }
                 None
             }

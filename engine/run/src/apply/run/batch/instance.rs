@@ -28,7 +28,7 @@ pub(crate) fn instance(
     let vars = vars.into_iter().chain(rendered).collect();
     // Hosts that failed in an earlier batch or play are excluded. A host ended by `meta` is listed
     // again in the next batch.
-    let gone = all_hosts
+    let departed = all_hosts
         .iter()
         .filter(|h| run.progress.gone(h).is_some_and(|exit| exit != HostExit::Ended))
         .cloned()
@@ -43,7 +43,7 @@ pub(crate) fn instance(
         used: RwLock::default(),
         all_hosts,
         batch,
-        gone: RwLock::new(gone),
+        gone: RwLock::new(departed),
         shown: Mutex::default(),
         dir: dir.to_path_buf(),
     };

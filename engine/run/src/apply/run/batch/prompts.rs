@@ -73,9 +73,9 @@ pub(crate) fn answers(run: &Run, used: &PlayUse, vars: &Vars) -> Result<(Map, Va
     Ok((data, sources))
 }
 
-/// Returns a boolean option of a prompt, or `usual` if it is missing or not a boolean.
-fn flag(prompt: &Node, key: &str, usual: bool) -> bool {
-    prompt.get(key).map_or(usual, |v| bool::from_value(&v.raw()).unwrap_or(usual))
+/// Returns a boolean option of a prompt, or `default` if it is missing or not a boolean.
+fn flag(prompt: &Node, key: &str, default: bool) -> bool {
+    prompt.get(key).map_or(default, |v| bool::from_value(&v.raw()).unwrap_or(default))
 }
 
 /// Returns the value of one prompt: cached, typed in, or its default if the run is not interactive.

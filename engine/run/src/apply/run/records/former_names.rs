@@ -72,7 +72,7 @@ fn former_host_name(
         return None;
     }
     names.retain(|(name, _)| !inventory.hosts.contains_key(*name));
-    let last = names.iter().max_by_key(|(_, began)| *began)?;
+    let last = names.iter().max_by_key(|(_, started_at)| *started_at)?;
     // If there are several former names, the host could be any of them.
     names.iter().all(|(name, _)| name == &last.0).then(|| (last.0.to_owned(), last.1.to_owned()))
 }
@@ -146,7 +146,7 @@ impl Run {
             self.remotes
                 .take_ledger_names(host)
                 .await
-                .is_some_and(|names| !names.iter().any(|name| self.may_be_own(host, name)))
+                .is_some_and(|names| !names.iter().any(|name| self.may_be_former_name(host, name)))
         };
         if !is_complete(&report) || has_no_former_name().await {
             return Some(inspect(report).await);
@@ -175,7 +175,7 @@ impl Run {
                 .similar
                 .iter()
                 .filter(|known| is_complete(&report) && !formerly.contains(&known.name));
-            similar.for_each(|known| self.note_if_likely(host, known));
+            similar.for_each(|known| self.warn_if_likely_renamed(host, known));
             let redactor = Redactor::of_names(&inspection.secrets);
             inspection.conflicts.iter().for_each(|conflict| {
                 self.records.former_names.likely.add(host, redactor.text(conflict))
@@ -214,7 +214,7 @@ impl Run {
 
     /// Returns true if `name` may be a former name of this project, or of this host because it is
     /// no longer in the inventory.
-    fn may_be_own(&self, host: &str, name: &Name) -> bool {
+    fn may_be_former_name(&self, host: &str, name: &Name) -> bool {
         match (name.host == host, self.settings.project.as_ref() == Some(&name.project)) {
             (false, true) => {
                 !language::locks::read(&self.fleet.inventory).hosts.contains_key(&name.host)
@@ -228,7 +228,7 @@ impl Run {
     /// former host name is reported either way.
     fn is_own(&self, host: &str, known: &Known) -> bool {
         let Known { name, tasks, same, missing, last } = known;
-        if !self.may_be_own(host, name) {
+        if !self.may_be_former_name(host, name) {
             return false;
         }
         // Both the declared and the recorded tasks would have to change at once for this to be
@@ -237,9 +237,9 @@ impl Run {
         if name.host != host {
             let until = if last.is_empty() { String::new() } else { format!(" until {last}") };
             let what = if fits {
-                "what was applied there under that name is taken over"
+                "resources applied under that name are taken over"
             } else {
-                "what was applied there under that name stays"
+                "resources applied under that name are left in place"
             };
             self.warn(Diagnostic::input(format!(
                 "{host} was known as {}{until}: {what}",
@@ -251,7 +251,7 @@ impl Run {
 
     /// Adds a warning if another project, which is not taken over, is probably this one under a
     /// former name.
-    fn note_if_likely(&self, host: &str, known: &Known) {
+    fn warn_if_likely_renamed(&self, host: &str, known: &Known) {
         let Known { name, same, missing, .. } = known;
         let project = self.settings.project.as_deref().unwrap_or_default();
         let playbook = |project: &str| project.rsplit('/').next().map(str::to_owned);
@@ -262,7 +262,7 @@ impl Run {
             );
             let hints = vec![
                 format!(
-                    "if it was renamed, or got a repository: `engine project rename '{}' '{project}'`, with your `-i`",
+                    "if the project was renamed or moved into a repository: `engine project rename '{}' '{project}'`, with your `-i`",
                     name.project
                 ),
                 format!(

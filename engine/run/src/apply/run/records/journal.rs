@@ -24,9 +24,9 @@ pub(crate) struct Journal {
 #[derive(Default)]
 pub(crate) struct HostJournal {
     /// How often each step has occurred so far, by its digest.
-    pub(crate) met: HashMap<String, u32>,
+    pub(crate) occurrences: HashMap<String, u32>,
     /// True once the host has reached a step that was not finished in the resumed run.
-    pub(crate) beyond: bool,
+    pub(crate) is_past_resume: bool,
     /// The finished steps of the current task.
     pub(crate) taken: Vec<FinishedStep>,
 }
@@ -81,32 +81,33 @@ impl Journal {
     }
 
     /// Returns true if the host has reached a step that was not finished in the resumed run.
-    pub(crate) fn is_beyond(&self, host: &str) -> bool {
-        self.with(host, |trail| trail.beyond)
+    pub(crate) fn is_past_resume_point(&self, host: &str) -> bool {
+        self.with(host, |journal| journal.is_past_resume)
     }
 
     /// Returns the number of steps that the current task has finished on a host.
     pub(crate) fn taken(&self, host: &str) -> usize {
-        self.with(host, |trail| trail.taken.len())
+        self.with(host, |journal| journal.taken.len())
     }
 
     /// Discards the steps of the last attempt, because the task is being retried.
-    pub(crate) fn try_again(&self, host: &str, taken: usize) {
-        self.with(host, |trail| trail.taken.truncate(taken));
+    pub(crate) fn discard_attempt(&self, host: &str, taken: usize) {
+        self.with(host, |journal| journal.taken.truncate(taken));
     }
 
-    /// Discards all but the first `but` finished steps of the current task and releases their
+    /// Discards all but the first `keep` finished steps of the current task and releases their
     /// occurrence numbers, because they will run again.
-    pub(crate) fn void(&self, host: &str, but: usize) {
-        let void = self.with(host, |trail| trail.taken.split_off(but.min(trail.taken.len())));
+    pub(crate) fn discard_steps_after(&self, host: &str, keep: usize) {
+        let void =
+            self.with(host, |journal| journal.taken.split_off(keep.min(journal.taken.len())));
         void.iter().for_each(|taken| self.forget(&taken.step));
     }
 
     /// Decrements the occurrence count of a step, so that it gets the same ID when it runs again.
     fn forget(&self, step: &Step) {
         let words = step.id.rsplit_once('-').map_or("", |(words, _)| words);
-        self.with(&step.host, |trail| {
-            trail.met.get_mut(words).into_iter().for_each(|count| *count -= 1)
+        self.with(&step.host, |journal| {
+            journal.occurrences.get_mut(words).into_iter().for_each(|count| *count -= 1)
         });
     }
 
@@ -121,9 +122,10 @@ impl Journal {
     ) {
         let reads = modules::registry::only_reads(module);
         let failed = matches!(response.status, Status::Failed(_));
-        self.with(&step.host.clone(), |trail| {
-            trail.beyond |= !response.earlier.is_some_and(|earlier| earlier.finished) && !reads;
-            trail.taken.push(FinishedStep {
+        self.with(&step.host.clone(), |journal| {
+            journal.is_past_resume |=
+                !response.earlier.is_some_and(|earlier| earlier.finished) && !reads;
+            journal.taken.push(FinishedStep {
                 connection: target.connection.clone(),
                 user: target.user.clone(),
                 step,
@@ -136,7 +138,7 @@ impl Journal {
 impl Run {
     /// Returns the run ID under which hosts record steps: that of the resumed run if there is one,
     /// and otherwise this run's.
-    pub(crate) fn written_run(&self) -> &str {
+    pub(crate) fn journal_run_id(&self) -> &str {
         self.records.journal.resumed.get().map_or_else(|| self.records.started.id(), String::as_str)
     }
 
@@ -148,16 +150,18 @@ impl Run {
     /// Resumes this project's last interrupted run.
     pub(crate) async fn resume(&self, hosts: &IndexSet<String>) -> Result<(), Vec<Diagnostic>> {
         let project = self.settings.project.clone().unwrap_or_default();
-        let found =
-            futures::future::join_all(hosts.iter().map(|host| self.broken(host, &project))).await;
+        let found = futures::future::join_all(
+            hosts.iter().map(|host| self.interrupted_runs(host, &project)),
+        )
+        .await;
         // If a host is unreachable, its first task reports that. Run IDs start with a timestamp, so
         // the maximum is the latest.
         let Some(last) = found.iter().flatten().flatten().max().cloned() else {
-            let unasked: Vec<Diagnostic> =
+            let query_errors: Vec<Diagnostic> =
                 found.into_iter().filter_map(Result::err).map(|error| *error).collect();
-            if !unasked.is_empty() {
+            if !query_errors.is_empty() {
                 // A host that could not be queried may still have an interrupted run.
-                return Err(unasked);
+                return Err(query_errors);
             }
             let error = Diagnostic::new(
                 Kind::Input,
@@ -165,29 +169,29 @@ impl Run {
             );
             return Err(vec![error.hint("omit `--resume` to run all tasks")]);
         };
-        self.go_on_with(last, project, hosts.iter().zip(&found));
+        self.resume_run(last, project, hosts.iter().zip(&found));
         Ok(())
     }
 
     /// Makes this run resume the run with ID `run`. `found` lists the hosts, each with the IDs of
     /// its interrupted runs.
-    pub(crate) fn go_on_with<'a>(
+    pub(crate) fn resume_run<'a>(
         &self,
         run: String,
         project: String,
         found: impl Iterator<Item = (&'a String, &'a Result<Vec<String>>)>,
     ) {
-        let knows =
+        let has_run =
             |runs: &Result<Vec<String>>| runs.as_ref().is_ok_and(|runs| runs.contains(&run));
-        let hosts = found.filter(|(_, runs)| knows(runs)).map(|(host, _)| host.clone()).collect();
+        let hosts = found.filter(|(_, runs)| has_run(runs)).map(|(host, _)| host.clone()).collect();
         self.remotes.resume(ResumedRun { project, run: run.clone(), hosts });
         // This is only called once, so it cannot fail.
         let _ = self.records.journal.resumed.set(run);
     }
 
     /// Queries a host for the IDs of the project's interrupted runs.
-    pub(crate) async fn broken(&self, host: &str, project: &str) -> Result<Vec<String>> {
-        let (connection, _) = self.way(host)?;
+    pub(crate) async fn interrupted_runs(&self, host: &str, project: &str) -> Result<Vec<String>> {
+        let (connection, _) = self.connection_and_user(host)?;
         let _slot = self.limits.forks.acquire().await;
         self.remotes.broken(&connection, None, project).await
     }
@@ -195,7 +199,7 @@ impl Run {
     /// Ends a task's journal steps on a host. If something failed but the host continues
     /// (`continues`), marks them as final so that a resumed run does not repeat them.
     pub(crate) async fn end_task(&self, host: &str, continues: bool, failed: bool) {
-        let taken = self.records.journal.with(host, |trail| std::mem::take(&mut trail.taken));
+        let taken = self.records.journal.with(host, |journal| std::mem::take(&mut journal.taken));
         if self.live && continues && (failed || taken.iter().any(|taken| taken.failed)) {
             for FinishedStep { connection, user, step, .. } in taken {
                 self.remotes.stand(&connection, user.as_ref(), step).await;

@@ -37,11 +37,11 @@ pub(crate) struct RunStart {
 impl RunStart {
     /// Creates the ID and start time for a run that starts now.
     pub(crate) fn now() -> RunStart {
-        let began = plan::saved::now();
+        let started_at = plan::saved::now();
         let digits = std::process::id() & 0xffff;
         RunStart {
-            id: format!("{}-{digits:04x}", began.replace([':', '-'], "")),
-            began,
+            id: format!("{}-{digits:04x}", started_at.replace([':', '-'], "")),
+            began: started_at,
             instant: Instant::now(),
         }
     }
@@ -112,18 +112,18 @@ impl Run {
 
     /// Marks a saved plan as applied on its hosts, so that no copy of it can be applied again.
     /// Fails if it is already marked.
-    pub(crate) async fn use_up(
+    pub(crate) async fn mark_plan_applied(
         &self,
         plan: &ReviewedPlan,
         hosts: &IndexSet<String>,
     ) -> Result<(), Vec<Diagnostic>> {
         let (name, claim) = (plan.name(), self.claim(String::new()));
-        let use_up = async |host: &String| -> language::diagnostic::Result<Option<String>> {
-            let (connection, _) = self.way(host)?;
+        let mark_applied = async |host: &String| -> language::diagnostic::Result<Option<String>> {
+            let (connection, _) = self.connection_and_user(host)?;
             let _slot = self.limits.forks.acquire().await;
             self.remotes.use_plan(&connection, &name, &claim).await
         };
-        let earlier_uses = futures::future::join_all(hosts.iter().map(use_up)).await;
+        let earlier_uses = futures::future::join_all(hosts.iter().map(mark_applied)).await;
         if earlier_uses.iter().any(|earlier_uses| matches!(earlier_uses, Ok(Some(_)))) {
             return self.refuse_again(plan, hosts.iter().map(String::as_str)).await;
         }
@@ -150,13 +150,15 @@ impl Run {
             .progress
             .counts()
             .into_iter()
-            .filter(|(.., gone)| *gone == Some(HostExit::Unreachable))
+            .filter(|(.., host_exit)| *host_exit == Some(HostExit::Unreachable))
             .map(|(host, ..)| host)
             .collect();
         let find = async |host: &str| {
             // Skip hosts that were just found unreachable.
-            let (connection, _) =
-                self.way(host).ok().filter(|_| !lost.iter().any(|lost| lost == host))?;
+            let (connection, _) = self
+                .connection_and_user(host)
+                .ok()
+                .filter(|_| !lost.iter().any(|lost| lost == host))?;
             let _slot = self.limits.forks.acquire().await;
             self.remotes.find_plan(&connection, &name).await.ok()
         };
@@ -177,7 +179,7 @@ impl Run {
             .progress
             .counts()
             .into_iter()
-            .map(|(host, counts, gone)| self.host_run(host, counts, gone))
+            .map(|(host, counts, host_exit)| self.host_run(host, counts, host_exit))
             .collect();
         if self.settings.prune.is_some() {
             // Nothing is declared for a host without a play.
@@ -199,7 +201,7 @@ impl Run {
             .or_else(|| self.settings.prune.as_ref().map(|_| (Counts::default(), None)));
         run.hosts = counts
             .into_iter()
-            .map(|(counts, gone)| self.host_run(host.to_owned(), counts, gone))
+            .map(|(counts, host_exit)| self.host_run(host.to_owned(), counts, host_exit))
             .collect();
         Some(run)
     }
@@ -222,11 +224,11 @@ impl Run {
 
     /// Builds a host's part of the run's ledger entry: its counts, its former names, and whether
     /// the whole project was applied to it.
-    fn host_run(&self, host: String, counts: Counts, gone: Option<HostExit>) -> HostRun {
+    fn host_run(&self, host: String, counts: Counts, host_exit: Option<HostExit>) -> HostRun {
         let undone = counts.failed + counts.unreachable + counts.undecided + counts.rescued;
         let complete = self.settings.whole
             && !self.stopped()
-            && matches!(gone, None | Some(HostExit::Ended))
+            && matches!(host_exit, None | Some(HostExit::Ended))
             && undone == 0;
         let formerly = self.records.former_names.formerly(&host);
         HostRun {
@@ -246,7 +248,7 @@ impl Run {
                 .progress
                 .counts()
                 .iter()
-                .all(|(_, _, gone)| matches!(gone, None | Some(HostExit::Ended)))
+                .all(|(_, _, host_exit)| matches!(host_exit, None | Some(HostExit::Ended)))
     }
 
     /// Renames a project in the hosts' ledgers, or removes it if `to` is `None`. Returns the number
@@ -259,12 +261,13 @@ impl Run {
     ) -> Vec<(String, language::diagnostic::Result<usize>)> {
         let one = async |host: &String| {
             let rename = async {
-                let (connection, user) = self.way(host)?;
+                let (connection, user) = self.connection_and_user(host)?;
                 let _slot = self.limits.forks.acquire().await;
                 let count = self.remotes.rename_project(&connection, None, project, to).await?;
                 // Also rename what plays did as root, even if the command line does not enable
                 // `become`.
-                let Some(other) = user.clone().or_else(|| self.becoming(host).ok()) else {
+                let Some(other) = user.clone().or_else(|| self.configured_become_user(host).ok())
+                else {
                     return Ok(count);
                 };
                 match self.remotes.rename_project(&connection, Some(&other), project, to).await {
@@ -310,13 +313,13 @@ impl Run {
     pub async fn write_down(&self, well: bool) {
         let Some(run) = self.ledger_run() else { return };
         futures::future::join_all(run.hosts.iter().map(|own| self.send_report(&own.host))).await;
-        for trouble in self.remotes.write_down(&run, well).await {
-            self.warn(language::diagnostic::Diagnostic::input(trouble));
+        for problem_text in self.remotes.write_down(&run, well).await {
+            self.warn(language::diagnostic::Diagnostic::input(problem_text));
         }
         let Some(plan) = self.more.plan.as_ref().filter(|_| well) else { return };
         let (name, hosts) = (plan.name(), self.progress.counts());
         let finish = async |host: &str| {
-            let (connection, _) = self.way(host).ok()?;
+            let (connection, _) = self.connection_and_user(host).ok()?;
             // If this fails, applying the plan again is still refused.
             self.remotes.finish_plan(&connection, &name).await.ok()
         };

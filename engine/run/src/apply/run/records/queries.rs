@@ -79,7 +79,7 @@ impl Run {
     pub(crate) fn report_of(&self, host: &str) -> Option<RunReport> {
         let mut report = RunReport::of(self.ledger_run_of(host)?);
         let mut skipped = self.progress.declared(host);
-        lock(&self.compiler.left_out).iter().for_each(|task| skipped.pass_unrendered(task));
+        lock(&self.compiler.left_out).iter().for_each(|task| skipped.add_unrendered_task(task));
         (report.skipped, report.is_interrupted) = (skipped.0, self.stopped());
         if let Some(own) = lock(&self.records.ledger_use.0).get(host) {
             report.users = own
@@ -128,7 +128,10 @@ impl Run {
         }
         Ok((
             connection.clone(),
-            Some(Become { user: user.to_owned(), ..self.becoming(&connection.host)? }),
+            Some(Become {
+                user: user.to_owned(),
+                ..self.configured_become_user(&connection.host)?
+            }),
         ))
     }
 }

@@ -38,7 +38,7 @@ impl DeclaredTasks {
         self.0.add(describe(task, name, place));
     }
 
-    pub(crate) fn pass_item(&mut self, task: &Task, name: &TaskName, item: &str) {
+    pub(crate) fn record_skipped_item(&mut self, task: &Task, name: &TaskName, item: &str) {
         self.0.add_item(describe(task, &name.name, &name.place), item);
     }
 
@@ -53,7 +53,7 @@ impl DeclaredTasks {
     }
 
     /// Adds a task whose name was never rendered.
-    pub(super) fn pass_unrendered(&mut self, task: &Task) {
+    pub(super) fn add_unrendered_task(&mut self, task: &Task) {
         let (name, place) = unrendered(task);
         self.pass(task, name, &place);
     }

@@ -12,7 +12,7 @@ use transport::bus::RunRecord;
 impl Run {
     /// Stores the data that another controller needs to take over this apply on the message bus, if
     /// the bus has peers. If the run depends on interactive input, warns instead.
-    pub(crate) async fn keep_on_bus(&self, playbooks: &[PathBuf]) {
+    pub(crate) async fn publish_takeover_data(&self, playbooks: &[PathBuf]) {
         let Some(bus) = self
             .remotes
             .bus()
@@ -20,17 +20,17 @@ impl Run {
         else {
             return;
         };
-        let alone = "if this machine fails, no standby controller will resume this run";
+        let warning_text = "if this machine fails, no standby controller will resume this run";
         let Some(command) = &self.more.command else { return };
         if !command.is_whole || self.settings.prompts.were_answered() {
             return self.warn(
-                Diagnostic::input(alone)
+                Diagnostic::input(warning_text)
                     .note("the run uses answers to prompts, which never leave this machine"),
             );
         }
         let root = repository(&command.folder).unwrap_or(&command.folder);
         let record = RunRecord {
-            run: self.written_run().to_owned(),
+            run: self.journal_run_id().to_owned(),
             by: remote::somebody(),
             project: project::Project::of(playbooks).name,
             commit: project::commit(&command.folder),
@@ -40,7 +40,7 @@ impl Run {
         };
         match bus.keep(record).await {
             Ok(kept) => *self.records.heartbeat.lock().await = kept,
-            Err(error) => self.warn(error.note(alone)),
+            Err(error) => self.warn(error.note(warning_text)),
         }
     }
 
@@ -58,16 +58,18 @@ impl Run {
     /// Returns an error of kind `Applied` if no host records the run as interrupted, because it had
     /// changed nothing yet or has finished. If some hosts could not be queried, returns their
     /// errors instead.
-    pub(crate) async fn take_up(
+    pub(crate) async fn take_over(
         &self,
         run: &str,
         hosts: &IndexSet<String>,
     ) -> Result<(), Vec<Diagnostic>> {
         let project = self.settings.project.clone().unwrap_or_default();
-        let found =
-            futures::future::join_all(hosts.iter().map(|host| self.broken(host, &project))).await;
+        let found = futures::future::join_all(
+            hosts.iter().map(|host| self.interrupted_runs(host, &project)),
+        )
+        .await;
         if !found.iter().flatten().flatten().any(|known| known == run) {
-            let unasked: Vec<Diagnostic> =
+            let query_errors: Vec<Diagnostic> =
                 found.into_iter().filter_map(Result::err).map(|error| *error).collect();
             let nothing = || {
                 Diagnostic::new(
@@ -75,9 +77,9 @@ impl Run {
                     format!("no host has a record of the run {run}, or the run is complete"),
                 )
             };
-            return Err(if unasked.is_empty() { vec![nothing()] } else { unasked });
+            return Err(if query_errors.is_empty() { vec![nothing()] } else { query_errors });
         }
-        self.go_on_with(run.to_owned(), project, hosts.iter().zip(&found));
+        self.resume_run(run.to_owned(), project, hosts.iter().zip(&found));
         Ok(())
     }
 }

@@ -1,7 +1,7 @@
 //! Includes whose condition or target is unknown at plan time. Anything that their tasks may set,
 //! notify or change is unknown from then on.
 
-use super::wanted;
+use super::resolve_include;
 use crate::apply::context::{TaskContext, UncertainInclude};
 use crate::apply::module::arguments::arguments;
 use crate::apply::module::leave_open;
@@ -21,13 +21,16 @@ use std::sync::Arc;
 
 /// In a plan, marks everything that the tasks of an uncertain include could set, notify or change
 /// as unknown. Returns those variables, each with its origin.
-pub(crate) async fn imagine(ctx: &TaskContext<'_>, step: &Step) -> Vec<(UncertainNames, String)> {
+pub(crate) async fn plan_uncertain_include(
+    ctx: &TaskContext<'_>,
+    step: &Step,
+) -> Vec<(UncertainNames, String)> {
     let Some(requests) = without_executing(|| possible_requests(ctx, step)) else {
         return mark_all_unknown(ctx).await;
     };
     let mut may_set = Vec::new();
     for request in requests {
-        may_set.extend(unfolded(ctx, step, &request).await);
+        may_set.extend(expand_possible_include(ctx, step, &request).await);
     }
     may_set
 }
@@ -45,7 +48,7 @@ fn possible_requests(ctx: &TaskContext<'_>, step: &Step) -> Option<Vec<IncludeRe
     let each: Vec<(HostScope, Map)> = match &ctx.task.looped {
         None => vec![(ctx.scope.clone(), Map::default())],
         Some(looped) => {
-            let control = ctx.control().ok()?;
+            let control = ctx.read_loop_control().ok()?;
             let items = match ctx.items(looped).ok()? {
                 Items::Known(items) => items,
                 Items::Unknown(what) => vec![Value::unknown(what)],
@@ -56,12 +59,13 @@ fn possible_requests(ctx: &TaskContext<'_>, step: &Step) -> Option<Vec<IncludeRe
     };
     let mut requests = Vec::new();
     for (scope, locals) in each {
-        if matches!(ctx.holds(&ctx.inherited.when, &scope), Ok((Condition::False, _))) {
+        if matches!(ctx.evaluate_conditions(&ctx.inherited.when, &scope), Ok((Condition::False, _)))
+        {
             continue;
         }
         let args = arguments(ctx, &scope).ok()?;
         for args in arguments_per_candidate(ctx, &scope, args)? {
-            requests.push(wanted(ctx, step, &scope, locals.clone(), &args).ok()?);
+            requests.push(resolve_include(ctx, step, &scope, locals.clone(), &args).ok()?);
         }
     }
     Some(requests)
@@ -125,7 +129,7 @@ fn pattern(ctx: &TaskContext<'_>, scope: &HostScope, written: &Node) -> Option<S
 
 /// Expands one file or role that may be included, and marks what its tasks could set or change as
 /// unknown. Returns those variables, each with its origin.
-async fn unfolded(
+async fn expand_possible_include(
     ctx: &TaskContext<'_>,
     step: &Step,
     request: &IncludeRequest,
@@ -147,7 +151,7 @@ async fn unfolded(
     let Ok(unfolded) = expand(ctx.run, ctx.batch, step, request) else {
         return mark_all_unknown(ctx).await;
     };
-    let is_of_it = |role: &Arc<RoleInstance>| {
+    let is_included_role = |role: &Arc<RoleInstance>| {
         let called = matches!(&request.what, IncludeTarget::Role(call) if call.name == role.name);
         let within = || {
             unfolded
@@ -160,8 +164,8 @@ async fn unfolded(
     let mut may_set = Vec::new();
     // A role's variables are visible to the play. This role's are uncertain, so remove them again.
     write(roles).retain(|role| {
-        let is_of_it = is_of_it(role);
-        if is_of_it {
+        let is_included_role = is_included_role(role);
+        if is_included_role {
             let names = |vars: &playbook::Vars| {
                 vars.iter().map(|(name, _)| name.clone()).collect::<Vec<_>>()
             };
@@ -172,7 +176,7 @@ async fn unfolded(
                     .chain(names(&role.defaults).into_iter().map(UncertainNames::Default)),
             );
         }
-        !is_of_it
+        !is_included_role
     });
     let may_set =
         may_set.into_iter().map(|names| (names, format!("which {name} may set"))).collect();
@@ -183,7 +187,7 @@ async fn unfolded(
         parent: ctx.uncertain_include.clone(),
     });
     for step in &unfolded.steps {
-        may_set.extend(unknown::imagine_included(ctx, step, &inclusion).await);
+        may_set.extend(unknown::plan_possibly_included_task(ctx, step, &inclusion).await);
     }
     may_set
 }
