@@ -24,7 +24,7 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("file");
         std::fs::write(&path, "x").unwrap();
-        assert!(!is_fixed(&path) && !is_mounted(&path));
+        assert!(!is_immutable_or_append_only(&path) && !is_mounted(&path));
         set_mode(&path, 0o640).unwrap();
         assert_eq!(
             std::os::unix::fs::PermissionsExt::mode(
@@ -36,10 +36,10 @@ mod tests {
         std::fs::create_dir(folder.path().join("inner")).unwrap();
         let above = std::fs::File::open(folder.path()).unwrap();
         assert!(
-            open_within(above.as_fd(), c"inner").is_ok()
-                && open_within(above.as_fd(), c"link").is_err()
+            open_subdirectory_on_same_mount(above.as_fd(), c"inner").is_ok()
+                && open_subdirectory_on_same_mount(above.as_fd(), c"link").is_err()
         );
-        sync_disk(&above).unwrap();
+        sync_file_system(&above).unwrap();
         let mut memory = memory_file().unwrap();
         memory.write_all(b"said").unwrap();
         seal_against_growth(&memory);
@@ -48,6 +48,6 @@ mod tests {
         // them.
         let mut child = std::process::Command::new("true").spawn().unwrap();
         child.wait().unwrap();
-        assert!(ending(child.id()).is_none());
+        assert!(open_pidfd(child.id()).is_none());
     }
 }

@@ -6,7 +6,7 @@ mod streams;
 mod unbreakable;
 
 use crate::calls;
-pub(crate) use crate::formats::shell::words_of;
+pub(crate) use crate::formats::shell::io_error_message;
 pub use crate::formats::shell::{quoted, words};
 use crate::state_files::run_lock;
 use protocol::outcome::{Failure, ModuleError};
@@ -102,14 +102,14 @@ impl Output {
         String::from_utf8_lossy(&self.stderr).into_owned()
     }
     /// Fails unless the exit code is 0. The error includes the last lines of output.
-    pub fn require(self, doing: &str) -> Result<Output, ModuleError> {
+    pub fn require(self, error_context: &str) -> Result<Output, ModuleError> {
         if self.success() {
             return Ok(self);
         }
-        let said = if self.stderr.is_empty() { self.text() } else { self.errors() };
-        let last: Vec<&str> = said.trim_end().lines().rev().take(5).collect();
+        let message = if self.stderr.is_empty() { self.text() } else { self.errors() };
+        let last: Vec<&str> = message.trim_end().lines().rev().take(5).collect();
         let last: Vec<&str> = last.into_iter().rev().collect();
-        Err(Failure::new(format!("{doing}: exit code {}: {}", self.code, last.join("\n")))
+        Err(Failure::new(format!("{error_context}: exit code {}: {}", self.code, last.join("\n")))
             .with("rc", self.code)
             .with("stdout", self.text())
             .with("stderr", self.errors())
@@ -141,7 +141,7 @@ pub(crate) struct Running {
 
 /// The exit codes, by shell convention, of programs killed by `SIGHUP` and `SIGTERM`.
 const SIGHUP_EXIT_CODE: i32 = 129;
-const TERMINATED: i32 = 143;
+const SIGTERM_EXIT_CODE: i32 = 143;
 /// The longest expected delay between a program receiving `SIGHUP` or `SIGTERM` and the agent
 /// receiving it too.
 const MAX_SIGNAL_DELAY: Duration = Duration::from_millis(500);
@@ -161,8 +161,8 @@ impl Children {
     /// is still running.
     pub fn end(&self) -> bool {
         self.ended.store(true, Ordering::SeqCst);
-        let lasts = self.running().is_some_and(|running| running.whole);
-        if !lasts {
+        let is_uninterruptible = self.running().is_some_and(|running| running.whole);
+        if !is_uninterruptible {
             self.signal(rustix::process::Signal::KILL);
         }
         let began = Instant::now();
@@ -171,7 +171,7 @@ impl Children {
         {
             std::thread::sleep(Duration::from_millis(2));
         }
-        lasts
+        is_uninterruptible
     }
 
     /// Takes the lock that makes `end` wait while a file is written. Fails if `end` has been
@@ -192,7 +192,7 @@ impl Children {
 
     /// Waits briefly to see whether `end` is called. During shutdown, processes are signalled one
     /// at a time, and this one may be last.
-    fn await_end(&self) {
+    fn wait_for_shutdown(&self) {
         let began = Instant::now();
         while !self.are_ended() && began.elapsed() < MAX_SIGNAL_DELAY {
             std::thread::sleep(Duration::from_millis(2));
@@ -241,13 +241,17 @@ pub(crate) fn run(command: &Command, around: &CommandContext<'_>) -> Result<Outp
     });
     *around.children.running() = None;
     let ((status, late), streams) = ended.map_err(|e| {
-        ModuleError::failed(format!("cannot wait for `{}`: {}", command.line(), words_of(&e)))
+        ModuleError::failed(format!(
+            "cannot wait for `{}`: {}",
+            command.line(),
+            io_error_message(&e)
+        ))
     })?;
     let Streams { out, err, .. } = streams;
     let code = status.code().unwrap_or_else(|| 128 + status.signal().unwrap_or(0));
     let output = Output { code, stdout: out.kept, stderr: err.kept, cut: out.cut || err.cut };
-    if !late && matches!(code, SIGHUP_EXIT_CODE | TERMINATED) {
-        around.children.await_end();
+    if !late && matches!(code, SIGHUP_EXIT_CODE | SIGTERM_EXIT_CODE) {
+        around.children.wait_for_shutdown();
     }
     if around.children.ended.load(Ordering::SeqCst) {
         return Err(ModuleError::failed(format!(
@@ -311,7 +315,7 @@ fn start(
         process.stdin(if command.stdin.is_some() { Stdio::piped() } else { Stdio::null() });
     }
     process.env("PATH", search_path(std::env::var_os("PATH").unwrap_or_default()));
-    process.envs(run_lock::surroundings());
+    process.envs(run_lock::ancestors_environment());
     process.envs(
         around
             .environment
@@ -342,7 +346,7 @@ fn start(
                 tries += 1;
                 std::thread::sleep(Duration::from_millis(10));
             }
-            other => break other.map_err(|e| cannot_start(command, around, program, &e))?,
+            other => break other.map_err(|e| start_error(command, around, program, &e))?,
         }
     };
     let group = i32::try_from(child.id()).ok().and_then(rustix::process::Pid::from_raw);
@@ -377,7 +381,7 @@ fn detach_session(process: &mut std::process::Command, terminal: Option<OwnedFd>
         if !dies {
             return Ok(());
         }
-        calls::end_with_parent()?;
+        calls::kill_on_parent_exit()?;
         match rustix::process::getppid() {
             Some(now) if now == parent => Ok(()),
             // The agent died before the parent-death signal was set.
@@ -393,7 +397,7 @@ fn detach_session(process: &mut std::process::Command, terminal: Option<OwnedFd>
 }
 
 /// Builds the error for a program that could not be started.
-pub(crate) fn cannot_start(
+pub(crate) fn start_error(
     command: &Command,
     around: &CommandContext<'_>,
     program: &str,
@@ -421,9 +425,9 @@ pub(crate) fn cannot_start(
             .with("msg", format!("[Errno 2] No such file or directory: b'{program}'"))
             .hint("install it, or give its full path if it is outside PATH"),
         (io::ErrorKind::PermissionDenied, _) => {
-            Failure::new(format!("cannot run `{program}`: {}", words_of(error))).hint("is the file executable, and may this user run it?")
+            Failure::new(format!("cannot run `{program}`: {}", io_error_message(error))).hint("is the file executable, and may this user run it?")
         }
-        _ => Failure::new(format!("cannot run `{program}`: {}", words_of(error))),
+        _ => Failure::new(format!("cannot run `{program}`: {}", io_error_message(error))),
     };
     failure.with("rc", error.raw_os_error().unwrap_or(2)).into()
 }

@@ -19,11 +19,11 @@ pub use crate::compat::large_content::*;
 /// A cheaply cloneable byte buffer, or a slice of one.
 #[derive(Clone)]
 pub struct LargeContent {
-    held: Arc<Held>,
+    held: Arc<Storage>,
     range: Range<usize>,
 }
 
-enum Held {
+enum Storage {
     Memory(Vec<u8>),
     File(Mmap),
 }
@@ -55,18 +55,18 @@ impl LargeContent {
     pub fn into_vec(self) -> Vec<u8> {
         let LargeContent { held, range } = self;
         match Arc::try_unwrap(held) {
-            Ok(Held::Memory(bytes)) if range == (0..bytes.len()) => bytes,
+            Ok(Storage::Memory(bytes)) if range == (0..bytes.len()) => bytes,
             Ok(held) => held.bytes()[range].to_vec(),
             Err(shared) => shared.bytes()[range].to_vec(),
         }
     }
 }
 
-impl Held {
+impl Storage {
     fn bytes(&self) -> &[u8] {
         match self {
-            Held::Memory(bytes) => bytes,
-            Held::File(bytes) => bytes,
+            Storage::Memory(bytes) => bytes,
+            Storage::File(bytes) => bytes,
         }
     }
 }
@@ -106,7 +106,7 @@ impl PartialEq for LargeContent {
 impl From<Vec<u8>> for LargeContent {
     fn from(bytes: Vec<u8>) -> LargeContent {
         let range = 0..bytes.len();
-        LargeContent { held: Arc::new(Held::Memory(bytes)), range }
+        LargeContent { held: Arc::new(Storage::Memory(bytes)), range }
     }
 }
 
@@ -157,7 +157,7 @@ impl Gathering {
         // SAFETY: A mapped file must not change. This file has no name, was never opened by anyone
         // else, and is not written after this point.
         let mapped = unsafe { Mmap::map(&file)? };
-        Ok(LargeContent { range: 0..mapped.len(), held: Arc::new(Held::File(mapped)) })
+        Ok(LargeContent { range: 0..mapped.len(), held: Arc::new(Storage::File(mapped)) })
     }
 }
 
@@ -200,7 +200,7 @@ mod tests {
         for length in [0, 1, HELD, HELD + 1, 3 * HELD] {
             let bytes: Vec<u8> = (0..length).map(|at| at as u8).collect();
             let bulk = LargeContent::read(bytes.as_slice()).unwrap();
-            assert_eq!(matches!(*bulk.held, Held::File(_)), length > HELD);
+            assert_eq!(matches!(*bulk.held, Storage::File(_)), length > HELD);
             assert!(*bulk == *bytes && bulk.clone().into_vec() == bytes);
             let half = bulk.part(length / 3..length / 2);
             assert!(*half == bytes[length / 3..length / 2] && half.part(0..half.len()) == half);

@@ -71,16 +71,16 @@ pub trait Blobs: Send {
     /// not have it.
     fn fetch(&mut self, hash: &str) -> Result<LargeContent, ModuleError>;
 
-    /// Fetches the content with this digest if it has at most `most` bytes; otherwise the inner
+    /// Fetches the content with this digest if it has at most `max_bytes` bytes; otherwise the inner
     /// error is its size.
     fn fetch_at_most(
         &mut self,
         hash: &str,
-        most: u64,
+        max_bytes: u64,
     ) -> Result<Result<LargeContent, u64>, ModuleError> {
         let content = self.fetch(hash)?;
         let size = content.len() as u64;
-        Ok(if size > most { Err(size) } else { Ok(content) })
+        Ok(if size > max_bytes { Err(size) } else { Ok(content) })
     }
 
     /// Streams the content into a writer as it arrives. The inner error is the writer's.
@@ -123,7 +123,7 @@ pub fn tree() -> String {
 }
 
 /// Normalises a path by dropping repeated and trailing slashes and inner `.` components.
-fn tidy(path: &Path) -> String {
+fn normalize_path(path: &Path) -> String {
     path.components().collect::<PathBuf>().display().to_string()
 }
 
@@ -214,7 +214,7 @@ impl Host {
             programs: ProgramContext::in_current_dir(),
             blobs,
             http: |_| {
-                Err(clients::http::Trouble::Request("this agent has no client for HTTP".to_owned()))
+                Err(clients::http::Trouble::Request("this agent has no HTTP client".to_owned()))
             },
         }
     }
@@ -324,7 +324,7 @@ impl Host {
     pub fn pause(&mut self, time: Duration) -> Result<(), ModuleError> {
         std::thread::sleep(self.time_left().map_or(time, |left| left.min(time)));
         match self.time_left() {
-            Some(Duration::ZERO) => Err(ModuleError::failed("the time limit of the task is over")),
+            Some(Duration::ZERO) => Err(ModuleError::failed("the task exceeded its time limit")),
             _ => Ok(()),
         }
     }
@@ -358,14 +358,14 @@ impl Host {
         self.blobs.read_along(Some((listing, left)));
     }
 
-    /// Fetches the content with this digest if it has at most `most` bytes; otherwise the inner
+    /// Fetches the content with this digest if it has at most `max_bytes` bytes; otherwise the inner
     /// error is its size.
     pub(crate) fn content_at_most(
         &mut self,
         hash: &str,
-        most: u64,
+        max_bytes: u64,
     ) -> Result<Result<LargeContent, u64>, ModuleError> {
-        self.blobs.fetch_at_most(hash, most)
+        self.blobs.fetch_at_most(hash, max_bytes)
     }
 
     /// Streams the content with this digest into a writer. Used for content that is too large to

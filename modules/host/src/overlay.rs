@@ -12,7 +12,7 @@ mod units;
 
 use crate::formats::path_serialization;
 use crate::large_content::LargeContent;
-use makers::{HostObject, Maker, PossibleEffects, Question, likeliest_package};
+use makers::{CreatorQuery, HostObject, PossibleCreator, PossibleEffects, likeliest_package};
 use package_archive::files_of_archive;
 pub(crate) use package_lists::{FileLists, cache_of_dnf, is_dnf5, private_dnf_cache};
 pub(crate) use package_names::{MatchStrength, PackageName, ProvidingPackage};
@@ -47,7 +47,7 @@ pub struct Overlay {
     pub(crate) open: BTreeMap<PathBuf, String>,
     /// Planned actions whose effects are not fully known, in order. A missing object is unknown if
     /// one of them may create it.
-    pub(crate) makers: Vec<Maker>,
+    pub(crate) makers: Vec<PossibleCreator>,
     /// If true, lookups also allow for files that services create when they start.
     #[serde(skip)]
     pub(crate) heeds_starts: bool,
@@ -153,20 +153,20 @@ impl Overlay {
     /// Records a planned action whose effects are not fully known, such as a command or a package
     /// install. `what` names it in messages.
     pub fn add_maker(&mut self, what: impl Into<String>, makes: PossibleEffects) {
-        self.makers.push(Maker { what: what.into(), makes, command: None });
+        self.makers.push(PossibleCreator { what: what.into(), makes, command: None });
     }
 
     /// Records a planned command as `add_maker` does. `command` is its line, followed by its
     /// working directory if it has one.
     pub(crate) fn add_command(&mut self, what: String, command: String, makes: PossibleEffects) {
-        self.makers.push(Maker { what, makes, command: Some(command) });
+        self.makers.push(PossibleCreator { what, makes, command: Some(command) });
     }
 
     /// Merges in the effects of a task that may or may not run, as uncertain. `after` and `changes`
     /// are the overlay and the changes if it runs; `what` names it in messages.
     pub fn may_become(&mut self, after: Overlay, changes: &[Change], what: &str) {
         for maker in after.makers.into_iter().skip(self.makers.len()) {
-            self.makers.push(Maker { what: what.to_owned(), ..maker });
+            self.makers.push(PossibleCreator { what: what.to_owned(), ..maker });
         }
         for path in after.open.into_keys() {
             self.open.entry(path).or_insert_with(|| what.to_owned());
@@ -193,15 +193,15 @@ impl Overlay {
     /// lacks. `None` means it will still be missing.
     pub fn maker_of(&self, thing: HostObject<'_>) -> Option<&str> {
         let before = match thing {
-            HostObject::Path(path) => self.makers_before(path),
+            HostObject::Path(path) => self.creators_before(path),
             _ => 0,
         };
-        self.maker_since(before, thing)
+        self.creator_since(before, thing)
     }
 
     /// Returns the number of actions that preceded the plan's last removal of a path, or its
     /// creation of an empty ancestor directory. Those actions cannot have created the path.
-    fn makers_before(&self, path: &Path) -> usize {
+    fn creators_before(&self, path: &Path) -> usize {
         path.ancestors().filter_map(|at| self.certain.get(at)).max().copied().unwrap_or_default()
     }
 
@@ -218,21 +218,21 @@ impl Overlay {
 
     /// Returns the description of the earlier planned package that most likely provides `thing`.
     /// Ties go to the first package.
-    pub(crate) fn package_with(&self, thing: HostObject<'_>) -> Option<&str> {
-        likeliest_package(&self.makers, &Question::of(thing)).map(|maker| maker.what.as_str())
+    pub(crate) fn package_providing(&self, thing: HostObject<'_>) -> Option<&str> {
+        likeliest_package(&self.makers, &CreatorQuery::of(thing)).map(|maker| maker.what.as_str())
     }
 
     /// Returns the description of a planned action that may create `thing`, skipping the first
     /// `before` actions. Prefers one with known effects to an arbitrary command.
-    fn maker_since(&self, before: usize, thing: HostObject<'_>) -> Option<&str> {
-        let question = Question::of(thing);
+    fn creator_since(&self, before: usize, thing: HostObject<'_>) -> Option<&str> {
+        let question = CreatorQuery::of(thing);
         let mut makers = self.makers.get(before..).unwrap_or_default().iter().filter(|maker| {
             let started = self.heeds_starts
                 && matches!(
                     (&maker.makes, thing),
                     (PossibleEffects::Started, HostObject::Path(_) | HostObject::Other)
                 );
-            started || maker.makes.may_make(&question)
+            started || maker.makes.may_create(&question)
         });
         let first = makers.next()?;
         // An action known to create such objects is a better explanation than an arbitrary command.
@@ -265,13 +265,13 @@ impl Overlay {
     }
 
     /// Returns true if the plan starts a service, which may create its own files.
-    pub(crate) fn starts_something(&self) -> bool {
+    pub(crate) fn starts_any_service(&self) -> bool {
         self.makers.iter().any(|maker| matches!(maker.makes, PossibleEffects::Started))
     }
 
     /// Marks the directories that the plan has created since the snapshot `certain` as only
     /// presumed to be new and empty.
-    pub(crate) fn presume_since(&mut self, certain: &BTreeMap<PathBuf, usize>) {
+    pub(crate) fn presume_new_since(&mut self, certain: &BTreeMap<PathBuf, usize>) {
         let is_new = |path: &&PathBuf| {
             !certain.contains_key(*path) && matches!(self.nodes.get(*path), Some(Some(_)))
         };

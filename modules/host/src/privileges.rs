@@ -4,7 +4,7 @@
 use crate::{Command, Host};
 use protocol::outcome::Failure;
 
-const HINT: &str = "this user may not: does it need `become: true`?";
+const HINT: &str = "permission denied: does it need `become: true`?";
 
 /// An action that the current module run cannot perform as this user.
 struct Forbidden(String);

@@ -40,7 +40,7 @@ impl ProgramContext {
         self.deadline.map(|deadline| deadline.saturating_duration_since(Instant::now()))
     }
 
-    pub(crate) fn surroundings(&self) -> CommandContext<'_> {
+    pub(crate) fn command_context(&self) -> CommandContext<'_> {
         CommandContext {
             environment: &self.environment,
             deadline: self.deadline,

@@ -1,7 +1,7 @@
 //! Records the changes that a module run makes and the resources that it manages.
 
 use crate::overlay::makers::PossibleEffects;
-use crate::{Host, tidy};
+use crate::{Host, normalize_path};
 use protocol::change::Change;
 use protocol::ledger::Resource;
 use std::collections::HashMap;
@@ -202,14 +202,14 @@ impl Host {
         }
         if matches!(resource.kind.as_str(), "file" | "directory" | "link") {
             // Paths that differ only in redundant slashes are the same resource.
-            resource.name = tidy(Path::new(&resource.name));
+            resource.name = normalize_path(Path::new(&resource.name));
         }
         self.declared.add(resource);
     }
 
     /// Writes the task's journal entry and pending handlers to disk before its first change, so
     /// that they survive an interrupted run. Writes nothing in a plan.
-    pub(crate) fn expect_change(&mut self) {
+    pub(crate) fn persist_before_first_change(&mut self) {
         if self.live
             && let Some(beginning) = self.beginning.take()
         {
@@ -244,13 +244,14 @@ impl Host {
         }
         if change.action == protocol::change::Action::Run && change.brought_by.is_none() {
             // The command runs unless its `creates` path exists by then.
-            change.brought_by = self.guesses.as_ref().and_then(|guesses| guesses.bringer());
+            change.brought_by =
+                self.guesses.as_ref().and_then(|guesses| guesses.possible_creator());
         }
         if matches!(change.kind.as_str(), "user" | "group" | "hostname" | "mount") {
             self.needs_root(|| format!("change the {} {}", change.kind, change.name));
         }
         self.track_change(&change);
-        self.expect_change();
+        self.persist_before_first_change();
         self.invalidate_traversal_cache(&change);
         self.forget_searches();
         // Files are backed up separately, before they are written.

@@ -2,7 +2,7 @@
 
 use crate::Host;
 use crate::calls::memory_file;
-use crate::formats::shell::words_of;
+use crate::formats::shell::io_error_message;
 use crate::rollback::access;
 use crate::secret_files::SecretFiles;
 use protocol::messages;
@@ -38,7 +38,7 @@ impl Host {
             overlay,
             secret_files: self.secret_files.paths.take(),
             hides_all: self.secret_files.hides_all,
-            guarded_run: access::kept_run(),
+            guarded_run: access::guarded_run_id(),
         }
     }
 
@@ -86,7 +86,7 @@ pub fn replace_with(
         Err(refused)
     };
     let Err(error) = replace();
-    io::Error::other(format!("cannot start the full agent: {}", words_of(&error)))
+    io::Error::other(format!("cannot start the full agent: {}", io_error_message(&error)))
 }
 
 fn in_memory(bytes: &[u8]) -> io::Result<File> {

@@ -105,7 +105,7 @@ fn digest(change: &Change) -> Option<blake3::Hash> {
     rmp_serde::to_vec(change).ok().map(|bytes| blake3::hash(&bytes))
 }
 
-fn refusal() -> ModuleError {
+fn unreviewed_change_error() -> ModuleError {
     Failure::new("refused: the change is not in the reviewed plan").into()
 }
 
@@ -167,7 +167,7 @@ impl Host {
                 || !self.blobs.request_approval(restriction.request, unmatched))
         {
             restriction.stage = Stage::Refused;
-            return Err(refusal());
+            return Err(unreviewed_change_error());
         }
         restriction.approved.extend(digests);
         if !is_empty {
@@ -200,7 +200,7 @@ impl Host {
     /// Fails if the module run must not change anything more.
     pub(crate) fn require_not_refused(&self) -> Result<(), ModuleError> {
         match self.stage() {
-            Some(Stage::Refused | Stage::NeedsRehearsal) => Err(refusal()),
+            Some(Stage::Refused | Stage::NeedsRehearsal) => Err(unreviewed_change_error()),
             _ => Ok(()),
         }
     }

@@ -15,10 +15,10 @@ mod login;
 mod login_state;
 
 use crate::Host;
-use crate::command::{quoted, words_of};
+use crate::command::{io_error_message, quoted};
 use crate::state_files::store;
 use crate::state_files::store::LAST_ROLLBACK_FILE;
-use before::Put;
+use before::RollbackStep;
 use protocol::change::Change;
 pub use protocol::messages::RollbackState;
 use protocol::messages::RollbackTimer;
@@ -40,10 +40,10 @@ const CHANGE_GRACE_SECS: u64 = 30;
 const ROLLBACK_WAIT_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Returns the directory of the rollback timer `id`; `None` if there is no home directory.
-fn folder(id: &str) -> Option<PathBuf> {
+fn timer_directory(id: &str) -> Option<PathBuf> {
     let name: String =
         Sha256::digest(id).iter().take(8).map(|byte| format!("{byte:02x}")).collect();
-    Some(store::place("guards")?.join(name))
+    Some(store::state_file_path("guards")?.join(name))
 }
 
 impl Host {
@@ -60,11 +60,10 @@ impl Host {
         changes: &[Change],
     ) -> Result<(), ModuleError> {
         let again = guard.again && matches!(module, "command" | "shell");
-        let stays = changes.iter().find(|change| !before::is_known(change, again));
+        let stays = changes.iter().find(|change| !before::can_roll_back(change, again));
         let Some(Change { kind, name, .. }) = stays else { return Ok(()) };
-        let message = format!(
-            "`revert_after` cannot guard `{module}`: the {kind} {name} cannot be put back as it was"
-        );
+        let message =
+            format!("`revert_after` cannot guard `{module}`: the {kind} {name} cannot be restored");
         let hint = "it guards files, units, mounts, kernel parameters and firewalls: remove it from this task";
         Err(Failure::new(message).hint(hint).into())
     }
@@ -76,23 +75,23 @@ impl Host {
     /// The backup or the timer fails; the caller must then change nothing.
     pub fn arm(&mut self, guard: &RollbackTimer, changes: &[Change]) -> Result<(), ModuleError> {
         tracing::debug!(changes = changes.len(), "arming the rollback timer");
-        let folder = folder(&guard.id).ok_or_else(|| {
+        let folder = timer_directory(&guard.id).ok_or_else(|| {
             ModuleError::failed("`revert_after` has no home directory to store rollback data in")
         })?;
         let refuse = |e: io::Error| {
             ModuleError::failed(format!(
                 "`revert_after` cannot back up the current state in {}: {}",
                 folder.display(),
-                words_of(&e)
+                io_error_message(&e)
             ))
         };
         DirBuilder::new().recursive(true).mode(0o700).create(&folder).map_err(refuse)?;
         let list = folder.join("puts.json");
-        let mut puts: Vec<Put> = store::read(&list).map_err(|why| {
+        let mut puts: Vec<RollbackStep> = store::read(&list).map_err(|why| {
             ModuleError::failed(format!("`revert_after` cannot back up the current state: {why}"))
         })?;
         for change in changes {
-            self.keep(change, &folder, &mut puts)?;
+            self.back_up(change, &folder, &mut puts)?;
         }
         let write = || -> io::Result<PathBuf> {
             fs::write(&list, serde_json::to_vec(&puts)?)?;
@@ -110,7 +109,7 @@ impl Host {
 /// reconnect: firewall tools that run once per rule may have used it up. Does nothing if the timer
 /// has fired or is disarmed.
 pub fn count_anew(guard: &RollbackTimer) {
-    let Some(folder) = folder(&guard.id) else { return };
+    let Some(folder) = timer_directory(&guard.id) else { return };
     let former = armed_tokens(&folder);
     let token = folder.join(format!("armed-made-{}", former.len()));
     // The timer has already fired, been disarmed or been restarted.
@@ -148,7 +147,7 @@ fn start_countdown(folder: &Path, token: &Path, seconds: u64) -> io::Result<()> 
 fn count_down_commands(folder: &Path, token: &Path, seconds: u64) -> String {
     let path = |path: &Path| quoted(&path.display().to_string());
     let (home, token) = (path(folder), path(token));
-    let mark = store::place(LAST_ROLLBACK_FILE)
+    let mark = store::state_file_path(LAST_ROLLBACK_FILE)
         .map(|mark| format!(": >{}; ", path(&mark)))
         .unwrap_or_default();
     format!(
@@ -203,7 +202,7 @@ pub fn look(id: &str, disarm: bool) -> RollbackState {
 }
 
 fn timer_state(id: &str, disarm: bool) -> RollbackState {
-    let Some(folder) = folder(id) else { return RollbackState::Disarmed };
+    let Some(folder) = timer_directory(id) else { return RollbackState::Disarmed };
     let tokens = armed_tokens(&folder);
     if !disarm && !tokens.is_empty() {
         return RollbackState::Armed;
@@ -228,7 +227,7 @@ fn timer_state(id: &str, disarm: bool) -> RollbackState {
 
 /// Lists the resources that the rollback in `folder` restores.
 fn restored_resources(folder: &Path) -> Vec<String> {
-    let puts: Result<Vec<Put>, String> = store::read(&folder.join("puts.json"));
+    let puts: Result<Vec<RollbackStep>, String> = store::read(&folder.join("puts.json"));
     let mut names: Vec<String> = match puts {
         Ok(puts) => puts.into_iter().map(|put| put.what).collect(),
         Err(why) => vec![format!(
@@ -242,12 +241,12 @@ fn restored_resources(folder: &Path) -> Vec<String> {
 /// Removes the backups of all rollback timers that are neither armed nor rolling back.
 pub fn clean_up() {
     // Only interrupted runs that may be resumed need the time of the last rollback.
-    if let Some(mark) = store::place(LAST_ROLLBACK_FILE)
+    if let Some(mark) = store::state_file_path(LAST_ROLLBACK_FILE)
         .filter(|_| !crate::state_files::journal_files::any_interrupted())
     {
         let _ = fs::remove_file(mark);
     }
-    let Some(all) = store::place("guards") else { return };
+    let Some(all) = store::state_file_path("guards") else { return };
     for folder in fs::read_dir(&all).into_iter().flatten().flatten().map(|entry| entry.path()) {
         let names =
             fs::read_dir(&folder).into_iter().flatten().flatten().map(|entry| entry.file_name());
@@ -270,7 +269,7 @@ mod tests {
     use crate::test_support::TestHost;
     use protocol::change::Action;
 
-    fn put_back(folder: &Path, puts: &[Put]) {
+    fn put_back(folder: &Path, puts: &[RollbackStep]) {
         let script = folder.join("script");
         fs::write(&script, before::script(puts, folder)).unwrap();
         assert!(Command::new("sh").arg(&script).status().unwrap().success());
@@ -292,7 +291,7 @@ mod tests {
         let kept = tempfile::tempdir().unwrap();
         let mut puts = Vec::new();
         for change in &changes {
-            bench.host.keep(change, kept.path(), &mut puts).unwrap();
+            bench.host.back_up(change, kept.path(), &mut puts).unwrap();
         }
         bench.write("a file", "after\n");
         bench.write("new/it's", "new");
@@ -310,7 +309,7 @@ mod tests {
         let file =
             Change::new(Action::Update, "file", bench.path("it's {folder}").display().to_string());
         for change in [file, Change::new(Action::Run, "command", command)] {
-            bench.host.keep(&change, kept.path(), &mut puts).unwrap();
+            bench.host.back_up(&change, kept.path(), &mut puts).unwrap();
         }
         bench.write("it's {folder}", "after\n");
         put_back(kept.path(), &puts);

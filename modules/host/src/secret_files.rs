@@ -1,7 +1,7 @@
 //! The files into which secrets were written. Their content is redacted wherever a later task shows
 //! or returns it.
 
-use crate::{Host, tidy};
+use crate::{Host, normalize_path};
 use protocol::ledger::Resource;
 use protocol::value::{Map, Value};
 use std::collections::HashSet;
@@ -26,11 +26,11 @@ impl SecretFiles {
     }
 
     fn contains(&self, path: &Path) -> bool {
-        self.paths.as_ref().is_some_and(|paths| paths.contains(&tidy(path)))
+        self.paths.as_ref().is_some_and(|paths| paths.contains(&normalize_path(path)))
     }
 
     fn insert(&mut self, path: &Path) {
-        self.paths.get_or_insert_default().insert(tidy(path));
+        self.paths.get_or_insert_default().insert(normalize_path(path));
     }
 }
 
@@ -54,7 +54,7 @@ impl Host {
     }
 
     /// Marks a file as holding a secret, so that its content is redacted from now on.
-    pub(crate) fn hold_secret(&mut self, path: &Path) {
+    pub(crate) fn mark_as_secret(&mut self, path: &Path) {
         self.holds_secret(path);
         let resolved = self.files().followed(path).ok();
         for path in [path].into_iter().chain(resolved.as_deref()) {
@@ -62,7 +62,7 @@ impl Host {
         }
         let resource = Resource {
             kind: "file".into(),
-            name: tidy(path),
+            name: normalize_path(path),
             absent: false,
             made: false,
             whole: false,

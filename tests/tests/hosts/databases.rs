@@ -48,7 +48,7 @@ fn a_password_for_root_locks_nobody_out_of_mariadb() {
         )
         .expect(0);
     bench.sh("gzip -dc /root/shop.sql.gz | head -n -3 | gzip >/root/half.sql.gz; head -c 200 /root/shop.sql.gz >/root/cut.sql.gz");
-    for (file, why) in [("half", "is not whole"), ("cut", "cannot be unpacked")] {
+    for (file, why) in [("half", "is incomplete"), ("cut", "cannot be decompressed")] {
         let run = bench
             .engine(
                 &["apply", "--yes"],

@@ -68,7 +68,7 @@ fn what_shuts_ssh_out_is_put_back() {
     );
 
     let refused = program(&["plan", "-e", "package=1"]).run().expect(3);
-    assert!(refused.out.contains("the package cron cannot be put back"), "{}", refused.out);
+    assert!(refused.out.contains("the package cron cannot be restored"), "{}", refused.out);
 
     // Kill the controller mid-run, so that it never confirms the change.
     let mut run = engine_command(folder.path(), folder.path());

@@ -1,7 +1,7 @@
 //! The defaults that `useradd` applies to a new user, read from `/etc/default/useradd` and
 //! `/etc/login.defs`.
 
-use super::{Accounts, has};
+use super::{Accounts, has_program};
 use protocol::outcome::ModuleError;
 
 /// Defaults for the settings that a task omits.
@@ -17,7 +17,7 @@ pub(super) struct UserDefaults {
 impl Accounts<'_> {
     pub(super) fn user_defaults(&mut self) -> Result<UserDefaults, ModuleError> {
         // On some systems only root can read this file. Other users cannot create accounts anyway.
-        let useradd = self.text("/etc/default/useradd").unwrap_or_default();
+        let useradd = self.read_text("/etc/default/useradd").unwrap_or_default();
         let setting = |name: &str| {
             let value = useradd
                 .lines()
@@ -26,7 +26,7 @@ impl Accounts<'_> {
             Some(value.trim().to_owned()).filter(|value| !value.is_empty())
         };
         // BusyBox's `adduser` always creates a group.
-        let has_own_group = !has("useradd")
+        let has_own_group = !has_program("useradd")
             || self
                 .login_setting("USERGROUPS_ENAB")?
                 .is_some_and(|value| value.eq_ignore_ascii_case("yes"));
@@ -46,6 +46,6 @@ impl Accounts<'_> {
             let mut words = line.split_whitespace();
             words.next().filter(|first| *first == name).and(words.next()).map(str::to_owned)
         };
-        Ok(self.text("/etc/login.defs")?.lines().rev().find_map(value))
+        Ok(self.read_text("/etc/login.defs")?.lines().rev().find_map(value))
     }
 }

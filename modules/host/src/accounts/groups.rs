@@ -1,6 +1,6 @@
 //! Creates, modifies and removes groups.
 
-use super::{Accounts, GROUP, did_not_converge, has, parse_group};
+use super::{Accounts, GROUP, did_not_converge, has_program, parse_group};
 use crate::overlay::makers::HostObject;
 use protocol::change::{Action, Change};
 use protocol::outcome::ModuleError;
@@ -41,10 +41,11 @@ impl Accounts<'_> {
                 (!matches!(state, Value::Null)).then(|| Group { name: name.to_string(), gid })
             );
         }
-        let mut groups = parse_group(&self.text("/etc/group")?);
+        let mut groups = parse_group(&self.read_text("/etc/group")?);
         if !groups.iter().any(|g| g.name == name) {
-            groups
-                .extend(self.elsewhere("group", name).map(|t| parse_group(&t)).unwrap_or_default());
+            groups.extend(
+                self.query_getent("group", name).map(|t| parse_group(&t)).unwrap_or_default(),
+            );
         }
         let number = name.parse::<u32>().ok();
         let found = groups
@@ -56,7 +57,7 @@ impl Accounts<'_> {
 
     /// Returns the name of the group with this GID, if there is one.
     pub fn group_name(&mut self, gid: u32) -> Result<Option<String>, ModuleError> {
-        Ok(parse_group(&self.text("/etc/group")?)
+        Ok(parse_group(&self.read_text("/etc/group")?)
             .into_iter()
             .find(|g| g.gid == gid)
             .map(|g| g.name))
@@ -73,19 +74,20 @@ impl Accounts<'_> {
             return self.create_group(name, desired);
         };
         let Some(gid) = desired.gid.filter(|g| found.gid != Some(*g)) else { return Ok(found) };
-        self.require_free(GROUP, name, desired.gid, desired.non_unique)?;
+        self.require_unused_id(GROUP, name, desired.gid, desired.non_unique)?;
         self.host.record(Change::new(Action::Update, GROUP, name).field("gid", found.gid, gid));
-        let program = if desired.local && has("lgroupmod") { "lgroupmod" } else { "groupmod" };
+        let program =
+            if desired.local && has_program("lgroupmod") { "lgroupmod" } else { "groupmod" };
         let mut argv = vec![program.to_string(), "-g".into(), gid.to_string()];
         argv.extend(desired.non_unique.then(|| "-o".to_string()));
         argv.push(name.to_string());
-        self.act(argv, None, &format!("cannot change the group {name}"))?;
+        self.run_account_tool(argv, None, &format!("cannot change the group {name}"))?;
         self.group_after_change(name, Some(gid))
     }
 
     fn create_group(&mut self, name: &str, desired: &DesiredGroup) -> Result<Group, ModuleError> {
-        self.require_name(GROUP, name)?;
-        self.require_free(GROUP, name, desired.gid, desired.non_unique)?;
+        self.require_valid_name(GROUP, name)?;
+        self.require_unused_id(GROUP, name, desired.gid, desired.non_unique)?;
         let gid = desired.gid.map_or_else(|| Value::unknown(format!("gid of {name}")), Value::from);
         let change = self.host.unknown_if_package_provides(
             Change::new(Action::Create, GROUP, name).field("gid", Value::Null, gid),
@@ -95,7 +97,7 @@ impl Accounts<'_> {
         let program = ["lgroupadd", "groupadd", "addgroup"]
             .into_iter()
             .skip(usize::from(!desired.local))
-            .find(|p| has(p))
+            .find(|p| has_program(p))
             .unwrap_or("groupadd");
         let mut argv = vec![program.to_string()];
         if let Some(gid) = desired.gid {
@@ -111,7 +113,7 @@ impl Accounts<'_> {
             }
         }
         argv.push(name.to_string());
-        self.act(argv, None, &format!("cannot create the group {name}"))?;
+        self.run_account_tool(argv, None, &format!("cannot create the group {name}"))?;
         self.group_after_change(name, desired.gid)
     }
 
@@ -130,8 +132,8 @@ impl Accounts<'_> {
     pub fn remove_group(&mut self, name: &str, desired: &DesiredGroup) -> Result<(), ModuleError> {
         self.host.declare(GROUP, name, true);
         let Some(found) = self.group(name)?.filter(|g| g.name == name) else { return Ok(()) };
-        if !desired.force && has("groupdel") {
-            self.require_no_primary(&found)?;
+        if !desired.force && has_program("groupdel") {
+            self.require_not_primary_group(&found)?;
         }
         self.host.record(Change::new(Action::Delete, GROUP, name).field(
             "gid",
@@ -141,12 +143,12 @@ impl Accounts<'_> {
         let program = ["lgroupdel", "groupdel", "delgroup"]
             .into_iter()
             .skip(usize::from(!desired.local))
-            .find(|p| has(p))
+            .find(|p| has_program(p))
             .unwrap_or("groupdel");
         let mut argv = vec![program.to_string()];
         argv.extend((desired.force && program == "groupdel").then(|| "-f".to_string()));
         argv.push(name.to_string());
-        self.act(argv, None, &format!("cannot remove the group {name}"))?;
+        self.run_account_tool(argv, None, &format!("cannot remove the group {name}"))?;
         if !self.host.is_live() {
             self.host.overlay().set_state(GROUP, name, Value::Null);
         } else if self.group(name)?.is_some_and(|g| g.name == name) {

@@ -17,7 +17,7 @@ impl Accounts<'_> {
         default_skeleton: &str,
     ) -> Result<(), ModuleError> {
         let home = self.host.files().followed(Path::new(&user.entry.home))?;
-        if self.host.files().look(&home)?.is_some() {
+        if self.host.files().stat_resolved(&home)?.is_some() {
             return Ok(());
         }
         let group = self.primary_group_of(user);
@@ -33,14 +33,14 @@ impl Accounts<'_> {
             flags: None,
             supposed: None,
         };
-        if let Some(by) = self.host.overlay().plausible_maker_of(&home).map(str::to_owned) {
+        if let Some(by) = self.host.overlay().plausible_creator_of(&home).map(str::to_owned) {
             // `useradd` does not modify a home directory that already exists.
             let supposed = Some(Supposed { by, mode: true, owner: true, group: true });
             self.host.overlay().nodes.insert(home, Some(Node { supposed, ..node }));
             return Ok(());
         }
         for parent in home.ancestors().skip(1).collect::<Vec<_>>().into_iter().rev() {
-            if self.host.files().look(parent)?.is_none() {
+            if self.host.files().stat_resolved(parent)?.is_none() {
                 self.host.overlay().nodes.insert(
                     parent.to_path_buf(),
                     Some(Node { mode: 0o755, uid: 0, gid: 0, ..node.clone() }),
@@ -57,12 +57,17 @@ impl Accounts<'_> {
 
     /// Copies a directory's entries in the plan's overlay, with the owner and group of `owner`.
     fn predict_copy(&mut self, from: &Path, to: &Path, owner: &Node) -> Result<(), ModuleError> {
-        if self.host.files().look(from)?.is_none_or(|stat| stat.kind != FileKind::Directory) {
+        if self
+            .host
+            .files()
+            .stat_resolved(from)?
+            .is_none_or(|stat| stat.kind != FileKind::Directory)
+        {
             return Ok(());
         }
         for name in self.host.files().names(from)?.unwrap_or_default() {
             let (source, target) = (from.join(&name), to.join(&name));
-            let Some(stat) = self.host.files().look(&source)? else { continue };
+            let Some(stat) = self.host.files().stat_resolved(&source)? else { continue };
             let unknown_because = self.host.overlay().open.get(&source).cloned();
             let kind = match stat.kind {
                 FileKind::Directory => NodeKind::Directory,

@@ -64,11 +64,11 @@ impl Accounts<'_> {
             .files()
             .read(&public)?
             .map(|b| String::from_utf8_lossy(&b).trim().to_string());
-        let said = self
+        let output = self
             .host
             .query(&Command::new(["ssh-keygen", "-l", "-f", &public.to_string_lossy()]))
             .ok();
-        let fingerprint = said.filter(|o| o.success()).map(|o| o.text().trim().to_string());
+        let fingerprint = output.filter(|o| o.success()).map(|o| o.text().trim().to_string());
         Ok(KeyFound { file, public: text, fingerprint })
     }
 
@@ -109,7 +109,7 @@ impl Accounts<'_> {
         if passphrase.is_none() {
             argv.extend(["-N".into(), String::new()]);
         }
-        self.act(argv, stdin, &format!("cannot generate the key {path}"))?;
+        self.run_account_tool(argv, stdin, &format!("cannot generate the key {path}"))?;
         chown_to_user(file, user)?;
         chown_to_user(&public, user)
     }
@@ -118,7 +118,11 @@ impl Accounts<'_> {
 /// Sets a path's owner and group to the user's, without following a symlink.
 fn chown_to_user(path: &Path, user: &User) -> Result<(), ModuleError> {
     std::os::unix::fs::lchown(path, Some(user.entry.uid), Some(user.entry.gid)).map_err(|e| {
-        ModuleError::failed(format!("cannot give {} to {}: {e}", path.display(), user.entry.name))
+        ModuleError::failed(format!(
+            "cannot change the owner of {} to {}: {e}",
+            path.display(),
+            user.entry.name
+        ))
     })
 }
 

@@ -34,7 +34,7 @@ enum Kind {
 }
 
 impl Kind {
-    fn word(self) -> &'static str {
+    fn label(self) -> &'static str {
         if self == Kind::User { "user" } else { "group" }
     }
     fn database(self) -> &'static str {
@@ -129,7 +129,7 @@ impl<'a> Names<'a> {
             self.host.overlay.set_state(kind.awaited(), name, Value::Null);
             return Ok(placeholder_id(name));
         }
-        let word = kind.word();
+        let word = kind.label();
         let thing =
             if kind == Kind::User { HostObject::User(name) } else { HostObject::Group(name) };
         match self.host.overlay.provider_of(thing).map(str::to_owned).filter(|_| !self.host.live) {
@@ -157,7 +157,7 @@ impl<'a> Names<'a> {
     /// Returns the account's state in the plan's overlay, or `None` if it has none or this is an
     /// apply.
     fn planned(&self, kind: Kind, name: &str) -> Option<&Value> {
-        if self.host.live { None } else { self.host.overlay.state(kind.word(), name) }
+        if self.host.live { None } else { self.host.overlay.state(kind.label(), name) }
     }
 
     /// Resolves an account's name or number to its ID, looking at the plan's overlay first. An
@@ -185,11 +185,11 @@ impl<'a> Names<'a> {
     /// Returns the cached name for an ID, looking it up on first use. An ID without an account is
     /// returned as text.
     fn name(&mut self, kind: Kind, id: u32) -> Result<String, ModuleError> {
-        if let Some(known) = self.host.known_name(kind.database(), id) {
+        if let Some(known) = self.host.cached_account_name(kind.database(), id) {
             return Ok(known);
         }
         let name = self.look_up(kind, id)?;
-        self.host.know_name(kind.database(), id, &name);
+        self.host.cache_account_name(kind.database(), id, &name);
         Ok(name)
     }
 
@@ -211,7 +211,7 @@ impl<'a> Names<'a> {
                 .map(|(name, _)| name.to_owned())
         };
         if !self.host.live
-            && let Some(name) = overlay.states_of(kind.word()).find_map(planned).or_else(awaited)
+            && let Some(name) = overlay.states_of(kind.label()).find_map(planned).or_else(awaited)
         {
             return Ok(name);
         }
@@ -240,7 +240,7 @@ impl<'a> Names<'a> {
         is: impl Fn(&str) -> bool,
     ) -> Result<Option<Account>, ModuleError> {
         let path = Path::new("/etc").join(kind.database());
-        let text = self.host.files().read_now(&path)?.unwrap_or_default();
+        let text = self.host.files().read_if_exists(&path)?.unwrap_or_default();
         Ok(String::from_utf8_lossy(&text)
             .lines()
             .filter(|line| is(line))
@@ -250,7 +250,7 @@ impl<'a> Names<'a> {
     /// Looks up an account with `getent`, if NSS has sources other than the local files.
     fn find_with_getent(&mut self, kind: Kind, key: &str) -> Result<Option<Account>, ModuleError> {
         let services =
-            self.host.files().read_now(Path::new("/etc/nsswitch.conf"))?.unwrap_or_default();
+            self.host.files().read_if_exists(Path::new("/etc/nsswitch.conf"))?.unwrap_or_default();
         if key.starts_with('-')
             || !has_plugin_sources(&String::from_utf8_lossy(&services), kind.database())
         {

@@ -71,14 +71,14 @@ pub(crate) fn parse_shadow(text: &str, user: &str) -> Option<ShadowEntry> {
 
 impl Accounts<'_> {
     /// Reads a file of the host as text; a missing file is empty.
-    fn text(&mut self, file: &str) -> Result<String, ModuleError> {
+    fn read_text(&mut self, file: &str) -> Result<String, ModuleError> {
         let bytes = self.host.files().read(Path::new(file))?.unwrap_or_default();
         Ok(String::from_utf8_lossy(&bytes).into_owned())
     }
 
     /// Returns the output of `getent <database> <key>` if NSS has sources other than the local
     /// files (LDAP, SSSD) and the key is found.
-    fn elsewhere(&mut self, database: &str, key: &str) -> Option<String> {
+    fn query_getent(&mut self, database: &str, key: &str) -> Option<String> {
         let configured = std::fs::read_to_string("/etc/nsswitch.conf").unwrap_or_default();
         let line = configured
             .lines()
@@ -93,16 +93,16 @@ impl Accounts<'_> {
         output.success().then(|| output.text())
     }
 
-    /// Runs an account program such as `useradd`, except in a plan. Fails with the message `doing`
+    /// Runs an account program such as `useradd`, except in a plan. Fails with the message `error_context`
     /// if its exit code is not 0.
-    fn act(
+    fn run_account_tool(
         &mut self,
         argv: Vec<String>,
         stdin: Option<Vec<u8>>,
-        doing: &str,
+        error_context: &str,
     ) -> Result<(), ModuleError> {
         match self.host.perform(&Command { stdin, ..Command::new(argv).whole() })? {
-            Some(output) => output.require(doing).map(|_| ()),
+            Some(output) => output.require(error_context).map(|_| ()),
             None => Ok(()),
         }
     }
@@ -110,7 +110,7 @@ impl Accounts<'_> {
 
 /// Returns true if `program` is in one of the standard `bin` or `sbin` directories. This
 /// distinguishes shadow-utils from BusyBox, which has `adduser` and `addgroup` instead.
-fn has(program: &str) -> bool {
+fn has_program(program: &str) -> bool {
     ["/usr/sbin", "/sbin", "/usr/bin", "/bin"]
         .iter()
         .any(|folder| Path::new(folder).join(program).exists())

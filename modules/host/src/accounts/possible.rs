@@ -8,7 +8,7 @@ use protocol::value::Value;
 impl Accounts<'_> {
     /// Rejects a new account name that is invalid on every system. The system's tools report any
     /// further restrictions.
-    pub(super) fn require_name(&self, kind: &str, name: &str) -> Result<(), ModuleError> {
+    pub(super) fn require_valid_name(&self, kind: &str, name: &str) -> Result<(), ModuleError> {
         let is_sign = |c: char| c.is_whitespace() || c.is_control() || matches!(c, ':' | ',' | '/');
         match name.is_empty() || name.starts_with('-') || name.contains(is_sign) {
             true => Err(ModuleError::failed(format!("`{name}` cannot be the name of a {kind}"))),
@@ -17,7 +17,7 @@ impl Accounts<'_> {
     }
 
     /// Rejects an ID that another account already has, unless `shared` allows duplicates.
-    pub(super) fn require_free(
+    pub(super) fn require_unused_id(
         &mut self,
         kind: &str,
         name: &str,
@@ -39,7 +39,7 @@ impl Accounts<'_> {
     }
 
     /// Fails if the group is a user's primary group, which prevents its removal.
-    pub(super) fn require_no_primary(&mut self, group: &Group) -> Result<(), ModuleError> {
+    pub(super) fn require_not_primary_group(&mut self, group: &Group) -> Result<(), ModuleError> {
         let Some(gid) = group.gid else { return Ok(()) };
         let Some((user, _)) =
             self.account_ids(USER, "gid")?.into_iter().find(|(_, has)| *has == gid)
@@ -58,13 +58,13 @@ impl Accounts<'_> {
     /// Predicts that removing a user also removes the group with the same name, unless that group
     /// has other members. See `USERGROUPS_ENAB` in login.defs(5).
     pub(super) fn predict_own_group_removed(&mut self, name: &str) -> Result<(), ModuleError> {
-        let settings = self.text("/etc/login.defs")?;
+        let settings = self.read_text("/etc/login.defs")?;
         let enabled =
             settings.lines().any(|line| line.split_whitespace().eq(["USERGROUPS_ENAB", "yes"]));
         let Some(group) = self.group(name)?.filter(|group| enabled && group.name == name) else {
             return Ok(());
         };
-        let members = parse_group(&self.text("/etc/group")?)
+        let members = parse_group(&self.read_text("/etc/group")?)
             .into_iter()
             .find(|group| group.name == name)
             .map(|group| group.members);
@@ -80,21 +80,21 @@ impl Accounts<'_> {
     /// Returns the name and the `uid` or `gid` (`field`) of every local user or group (`kind`),
     /// with the plan's changes applied.
     fn account_ids(&mut self, kind: &str, field: &str) -> Result<Vec<(String, u32)>, ModuleError> {
-        let there: Vec<(String, u32)> = match kind {
+        let existing: Vec<(String, u32)> = match kind {
             USER => {
-                let users = parse_passwd(&self.text("/etc/passwd")?);
+                let users = parse_passwd(&self.read_text("/etc/passwd")?);
                 users
                     .into_iter()
                     .map(|user| (user.name, if field == "uid" { user.uid } else { user.gid }))
                     .collect()
             }
-            _ => parse_group(&self.text("/etc/group")?)
+            _ => parse_group(&self.read_text("/etc/group")?)
                 .into_iter()
                 .map(|group| (group.name, group.gid))
                 .collect(),
         };
         if self.host.is_live() {
-            return Ok(there);
+            return Ok(existing);
         }
         let planned: Vec<(String, Value)> = self
             .host
@@ -106,7 +106,7 @@ impl Accounts<'_> {
         let number = |state: &Value| {
             state.get(field).and_then(Value::as_int).and_then(|number| u32::try_from(number).ok())
         };
-        let stays = there.iter().filter(|(name, _)| !is_planned(name)).cloned();
+        let stays = existing.iter().filter(|(name, _)| !is_planned(name)).cloned();
         Ok(stays
             .chain(planned.iter().filter_map(|(name, state)| Some((name.clone(), number(state)?))))
             .collect())

@@ -3,13 +3,13 @@
 mod differing;
 
 use super::{
-    Accounts, PasswdEntry, ShadowEntry, USER, did_not_converge, has, parse_group, parse_passwd,
-    parse_shadow,
+    Accounts, PasswdEntry, ShadowEntry, USER, did_not_converge, has_program, parse_group,
+    parse_passwd, parse_shadow,
 };
 use crate::Command;
 use crate::files::edit::lines;
 use crate::overlay::makers::HostObject;
-use differing::{ChangeTool, Difference, date, expiry};
+use differing::{ChangeTool, Difference, date, expiry_in_days};
 use protocol::change::{Action, Change};
 use protocol::outcome::{Failure, ModuleError};
 use protocol::value::Value;
@@ -97,14 +97,14 @@ impl Accounts<'_> {
         if let Some(state) = self.host.remembered(USER, name) {
             return Ok(from_value(name, &state));
         }
-        let mut users = parse_passwd(&self.text("/etc/passwd")?);
+        let mut users = parse_passwd(&self.read_text("/etc/passwd")?);
         if !users.iter().any(|u| u.name == name) {
             users.extend(
-                self.elsewhere("passwd", name).map(|t| parse_passwd(&t)).unwrap_or_default(),
+                self.query_getent("passwd", name).map(|t| parse_passwd(&t)).unwrap_or_default(),
             );
         }
         let Some(entry) = users.into_iter().find(|u| u.name == name) else { return Ok(None) };
-        let mut groups: Vec<String> = parse_group(&self.text("/etc/group")?)
+        let mut groups: Vec<String> = parse_group(&self.read_text("/etc/group")?)
             .into_iter()
             .filter(|g| g.members.iter().any(|m| m == name))
             .map(|g| g.name)
@@ -133,7 +133,7 @@ impl Accounts<'_> {
         self.host.declare(USER, name, false);
         let Some(user) = self.user(name)? else { return self.create_user(name, desired) };
         if desired.uid.is_some_and(|uid| uid != user.entry.uid) {
-            self.require_free(USER, name, desired.uid, desired.non_unique)?;
+            self.require_unused_id(USER, name, desired.uid, desired.non_unique)?;
         }
         let differences = self.differences(&user, desired)?;
         if differences.is_empty() {
@@ -174,7 +174,7 @@ impl Accounts<'_> {
         differences: &[Difference],
     ) -> Result<(), ModuleError> {
         let name = user.entry.name.as_str();
-        if !has("usermod") {
+        if !has_program("usermod") {
             return Err(Failure::new(format!(
                 "cannot change the user {name}: this host has no usermod"
             ))
@@ -192,7 +192,7 @@ impl Accounts<'_> {
             // anything mounted inside.
             self.host.files().require_no_mounts(Path::new(&user.entry.home))?;
         }
-        let doing = format!("cannot change the user {name}");
+        let error_context = format!("cannot change the user {name}");
         for (means, local, usual) in
             [(ChangeTool::Account, "lusermod", "usermod"), (ChangeTool::Ageing, "lchage", "chage")]
         {
@@ -202,14 +202,14 @@ impl Accounts<'_> {
                 .flat_map(|d| d.options.clone())
                 .collect();
             if !options.is_empty() {
-                let program = if desired.local && has(local) { local } else { usual };
-                self.act(
+                let program = if desired.local && has_program(local) { local } else { usual };
+                self.run_account_tool(
                     std::iter::once(program.to_string())
                         .chain(options)
                         .chain([name.to_string()])
                         .collect(),
                     None,
-                    &doing,
+                    &error_context,
                 )?;
             }
         }
@@ -219,10 +219,10 @@ impl Accounts<'_> {
             // Each option is `+GROUP` or `-GROUP`.
             let (sign, group) = group.split_at(1);
             let option = if sign == "+" { "-M" } else { "-m" };
-            self.act(
+            self.run_account_tool(
                 vec!["lgroupmod".into(), option.into(), name.into(), group.into()],
                 None,
-                &doing,
+                &error_context,
             )?;
         }
         // Each `usermod -U` removes only one leading `!`.
@@ -230,9 +230,13 @@ impl Accounts<'_> {
             let signs = user
                 .shadow
                 .as_ref()
-                .map_or(0, |shadow| shadow.hash.len() - bare(&shadow.hash).len());
+                .map_or(0, |shadow| shadow.hash.len() - without_lock_prefix(&shadow.hash).len());
             (1..signs).try_for_each(|_| {
-                self.act(vec!["usermod".into(), "-U".into(), name.into()], None, &doing)
+                self.run_account_tool(
+                    vec!["usermod".into(), "-U".into(), name.into()],
+                    None,
+                    &error_context,
+                )
             })?;
         }
         // Pass the hash on stdin, because process arguments are visible to all users.
@@ -246,11 +250,13 @@ impl Accounts<'_> {
         let Some(hash) = &desired.password else { return Ok(()) };
         let hash = match desired.locked {
             Some(true) if !hash.starts_with('!') => format!("!{hash}"),
-            Some(false) if !bare(hash).is_empty() => bare(hash).to_string(),
+            Some(false) if !without_lock_prefix(hash).is_empty() => {
+                without_lock_prefix(hash).to_string()
+            }
             _ => hash.clone(),
         };
         let line = format!("{name}:{hash}\n").into_bytes();
-        self.act(
+        self.run_account_tool(
             vec!["chpasswd".into(), "-e".into()],
             Some(line),
             &format!("cannot set the password of {name}"),
@@ -274,8 +280,8 @@ impl Accounts<'_> {
     }
 
     fn create_user(&mut self, name: &str, desired: &DesiredUser) -> Result<User, ModuleError> {
-        self.require_name(USER, name)?;
-        self.require_free(USER, name, desired.uid, desired.non_unique)?;
+        self.require_valid_name(USER, name)?;
+        self.require_unused_id(USER, name, desired.uid, desired.non_unique)?;
         let group = desired.group.as_deref().map(|g| self.group_argument(g)).transpose()?;
         let groups = match &desired.groups {
             Some(groups) => {
@@ -326,11 +332,11 @@ impl Accounts<'_> {
             .iter()
             .filter(|path| self.host.is_live() && path.symlink_metadata().is_err())
             .collect();
-        self.act(argv, None, &format!("cannot create the user {name}"))?;
+        self.run_account_tool(argv, None, &format!("cannot create the user {name}"))?;
         missing.into_iter().for_each(|path| self.host.track_created_tree(path));
-        if !has("useradd") {
+        if !has_program("useradd") {
             for group in &groups {
-                self.act(
+                self.run_account_tool(
                     vec!["addgroup".into(), name.into(), group.clone()],
                     None,
                     &format!("cannot add {name} to the group {group}"),
@@ -401,7 +407,7 @@ impl Accounts<'_> {
     /// Applies the settings that `useradd` or its equivalent could not: password ageing, the
     /// inactivity period, and groups. Does nothing in a plan or without `usermod`.
     fn finish_new_user(&mut self, name: &str, desired: &DesiredUser) -> Result<(), ModuleError> {
-        if !self.host.is_live() || !has("usermod") {
+        if !self.host.is_live() || !has_program("usermod") {
             return Ok(());
         }
         let Some(user) = self.user(name)? else { return Ok(()) };
@@ -424,8 +430,8 @@ impl Accounts<'_> {
         group: Option<String>,
         groups: &[String],
     ) -> Vec<String> {
-        let busybox = !has("useradd");
-        let local = desired.local && has("luseradd");
+        let busybox = !has_program("useradd");
+        let local = desired.local && has_program("luseradd");
         let program = match (busybox, local) {
             (true, _) => "adduser",
             (_, true) => "luseradd",
@@ -472,7 +478,7 @@ impl Accounts<'_> {
         argv.extend(
             desired
                 .expires
-                .and_then(expiry)
+                .and_then(expiry_in_days)
                 .into_iter()
                 .flat_map(|days| ["-e".to_string(), date(days)]),
         );
@@ -507,14 +513,14 @@ impl Accounts<'_> {
         let shadow = user.shadow.get_or_insert_default();
         shadow.hash = desired.password.clone().unwrap_or(std::mem::take(&mut shadow.hash));
         if let Some(locked) = desired.locked {
-            let own = bare(&shadow.hash).to_string();
+            let own = without_lock_prefix(&shadow.hash).to_string();
             match locked {
                 true => shadow.hash = format!("!{own}"),
                 false if !own.is_empty() => shadow.hash = own,
                 false => {}
             }
         }
-        shadow.expires = desired.expires.map_or(shadow.expires, expiry);
+        shadow.expires = desired.expires.map_or(shadow.expires, expiry_in_days);
         for (now, wanted) in [
             (&mut shadow.least, desired.ageing.least),
             (&mut shadow.most, desired.ageing.most),
@@ -542,7 +548,8 @@ impl Accounts<'_> {
         let owner = self.host.files().stat(&home).ok().flatten().map(|stat| stat.uid);
         let stays = !force && owner.is_some_and(|owner| owner != user.entry.uid) && !user.planned;
         if with_home && stays {
-            self.host.warn(format!("{} stays: it does not belong to {name}", home.display()));
+            self.host
+                .warn(format!("{} was not removed: it does not belong to {name}", home.display()));
         } else if with_home {
             self.host.files().require_no_mounts(&home)?;
         }
@@ -552,8 +559,8 @@ impl Accounts<'_> {
             change = change.field("home", user.entry.home.as_str(), Value::Null);
         }
         self.host.record(change);
-        let busybox = !has("userdel");
-        let local = local && has("luserdel");
+        let busybox = !has_program("userdel");
+        let local = local && has_program("luserdel");
         let program = match (local, busybox) {
             (true, _) => "luserdel",
             (_, true) => "deluser",
@@ -577,7 +584,7 @@ impl Accounts<'_> {
             return Err(did_not_converge("user", name, &["state".into()]));
         } else if with_home && !stays && self.host.files().stat(&home)?.is_some() {
             let failure = Failure::new(format!(
-                "the user {name} is removed, but the home folder {} is still there",
+                "the user {name} was removed, but the home directory {} still exists",
                 home.display()
             ));
             return Err(failure
@@ -589,7 +596,7 @@ impl Accounts<'_> {
 }
 
 /// Returns a password hash without the leading `!` characters that lock it.
-fn bare(hash: &str) -> &str {
+fn without_lock_prefix(hash: &str) -> &str {
     hash.trim_start_matches('!')
 }
 

@@ -22,14 +22,14 @@ use std::path::Path;
 
 /// Opens a pidfd, which becomes readable when the process exits. Returns `None` on failure, such as
 /// before Linux 5.3; callers must then poll.
-pub(crate) fn ending(process: u32) -> Option<OwnedFd> {
+pub(crate) fn open_pidfd(process: u32) -> Option<OwnedFd> {
     let process = i32::try_from(process).ok().and_then(Pid::from_raw)?;
     rustix::process::pidfd_open(process, PidfdFlags::empty()).ok()
 }
 
 /// Arranges for this process to be killed when its parent exits. Safe to call between fork and
 /// exec.
-pub(crate) fn end_with_parent() -> io::Result<()> {
+pub(crate) fn kill_on_parent_exit() -> io::Result<()> {
     Ok(rustix::process::set_parent_process_death_signal(Some(Signal::KILL))?)
 }
 
@@ -63,7 +63,7 @@ pub(crate) fn no_atime_flag() -> i32 {
 
 /// Creates an unnamed file in a directory (`O_TMPFILE`). Returns `None` if the file system does not
 /// support that.
-pub(crate) fn nameless(directory: &Path) -> Option<File> {
+pub(crate) fn open_unnamed_file(directory: &Path) -> Option<File> {
     let without_name = OFlags::TMPFILE.bits().cast_signed();
     OpenOptions::new()
         .write(true)
@@ -80,16 +80,16 @@ pub(crate) fn start_writeback(file: &File, from: u64, length: NonZeroU64) {
 }
 
 /// Flushes the whole file system that holds `file` to disk (`syncfs`).
-pub(crate) fn sync_disk(file: &File) -> io::Result<()> {
+pub(crate) fn sync_file_system(file: &File) -> io::Result<()> {
     Ok(rustix::fs::syncfs(file)?)
 }
 
 /// Sets the mode of `path` without following a symlink, even if one replaces the path concurrently.
 pub(crate) fn set_mode(path: &Path, mode: u32) -> io::Result<()> {
-    let there =
+    let handle =
         rustix::fs::open(path, OFlags::PATH | OFlags::NOFOLLOW | OFlags::CLOEXEC, Mode::empty())?;
     match fs::set_permissions(
-        format!("/proc/self/fd/{}", there.as_raw_fd()),
+        format!("/proc/self/fd/{}", handle.as_raw_fd()),
         fs::Permissions::from_mode(mode),
     ) {
         // `/proc` is not mounted, for example in a chroot.
@@ -123,7 +123,7 @@ fn attributes(path: &Path) -> StatxAttributes {
 
 /// Returns true if the path is immutable or append-only (`chattr +i`, `+a`), so that nobody can
 /// remove it or its entries.
-pub(crate) fn is_fixed(path: &Path) -> bool {
+pub(crate) fn is_immutable_or_append_only(path: &Path) -> bool {
     attributes(path).intersects(StatxAttributes::IMMUTABLE | StatxAttributes::APPEND)
 }
 
@@ -134,7 +134,10 @@ pub(crate) fn is_mounted(path: &Path) -> bool {
 }
 
 /// Opens a subdirectory. Fails with `XDEV` if it is a mount point. Also fails if it is a symlink.
-pub(crate) fn open_within(above: BorrowedFd<'_>, name: &CStr) -> rustix::io::Result<OwnedFd> {
+pub(crate) fn open_subdirectory_on_same_mount(
+    above: BorrowedFd<'_>,
+    name: &CStr,
+) -> rustix::io::Result<OwnedFd> {
     let flags = OFlags::RDONLY | OFlags::DIRECTORY | OFlags::NOFOLLOW | OFlags::CLOEXEC;
     match rustix::fs::openat2(
         above,
@@ -197,10 +200,10 @@ pub(crate) fn device_of(file: &rustix::fs::Stat) -> u64 {
     file.st_dev
 }
 
-/// Sends an rtnetlink(7) request and passes each reply to `hear` until that returns true.
+/// Sends an rtnetlink(7) request and passes each reply to `on_reply` until that returns true.
 pub(crate) fn route_netlink_request(
     request: &[u8],
-    mut hear: impl FnMut(&[u8]) -> bool,
+    mut on_reply: impl FnMut(&[u8]) -> bool,
 ) -> io::Result<()> {
     // The default protocol, 0, is `NETLINK_ROUTE`.
     let socket = socket_with(AddressFamily::NETLINK, SocketType::RAW, SocketFlags::CLOEXEC, None)?;
@@ -208,7 +211,7 @@ pub(crate) fn route_netlink_request(
     let mut buffer = vec![0; 64 << 10];
     loop {
         let (length, _) = recv(&socket, &mut buffer[..], RecvFlags::empty())?;
-        if length == 0 || hear(&buffer[..length]) {
+        if length == 0 || on_reply(&buffer[..length]) {
             return Ok(());
         }
     }

@@ -16,13 +16,13 @@ fn linux_only_error() -> io::Error {
 }
 
 /// Returns `None`: macOS has no pidfd, so callers poll for process exit.
-pub(crate) fn ending(_process: u32) -> Option<OwnedFd> {
+pub(crate) fn open_pidfd(_process: u32) -> Option<OwnedFd> {
     None
 }
 
 /// Does nothing: macOS has no parent-death signal, so the child processes of a killed agent run to
 /// completion.
-pub(crate) fn end_with_parent() -> io::Result<()> {
+pub(crate) fn kill_on_parent_exit() -> io::Result<()> {
     Ok(())
 }
 
@@ -45,7 +45,7 @@ pub(crate) fn no_atime_flag() -> i32 {
 }
 
 /// Returns `None`: macOS has no `O_TMPFILE`.
-pub(crate) fn nameless(_directory: &Path) -> Option<File> {
+pub(crate) fn open_unnamed_file(_directory: &Path) -> Option<File> {
     None
 }
 
@@ -53,7 +53,7 @@ pub(crate) fn nameless(_directory: &Path) -> Option<File> {
 pub(crate) fn start_writeback(_file: &File, _from: u64, _length: NonZeroU64) {}
 
 /// Flushes all file systems to disk (`sync`).
-pub(crate) fn sync_disk(_file: &File) -> io::Result<()> {
+pub(crate) fn sync_file_system(_file: &File) -> io::Result<()> {
     rustix::fs::sync();
     Ok(())
 }
@@ -69,7 +69,7 @@ pub(crate) fn set_mode(path: &Path, mode: u32) -> io::Result<()> {
 
 /// Returns true if the path is immutable or append-only, so that nobody can remove it or its
 /// entries: the `uchg`, `uappnd`, `schg` and `sappnd` flags of chflags(1).
-pub(crate) fn is_fixed(path: &Path) -> bool {
+pub(crate) fn is_immutable_or_append_only(path: &Path) -> bool {
     std::fs::symlink_metadata(path)
         .is_ok_and(|meta| std::os::macos::fs::MetadataExt::st_flags(&meta) & 0x0006_0006 != 0)
 }
@@ -81,7 +81,10 @@ pub(crate) fn is_mounted(_path: &Path) -> bool {
 }
 
 /// Opens a subdirectory. Fails with `XDEV` if it is a mount point. Also fails if it is a symlink.
-pub(crate) fn open_within(above: BorrowedFd<'_>, name: &CStr) -> rustix::io::Result<OwnedFd> {
+pub(crate) fn open_subdirectory_on_same_mount(
+    above: BorrowedFd<'_>,
+    name: &CStr,
+) -> rustix::io::Result<OwnedFd> {
     let flags = OFlags::RDONLY | OFlags::DIRECTORY | OFlags::NOFOLLOW | OFlags::CLOEXEC;
     let folder = rustix::fs::openat(above, name, flags, Mode::empty())?;
     let same = rustix::fs::fstat(&folder)?.st_dev == rustix::fs::fstat(above)?.st_dev;

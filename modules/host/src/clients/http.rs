@@ -17,7 +17,7 @@ pub use tls::{secured, verify_certificate_chain};
 
 use crate::Host;
 use crate::large_content::LargeContent;
-use connections::{Line, Purpose};
+use connections::{PoolKey, PooledClient};
 use protocol::outcome::{Failure, ModuleError};
 use std::io::Read;
 use std::path::PathBuf;
@@ -176,7 +176,7 @@ impl Host {
     /// earlier tasks may start it.
     pub fn fetch(&mut self, request: &Request) -> Result<Response, ModuleError> {
         if let Some(path) = request.url.strip_prefix("file://") {
-            let path = PathBuf::from(decoded(path));
+            let path = PathBuf::from(percent_decode(path));
             let body = self
                 .files()
                 .bulk(&path)?
@@ -195,7 +195,7 @@ impl Host {
         }
         let request = Request { environment: self.programs.environment.clone(), ..request.clone() };
         (self.http)(&request)
-            .map_err(|trouble| self.premature(Failure::new(trouble.to_string()).with("status", -1)))
+            .map_err(|error| self.premature(Failure::new(error.to_string()).with("status", -1)))
     }
 
     /// Sends a request that the caller guarantees is read-only, whatever its method, in plans too.
@@ -212,12 +212,12 @@ impl Host {
                 environment: self.programs.environment.clone(),
                 ..request.clone()
             };
-            let answer = (self.http)(&request).map_err(|trouble| {
+            let answer = (self.http)(&request).map_err(|error| {
                 let hint = format!(
-                    "{} was asked: is that the right server, and does it run?",
+                    "the request went to {}: is that the right server, and is it running?",
                     server_of(&request.url)
                 );
-                self.premature(Failure::new(trouble.to_string()).hint(hint).with("status", -1))
+                self.premature(Failure::new(error.to_string()).hint(hint).with("status", -1))
             })?;
             match retry::pause(&request.method, &answer, tries) {
                 Some(pause) if self.time_left().is_none_or(|left| left > pause) => {
@@ -318,7 +318,7 @@ fn server_of(url: &str) -> String {
 }
 
 /// Percent-decodes a part of a URL, replacing invalid UTF-8.
-fn decoded(path: &str) -> String {
+fn percent_decode(path: &str) -> String {
     crate::formats::percent::decode(path)
 }
 
@@ -348,8 +348,8 @@ impl From<String> for Trouble {
 }
 
 /// Turns an error of the HTTP client into a message for users.
-fn words(error: ureq::Error) -> String {
-    let said = match error {
+fn error_message(error: ureq::Error) -> String {
+    let message = match error {
         // The libraries' message for this error is aimed at server developers.
         ureq::Error::Io(e) if e.kind() == std::io::ErrorKind::UnexpectedEof => {
             "the server closed the connection too early".to_string()
@@ -360,12 +360,12 @@ fn words(error: ureq::Error) -> String {
         ureq::Error::Other(e) => e.to_string(),
         e => e.to_string(),
     };
-    certificate_problem(&said).unwrap_or(said)
+    certificate_problem(&message).unwrap_or(message)
 }
 
 /// Rewords a certificate verification error in OpenSSL's terms, which playbooks match on.
-fn certificate_problem(said: &str) -> Option<String> {
-    let (_, problem) = said.split_once("invalid peer certificate: ")?;
+fn certificate_problem(message: &str) -> Option<String> {
+    let (_, problem) = message.split_once("invalid peer certificate: ")?;
     let name = problem
         .strip_prefix("certificate not valid for name \"")
         .and_then(|rest| rest.split_once('"'));
@@ -390,16 +390,18 @@ pub fn ask(request: &Request) -> Result<Response, Trouble> {
         };
         let mut request = request.clone();
         request.headers.retain(|(name, _)| !name.eq_ignore_ascii_case("authorization"));
-        return send(&request, Some(authentication::basic(&user, &password)));
+        return send(&request, Some(authentication::basic_authorization(&user, &password)));
     };
-    let first =
-        send(request, request.eager_login.then(|| authentication::basic(&user, &password)))?;
+    let first = send(
+        request,
+        request.eager_login.then(|| authentication::basic_authorization(&user, &password)),
+    )?;
     let clean = without_password(&request.url);
     // Do not send the password after a redirect to another origin.
-    let told = redirects::same_place(&clean, &first.url)
+    let may_authenticate = redirects::same_place(&clean, &first.url)
         && !(first.url != clean
             && request.unredirected.iter().any(|name| name.eq_ignore_ascii_case("authorization")));
-    if first.status != Some(401) || !told {
+    if first.status != Some(401) || !may_authenticate {
         return Ok(first);
     }
     let wanted: Vec<&str> = first
@@ -409,7 +411,7 @@ pub fn ask(request: &Request) -> Result<Response, Trouble> {
         .map(|(_, value)| value.as_str())
         .collect();
     let target = format!("/{}", first.url.splitn(4, '/').nth(3).unwrap_or_default());
-    match authentication::answer(&wanted, (&user, &password), &request.method, &target) {
+    match authentication::answer_challenge(&wanted, (&user, &password), &request.method, &target) {
         Some(answer) if !(request.eager_login && answer.starts_with("Basic")) => {
             send(&Request { url: first.url.clone(), ..request.clone() }, Some(answer))
         }
@@ -423,7 +425,7 @@ fn send(request: &Request, authorization: Option<String>) -> Result<Response, Tr
     let mut request = Request { url: without_password(&request.url), ..request.clone() };
     request.headers.splice(0..0, authorization.map(|value| ("Authorization".to_owned(), value)));
     let until = Instant::now() + request.timeout;
-    for _ in 0..=redirects::LIMIT {
+    for _ in 0..=redirects::MAX_REDIRECTS {
         let started = Instant::now();
         let answer = exchange(&request);
         // The path and the query are left out because webhooks and signed URLs keep their secrets
@@ -431,7 +433,7 @@ fn send(request: &Request, authorization: Option<String>) -> Result<Response, Tr
         let status = answer.as_ref().ok().and_then(|answer| answer.status);
         tracing::debug!(method = request.method, server = server_of(&request.url), ?status, elapsed = ?started.elapsed(), "HTTP request");
         let answer = answer?;
-        match redirects::next(
+        match redirects::next_request(
             &request,
             answer.status.unwrap_or_default(),
             answer.header("location").as_deref(),
@@ -443,24 +445,24 @@ fn send(request: &Request, authorization: Option<String>) -> Result<Response, Tr
             }
         }
     }
-    Err(format!("more than {} redirections", redirects::LIMIT).into())
+    Err(format!("more than {} redirections", redirects::MAX_REDIRECTS).into())
 }
 
 /// Sends one request, through a proxy if one applies, and reads the whole response. Does not follow
 /// redirects.
 fn exchange(request: &Request) -> Result<Response, Trouble> {
     let uri: Uri =
-        request.url.parse().map_err(|e| format!("{:?} is not an address: {e}", request.url))?;
+        request.url.parse().map_err(|e| format!("{:?} is not a valid URL: {e}", request.url))?;
     let proxy = environment::proxy(request, &uri)?;
-    let proxied = proxy.as_ref().and_then(|proxy| proxy::Proxied::of(&uri, proxy));
+    let proxied = proxy.as_ref().and_then(|proxy| proxy::ProxiedRequest::of(&uri, proxy));
     let proxy = proxy.filter(|_| proxied.is_none());
     let kept = request
         .connections
         .as_ref()
         .filter(|_| proxied.is_none())
-        .map(|kept| (kept, Purpose::of(request, &uri, proxy.as_ref())));
+        .map(|kept| (kept, PoolKey::of(request, &uri, proxy.as_ref())));
     let (uri, more, whole) = proxied.map_or_else(
-        || (uri, Vec::new(), proxy::Whole::default()),
+        || (uri, Vec::new(), proxy::AbsoluteTargetConnector::default()),
         |it| (it.uri, it.headers, it.whole),
     );
     let mut built = HttpRequest::builder().method(request.method.as_str()).uri(uri);
@@ -479,9 +481,9 @@ fn exchange(request: &Request) -> Result<Response, Trouble> {
         built = built.header(*name, value);
     }
     let built = built.body(()).map_err(|e| e.to_string())?;
-    let new = || Line::new(request, proxy.clone(), whole.clone());
+    let new = || PooledClient::new(request, proxy.clone(), whole.clone());
     let (line, mut answer) =
-        connections::answer(request, &built, kept.as_ref(), new).map_err(words)?;
+        connections::answer(request, &built, kept.as_ref(), new).map_err(error_message)?;
     let headers = answer
         .headers()
         .iter()
@@ -490,7 +492,7 @@ fn exchange(request: &Request) -> Result<Response, Trouble> {
         status: Some(answer.status().as_u16()),
         reason: line
             .phrase
-            .heard()
+            .recorded()
             .unwrap_or_else(|| answer.status().canonical_reason().unwrap_or_default().to_string()),
         url: request.url.clone(),
         headers: headers.collect(),
@@ -498,7 +500,7 @@ fn exchange(request: &Request) -> Result<Response, Trouble> {
     };
     let broken = |why: String| Trouble::Broken { url: request.url.clone(), why };
     let body = LargeContent::read(answer.body_mut().with_config().limit(request.limit).reader())
-        .map_err(|e| broken(words(e.into())))?;
+        .map_err(|e| broken(error_message(e.into())))?;
     let packed = request.decompress
         && !body.is_empty()
         && response.header("content-encoding").is_some_and(|e| e.eq_ignore_ascii_case("gzip"));
@@ -509,7 +511,7 @@ fn exchange(request: &Request) -> Result<Response, Trouble> {
     };
     drop(answer);
     if let Some((kept, purpose)) = kept {
-        kept.keep(purpose, line);
+        kept.return_to_pool(purpose, line);
     }
     Ok(response)
 }
@@ -518,7 +520,7 @@ fn exchange(request: &Request) -> Result<Response, Trouble> {
 fn gunzip(body: &[u8], limit: u64) -> std::io::Result<LargeContent> {
     let out = LargeContent::read(flate2::read::MultiGzDecoder::new(body).take(limit + 1))?;
     if out.len() as u64 > limit {
-        return Err(std::io::Error::other(format!("the answer is larger than {limit} bytes")));
+        return Err(std::io::Error::other(format!("the response is larger than {limit} bytes")));
     }
     Ok(out)
 }
@@ -528,7 +530,7 @@ pub fn login_in(url: &str) -> Option<(String, String)> {
     let rest = url.split_once("://")?.1;
     let authority = &rest[..rest.find(['/', '?', '#']).unwrap_or(rest.len())];
     let (user, password) = authority.rsplit_once('@')?.0.split_once(':')?;
-    Some((decoded(user), decoded(password)))
+    Some((percent_decode(user), percent_decode(password)))
 }
 
 #[cfg(test)]

@@ -44,8 +44,8 @@ pub struct Session {
 
 /// The transport of a session.
 pub trait Stream: Read + Write {
-    /// Sets the deadline to `patience` from now.
-    fn begin(&mut self, patience: Duration);
+    /// Sets the deadline to `timeout` from now.
+    fn set_deadline(&mut self, timeout: Duration);
 }
 
 /// A TCP connection with a deadline for the whole exchange, so that it times out even if data keeps
@@ -57,7 +57,7 @@ struct Connection {
 
 impl Connection {
     /// Returns the time until the deadline as a socket timeout, or `TimedOut` if it has passed.
-    fn left(&self) -> std::io::Result<Option<Duration>> {
+    fn time_left(&self) -> std::io::Result<Option<Duration>> {
         let left = self.end.saturating_duration_since(Instant::now());
         if left.is_zero() { Err(std::io::ErrorKind::TimedOut.into()) } else { Ok(Some(left)) }
     }
@@ -65,14 +65,14 @@ impl Connection {
 
 impl Read for Connection {
     fn read(&mut self, buffer: &mut [u8]) -> std::io::Result<usize> {
-        self.stream.set_read_timeout(self.left()?)?;
+        self.stream.set_read_timeout(self.time_left()?)?;
         self.stream.read(buffer)
     }
 }
 
 impl Write for Connection {
     fn write(&mut self, bytes: &[u8]) -> std::io::Result<usize> {
-        self.stream.set_write_timeout(self.left()?)?;
+        self.stream.set_write_timeout(self.time_left()?)?;
         self.stream.write(bytes)
     }
     fn flush(&mut self) -> std::io::Result<()> {
@@ -81,17 +81,17 @@ impl Write for Connection {
 }
 
 impl Stream for Connection {
-    fn begin(&mut self, patience: Duration) {
-        self.end = Instant::now() + patience;
+    fn set_deadline(&mut self, timeout: Duration) {
+        self.end = Instant::now() + timeout;
     }
 }
 
 /// A session failure, or an error returned by the server.
 #[derive(Debug, thiserror::Error)]
-enum Trouble {
-    #[error("the connection broke: {0}")]
+enum SessionError {
+    #[error("the connection failed: {0}")]
     Io(#[from] std::io::Error),
-    #[error("the answer is not ZooKeeper's")]
+    #[error("the reply is not a valid ZooKeeper message")]
     Answer,
     #[error("{0}")]
     Refused(&'static str),
@@ -110,13 +110,13 @@ impl Host {
         timeout: Duration,
     ) -> Result<Session, ModuleError> {
         let end = Instant::now() + self.time_left().map_or(timeout, |left| left.min(timeout));
-        let mut why = String::from("no server is named");
+        let mut why = String::from("no server was specified");
         // An apply retries, because servers may still be starting. A plan tries each server once.
         loop {
             for (name, port) in servers {
                 match Session::open(name, *port, login) {
                     Ok(session) => return Ok(session),
-                    Err(trouble) => why = format!("{name}:{port}: {trouble}"),
+                    Err(error) => why = format!("{name}:{port}: {error}"),
                 }
             }
             if !self.is_live() || Instant::now() >= end {
@@ -129,21 +129,21 @@ impl Host {
 }
 
 impl Session {
-    fn open(name: &str, port: u16, login: Option<(&str, &str)>) -> Result<Session, Trouble> {
-        let mut last = std::io::Error::other("the name has no address");
+    fn open(name: &str, port: u16, login: Option<(&str, &str)>) -> Result<Session, SessionError> {
+        let mut last = std::io::Error::other("the host name could not be resolved");
         for address in (name, port).to_socket_addrs()? {
             match TcpStream::connect_timeout(&address, REPLY_TIMEOUT) {
                 Ok(stream) => {
                     let mut session = Session::over(Connection { stream, end: Instant::now() });
-                    let mut hello = Record::default();
+                    let mut hello = RecordWriter::default();
                     hello.int(0).long(0).int(10_000).long(0).buffer(&[0; 16]);
                     session.send(&hello.0)?;
                     session.receive()?;
                     if let Some((scheme, credential)) = login {
-                        let mut record = Record::default();
+                        let mut record = RecordWriter::default();
                         record.int(-4).int(100).int(0).text(scheme).buffer(credential.as_bytes());
                         session.send(&record.0)?;
-                        session.answer(-4)?.map_err(Trouble::Refused)?;
+                        session.read_reply(-4)?.map_err(SessionError::Refused)?;
                     }
                     return Ok(session);
                 }
@@ -163,12 +163,13 @@ impl Session {
     /// # Errors
     /// Fails if the server returns an error or disconnects.
     pub fn read(&mut self, path: &str) -> Result<Option<Node>, ModuleError> {
-        let answer =
-            self.ask(4, path, |record| _ = record.byte(0)).map_err(|t| failed("read", path, &t))?;
+        let answer = self
+            .send_request(4, path, |record| _ = record.byte(0))
+            .map_err(|t| operation_error("read", path, &t))?;
         let Some(bytes) = answer else { return Ok(None) };
-        let mut fields = Fields(&bytes);
+        let mut fields = RecordReader(&bytes);
         let node = (|| Some(Node { data: fields.buffer()?, stat: fields.stat()? }))();
-        node.ok_or_else(|| failed("read", path, &Trouble::Answer)).map(Some)
+        node.ok_or_else(|| operation_error("read", path, &SessionError::Answer)).map(Some)
     }
 
     /// Returns the sorted names of a node's children, or `None` if the node does not exist.
@@ -176,10 +177,11 @@ impl Session {
     /// # Errors
     /// Fails if the server returns an error or disconnects.
     pub fn children(&mut self, path: &str) -> Result<Option<Vec<String>>, ModuleError> {
-        let answer =
-            self.ask(8, path, |record| _ = record.byte(0)).map_err(|t| failed("list", path, &t))?;
+        let answer = self
+            .send_request(8, path, |record| _ = record.byte(0))
+            .map_err(|t| operation_error("list", path, &t))?;
         let Some(bytes) = answer else { return Ok(None) };
-        let mut fields = Fields(&bytes);
+        let mut fields = RecordReader(&bytes);
         let names = (|| {
             let count = fields.int()?;
             let mut name =
@@ -190,7 +192,8 @@ impl Session {
                 .map(|_| name().filter(|name| !name.is_empty() && !name.contains('/')))
                 .collect::<Option<Vec<_>>>()
         })();
-        let mut names = names.ok_or_else(|| failed("list", path, &Trouble::Answer))?;
+        let mut names =
+            names.ok_or_else(|| operation_error("list", path, &SessionError::Answer))?;
         names.sort();
         Ok(Some(names))
     }
@@ -207,29 +210,31 @@ impl Session {
         }
         match self.create_one(path, data)? {
             true => Ok(()),
-            false => {
-                Err(failed("make", path, &Trouble::Refused("its parent node no longer exists")))
-            }
+            false => Err(operation_error(
+                "make",
+                path,
+                &SessionError::Refused("its parent node no longer exists"),
+            )),
         }
     }
 
     /// Creates one node; one that already exists counts as success. Returns false if its parent is
     /// missing.
     fn create_one(&mut self, path: &str, data: &[u8]) -> Result<bool, ModuleError> {
-        let done = self.ask(1, path, |record| {
+        let done = self.send_request(1, path, |record| {
             record.buffer(data).int(1).int(31).text("world").text("anyone").int(0);
         });
-        done.map(|answer| answer.is_some()).map_err(|trouble| failed("make", path, &trouble))
+        done.map(|answer| answer.is_some()).map_err(|error| operation_error("make", path, &error))
     }
 
     /// Replaces a node's data.
     pub fn write(&mut self, path: &str, data: &[u8]) -> Result<(), ModuleError> {
-        let done = self.ask(5, path, |record| {
+        let done = self.send_request(5, path, |record| {
             record.buffer(data).int(-1);
         });
-        done.map_err(|trouble| failed("write", path, &trouble))?
-            .map(|_| ())
-            .ok_or_else(|| failed("write", path, &Trouble::Refused("it is gone")))
+        done.map_err(|error| operation_error("write", path, &error))?.map(|_| ()).ok_or_else(|| {
+            operation_error("write", path, &SessionError::Refused("it no longer exists"))
+        })
     }
 
     /// Removes a node and, if `recursive` is true, its descendants.
@@ -248,14 +253,14 @@ impl Session {
         if let Some(levels) = levels {
             let names = self.children(path)?.unwrap_or_default();
             if levels == 0 && !names.is_empty() {
-                return Err(failed(
+                return Err(operation_error(
                     "remove",
                     path,
-                    &Trouble::Refused("the nodes are nested too deeply"),
+                    &SessionError::Refused("the nodes are nested too deeply"),
                 ));
             }
             *left = left.checked_sub(names.len()).ok_or_else(|| {
-                failed("remove", path, &Trouble::Refused("there are too many nodes beneath it for one task: remove some of them first"))
+                operation_error("remove", path, &SessionError::Refused("there are too many nodes beneath it for one task: remove some of them first"))
             })?;
             for name in names {
                 self.remove_at(
@@ -265,46 +270,46 @@ impl Session {
                 )?;
             }
         }
-        self.ask(2, path, |record| _ = record.int(-1))
+        self.send_request(2, path, |record| _ = record.int(-1))
             .map(|_| ())
-            .map_err(|trouble| failed("remove", path, &trouble))
+            .map_err(|error| operation_error("remove", path, &error))
     }
 
     /// Sends the request with opcode `kind` for a path, with further fields written by `more`, and
     /// returns the reply's payload, or `None` if there is no such node.
-    fn ask(
+    fn send_request(
         &mut self,
         kind: i32,
         path: &str,
-        more: impl FnOnce(&mut Record),
-    ) -> Result<Option<Vec<u8>>, Trouble> {
+        more: impl FnOnce(&mut RecordWriter),
+    ) -> Result<Option<Vec<u8>>, SessionError> {
         self.xid += 1;
-        let mut record = Record::default();
+        let mut record = RecordWriter::default();
         record.int(self.xid).int(kind).text(path);
         more(&mut record);
         self.send(&record.0)?;
-        match self.answer(self.xid)? {
+        match self.read_reply(self.xid)? {
             Ok(bytes) => Ok(Some(bytes)),
             Err("no such node") => Ok(None),
             // Another client created the node in the meantime.
-            Err("it is there") if kind == 1 => Ok(Some(Vec::new())),
-            Err(why) => Err(Trouble::Refused(why)),
+            Err("it already exists") if kind == 1 => Ok(Some(Vec::new())),
+            Err(why) => Err(SessionError::Refused(why)),
         }
     }
 
-    fn send(&mut self, bytes: &[u8]) -> Result<(), Trouble> {
+    fn send(&mut self, bytes: &[u8]) -> Result<(), SessionError> {
         let mut framed = (bytes.len() as u32).to_be_bytes().to_vec();
         framed.extend_from_slice(bytes);
-        self.stream.begin(REPLY_TIMEOUT);
+        self.stream.set_deadline(REPLY_TIMEOUT);
         Ok(self.stream.write_all(&framed)?)
     }
 
-    fn receive(&mut self) -> Result<Vec<u8>, Trouble> {
+    fn receive(&mut self) -> Result<Vec<u8>, SessionError> {
         let mut length = [0; 4];
         self.stream.read_exact(&mut length)?;
         let length = u32::from_be_bytes(length);
         if length > MAX_REPLY_BYTES {
-            return Err(Trouble::Answer);
+            return Err(SessionError::Answer);
         }
         // Allocate as data arrives instead of trusting the announced length.
         let mut bytes = Vec::new();
@@ -318,13 +323,13 @@ impl Session {
 
     /// Reads the reply with this `xid`, skipping unsolicited messages. The inner result is its
     /// payload, or the meaning of the server's error code.
-    fn answer(&mut self, xid: i32) -> Result<Result<Vec<u8>, &'static str>, Trouble> {
+    fn read_reply(&mut self, xid: i32) -> Result<Result<Vec<u8>, &'static str>, SessionError> {
         let mut passed_over = 0;
         for _ in 0..=MAX_UNSOLICITED_MESSAGES {
             let bytes = self.receive()?;
-            let mut fields = Fields(&bytes);
+            let mut fields = RecordReader(&bytes);
             let head = (|| Some((fields.int()?, fields.long()?, fields.int()?)))();
-            let (given, _, code) = head.ok_or(Trouble::Answer)?;
+            let (given, _, code) = head.ok_or(SessionError::Answer)?;
             if given == xid {
                 return Ok(if code == 0 {
                     Ok(fields.0.to_vec())
@@ -338,70 +343,70 @@ impl Session {
                 break;
             }
         }
-        Err(Trouble::Answer)
+        Err(SessionError::Answer)
     }
 }
 
 impl Drop for Session {
     fn drop(&mut self) {
-        let mut record = Record::default();
+        let mut record = RecordWriter::default();
         record.int(self.xid + 1).int(-11);
         let _ = self.send(&record.0);
     }
 }
 
-fn failed(doing: &str, path: &str, trouble: &Trouble) -> ModuleError {
-    ModuleError::failed(format!("ZooKeeper cannot {doing} {path}: {trouble}"))
+fn operation_error(action: &str, path: &str, error: &SessionError) -> ModuleError {
+    ModuleError::failed(format!("ZooKeeper cannot {action} {path}: {error}"))
 }
 
 fn describe_error_code(code: i32) -> &'static str {
     match code {
         NO_NODE => "no such node",
-        EXISTS => "it is there",
+        EXISTS => "it already exists",
         -4 => "the server lost its ensemble",
-        -102 => "this user may not do that (see `auth_credential`)",
-        -103 => "it was changed meanwhile",
+        -102 => "permission denied (see `auth_credential`)",
+        -103 => "it was modified concurrently",
         -108 => "its parent node is ephemeral",
-        -111 => "there are nodes beneath it (see `recursive`)",
-        -112 => "the session is over",
-        -115 => "the login is not valid",
+        -111 => "it has child nodes (see `recursive`)",
+        -112 => "the session has expired",
+        -115 => "authentication failed",
         -119 => "the server is read-only: it has no ensemble",
         -8 => "the path is not valid",
-        _ => "the server refuses it",
+        _ => "the server rejected the request",
     }
 }
 
 /// Serialises a record.
 #[derive(Default)]
-struct Record(Vec<u8>);
+struct RecordWriter(Vec<u8>);
 
-impl Record {
-    fn byte(&mut self, byte: u8) -> &mut Record {
+impl RecordWriter {
+    fn byte(&mut self, byte: u8) -> &mut RecordWriter {
         self.0.push(byte);
         self
     }
-    fn int(&mut self, number: i32) -> &mut Record {
+    fn int(&mut self, number: i32) -> &mut RecordWriter {
         self.0.extend_from_slice(&number.to_be_bytes());
         self
     }
-    fn long(&mut self, number: i64) -> &mut Record {
+    fn long(&mut self, number: i64) -> &mut RecordWriter {
         self.0.extend_from_slice(&number.to_be_bytes());
         self
     }
-    fn buffer(&mut self, bytes: &[u8]) -> &mut Record {
+    fn buffer(&mut self, bytes: &[u8]) -> &mut RecordWriter {
         self.int(bytes.len() as i32);
         self.0.extend_from_slice(bytes);
         self
     }
-    fn text(&mut self, text: &str) -> &mut Record {
+    fn text(&mut self, text: &str) -> &mut RecordWriter {
         self.buffer(text.as_bytes())
     }
 }
 
 /// Deserialises a record, field by field.
-struct Fields<'a>(&'a [u8]);
+struct RecordReader<'a>(&'a [u8]);
 
-impl Fields<'_> {
+impl RecordReader<'_> {
     fn take<const N: usize>(&mut self) -> Option<[u8; N]> {
         let (first, rest) = self.0.split_first_chunk()?;
         self.0 = rest;

@@ -5,8 +5,8 @@
 //! because apt closes all but the standard streams for its hooks. Stdin is not used, because any
 //! other reader of it would block forever. If this process exits, the gate stays closed.
 
-use super::unbreakable::{self, Started};
-use super::{Command, CommandContext, Output, words_of};
+use super::unbreakable::{self, StartedProgram};
+use super::{Command, CommandContext, Output, io_error_message};
 use protocol::outcome::ModuleError;
 use rustix::io::{FdFlags, fcntl_dupfd_cloexec, fcntl_setfd};
 use std::io::{self, PipeReader, PipeWriter, Read, Write};
@@ -20,7 +20,7 @@ const MIN_INHERITED_FD: i32 = 100;
 /// The pipes of a gate.
 #[derive(Debug)]
 pub(crate) struct Gate {
-    told: PipeReader,
+    report: PipeReader,
     answer: PipeWriter,
     /// The pipe ends that the program inherits: its hook writes to the first and reads from the
     /// second.
@@ -29,7 +29,7 @@ pub(crate) struct Gate {
 
 /// The outcome of a program at its gate.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Passage {
+pub(crate) enum GateOutcome {
     /// The program exited before reaching the gate.
     NotReached,
     /// The program was stopped at the gate.
@@ -39,31 +39,34 @@ pub(crate) enum Passage {
 }
 
 /// A program that is waiting at its gate, or has exited before reaching it.
-pub(crate) struct AtGate {
-    started: Started,
+pub(crate) struct PausedProgram {
+    started: StartedProgram,
     answer: PipeWriter,
     /// The hook's report of what the program is about to do, or `None` if the program has exited.
-    pub(crate) told: Option<String>,
+    pub(crate) report: Option<String>,
 }
 
 impl Gate {
     /// Creates the pipes. Returns `None` if a hook would be unable to find them.
     pub(crate) fn new() -> Option<Gate> {
         Path::new("/proc/self/fd").is_dir().then_some(())?;
-        let ((told, tells), (hears, answer)) = (io::pipe().ok()?, io::pipe().ok()?);
+        let ((report, report_writer), (answer_reader, answer)) =
+            (io::pipe().ok()?, io::pipe().ok()?);
         let inherited = [
-            fcntl_dupfd_cloexec(tells, MIN_INHERITED_FD).ok()?,
-            fcntl_dupfd_cloexec(hears, MIN_INHERITED_FD).ok()?,
+            fcntl_dupfd_cloexec(report_writer, MIN_INHERITED_FD).ok()?,
+            fcntl_dupfd_cloexec(answer_reader, MIN_INHERITED_FD).ok()?,
         ];
-        Some(Gate { told, answer, inherited })
+        Some(Gate { report, answer, inherited })
     }
 
-    /// Returns the hook's shell command. It reports the output of `teller`, which must contain no
+    /// Returns the hook's shell command. It reports the output of `report_command`, which must contain no
     /// empty lines, and succeeds if the gate is opened.
-    pub(crate) fn script(&self, teller: &str) -> String {
-        let [tells, hears] =
+    pub(crate) fn script(&self, report_command: &str) -> String {
+        let [report_writer, answer_reader] =
             self.inherited.each_ref().map(|end| format!("/proc/$PPID/fd/{}", end.as_raw_fd()));
-        format!("test -p {tells} && {{ {teller} && echo; }} >{tells} && read -r answer <{hears}")
+        format!(
+            "test -p {report_writer} && {{ {report_command} && echo; }} >{report_writer} && read -r answer <{answer_reader}"
+        )
     }
 
     /// Starts the program and waits until it reaches the gate or exits.
@@ -71,13 +74,13 @@ impl Gate {
         self,
         command: &Command,
         around: &CommandContext<'_>,
-    ) -> Result<AtGate, ModuleError> {
-        let Gate { mut told, answer, inherited } = self;
+    ) -> Result<PausedProgram, ModuleError> {
+        let Gate { mut report, answer, inherited } = self;
         let broken = |e: io::Error| {
             ModuleError::failed(format!(
                 "cannot read the status of `{}`: {}",
                 command.line(),
-                words_of(&e)
+                io_error_message(&e)
             ))
         };
         super::scope::enter();
@@ -87,11 +90,11 @@ impl Gate {
             .map_err(|e| broken(e.into()))?;
         let mut started = unbreakable::start(command, around)?;
         drop(inherited);
-        let heard = read_report(&mut started, &mut told);
+        let received = read_report(&mut started, &mut report);
         around.children.leave();
-        let mut waiting = AtGate { started, answer, told: None };
-        match heard {
-            Ok(heard) => waiting.told = heard,
+        let mut waiting = PausedProgram { started, answer, report: None };
+        match received {
+            Ok(received) => waiting.report = received,
             Err(e) => return waiting.finish(false, command, around).and_then(|_| Err(broken(e))),
         }
         Ok(waiting)
@@ -100,43 +103,43 @@ impl Gate {
 
 /// Reads the hook's report, which ends with an empty line. Returns `None` if the program exits
 /// first.
-fn read_report(started: &mut Started, pipe: &mut PipeReader) -> io::Result<Option<String>> {
-    let (mut heard, mut buffer) = (Vec::new(), [0; 4096]);
-    while heard != b"\n" && !heard.ends_with(b"\n\n") {
+fn read_report(started: &mut StartedProgram, pipe: &mut PipeReader) -> io::Result<Option<String>> {
+    let (mut received, mut buffer) = (Vec::new(), [0; 4096]);
+    while received != b"\n" && !received.ends_with(b"\n\n") {
         if !started.await_input(pipe.as_fd())? {
             return Ok(None);
         }
         match pipe.read(&mut buffer) {
             Ok(0) => return Ok(None),
-            Ok(length) => heard.extend_from_slice(&buffer[..length]),
+            Ok(length) => received.extend_from_slice(&buffer[..length]),
             Err(e) if e.kind() == io::ErrorKind::Interrupted => {}
             Err(e) => return Err(e),
         }
     }
-    Ok(Some(String::from_utf8_lossy(&heard).into_owned()))
+    Ok(Some(String::from_utf8_lossy(&received).into_owned()))
 }
 
-impl AtGate {
+impl PausedProgram {
     /// Opens the gate if `opens` is true and refuses otherwise, then waits for the program to exit.
     pub(crate) fn finish(
         self,
         opens: bool,
         command: &Command,
         around: &CommandContext<'_>,
-    ) -> Result<(Passage, Output), ModuleError> {
-        let AtGate { started, mut answer, told } = self;
+    ) -> Result<(GateOutcome, Output), ModuleError> {
+        let PausedProgram { started, mut answer, report } = self;
         // Register the program before opening the gate, so that `Children::end` either waits for it
         // or keeps the gate closed.
-        started.count_as_running(around.children);
+        started.register_as_running(around.children);
         let is_cut_off = around.children.are_ended();
         let has_passed = opens && !is_cut_off && answer.write_all(b"\n").is_ok();
         drop(answer);
         let output = started.finish(command, around, None)?;
-        match told {
-            Some(_) if has_passed => Ok((Passage::Passed, output)),
+        match report {
+            Some(_) if has_passed => Ok((GateOutcome::Passed, output)),
             _ if is_cut_off => Err(ModuleError::failed("the connection to this host has ended")),
-            Some(_) => Ok((Passage::Refused, output)),
-            None => Ok((Passage::NotReached, output)),
+            Some(_) => Ok((GateOutcome::Refused, output)),
+            None => Ok((GateOutcome::NotReached, output)),
         }
     }
 }
@@ -150,49 +153,53 @@ mod tests {
     /// hook's report, the outcome and the output.
     fn run_gated(
         program: &str,
-        teller: &str,
+        report_command: &str,
         opens: impl FnOnce(&Children) -> bool,
-    ) -> Option<(Option<String>, Passage, String)> {
+    ) -> Option<(Option<String>, GateOutcome, String)> {
         let (gate, children) = (Gate::new().expect("pipes"), Children::default());
         let around = CommandContext { environment: &[], deadline: None, children: &children };
-        let command = Command::new(["sh", "-c", program, &gate.script(teller)]).whole();
+        let command = Command::new(["sh", "-c", program, &gate.script(report_command)]).whole();
         let waiting = gate.start(&command, &around).expect("starts");
-        let told = waiting.told.clone();
+        let report = waiting.report.clone();
         let (passage, output) = waiting.finish(opens(&children), &command, &around).ok()?;
-        Some((told, passage, output.text()))
+        Some((report, passage, output.text()))
     }
 
     const PROGRAM: &str = r#"cat; echo before; sh -c "$0" && echo after; true"#;
 
     #[test]
     fn a_program_goes_on_only_if_it_is_let_through() {
-        let told = Some("1\n2\n\n".to_string());
+        let report = Some("1\n2\n\n".to_string());
         assert_eq!(
             run_gated(PROGRAM, "seq 2", |_| true),
-            Some((told.clone(), Passage::Passed, "before\nafter\n".into()))
+            Some((report.clone(), GateOutcome::Passed, "before\nafter\n".into()))
         );
         assert_eq!(
             run_gated(PROGRAM, "seq 2", |_| false),
-            Some((told, Passage::Refused, "before\n".into()))
+            Some((report, GateOutcome::Refused, "before\n".into()))
         );
         assert_eq!(
             run_gated(PROGRAM, "true", |_| true),
-            Some((Some("\n".into()), Passage::Passed, "before\nafter\n".into()))
+            Some((Some("\n".into()), GateOutcome::Passed, "before\nafter\n".into()))
         );
         let (much, ..) = run_gated(PROGRAM, "seq 100000", |_| true).expect("ends");
-        assert_eq!(much.map(|told| told.lines().count()), Some(100_001), "more than a pipe holds");
+        assert_eq!(
+            much.map(|report| report.lines().count()),
+            Some(100_001),
+            "more than a pipe holds"
+        );
     }
 
     #[test]
     fn a_program_may_end_before_the_gate() {
         assert_eq!(
             run_gated(PROGRAM, "false", |_| true),
-            Some((None, Passage::NotReached, "before\n".into()))
+            Some((None, GateOutcome::NotReached, "before\n".into()))
         );
         let leaves_a_daemon = "sleep 5 & echo early";
         assert_eq!(
             run_gated(leaves_a_daemon, "true", |_| true),
-            Some((None, Passage::NotReached, "early\n".into()))
+            Some((None, GateOutcome::NotReached, "early\n".into()))
         );
     }
 

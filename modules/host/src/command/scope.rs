@@ -28,26 +28,26 @@ pub(crate) fn enter() {
     let has_systemd =
         || rustix::process::geteuid().is_root() && Path::new("/run/systemd/system").is_dir();
     if IS_AGENT.load(Ordering::Relaxed) && has_systemd() {
-        ENTERED.get_or_init(ask);
+        ENTERED.get_or_init(request_scope);
     }
 }
 
 /// Returns true if this process's cgroup path contains `scope`.
-fn is_in(scope: &str) -> bool {
+fn is_in_scope(scope: &str) -> bool {
     std::fs::read_to_string("/proc/self/cgroup").is_ok_and(|groups| groups.contains(scope))
 }
 
 /// Asks systemd to move this process into a new transient scope (org.freedesktop.systemd1(5)) and
 /// waits for the move. Does nothing if the process is already in an agent's scope.
-fn ask() {
-    if is_in("/engine-") {
+fn request_scope() {
+    if is_in_scope("/engine-") {
         // This process was started in another agent's scope.
         return;
     }
     let id = std::process::id();
     let name = format!(
         "engine-{id}-{}.scope",
-        crate::state_files::run_lock::began(id).unwrap_or_default()
+        crate::state_files::run_lock::process_start_time(id).unwrap_or_default()
     );
     let manager = [
         "org.freedesktop.systemd1",
@@ -73,7 +73,7 @@ fn ask() {
         .status();
     let (is_asked, began) = (asked.is_ok_and(|status| status.success()), Instant::now());
     // systemd replies before the move is complete.
-    while is_asked && !is_in(&name) && began.elapsed() < SCOPE_TIMEOUT {
+    while is_asked && !is_in_scope(&name) && began.elapsed() < SCOPE_TIMEOUT {
         std::thread::sleep(Duration::from_millis(1));
     }
 }

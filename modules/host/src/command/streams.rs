@@ -2,7 +2,7 @@
 //! captured, however busy the host is.
 
 use super::{Children, KEPT, TERMINATION_GRACE};
-use crate::calls::ending;
+use crate::calls::open_pidfd;
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::fs::{OFlags, fcntl_getfl, fcntl_setfl};
 use rustix::process::Signal;
@@ -56,7 +56,7 @@ impl Stream {
 
     /// Hands the pipe to a background thread that discards further output, so that a daemon holding
     /// it does not stall.
-    fn leave(&mut self) {
+    fn discard_in_background(&mut self) {
         if let Some(mut from) = self.from.take() {
             std::thread::spawn(move || {
                 let waits = fcntl_getfl(&from)
@@ -93,7 +93,7 @@ impl Streams {
         deadline: Option<Instant>,
         children: &Children,
     ) -> io::Result<(ExitStatus, bool)> {
-        let end = ending(child.id());
+        let end = open_pidfd(child.id());
         let mut pause =
             if end.is_some() { Duration::from_secs(60) } else { Duration::from_micros(500) };
         let mut late: Option<Instant> = None;
@@ -136,8 +136,8 @@ impl Streams {
         {
             self.read();
         }
-        self.out.leave();
-        self.err.leave();
+        self.out.discard_in_background();
+        self.err.discard_in_background();
         Ok((status, late.is_some()))
     }
 

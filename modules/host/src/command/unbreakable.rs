@@ -1,8 +1,8 @@
 //! Uninterruptible programs, which run to completion even if this process dies. Their standard
 //! streams are in-memory files instead of pipes, because a broken pipe would kill them.
 
-use super::{Children, Command, CommandContext, KEPT, Output, Running, scope, words_of};
-use crate::calls::{ending, memory_file, punch_hole, seal_against_growth};
+use super::{Children, Command, CommandContext, KEPT, Output, Running, io_error_message, scope};
+use crate::calls::{memory_file, open_pidfd, punch_hole, seal_against_growth};
 use crate::state_files::run_lock;
 use protocol::outcome::{Failure, ModuleError};
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
@@ -26,7 +26,7 @@ struct OutputFile {
     /// The number of bytes read.
     read: u64,
     /// True if the bytes that were read have been freed by punching a hole.
-    given_back: bool,
+    is_hole_punched: bool,
     kept: Vec<u8>,
     cut: bool,
 }
@@ -46,11 +46,11 @@ impl OutputFile {
         // Scripts may reopen stderr by its path. Without append mode, the writers would overwrite
         // each other.
         fcntl_setfl(&file, fcntl_getfl(&file)? | OFlags::APPEND)?;
-        Ok(OutputFile { file, read: 0, given_back: false, kept: Vec::new(), cut: false })
+        Ok(OutputFile { file, read: 0, is_hole_punched: false, kept: Vec::new(), cut: false })
     }
 
     /// Returns a handle to the in-memory file, for use as the program's stdout or stderr.
-    fn side(&self) -> io::Result<Stdio> {
+    fn child_handle(&self) -> io::Result<Stdio> {
         self.file.try_clone().map(Stdio::from)
     }
 
@@ -59,7 +59,7 @@ impl OutputFile {
     fn take(&mut self, buffer: &mut [u8]) {
         // Detect truncation, as caused by `>/dev/stderr`: the punched hole contains data again.
         let mut first = [0];
-        let is_new = self.given_back
+        let is_new = self.is_hole_punched
             && self.file.read_at(&mut first, 0).is_ok_and(|length| length == 1 && first != [0]);
         if is_new || self.file.metadata().is_ok_and(|meta| meta.len() < self.read) {
             self.read = 0;
@@ -73,7 +73,7 @@ impl OutputFile {
         }
         if self.read > from {
             // If the hole cannot be punched, the memory is freed along with the file.
-            self.given_back = punch_hole(&self.file, from, self.read - from);
+            self.is_hole_punched = punch_hole(&self.file, from, self.read - from);
         }
     }
 
@@ -95,7 +95,7 @@ pub(super) fn run(
 }
 
 /// An uninterruptible program that has been started.
-pub(super) struct Started {
+pub(super) struct StartedProgram {
     child: Child,
     /// The program's stdout and stderr.
     pages: [OutputFile; 2],
@@ -107,24 +107,24 @@ pub(super) struct Started {
 pub(super) fn start(
     command: &Command,
     around: &CommandContext<'_>,
-) -> Result<Started, ModuleError> {
+) -> Result<StartedProgram, ModuleError> {
     let unready = |e: io::Error| {
-        ModuleError::failed(format!("cannot run `{}`: {}", command.line(), words_of(&e)))
+        ModuleError::failed(format!("cannot run `{}`: {}", command.line(), io_error_message(&e)))
             .before_anything()
     };
     let pages = [OutputFile::new().map_err(unready)?, OutputFile::new().map_err(unready)?];
     let files = [
         input(command).map_err(unready)?,
-        pages[0].side().map_err(unready)?,
-        pages[1].side().map_err(unready)?,
+        pages[0].child_handle().map_err(unready)?,
+        pages[1].child_handle().map_err(unready)?,
     ];
     let child =
         super::start(command, around, None, Some(files)).map_err(ModuleError::before_anything)?;
     run_lock::add_worker_process(child.id(), command.argv.first().map_or("", String::as_str));
-    Ok(Started { child, pages, since: Instant::now() })
+    Ok(StartedProgram { child, pages, since: Instant::now() })
 }
 
-impl Started {
+impl StartedProgram {
     /// Waits for the program to exit and returns its output. If `deadline` passes, fails but leaves
     /// the program running.
     pub(super) fn finish(
@@ -136,9 +136,13 @@ impl Started {
         let ended = self.wait(deadline, None);
         around.children.leave();
         let status = ended.map_err(|e| {
-            ModuleError::failed(format!("cannot wait for `{}`: {}", command.line(), words_of(&e)))
+            ModuleError::failed(format!(
+                "cannot wait for `{}`: {}",
+                command.line(),
+                io_error_message(&e)
+            ))
         })?;
-        let Started { mut child, pages: [out, err], since } = self;
+        let StartedProgram { mut child, pages: [out, err], since } = self;
         let id = child.id();
         let code = status.map_or(0, |status| {
             status.code().unwrap_or_else(|| 128 + status.signal().unwrap_or(0))
@@ -154,7 +158,7 @@ impl Started {
         });
         let after = since.elapsed().as_secs_f64();
         let failure = Failure::new(format!(
-            "`{}` is not done after {after:.0} s, the time limit of the task",
+            "`{}` did not finish within the task's time limit of {after:.0} s",
             command.line()
         ));
         let failure =
@@ -168,7 +172,7 @@ impl Started {
     }
 
     /// Registers the program as the running one again, after others have run while it waited.
-    pub(super) fn count_as_running(&self, children: &Children) {
+    pub(super) fn register_as_running(&self, children: &Children) {
         let group = i32::try_from(self.child.id()).ok().and_then(rustix::process::Pid::from_raw);
         *children.running() = group.map(|group| Running { group, whole: true });
     }
@@ -181,7 +185,7 @@ impl Started {
         pipe: Option<BorrowedFd<'_>>,
     ) -> io::Result<Option<ExitStatus>> {
         let mut buffer = vec![0; 64 << 10];
-        let end = ending(self.child.id());
+        let end = open_pidfd(self.child.id());
         let tick = if end.is_some() { DRAIN_INTERVAL } else { EXIT_POLL_INTERVAL };
         loop {
             let status = self.child.try_wait()?;
@@ -276,7 +280,7 @@ mod tests {
         std::fs::remove_file(&file).expect("there");
         let late = run_script(&script, Some(Duration::from_millis(100)), &Children::default());
         assert!(
-            matches!(late, Err(ModuleError::Failed(failure)) if failure.message.contains("is not done after"))
+            matches!(late, Err(ModuleError::Failed(failure)) if failure.message.contains("did not finish within"))
         );
         assert!(!file.exists());
         std::thread::sleep(Duration::from_millis(900));

@@ -74,14 +74,14 @@ impl Choice {
     /// Returns true if a fact of the given subset is selected.
     pub fn holds(&self, group: Subset, fact: &str) -> bool {
         let is_least = group == Subset::Min;
-        let is_own = |part: &str| Subset::is_own(fact, part);
+        let is_own = |part: &str| Subset::belongs_to_subset(fact, part);
         let is_wanted = match &self.parts {
             Some(parts) if is_least => parts.iter().any(|part| is_own(part)),
             _ => self.wanted.contains(&group),
         };
         // Facts of another subset may have the same prefix.
         let is_refused =
-            self.refused.iter().any(|part| Subset::named(part) == Some(group) && is_own(part));
+            self.refused.iter().any(|part| Subset::subset_of(part) == Some(group) && is_own(part));
         is_wanted && !is_refused || is_least && self.needed.iter().any(|part| is_own(part))
     }
 }

@@ -205,12 +205,12 @@ mod tests {
         let block = Device::at(folder.path());
         let names = block.names_in(".");
         let devices = devices(&block, &names, &Links::from([("masters", masters(&block, &names))]));
-        let told = |fact: &str| {
+        let fact_text = |fact: &str| {
             devices.get("sda").and_then(|disk| disk.get(fact)).map(Value::to_string).unwrap()
         };
-        assert_eq!(["size", "model", "vendor"].map(told), ["2.00 MB", "Disk", "None"]);
+        assert_eq!(["size", "model", "vendor"].map(fact_text), ["2.00 MB", "Disk", "None"]);
         assert_eq!(
-            told("partitions"),
+            fact_text("partitions"),
             "{'sda1': {'links': {'ids': [], 'labels': [], 'masters': ['md9'], 'paths': [], 'uuids': []}, 'start': '64', 'sectors': 2048, \
              'sectorsize': 512, 'size': '1.00 MB', 'uuid': None, 'holders': ['md9']}}"
         );

@@ -51,7 +51,7 @@ impl Subset {
                 "all" if without => &ALL[1..],
                 "all" => &ALL,
                 _ => {
-                    let subset = Subset::named(name)
+                    let subset = Subset::subset_of(name)
                         .ok_or_else(|| format!("there are no facts called `{name}`"))?;
                     // Excluding one fact does not exclude the rest of its subset.
                     if without && !GROUPS.contains(&name) {
@@ -82,7 +82,7 @@ impl Subset {
     /// `!min`, or `None` if it does not restrict `min` that way.
     pub fn parts(names: &[String]) -> Option<Vec<&str>> {
         let refused = names.iter().any(|name| name == "!min");
-        let single = |name: &&str| *name != "min" && Subset::named(name) == Some(Subset::Min);
+        let single = |name: &&str| *name != "min" && Subset::subset_of(name) == Some(Subset::Min);
         let parts: Vec<&str> = names.iter().map(String::as_str).filter(single).collect();
         (refused && !parts.is_empty() && !names.iter().any(|name| name == "min")).then_some(parts)
     }
@@ -90,12 +90,12 @@ impl Subset {
     /// Returns true if a fact of the `min` subset belongs to `part`, or to a part that it depends
     /// on.
     pub fn is_part(fact: &str, part: &str) -> bool {
-        choice::needs(part).iter().chain([&part]).any(|part| Subset::is_own(fact, part))
+        choice::needs(part).iter().chain([&part]).any(|part| Subset::belongs_to_subset(fact, part))
     }
 
     /// Returns true if a fact belongs to the `gather_subset` name `part` itself, ignoring its
     /// dependencies.
-    fn is_own(fact: &str, part: &str) -> bool {
+    fn belongs_to_subset(fact: &str, part: &str) -> bool {
         let begins: &[&str] = match part {
             "caps" => &["system_capabilities"],
             "chroot" => &["is_chroot"],
@@ -126,7 +126,7 @@ impl Subset {
     }
 
     /// Returns the subset that a `gather_subset` name belongs to, or `None` for an unknown name.
-    fn named(name: &str) -> Option<Subset> {
+    fn subset_of(name: &str) -> Option<Subset> {
         Some(match name {
             "hardware" | "devices" | "dmi" | "memory" | "mounts" | "processor"
             | "processor_cores" | "processor_count" => Subset::Hardware,
@@ -230,7 +230,7 @@ impl Host {
             match subset {
                 Subset::Min => {
                     platform::gather(&mut facts);
-                    self.resolved_name(&mut facts);
+                    self.add_fqdn_from_resolver(&mut facts);
                     if facts
                         .get("service_mgr")
                         .is_some_and(|manager| manager.as_str() == Some("systemd"))

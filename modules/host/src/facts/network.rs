@@ -222,9 +222,9 @@ fn default_v4(text: &str) -> Option<Route> {
     let route = |l: &str| {
         let f: Vec<&str> = l.split_whitespace().collect();
         let number = |i: usize| u32::from_str_radix(f.get(i)?, 16).ok();
-        let up_with_gateway = number(3)? & 3 == 3;
-        (up_with_gateway && number(1)? == 0 && number(7)? == 0).then_some(())?;
-        let gateway = Ipv4Addr::from(number(2)?.swap_bytes());
+        let up_with_gateway = u32_at(3)? & 3 == 3;
+        (up_with_gateway && u32_at(1)? == 0 && u32_at(7)? == 0).then_some(())?;
+        let gateway = Ipv4Addr::from(u32_at(2)?.swap_bytes());
         Some(Route {
             interface: f[0].to_string(),
             gateway: gateway.into(),
@@ -270,7 +270,7 @@ fn addresses() -> std::io::Result<Vec<Address>> {
 }
 
 /// Reads a native-endian `u32` at a byte offset.
-fn number(bytes: &[u8], at: usize) -> Option<u32> {
+fn u32_at(bytes: &[u8], at: usize) -> Option<u32> {
     Some(u32::from_ne_bytes(bytes.get(at..at + 4)?.try_into().ok()?))
 }
 
@@ -282,7 +282,7 @@ fn u16_at(bytes: &[u8], at: usize) -> Option<u16> {
 /// Parses the messages of one datagram. Returns true if the dump is complete or a message is
 /// malformed.
 fn parse_messages(mut bytes: &[u8], found: &mut Vec<Address>) -> bool {
-    while let (Some(length), Some(kind)) = (number(bytes, 0), u16_at(bytes, 4)) {
+    while let (Some(length), Some(kind)) = (u32_at(bytes, 0), u16_at(bytes, 4)) {
         let length = length as usize;
         if kind <= NLMSG_DONE || length < 16 || length > bytes.len() {
             return true;
@@ -297,7 +297,7 @@ fn parse_messages(mut bytes: &[u8], found: &mut Vec<Address>) -> bool {
 
 /// Parses one `ifaddrmsg` and its attributes.
 fn parse_address(message: &[u8]) -> Option<Address> {
-    let (prefix, scope, index) = (*message.get(1)?, *message.get(3)?, number(message, 4)?);
+    let (prefix, scope, index) = (*message.get(1)?, *message.get(3)?, u32_at(message, 4)?);
     let (mut address, mut local, mut label, mut broadcast) = (None, None, None, None);
     let mut attributes = message.get(8..)?;
     while let (Some(length), Some(kind)) = (u16_at(attributes, 0), u16_at(attributes, 2)) {

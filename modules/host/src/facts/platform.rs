@@ -57,7 +57,7 @@ pub(super) fn gather(facts: &mut Facts) {
     put(facts, "apparmor", Value::map([("status", Value::str(apparmor))]));
     put(facts, "fibre_channel_wwn", fibre_channel());
     put(facts, "hostnqn", line("/etc/nvme/hostnqn").unwrap_or_default());
-    put(facts, "iscsi_iqn", initiator(&read("/etc/iscsi/initiatorname.iscsi")));
+    put(facts, "iscsi_iqn", iscsi_initiator_name(&read("/etc/iscsi/initiatorname.iscsi")));
     capabilities(facts, &read("/proc/self/status"));
     let loads = read("/proc/loadavg");
     let loads: Vec<f64> = loads.split_whitespace().filter_map(|w| w.parse().ok()).collect();
@@ -83,7 +83,7 @@ fn fibre_channel() -> Vec<String> {
 }
 
 /// Extracts the initiator name from the contents of `/etc/iscsi/initiatorname.iscsi`.
-fn initiator(text: &str) -> String {
+fn iscsi_initiator_name(text: &str) -> String {
     text.lines()
         .find_map(|l| l.strip_prefix("InitiatorName="))
         .unwrap_or_default()
@@ -180,7 +180,7 @@ fn kernel(facts: &mut Facts) {
         put(facts, "userspace_architecture", userspace);
     }
     put(facts, "hostname", nodename.split('.').next().unwrap_or_default());
-    put_fqdn(facts, &full_name(&nodename, &read("/etc/hosts")));
+    put_fqdn(facts, &fqdn_from_hosts_file(&nodename, &read("/etc/hosts")));
     put(facts, "nodename", nodename);
     let id = line("/var/lib/dbus/machine-id").or_else(|| line("/etc/machine-id"));
     put(facts, "machine_id", id);
@@ -219,7 +219,7 @@ fn put_fqdn(facts: &mut Facts, full_name: &str) {
 
 /// Returns the host's FQDN from `/etc/hosts`: the first name with a dot on the host's line, in any
 /// position.
-fn full_name(nodename: &str, hosts: &str) -> String {
+fn fqdn_from_hosts_file(nodename: &str, hosts: &str) -> String {
     if nodename.contains('.') {
         return nodename.to_string();
     }
@@ -240,7 +240,7 @@ fn names_on_hosts_line<'a>(name: &str, hosts: &'a str) -> Vec<&'a str> {
 
 /// Returns true if `/etc/hosts` contains the name, and the resolver reads that file first and stops
 /// at a match (nsswitch.conf(5)).
-fn ends_at_hosts_file(name: &str, hosts: &str, nsswitch: &str) -> bool {
+fn is_resolved_by_hosts_file(name: &str, hosts: &str, nsswitch: &str) -> bool {
     let listed = nsswitch
         .lines()
         .find_map(|line| line.split('#').next()?.trim_start().strip_prefix("hosts:"));
@@ -388,7 +388,7 @@ fn lsb(facts: &mut Facts, release: &HashMap<String, String>) {
 impl Host {
     /// Sets the `fqdn` and `domain` facts from the host's resolver (`getent hosts`, which includes
     /// DNS), if the current `fqdn` has no dot and the resolver would look beyond `/etc/hosts`.
-    pub(super) fn resolved_name(&mut self, facts: &mut Facts) {
+    pub(super) fn add_fqdn_from_resolver(&mut self, facts: &mut Facts) {
         let Some(name) = facts
             .get("fqdn")
             .and_then(Value::as_str)
@@ -396,7 +396,7 @@ impl Host {
         else {
             return;
         };
-        if ends_at_hosts_file(name, &read("/etc/hosts"), &read("/etc/nsswitch.conf")) {
+        if is_resolved_by_hosts_file(name, &read("/etc/hosts"), &read("/etc/nsswitch.conf")) {
             return;
         }
         let output = self.query(&Command {
@@ -417,8 +417,8 @@ impl Host {
 
     /// Adds the `systemd` fact: its version and build features.
     pub(super) fn systemd_facts(&mut self, facts: &mut Facts) {
-        let told = self.units(Scope::System).ask_manager().ok().flatten();
-        let (version, features) = match &told {
+        let properties = self.units(Scope::System).ask_manager().ok().flatten();
+        let (version, features) = match &properties {
             Some(manager) => {
                 (manager.property("Version").to_string(), manager.property("Features").to_string())
             }

@@ -52,7 +52,7 @@ impl Host {
                 .ok()
                 .filter(super::super::Output::success)?;
             let line = output.text().trim().to_string();
-            known.keep(&line);
+            known.store(&line);
             Some(line)
         });
         if let Some((version, python)) = line.and_then(|line| parse_probe_output(&line)) {
@@ -90,7 +90,7 @@ impl ProbeCache {
 
     /// Writes the probe's output to the cache file atomically. Errors are ignored, since the probe
     /// then simply runs again.
-    fn keep(&self, line: &str) {
+    fn store(&self, line: &str) {
         if let Some(file) = &self.file {
             let new = file.with_extension(std::process::id().to_string());
             let _ = std::fs::write(&new, format!("{}\n{line}", self.python))
@@ -147,7 +147,7 @@ mod tests {
             python: python.into(),
         };
         assert_eq!(of("one").read(), None);
-        of("one").keep(&line);
+        of("one").store(&line);
         assert_eq!((of("one").read(), of("other").read()), (Some(line), None));
         std::fs::remove_file(ssl).unwrap();
         assert_eq!(of("one").read(), None, "the module for TLS is gone");

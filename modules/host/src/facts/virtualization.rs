@@ -30,12 +30,12 @@ pub(super) fn gather(facts: &mut Facts) {
 /// first.
 fn detect() -> (&'static str, &'static str) {
     let environment = read("/proc/1/environ");
-    let told = environment
+    let from_environment = environment
         .split('\0')
         .find_map(|e| e.strip_prefix("container="))
         .map(str::to_string)
         .or_else(|| line("/run/systemd/container"));
-    match told.as_deref() {
+    match from_environment.as_deref() {
         Some("lxc") | Some("lxc-libvirt") => return ("lxc", "guest"),
         Some("podman") => return ("podman", "guest"),
         Some("docker") => return ("docker", "guest"),

@@ -41,7 +41,8 @@ impl Files<'_> {
     /// Fails if `path` is not a file or cannot be copied.
     pub fn backup(&mut self, path: &Path) -> Result<PathBuf, ModuleError> {
         let at = self.resolve(path, true)?;
-        let Some(stat) = self.look_or_unknown(&at)?.filter(|stat| stat.kind == FileKind::File)
+        let Some(stat) =
+            self.stat_resolved_or_unknown(&at)?.filter(|stat| stat.kind == FileKind::File)
         else {
             return Err(ModuleError::failed(format!(
                 "cannot back up {}: it is not a file",
@@ -63,7 +64,7 @@ impl Files<'_> {
             in_place: false,
             flags: None,
         };
-        self.as_made_by_user(&at, &mut attributes, &Desired::default());
+        self.adjust_for_unprivileged_user(&at, &mut attributes, &Desired::default());
         if self.host.live {
             self.host.require_approval()?;
             system::replace(&copy, &at, &content, &attributes)
@@ -95,7 +96,7 @@ impl Files<'_> {
         if stat.kind == FileKind::Link {
             return Ok(mode);
         }
-        let list = system::list_of(&self.resolve(path, true)?);
+        let list = system::read_acl(&self.resolve(path, true)?);
         // The ACL is a four-byte version followed by eight bytes per entry: tag, permissions and
         // ID.
         let group = list
@@ -112,7 +113,7 @@ impl Files<'_> {
     /// Fails on an I/O error.
     pub fn place(&mut self, path: &Path, content: &[u8]) -> Result<(), ModuleError> {
         let at = self.resolve(path, true)?;
-        let before = self.look(&at)?;
+        let before = self.stat_resolved(&at)?;
         let attributes =
             self.attributes(&at, &Desired::default(), before.as_ref(), FileKind::File)?;
         self.host.require_approval()?;
@@ -129,7 +130,7 @@ impl Files<'_> {
     pub fn validate(&mut self, content: &[u8], validate: &str) -> Result<(), ModuleError> {
         if !validate.contains("%s") {
             return Err(Failure::new(format!(
-                "`validate` must contain %s, the place of the file to check: {validate}"
+                "`validate` must contain %s, a placeholder for the file to check: {validate}"
             ))
             .with("msg", format!("validate must contain %s: {validate}"))
             .into());

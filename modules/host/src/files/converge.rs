@@ -6,7 +6,7 @@ mod content;
 mod steps;
 
 use crate::files::content::wanted::shown_path;
-use crate::files::perform::Act;
+use crate::files::perform::StepAction;
 use crate::files::{Desired, Entry, Files};
 use crate::large_content::HELD;
 use protocol::arguments::FromValue;
@@ -24,14 +24,14 @@ impl Files<'_> {
         let steps = self.steps(path, desired)?;
         let differs = !steps.is_empty();
         self.host.track_path(path, desired)?;
-        let much = steps
-            .iter()
-            .any(|step| matches!(&step.act, Act::Write(written) if written.size() > HELD as u64));
+        let much = steps.iter().any(
+            |step| matches!(&step.act, StepAction::Write(written) if written.size() > HELD as u64),
+        );
         if let Some((kind, absent)) = desired.entry.as_ref().and_then(Entry::declared) {
             self.host.declare(kind, shown_path(path), absent);
         }
         if matches!(desired.entry, Some(Entry::File(_))) && (desired.secret || self.host.secret) {
-            self.host.hold_secret(path);
+            self.host.mark_as_secret(path);
         }
         if differs {
             let follow = desired.follow
@@ -45,7 +45,7 @@ impl Files<'_> {
             0
         };
         for (number, step) in steps.into_iter().enumerate() {
-            let by = self.brought_by(&step);
+            let by = self.possible_creator(&step);
             // Keep an assumed parent out of the overlay, so that later tasks still allow for the
             // unknown entries that it may contain.
             let is_assumed_parent = number < parents && self.is_assumed(&step.at)?;
@@ -54,7 +54,7 @@ impl Files<'_> {
             }
             self.host.track_path_change(&step.at, &step.change);
             let change = match by {
-                Some(by) => self.marked(&step, by),
+                Some(by) => self.with_unknown_old_values(&step, by),
                 None => step.change,
             };
             if !self.host.live {
@@ -62,7 +62,7 @@ impl Files<'_> {
             }
             self.host.record_unchecked(change);
         }
-        if !differs && let Some(change) = self.left_open(path, desired)? {
+        if !differs && let Some(change) = self.possible_content_change(path, desired)? {
             self.host.record(change);
         }
         if differs && self.host.live {

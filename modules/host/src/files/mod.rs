@@ -24,7 +24,7 @@ pub use crate::overlay::guesses::{Assumption, Guesses};
 pub use attributes::flags::Flags;
 pub use attributes::flags::names as attribute_names;
 pub use content::fingerprint::Stamp;
-use content::read_cache::Seen;
+use content::read_cache::ReadCache;
 pub use content::wanted::shown_path;
 use std::path::PathBuf;
 pub use syncing::{sync_directories, sync_new_files};

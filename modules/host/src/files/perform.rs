@@ -1,7 +1,7 @@
 //! Executes the steps of a file change, on the host or in the plan's overlay.
 
 use super::remove::remove;
-use super::system::{self, Attributes, Nameless, failed};
+use super::system::{self, Attributes, UnnamedFile, failed};
 use super::{Files, Flags};
 use crate::files::content::wanted::Written;
 use crate::large_content::LargeContent;
@@ -16,11 +16,11 @@ pub(super) struct Step {
     /// The resolved path, without symlinks.
     pub(super) at: PathBuf,
     pub(super) change: Change,
-    pub(super) act: Act,
+    pub(super) act: StepAction,
     pub(super) attributes: Attributes,
 }
 
-pub(super) enum Act {
+pub(super) enum StepAction {
     Write(Written),
     MakeDirectory,
     MakeLink(PathBuf),
@@ -29,24 +29,24 @@ pub(super) enum Act {
     Remove,
 }
 
-impl Act {
+impl StepAction {
     /// Describes the action, for error messages.
-    pub(super) fn doing(&self) -> &'static str {
+    pub(super) fn description(&self) -> &'static str {
         match self {
-            Act::Write(_) => "write",
-            Act::MakeDirectory => "make the directory",
-            Act::MakeLink(_) | Act::MakeHardLink(_) => "make the link",
-            Act::SetAttributes { .. } => "set owner, mode, times or attributes of",
-            Act::Remove => "remove",
+            StepAction::Write(_) => "write",
+            StepAction::MakeDirectory => "make the directory",
+            StepAction::MakeLink(_) | StepAction::MakeHardLink(_) => "make the link",
+            StepAction::SetAttributes { .. } => "set owner, mode, times or attributes of",
+            StepAction::Remove => "remove",
         }
     }
 }
 
 /// New content that is ready to be moved into place.
-enum New {
+enum PreparedContent {
     Bytes(LargeContent),
     /// Content already written to an unnamed file on the target's file system.
-    Nameless(Nameless),
+    UnnamedFile(UnnamedFile),
 }
 
 impl Files<'_> {
@@ -58,28 +58,32 @@ impl Files<'_> {
         }
         // Fetch the content before taking the write lock, which others wait for.
         let new = match act {
-            Act::Write(Written::Here(bytes)) => New::Bytes(bytes.clone()),
-            Act::Write(Written::Sent { hash, .. }) => self.fetch_content(at, hash, attributes)?,
-            _ => New::Bytes(LargeContent::default()),
+            StepAction::Write(Written::Here(bytes)) => PreparedContent::Bytes(bytes.clone()),
+            StepAction::Write(Written::Sent { hash, .. }) => {
+                self.fetch_content(at, hash, attributes)?
+            }
+            _ => PreparedContent::Bytes(LargeContent::default()),
         };
         self.host.watch(&step.change);
         let children = self.host.children();
         let _writing = children.write()?;
-        self.host.expect_change();
+        self.host.persist_before_first_change();
         let result = match act {
-            Act::Write(_) => match new {
-                New::Bytes(bytes) => system::write(at, &bytes, attributes),
-                New::Nameless(file) => file.settle(at, attributes),
+            StepAction::Write(_) => match new {
+                PreparedContent::Bytes(bytes) => system::write(at, &bytes, attributes),
+                PreparedContent::UnnamedFile(file) => file.move_into_place(at, attributes),
             },
-            Act::MakeDirectory => system::make_directory(at, attributes),
-            Act::MakeLink(target) => system::make_link(at, target)
+            StepAction::MakeDirectory => system::make_directory(at, attributes),
+            StepAction::MakeLink(target) => system::make_link(at, target)
                 .and_then(|()| system::set_attributes(at, attributes, true)),
-            Act::MakeHardLink(from) => system::make_hard_link(at, from)
+            StepAction::MakeHardLink(from) => system::make_hard_link(at, from)
                 .and_then(|()| system::set_attributes(at, attributes, false)),
-            Act::SetAttributes { is_link } => system::set_attributes(at, attributes, *is_link),
-            Act::Remove => remove(at),
+            StepAction::SetAttributes { is_link } => {
+                system::set_attributes(at, attributes, *is_link)
+            }
+            StepAction::Remove => remove(at),
         };
-        result.map_err(|e| failed(act.doing(), at, &e))
+        result.map_err(|e| failed(act.description(), at, &e))
     }
 
     /// Fetches large content from the controller straight into an unnamed file on the target's
@@ -90,46 +94,46 @@ impl Files<'_> {
         at: &Path,
         hash: &str,
         attributes: &Attributes,
-    ) -> Result<New, ModuleError> {
+    ) -> Result<PreparedContent, ModuleError> {
         // An in-place write has to read the content again.
-        let Some(mut file) = Nameless::new(at).filter(|_| !attributes.in_place) else {
-            return self.host.content(hash).map(New::Bytes);
+        let Some(mut file) = UnnamedFile::new(at).filter(|_| !attributes.in_place) else {
+            return self.host.content(hash).map(PreparedContent::Bytes);
         };
         self.host.content_into(hash, &mut file)?.map_err(|e| failed("write", at, &e))?;
-        Ok(New::Nameless(file))
+        Ok(PreparedContent::UnnamedFile(file))
     }
 
     /// Stores a step's effect in the plan's overlay, after checking that the apply could carry it
     /// out.
     fn apply_to_overlay(&mut self, step: &Step) -> Result<(), ModuleError> {
         let Step { at, act, attributes, .. } = step;
-        let before = self.look(at)?;
-        self.require_possible(step, before.as_ref())?;
-        let is_there = matches!(act, Act::SetAttributes { .. });
+        let before = self.stat_resolved(at)?;
+        self.require_step_permitted(step, before.as_ref())?;
+        let must_exist = matches!(act, StepAction::SetAttributes { .. });
         let (kept, flags) = match self.host.overlay.lookup(at) {
-            OverlayEntry::There(node) if is_there => (node.kind.clone(), node.flags),
+            OverlayEntry::There(node) if must_exist => (node.kind.clone(), node.flags),
             _ => (NodeKind::Kept, None),
         };
         let kind = match act {
-            Act::Remove => {
+            StepAction::Remove => {
                 self.host.overlay.remove(at);
                 return Ok(());
             }
-            Act::Write(Written::Here(bytes)) => NodeKind::File(bytes.clone()),
-            Act::Write(Written::Sent { hash, size }) => {
+            StepAction::Write(Written::Here(bytes)) => NodeKind::File(bytes.clone()),
+            StepAction::Write(Written::Sent { hash, size }) => {
                 NodeKind::Sent { hash: hash.clone(), size: *size }
             }
-            Act::MakeDirectory => NodeKind::Directory,
-            Act::MakeLink(target) => NodeKind::Link(target.clone()),
-            Act::MakeHardLink(from) => NodeKind::File(self.bulk(from)?.unwrap_or_default()),
-            Act::SetAttributes { .. } => kept,
+            StepAction::MakeDirectory => NodeKind::Directory,
+            StepAction::MakeLink(target) => NodeKind::Link(target.clone()),
+            StepAction::MakeHardLink(from) => NodeKind::File(self.bulk(from)?.unwrap_or_default()),
+            StepAction::SetAttributes { .. } => kept,
         };
         let now = SystemTime::now()
             .duration_since(SystemTime::UNIX_EPOCH)
             .unwrap_or_default()
             .as_secs_f64();
-        let replaces_nothing = before.is_none() && !is_there;
-        let before = before.filter(|_| is_there);
+        let replaces_nothing = before.is_none() && !must_exist;
+        let before = before.filter(|_| must_exist);
         let times = before.as_ref().map_or((now, now), |b| (b.times.0, b.times.1));
         let times = (attributes.times.0.unwrap_or(times.0), attributes.times.1.unwrap_or(times.1));
         let set = |wanted: Flags| {
@@ -139,9 +143,9 @@ impl Files<'_> {
         let Attributes { uid, gid, mode, .. } = *attributes;
         // Symlinks have no permissions of their own.
         let mode = if matches!(kind, NodeKind::Link(_)) { 0o777 } else { mode };
-        let supposed = if replaces_nothing { None } else { self.supposed(at) };
-        let node = Node { kind, mode, uid, gid, times, flags, supposed };
-        match is_there {
+        let assumed = if replaces_nothing { None } else { self.assumed_attributes(at) };
+        let node = Node { kind, mode, uid, gid, times, flags, supposed: assumed };
+        match must_exist {
             true => self.host.overlay.set_attributes(at.clone(), node),
             false => self.host.overlay.put(at.clone(), node),
         }

@@ -1,7 +1,7 @@
 //! Removes directory trees without ever descending into mounts.
 
 use super::Files;
-use crate::calls::{is_fixed, open_within};
+use crate::calls::{is_immutable_or_append_only, open_subdirectory_on_same_mount};
 use protocol::outcome::{Failure, ModuleError};
 use rustix::fs::{AtFlags, CWD, Dir, FileType, Mode, OFlags};
 use rustix::io::Errno;
@@ -48,7 +48,7 @@ pub fn remove(path: &Path) -> io::Result<()> {
     match fs::symlink_metadata(path) {
         // Check first, to avoid leaving a partly removed tree.
         Ok(meta) if meta.is_dir() => match first_immutable_path(path) {
-            Some(fixed) => Err(refusal(&fixed)),
+            Some(fixed) => Err(contains_mounts_error(&fixed)),
             None => gone(remove_tree(path)),
         },
         Ok(_) => gone(fs::remove_file(path)),
@@ -58,7 +58,7 @@ pub fn remove(path: &Path) -> io::Result<()> {
 
 /// Returns the error for a tree that cannot be removed because it contains the immutable or
 /// append-only path `fixed`.
-pub(super) fn refusal(fixed: &Path) -> io::Error {
+pub(super) fn contains_mounts_error(fixed: &Path) -> io::Error {
     let why = format!(
         "{} is immutable or append-only (see `lsattr`), so nothing was removed",
         fixed.display()
@@ -70,13 +70,13 @@ pub(super) fn refusal(fixed: &Path) -> io::Error {
 /// included.
 pub(super) fn first_immutable_path(directory: &Path) -> Option<PathBuf> {
     let mut folders = vec![directory.to_path_buf()];
-    if is_fixed(directory) {
+    if is_immutable_or_append_only(directory) {
         return folders.pop();
     }
     while let Some(folder) = folders.pop() {
         for entry in fs::read_dir(folder).into_iter().flatten().flatten() {
             let path = entry.path();
-            if is_fixed(&path) {
+            if is_immutable_or_append_only(&path) {
                 return Some(path);
             }
             if entry.file_type().is_ok_and(|kind| kind.is_dir()) {
@@ -90,7 +90,7 @@ pub(super) fn first_immutable_path(directory: &Path) -> Option<PathBuf> {
 /// Removes a directory recursively, without following symlinks or entering mounts. Refuses `/`.
 fn remove_tree(path: &Path) -> io::Result<()> {
     let (Some(above), Some(name)) = (path.parent(), path.file_name()) else {
-        return Err(io::Error::other("it is the whole system"));
+        return Err(io::Error::other("it is the root directory"));
     };
     let above = rustix::fs::openat(
         CWD,
@@ -98,12 +98,12 @@ fn remove_tree(path: &Path) -> io::Result<()> {
         OFlags::RDONLY | OFlags::DIRECTORY | OFlags::CLOEXEC,
         Mode::empty(),
     )?;
-    remove_below(above.as_fd(), &CString::new(name.as_bytes())?)
+    remove_subdirectory(above.as_fd(), &CString::new(name.as_bytes())?)
 }
 
 /// Recursively removes a subdirectory of an open directory.
-fn remove_below(above: BorrowedFd<'_>, name: &CString) -> io::Result<()> {
-    let folder = open_below(above, name)?;
+fn remove_subdirectory(above: BorrowedFd<'_>, name: &CString) -> io::Result<()> {
+    let folder = open_subdirectory(above, name)?;
     // Read all entries first, because removing entries during iteration may shift the rest.
     let mut entries = Vec::new();
     for entry in Dir::read_from(&folder)? {
@@ -124,7 +124,7 @@ fn remove_below(above: BorrowedFd<'_>, name: &CString) -> io::Result<()> {
             kind => kind == FileType::Directory,
         };
         let removed = if is_folder {
-            remove_below(folder.as_fd(), &name)
+            remove_subdirectory(folder.as_fd(), &name)
         } else {
             rustix::fs::unlinkat(&folder, &name, AtFlags::empty()).map_err(io::Error::from)
         };
@@ -137,8 +137,8 @@ fn remove_below(above: BorrowedFd<'_>, name: &CString) -> io::Result<()> {
 }
 
 /// Opens a subdirectory. Fails if it is a symlink or a mount point.
-fn open_below(above: BorrowedFd<'_>, name: &CString) -> io::Result<OwnedFd> {
-    match open_within(above, name) {
+fn open_subdirectory(above: BorrowedFd<'_>, name: &CString) -> io::Result<OwnedFd> {
+    match open_subdirectory_on_same_mount(above, name) {
         Err(Errno::XDEV) => Err(mount_point_error(name)),
         opened => Ok(opened?),
     }
@@ -149,6 +149,6 @@ fn mount_point_error(name: &CString) -> io::Error {
     let name = Path::new(OsStr::from_bytes(name.as_bytes()));
     io::Error::new(
         io::ErrorKind::ResourceBusy,
-        format!("{} is mounted there, and stays", name.display()),
+        format!("{} is a mount point and was not removed", name.display()),
     )
 }

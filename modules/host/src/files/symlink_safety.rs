@@ -27,7 +27,7 @@ impl Files<'_> {
         if uid == rustix::process::geteuid().as_raw() {
             return Ok(());
         }
-        let above = link.parent().map(|above| self.look(above)).transpose()?.flatten();
+        let above = link.parent().map(|above| self.stat_resolved(above)).transpose()?.flatten();
         match above.filter(|above| {
             above.mode & STICKY_WORLD_WRITABLE == STICKY_WORLD_WRITABLE && above.uid != uid
         }) {
@@ -46,7 +46,7 @@ impl Files<'_> {
     /// Returns true if the path itself is a symlink that `require_trusted` rejects.
     pub(super) fn is_untrusted_symlink(&self, path: &Path) -> Result<bool, ModuleError> {
         let at = self.resolve(path, false)?;
-        Ok(self.look(&at)?.is_some_and(|stat| {
+        Ok(self.stat_resolved(&at)?.is_some_and(|stat| {
             stat.target.is_some() && self.require_trusted(&at, stat.uid).is_err()
         }))
     }
@@ -58,12 +58,12 @@ impl Files<'_> {
     /// Fails on an I/O error.
     pub fn lure(&self, path: &Path, follow: bool) -> Result<Option<ForeignLink>, ModuleError> {
         let (me, mut links) = (rustix::process::geteuid().as_raw(), Vec::new());
-        self.resolve_by(path, follow, &mut links)?;
+        self.resolve_recording_links(path, follow, &mut links)?;
         for (link, uid) in links.into_iter().filter(|(_, uid)| ![0, me].contains(uid)) {
             let target = self.resolve(&link, true)?;
             // The owner of a directory can already put anything in it.
             let is_theirs = |at: &Path| {
-                Ok::<_, ModuleError>(self.look(at)?.is_some_and(|stat| stat.uid == uid))
+                Ok::<_, ModuleError>(self.stat_resolved(at)?.is_some_and(|stat| stat.uid == uid))
             };
             if !is_theirs(&target)? && !target.parent().map_or(Ok(false), is_theirs)? {
                 return Ok(Some(ForeignLink { link, target, uid }));
@@ -92,7 +92,7 @@ impl Files<'_> {
         };
         let user = self.host.names().user_name(uid)?;
         let message = format!(
-            "will not follow {} to {}: it is a link of {user}'s, and what it leads to is not theirs",
+            "will not follow {} to {}: it is a link of {user}'s, and its target belongs to another user",
             link.display(),
             target.display()
         );
@@ -129,7 +129,7 @@ impl Files<'_> {
         };
         let user = self.host.names().user_name(uid)?;
         let text = format!(
-            "{} is a link of {user}'s and leads to {}, which is not theirs",
+            "{} is a link owned by {user} that points to {}, which is not theirs",
             link.display(),
             target.display()
         );

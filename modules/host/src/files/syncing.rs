@@ -28,7 +28,7 @@ static UNSYNCED_FILES: Mutex<NewFiles> = Mutex::new(NewFiles { made: 0, disks: B
 /// Returns true if the fsync of a written file may be deferred to `sync_new_files`, and registers
 /// its device for that. Deferring is allowed if the file replaces nothing and this module run has
 /// created more than `MAX_INDIVIDUAL_SYNCS` files.
-pub(super) fn may_wait(path: &Path, written: &fs::Metadata) -> bool {
+pub(super) fn may_defer_sync(path: &Path, written: &fs::Metadata) -> bool {
     let is_new = fs::symlink_metadata(path).is_err_and(|e| e.kind() == io::ErrorKind::NotFound);
     let mut new = UNSYNCED_FILES.lock().unwrap_or_else(PoisonError::into_inner);
     new.made += usize::from(is_new);
@@ -48,7 +48,7 @@ pub(super) fn may_wait(path: &Path, written: &fs::Metadata) -> bool {
 pub fn sync_new_files() -> io::Result<()> {
     let new = std::mem::take(&mut *UNSYNCED_FILES.lock().unwrap_or_else(PoisonError::into_inner));
     new.disks.values().try_for_each(|directory| match File::open(directory) {
-        Ok(directory) => calls::sync_disk(&directory),
+        Ok(directory) => calls::sync_file_system(&directory),
         // The directory has since been removed, along with its new files.
         Err(_) => Ok(()),
     })
@@ -88,9 +88,13 @@ mod tests {
         let there = folder.path().join("there");
         fs::write(&there, "x").unwrap();
         let written = fs::metadata(&there).unwrap();
-        let waits = |number: usize| may_wait(&folder.path().join(number.to_string()), &written);
+        let waits =
+            |number: usize| may_defer_sync(&folder.path().join(number.to_string()), &written);
         assert!(!(0..MAX_INDIVIDUAL_SYNCS).any(waits) && waits(MAX_INDIVIDUAL_SYNCS));
-        assert!(!may_wait(&there, &written), "the old content goes only once the new one is safe");
+        assert!(
+            !may_defer_sync(&there, &written),
+            "the old content goes only once the new one is safe"
+        );
         sync_new_files().unwrap();
         assert!(!waits(0), "the next module run begins anew");
     }

@@ -1,11 +1,11 @@
 //! Low-level file operations on the real file system: plain reads, and crash-safe atomic writes.
 
-use super::syncing::{may_wait, sync_later};
+use super::syncing::{may_defer_sync, sync_later};
 use super::{FileKind, Flags, Stat};
 use crate::calls;
-use crate::command::words_of;
+use crate::command::io_error_message;
 use crate::state_files::leftovers;
-use crate::state_files::leftovers::Moment;
+use crate::state_files::leftovers::TempFileRegistration;
 use protocol::outcome::{Failure, ModuleError};
 use std::ffi::OsString;
 use std::fs::{self, File, OpenOptions};
@@ -32,18 +32,19 @@ pub(super) struct Attributes {
 }
 
 /// Builds the error for a failed file operation, with the action, the OS error and a hint.
-pub(super) fn failed(doing: &str, path: &Path, error: &io::Error) -> ModuleError {
-    let failure =
-        Failure::new(format!("cannot {doing} {}: {}", super::shown_path(path), words_of(error)));
+pub(super) fn failed(action: &str, path: &Path, error: &io::Error) -> ModuleError {
+    let failure = Failure::new(format!(
+        "cannot {action} {}: {}",
+        super::shown_path(path),
+        io_error_message(error)
+    ));
     let hint = match error.kind() {
         io::ErrorKind::PermissionDenied if error.raw_os_error() == Some(1) => {
             "the operation is not permitted for this user: does it need `become: true`? Or is the file immutable (see `lsattr`)?"
         }
-        io::ErrorKind::PermissionDenied => "this user may not: does it need `become: true`?",
-        io::ErrorKind::StorageFull => "the disk is full; what was there before is untouched",
-        io::ErrorKind::QuotaExceeded => {
-            "the disk quota is used up; what was there before is untouched"
-        }
+        io::ErrorKind::PermissionDenied => "permission denied: does it need `become: true`?",
+        io::ErrorKind::StorageFull => "the disk is full; the existing file is unchanged",
+        io::ErrorKind::QuotaExceeded => "the disk quota is used up; the existing file is unchanged",
         io::ErrorKind::ReadOnlyFilesystem => "the file system is mounted read-only",
         io::ErrorKind::ResourceBusy => "something is mounted there or uses it",
         io::ErrorKind::NotADirectory => "a part of the path is a file, not a directory",
@@ -135,17 +136,17 @@ pub(super) struct Temporary {
     pub(super) file: File,
     kept: bool,
     /// Records the file for cleanup until it is renamed, in case this process is killed.
-    _moment: Moment,
+    _registration: TempFileRegistration,
 }
 
 impl Temporary {
     /// Creates a temporary file in `directory`, with a name derived from `name`.
-    pub(super) fn beside(directory: &Path, name: &str) -> io::Result<Temporary> {
+    pub(super) fn create_in(directory: &Path, name: &str) -> io::Result<Temporary> {
         let make = |path: &Path| {
             OpenOptions::new().write(true).read(true).create_new(true).mode(0o600).open(path)
         };
-        let (path, file, moment) = create_unique(directory, name, make)?;
-        Ok(Temporary { path, file, kept: false, _moment: moment })
+        let (path, file, registration) = create_unique(directory, name, make)?;
+        Ok(Temporary { path, file, kept: false, _registration: registration })
     }
 
     /// Links an unnamed file into `directory` under a hidden temporary name derived from `name`.
@@ -156,10 +157,12 @@ impl Temporary {
         match create_unique(directory, name, |path| {
             Ok(linkat(CWD, &by_handle, CWD, path, AtFlags::SYMLINK_FOLLOW)?)
         }) {
-            Ok((path, (), moment)) => Ok(Temporary { path, file, kept: false, _moment: moment }),
+            Ok((path, (), registration)) => {
+                Ok(Temporary { path, file, kept: false, _registration: registration })
+            }
             // Linking can fail, for example in a chroot without `/proc`.
             Err(_) => {
-                let mut copy = Temporary::beside(directory, name)?;
+                let mut copy = Temporary::create_in(directory, name)?;
                 file.rewind()?;
                 io::copy(&mut file, &mut copy.file)?;
                 Ok(copy)
@@ -191,15 +194,15 @@ fn create_unique<T>(
     directory: &Path,
     name: &str,
     make: impl Fn(&Path) -> io::Result<T>,
-) -> io::Result<(PathBuf, T, Moment)> {
+) -> io::Result<(PathBuf, T, TempFileRegistration)> {
     // Leave room for the prefix and suffix within the 255-byte limit on file names.
     let name: String = name.chars().take(50).collect();
     let mut tries = 0;
     loop {
         let path = directory.join(OsString::from(format!(".{name}.engine-{:08x}", random())));
-        let moment = leftovers::note(&path);
+        let registration = leftovers::register_temp_file(&path);
         match make(&path) {
-            Ok(made) => return Ok((path, made, moment)),
+            Ok(created) => return Ok((path, created, registration)),
             Err(e) if e.kind() == io::ErrorKind::AlreadyExists && tries < 100 => tries += 1,
             Err(e) => return Err(e),
         }
@@ -256,43 +259,48 @@ pub(super) fn replace(
     attributes: &Attributes,
 ) -> io::Result<()> {
     let (directory, name) = split_path(path);
-    let mut temporary = Temporary::beside(directory, &name)?;
+    let mut temporary = Temporary::create_in(directory, &name)?;
     temporary.file.write_all(content)?;
-    settle(temporary, path, like, attributes)
+    move_into_place(temporary, path, like, attributes)
 }
 
 /// An unnamed temporary file on the destination's file system. It is deleted when closed.
-pub(super) struct Nameless {
+pub(super) struct UnnamedFile {
     file: File,
     length: u64,
     /// The number of bytes for which writeback has been started.
-    leaving: u64,
+    writeback_offset: u64,
 }
 
-impl Nameless {
+impl UnnamedFile {
     /// Creates an unnamed file in the directory of `path`, or returns `None` if the file system
     /// does not support that.
-    pub(super) fn new(path: &Path) -> Option<Nameless> {
-        calls::nameless(split_path(path).0).map(|file| Nameless { file, length: 0, leaving: 0 })
+    pub(super) fn new(path: &Path) -> Option<UnnamedFile> {
+        calls::open_unnamed_file(split_path(path).0).map(|file| UnnamedFile {
+            file,
+            length: 0,
+            writeback_offset: 0,
+        })
     }
 
     /// Moves the file to `path`, with the same guarantees as [`write`].
-    pub(super) fn settle(self, path: &Path, attributes: &Attributes) -> io::Result<()> {
+    pub(super) fn move_into_place(self, path: &Path, attributes: &Attributes) -> io::Result<()> {
         refuse_device(path)?;
         let (directory, name) = split_path(path);
-        settle(Temporary::named(self.file, directory, &name)?, path, path, attributes)
+        move_into_place(Temporary::named(self.file, directory, &name)?, path, path, attributes)
     }
 }
 
-impl Write for Nameless {
+impl Write for UnnamedFile {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         let written = self.file.write(bytes)?;
         self.length += written as u64;
-        let waiting = self.length - self.leaving;
-        if let Some(most) = NonZeroU64::new(waiting).filter(|_| waiting >= WRITEBACK_CHUNK_BYTES) {
+        let waiting = self.length - self.writeback_offset;
+        if let Some(length) = NonZeroU64::new(waiting).filter(|_| waiting >= WRITEBACK_CHUNK_BYTES)
+        {
             // Overlap writing to disk with receiving the rest of the content.
-            calls::start_writeback(&self.file, self.leaving, most);
-            self.leaving = self.length;
+            calls::start_writeback(&self.file, self.writeback_offset, length);
+            self.writeback_offset = self.length;
         }
         Ok(written)
     }
@@ -312,21 +320,21 @@ fn split_path(path: &Path) -> (&Path, String) {
 
 /// Gives a written temporary file its owner, mode, times and the ACL of `like`, syncs it unless
 /// that can be deferred, renames it to `path`, and sets its `chattr` attributes.
-fn settle(
+fn move_into_place(
     temporary: Temporary,
     path: &Path,
     like: &Path,
     attributes: &Attributes,
 ) -> io::Result<()> {
-    let made = temporary.file.metadata()?;
-    if (made.uid(), made.gid()) != (attributes.uid, attributes.gid) {
+    let temporary_metadata = temporary.file.metadata()?;
+    if (temporary_metadata.uid(), temporary_metadata.gid()) != (attributes.uid, attributes.gid) {
         std::os::unix::fs::fchown(&temporary.file, Some(attributes.uid), Some(attributes.gid))?;
     }
     copy_acl(like, &temporary.file);
     temporary.file.set_permissions(fs::Permissions::from_mode(attributes.mode))?;
-    ensure_newer(&temporary.file, &made, path)?;
+    ensure_newer(&temporary.file, &temporary_metadata, path)?;
     set_times(&temporary.file, attributes.times)?;
-    if !may_wait(path, &made) {
+    if !may_defer_sync(path, &temporary_metadata) {
         temporary.file.sync_all()?;
     }
     temporary.rename(path)?;
@@ -339,7 +347,7 @@ fn refuse_device(path: &Path) -> io::Result<()> {
     let is_device = |kind: fs::FileType| kind.is_char_device() || kind.is_block_device();
     match fs::symlink_metadata(path) {
         Ok(metadata) if is_device(metadata.file_type()) => {
-            Err(io::Error::other("it is a device, which no file may replace"))
+            Err(io::Error::other("it is a device, which cannot be replaced by a file"))
         }
         _ => Ok(()),
     }
@@ -348,7 +356,7 @@ fn refuse_device(path: &Path) -> io::Result<()> {
 const ACL_XATTR: &str = "system.posix_acl_access";
 
 /// Returns a path's ACL in the kernel's binary format, or an empty vector if it has none.
-pub(super) fn list_of(path: &Path) -> Vec<u8> {
+pub(super) fn read_acl(path: &Path) -> Vec<u8> {
     let mut list = vec![0; 4 << 10];
     let length = rustix::fs::lgetxattr(path, ACL_XATTR, &mut list[..]).unwrap_or(0);
     list.truncate(length);
@@ -356,7 +364,7 @@ pub(super) fn list_of(path: &Path) -> Vec<u8> {
 }
 
 /// Returns a path's SELinux label, or `None` if it has none.
-pub(super) fn label_of(path: &Path) -> Option<String> {
+pub(super) fn read_selinux_label(path: &Path) -> Option<String> {
     let mut label = [0; 512];
     let length = rustix::fs::lgetxattr(path, "security.selinux", &mut label[..]).ok()?;
     Some(String::from_utf8_lossy(&label[..length]).trim_end_matches('\0').to_owned())
@@ -365,7 +373,7 @@ pub(super) fn label_of(path: &Path) -> Option<String> {
 /// Copies the ACL of `path` to the file that replaces or copies it, if there is an ACL and the file
 /// system supports it.
 fn copy_acl(path: &Path, file: &File) {
-    let list = list_of(path);
+    let list = read_acl(path);
     if !list.is_empty() {
         // If the ACL cannot be set, the ordinary permissions still apply.
         let _ = rustix::fs::fsetxattr(file, ACL_XATTR, &list, rustix::fs::XattrFlags::empty());
@@ -375,11 +383,11 @@ fn copy_acl(path: &Path, file: &File) {
 /// Ensures that a file is newer than the one it replaces. File system clocks are coarse, and tools
 /// that compare only timestamps, such as `make` or a backup program, would otherwise miss the
 /// change.
-fn ensure_newer(file: &File, made: &fs::Metadata, path: &Path) -> io::Result<()> {
+fn ensure_newer(file: &File, new_metadata: &fs::Metadata, path: &Path) -> io::Result<()> {
     let last = |of: &fs::Metadata| Ok::<_, io::Error>((of.accessed()?, of.modified()?));
     let (now, before) =
         (SystemTime::now(), fs::symlink_metadata(path).and_then(|before| last(&before)));
-    let (accessed, modified) = last(made)?;
+    let (accessed, modified) = last(new_metadata)?;
     match before {
         Ok(before)
             if (accessed <= before.0 || modified <= before.1) && before.0.max(before.1) < now =>
@@ -396,17 +404,17 @@ fn set_times(file: &File, (accessed, modified): (Option<f64>, Option<f64>)) -> i
     }
     let mut times = fs::FileTimes::new();
     if let Some(at) = accessed {
-        times = times.set_accessed(moment(at));
+        times = times.set_accessed(to_system_time(at));
     }
     if let Some(at) = modified {
-        times = times.set_modified(moment(at));
+        times = times.set_modified(to_system_time(at));
     }
     file.set_times(times)
 }
 
 /// Converts seconds since 1970, possibly negative, to a `SystemTime`. Returns the epoch if they are
 /// out of range.
-fn moment(seconds: f64) -> SystemTime {
+fn to_system_time(seconds: f64) -> SystemTime {
     let distance = Duration::try_from_secs_f64(seconds.abs()).unwrap_or_default();
     let at = if seconds < 0.0 {
         SystemTime::UNIX_EPOCH.checked_sub(distance)
@@ -433,17 +441,17 @@ pub(super) fn make_directory(path: &Path, attributes: &Attributes) -> io::Result
 
 /// Creates a symlink, replacing any existing link or file.
 pub(super) fn make_link(path: &Path, target: &Path) -> io::Result<()> {
-    put_link(path, |beside| std::os::unix::fs::symlink(target, beside))
+    replace_with_link(path, |link_path| std::os::unix::fs::symlink(target, link_path))
 }
 
 /// Creates a hard link, replacing any existing file.
 pub(super) fn make_hard_link(path: &Path, source: &Path) -> io::Result<()> {
-    put_link(path, |beside| fs::hard_link(source, beside))
+    replace_with_link(path, |link_path| fs::hard_link(source, link_path))
 }
 
 /// Creates a link at `path` with `make`. Replaces an existing file or link atomically, and also
 /// replaces an empty directory. Refuses to replace a device.
-fn put_link(path: &Path, make: impl Fn(&Path) -> io::Result<()>) -> io::Result<()> {
+fn replace_with_link(path: &Path, make: impl Fn(&Path) -> io::Result<()>) -> io::Result<()> {
     refuse_device(path)?;
     match make(path) {
         Err(e) if e.kind() == io::ErrorKind::AlreadyExists => {}
@@ -455,9 +463,9 @@ fn put_link(path: &Path, make: impl Fn(&Path) -> io::Result<()>) -> io::Result<(
         return make(path);
     }
     let (directory, name) = split_path(path);
-    let (beside, (), _moment) = create_unique(directory, &name, make)?;
-    fs::rename(&beside, path).inspect_err(|_| {
-        let _ = fs::remove_file(&beside);
+    let (temporary_path, (), _registration) = create_unique(directory, &name, make)?;
+    fs::rename(&temporary_path, path).inspect_err(|_| {
+        let _ = fs::remove_file(&temporary_path);
     })?;
     sync_later(directory);
     Ok(())

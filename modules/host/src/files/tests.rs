@@ -462,7 +462,7 @@ fn what_a_kill_leaves_behind_is_in_nobodys_way() {
     let dir = scratch();
     let path = dir.path().join("f");
     fs::write(&path, "old").expect("written");
-    let left = system::Temporary::beside(dir.path(), "f").expect("made");
+    let left = system::Temporary::create_in(dir.path(), "f").expect("made");
     assert_eq!(fs::metadata(&left.path).expect("there").mode() & 0o7777, 0o600);
     std::mem::forget(left);
     assert_eq!(fs::read_to_string(&path).expect("there"), "old");

@@ -1,7 +1,7 @@
 //! Reads files as this run sees them: the real file system, with a plan's in-memory overlay on top.
 
 use super::system::{self, failed};
-use super::{FileKind, Files, Seen, Stat};
+use super::{FileKind, Files, ReadCache, Stat};
 use crate::formats::digest;
 use crate::large_content::{HELD, LargeContent};
 use crate::overlay::guesses::Assumption;
@@ -30,7 +30,7 @@ impl Files<'_> {
     /// an earlier task may create it.
     pub fn stat(&mut self, path: &Path) -> Result<Option<Stat>, ModuleError> {
         let at = self.resolve(path, false)?;
-        self.look_or_unknown(&at)
+        self.stat_resolved_or_unknown(&at)
     }
 
     /// Returns the metadata of `path`, following symlinks. Returns `None` if it does not exist, or
@@ -38,7 +38,7 @@ impl Files<'_> {
     pub fn stat_followed(&mut self, path: &Path) -> Result<Option<Stat>, ModuleError> {
         match self.resolve(path, true) {
             Err(_) if self.is_untrusted_symlink(path)? => Ok(None),
-            at => self.look_or_unknown(&at?),
+            at => self.stat_resolved_or_unknown(&at?),
         }
     }
 
@@ -61,22 +61,24 @@ impl Files<'_> {
         }
     }
 
-    /// Reads at most `most` bytes of a file, starting at offset `from`. Follows symlinks.
-    pub fn part(&mut self, path: &Path, from: u64, most: u64) -> Result<Vec<u8>, ModuleError> {
+    /// Reads at most `max_bytes` bytes of a file, starting at offset `from`. Follows symlinks.
+    pub fn part(&mut self, path: &Path, from: u64, max_bytes: u64) -> Result<Vec<u8>, ModuleError> {
         let at = self.resolve(path, true)?;
-        if let Some(known) = self.known_part(&at)? {
+        if let Some(known) = self.known_partial_content(&at)? {
             let start = known.len().min(from as usize);
-            return Ok(known[start..known.len().min(start.saturating_add(most as usize))].to_vec());
+            return Ok(
+                known[start..known.len().min(start.saturating_add(max_bytes as usize))].to_vec()
+            );
         }
         if self.planned(&at).is_some_and(|kind| !matches!(kind, NodeKind::Kept)) {
             let all = self.bulk(path)?.unwrap_or_default();
             let start = all.len().min(from as usize);
-            return Ok(all[start..all.len().min(start.saturating_add(most as usize))].to_vec());
+            return Ok(all[start..all.len().min(start.saturating_add(max_bytes as usize))].to_vec());
         }
         let mut bytes = Vec::new();
         let read = system::open(&at).and_then(|mut file| {
             file.seek(SeekFrom::Start(from))?;
-            file.take(most).read_to_end(&mut bytes)
+            file.take(max_bytes).read_to_end(&mut bytes)
         });
         read.map_err(|e| failed("read", path, &e))?;
         Ok(bytes)
@@ -84,9 +86,9 @@ impl Files<'_> {
 
     /// Like `read`, but returns `None` for a missing file even in a plan in which an earlier task
     /// may create it.
-    pub(crate) fn read_now(&mut self, path: &Path) -> Result<Option<Vec<u8>>, ModuleError> {
+    pub(crate) fn read_if_exists(&mut self, path: &Path) -> Result<Option<Vec<u8>>, ModuleError> {
         let at = self.resolve(path, true)?;
-        match self.look(&at)? {
+        match self.stat_resolved(&at)? {
             Some(stat) => self.content_at(path, &at, &stat).map(|content| Some(content.into_vec())),
             None => Ok(None),
         }
@@ -105,7 +107,7 @@ impl Files<'_> {
     ) -> Result<LargeContent, ModuleError> {
         require_file(path, stat)?;
         self.host.track_read(at);
-        if let Some(known) = self.known_part(at)? {
+        if let Some(known) = self.known_partial_content(at)? {
             return Ok(known);
         }
         match self.planned(at) {
@@ -120,7 +122,7 @@ impl Files<'_> {
             _ => {}
         }
         let content = match stat.size <= HELD as u64 {
-            true => self.host.memory.agent.of::<Seen>().read(at).map(LargeContent::from),
+            true => self.host.memory.agent.of::<ReadCache>().read(at).map(LargeContent::from),
             false => system::open(at).and_then(LargeContent::read),
         };
         content.map_err(|e| failed("read", path, &e))
@@ -150,7 +152,7 @@ impl Files<'_> {
         let Some(stat) = self.stat_followed(path)? else { return Ok(None) };
         require_file(path, &stat)?;
         let at = self.resolve(path, true)?;
-        if self.known_part(&at)?.is_some() {
+        if self.known_partial_content(&at)?.is_some() {
             return Err(ModuleError::Unknown(format!(
                 "what {} holds is not known as a whole",
                 at.display()
@@ -164,7 +166,7 @@ impl Files<'_> {
             }
             Some(NodeKind::Sent { .. }) => digest::of(&*self.content_of(path, &stat)?, algorithms),
             Some(NodeKind::File(bytes)) => digest::of(&**bytes, algorithms),
-            _ => self.host.memory.agent.of::<Seen>().digests(&at, algorithms),
+            _ => self.host.memory.agent.of::<ReadCache>().digests(&at, algorithms),
         };
         digests.map_err(|e| failed("read", path, &e)).map(Some)
     }
@@ -206,8 +208,11 @@ impl Files<'_> {
     }
 
     /// Like `look`, but in a plan a missing path is unknown if an earlier task may create it.
-    pub(super) fn look_or_unknown(&mut self, at: &Path) -> Result<Option<Stat>, ModuleError> {
-        let found = self.look(at)?;
+    pub(super) fn stat_resolved_or_unknown(
+        &mut self,
+        at: &Path,
+    ) -> Result<Option<Stat>, ModuleError> {
+        let found = self.stat_resolved(at)?;
         if found.is_some() || self.host.live {
             return Ok(found);
         }
@@ -217,7 +222,7 @@ impl Files<'_> {
         let overlay = &self.host.overlay;
         if let Some(why) = overlay.open.get(at).cloned() {
             return match &self.host.guesses {
-                Some(_) => self.guess(at, &why),
+                Some(_) => self.assumed_stat(at, &why),
                 None => Err(ModuleError::Unknown(format!(
                     "what {} holds depends on {why}",
                     at.display()
@@ -225,17 +230,17 @@ impl Files<'_> {
             };
         }
         let Some(possible) = overlay.maker_of(HostObject::Path(at)) else { return Ok(None) };
-        let plausible = overlay.plausible_maker_of(at);
+        let plausible = overlay.plausible_creator_of(at);
         let creates_it =
             self.host.guesses.as_ref().is_some_and(|guesses| guesses.how == Assumption::Missing);
         if creates_it
             && plausible.is_none()
-            && at.parent().is_some_and(|parent| matches!(self.look(parent), Ok(Some(_))))
+            && at.parent().is_some_and(|parent| matches!(self.stat_resolved(parent), Ok(Some(_))))
         {
             return Ok(None);
         }
         let what = plausible.unwrap_or(possible).to_owned();
-        self.guess(at, &what)
+        self.assumed_stat(at, &what)
     }
 
     /// Returns true in a plan if a path does not exist and no earlier task plausibly creates it.
@@ -243,9 +248,9 @@ impl Files<'_> {
         let at = self.resolve(path, false)?;
         let overlay = &self.host.overlay;
         Ok(!self.host.live
-            && self.look(&at)?.is_none()
+            && self.stat_resolved(&at)?.is_none()
             && !overlay.open.contains_key(&at)
-            && overlay.plausible_maker_of(&at).is_none())
+            && overlay.plausible_creator_of(&at).is_none())
     }
 
     /// Checks that a plan knows all entries of a directory.
@@ -254,7 +259,7 @@ impl Files<'_> {
     /// Returns `ModuleError::Unknown` if an earlier task plausibly adds entries.
     pub fn require_known_entries(&mut self, directory: &Path) -> Result<(), ModuleError> {
         let at = self.resolve(directory, true)?;
-        match self.host.overlay.maker_of_entries(&at).filter(|_| !self.host.live) {
+        match self.host.overlay.creator_of_entries(&at).filter(|_| !self.host.live) {
             Some(what) => Err(ModuleError::Unknown(format!(
                 "the entries of {} depend on {what}",
                 directory.display()
@@ -265,7 +270,7 @@ impl Files<'_> {
 
     /// Returns the metadata of `at`, a path already resolved by `resolve`, with the plan's overlay
     /// applied. Returns `None` if it does not exist.
-    pub(crate) fn look(&self, at: &Path) -> Result<Option<Stat>, ModuleError> {
+    pub(crate) fn stat_resolved(&self, at: &Path) -> Result<Option<Stat>, ModuleError> {
         let real = || system::stat(at).map_err(|e| failed("look at", at, &e));
         if self.host.live {
             return real();
@@ -276,7 +281,7 @@ impl Files<'_> {
             OverlayEntry::There(node) => {
                 let (mode, uid, gid, times) =
                     (node.mode, node.uid, node.gid, (node.times.0, node.times.1, node.times.1));
-                let made = |kind, size: u64, target| {
+                let build_stat = |kind, size: u64, target| {
                     let blocks = (size.div_ceil(512), 4096);
                     Stat {
                         kind,
@@ -295,10 +300,12 @@ impl Files<'_> {
                 };
                 Ok(match &node.kind {
                     NodeKind::Kept => real()?.map(|real| Stat { mode, uid, gid, times, ..real }),
-                    NodeKind::File(bytes) => Some(made(FileKind::File, bytes.len() as u64, None)),
-                    NodeKind::Sent { size, .. } => Some(made(FileKind::File, *size, None)),
-                    NodeKind::Directory => Some(made(FileKind::Directory, 0, None)),
-                    NodeKind::Link(target) => Some(made(
+                    NodeKind::File(bytes) => {
+                        Some(build_stat(FileKind::File, bytes.len() as u64, None))
+                    }
+                    NodeKind::Sent { size, .. } => Some(build_stat(FileKind::File, *size, None)),
+                    NodeKind::Directory => Some(build_stat(FileKind::Directory, 0, None)),
+                    NodeKind::Link(target) => Some(build_stat(
                         FileKind::Link,
                         target.as_os_str().len() as u64,
                         Some(target.clone()),
@@ -311,20 +318,20 @@ impl Files<'_> {
     /// Returns the absolute path with symlinks resolved, including a final one if `follow` is true.
     /// Components that do not exist are kept as written.
     pub(super) fn resolve(&self, path: &Path, follow: bool) -> Result<PathBuf, ModuleError> {
-        self.resolve_by(path, follow, &mut Vec::new())
+        self.resolve_recording_links(path, follow, &mut Vec::new())
     }
 
     /// Like `resolve`, but also adds each symlink that it follows to `by`, with its owner.
-    pub(crate) fn resolve_by(
+    pub(crate) fn resolve_recording_links(
         &self,
         path: &Path,
         follow: bool,
         by: &mut Vec<(PathBuf, u32)>,
     ) -> Result<PathBuf, ModuleError> {
         let before = by.len();
-        if let Some((folder, name)) = self.known_folder(path) {
+        if let Some((folder, name)) = self.cached_parent(path) {
             let at = folder.join(name);
-            if !follow || self.look(&at)?.is_none_or(|stat| stat.target.is_none()) {
+            if !follow || self.stat_resolved(&at)?.is_none_or(|stat| stat.target.is_none()) {
                 return Ok(at);
             }
         }
@@ -353,7 +360,9 @@ impl Files<'_> {
             if pending.is_empty() && !follow {
                 break;
             }
-            let Some(Stat { target: Some(target), uid, .. }) = self.look(&at)? else { continue };
+            let Some(Stat { target: Some(target), uid, .. }) = self.stat_resolved(&at)? else {
+                continue;
+            };
             if by.len() == MAX_SYMLINKS {
                 return Err(ModuleError::failed(format!(
                     "cannot follow {}: too many links, or a link that leads to itself",
@@ -370,7 +379,7 @@ impl Files<'_> {
             }
         }
         if by.len() == before {
-            self.know_folder(path, &at);
+            self.cache_parent(path, &at);
         }
         Ok(at)
     }

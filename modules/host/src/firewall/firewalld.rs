@@ -7,8 +7,8 @@ use protocol::outcome::ModuleError;
 use std::collections::BTreeSet;
 
 /// Returns true if `firewall-cmd` is installed and the firewalld daemon is running.
-pub(super) fn runs() -> bool {
-    if !super::has("firewall-cmd") {
+pub(super) fn is_firewalld_running() -> bool {
+    if !super::has_program("firewall-cmd") {
         return false;
     }
     let Ok(processes) = std::fs::read_dir("/proc") else { return false };
@@ -23,8 +23,8 @@ impl Firewall<'_> {
         openings: &[Opening],
         zone: Option<&str>,
     ) -> Result<Vec<State>, ModuleError> {
-        let now = self.listed(openings, zone, false)?;
-        let permanent = self.listed(openings, zone, true)?;
+        let now = self.configured_openings(openings, zone, false)?;
+        let permanent = self.configured_openings(openings, zone, true)?;
         Ok(now
             .into_iter()
             .zip(permanent)
@@ -34,7 +34,7 @@ impl Firewall<'_> {
 
     /// Returns, for each opening, whether it is in the runtime configuration, or in the permanent
     /// one if `permanent` is true.
-    fn listed(
+    fn configured_openings(
         &mut self,
         openings: &[Opening],
         zone: Option<&str>,
@@ -48,25 +48,22 @@ impl Firewall<'_> {
             })
         };
         let ports = if openings.iter().any(|o| o.source.is_none()) {
-            parse(
-                &ask("--list-ports".into())?.require("cannot ask firewalld for its ports")?.text(),
-            )
+            parse(&ask("--list-ports".into())?.require("cannot list firewalld's ports")?.text())
         } else {
             Vec::new()
         };
         // List all rules in one query, because each `firewall-cmd` call takes about a third of a
         // second.
         let rules = if openings.iter().any(|o| o.source.is_some()) {
-            let listed = ask("--list-rich-rules".into())?
-                .require("cannot ask firewalld for its rules")?
-                .text();
-            listed.lines().map(words).collect()
+            let listed =
+                ask("--list-rich-rules".into())?.require("cannot list firewalld's rules")?.text();
+            listed.lines().map(sorted_rule_words).collect()
         } else {
             BTreeSet::new()
         };
         let is_open = |opening: &Opening| match &opening.source {
-            None => opening.covered(&ports),
-            Some(_) => rules.contains(&words(&rich_rule(opening))),
+            None => opening.is_accepted_by(&ports),
+            Some(_) => rules.contains(&sorted_rule_words(&rich_rule(opening))),
         };
         Ok(openings.iter().map(is_open).collect())
     }
@@ -91,9 +88,9 @@ impl Firewall<'_> {
                 })
                 .collect();
             if !options.is_empty() {
-                let doing =
+                let error_context =
                     format!("firewalld cannot {} ports", if open { "open" } else { "close" });
-                self.act(command(zone, lasting).into_iter().chain(options), &doing)?;
+                self.run_change(command(zone, lasting).into_iter().chain(options), &error_context)?;
             }
         }
         Ok(())
@@ -119,7 +116,7 @@ fn rich_rule(opening: &Opening) -> String {
 
 /// Returns the sorted words of a rich rule for comparison, since their order is insignificant
 /// (firewalld.richlanguage(5)).
-fn words(rule: &str) -> Vec<String> {
+fn sorted_rule_words(rule: &str) -> Vec<String> {
     let mut words: Vec<String> = rule.split_whitespace().map(str::to_owned).collect();
     words.sort();
     words
@@ -141,7 +138,7 @@ mod tests {
     fn ports_and_rules() {
         let rules = parse("22/tcp 46656-46658/tcp 53/udp\n");
         assert_eq!(rules.len(), 3);
-        assert!(Opening::parse("46657", None).unwrap().covered(&rules));
+        assert!(Opening::parse("46657", None).unwrap().is_accepted_by(&rules));
         assert_eq!(
             rich_rule(&Opening::parse("80-81", Some("fd00::/8")).unwrap()),
             r#"rule family="ipv6" source address="fd00::/8" port port="80-81" protocol="tcp" accept"#

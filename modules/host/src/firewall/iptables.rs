@@ -1,6 +1,6 @@
 //! Opens and closes ports with iptables and ip6tables.
 
-use super::{Firewall, Opening, Rule, State, has, network};
+use super::{Firewall, Opening, Rule, State, has_program, network};
 use crate::Command;
 use protocol::outcome::ModuleError;
 use std::path::Path;
@@ -15,13 +15,13 @@ const FAMILIES: [(bool, &str, [&str; 2]); 2] = [
 impl Firewall<'_> {
     /// Returns true if iptables is installed and its INPUT chain drops or rejects anything.
     pub(super) fn iptables_filters(&mut self) -> Result<bool, ModuleError> {
-        Ok(has("iptables") && filters(&self.chain("iptables")?))
+        Ok(has_program("iptables") && drops_traffic(&self.input_chain_rules("iptables")?))
     }
 
     /// Returns the rules of the INPUT chain as `iptables -S` prints them, or an empty string if
     /// they cannot be read.
-    fn chain(&mut self, program: &str) -> Result<String, ModuleError> {
-        if !has(program) {
+    fn input_chain_rules(&mut self, program: &str) -> Result<String, ModuleError> {
+        if !has_program(program) {
             return Ok(String::new());
         }
         let output = self.host.query(&Command::new([program, "-w", "-S", "INPUT"]))?;
@@ -34,20 +34,20 @@ impl Firewall<'_> {
     ) -> Result<Vec<State>, ModuleError> {
         let mut states = vec![State { open: true, permanent: true }; openings.len()];
         for (ipv6, program, files) in FAMILIES {
-            let chain = self.chain(program)?;
-            if !filters(&chain) {
+            let chain = self.input_chain_rules(program)?;
+            if !drops_traffic(&chain) {
                 continue;
             }
             let rules = parse(&chain);
             let kept = match files.iter().find(|f| Path::new(f).exists()) {
-                Some(file) => Some(parse(&self.text(file)?)),
+                Some(file) => Some(parse(&self.read_text(file)?)),
                 None => None,
             };
             for (opening, state) in openings.iter().zip(&mut states) {
                 if opening.ipv6().is_none_or(|v6| v6 == ipv6) {
-                    state.open &= opening.covered(&rules);
+                    state.open &= opening.is_accepted_by(&rules);
                     // If no rules file exists, fall back to the current rules.
-                    state.permanent &= opening.covered(kept.as_ref().unwrap_or(&rules));
+                    state.permanent &= opening.is_accepted_by(kept.as_ref().unwrap_or(&rules));
                 }
             }
         }
@@ -61,13 +61,13 @@ impl Firewall<'_> {
         permanent: bool,
     ) -> Result<(), ModuleError> {
         for (ipv6, program, files) in FAMILIES {
-            let chain = self.chain(program)?;
-            if !filters(&chain) {
+            let chain = self.input_chain_rules(program)?;
+            if !drops_traffic(&chain) {
                 continue;
             }
             let rules = parse(&chain);
             for (opening, _) in todo.iter().filter(|(o, _)| o.ipv6().is_none_or(|v6| v6 == ipv6)) {
-                if opening.covered(&rules) == open {
+                if opening.is_accepted_by(&rules) == open {
                     continue;
                 }
                 let mut argv: Vec<String> =
@@ -88,15 +88,15 @@ impl Firewall<'_> {
                     ]
                     .map(String::from),
                 );
-                self.act(
+                self.run_change(
                     argv,
                     &format!("{program} cannot {} {opening}", if open { "open" } else { "close" }),
                 )?;
             }
             if permanent && let Some(file) = files.iter().find(|f| Path::new(f).exists()) {
-                self.act(
+                self.run_change(
                     [format!("{program}-save"), "-f".into(), file.to_string()],
-                    &format!("cannot keep the rules in {file}"),
+                    &format!("cannot save the rules to {file}"),
                 )?;
             }
         }
@@ -105,7 +105,7 @@ impl Firewall<'_> {
 }
 
 /// Returns true if a chain listing has the policy DROP, or a rule that drops or rejects.
-fn filters(chain: &str) -> bool {
+fn drops_traffic(chain: &str) -> bool {
     let turns_away = |l: &str| {
         l.starts_with("-P INPUT DROP") || l.ends_with("-j DROP") || l.contains("-j REJECT")
     };
@@ -180,8 +180,8 @@ mod tests {
     #[test]
     fn chain() {
         assert!(
-            filters(CHAIN)
-                && !filters("-P INPUT ACCEPT\n-A INPUT -p tcp -m tcp --dport 22 -j ACCEPT\n")
+            drops_traffic(CHAIN)
+                && !drops_traffic("-P INPUT ACCEPT\n-A INPUT -p tcp -m tcp --dport 22 -j ACCEPT\n")
         );
         let rules = parse(CHAIN);
         let shown: Vec<_> = rules.iter().map(|r| (r.first, r.last, r.source.as_deref())).collect();

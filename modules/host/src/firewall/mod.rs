@@ -64,7 +64,7 @@ impl Opening {
         let protocol = protocol.to_ascii_lowercase();
         if !["tcp", "udp", "sctp", "dccp"].contains(&protocol.as_str()) {
             return Err(format!(
-                "`{text}` names the protocol `{protocol}`; known are tcp, udp, sctp and dccp"
+                "`{text}` names the protocol `{protocol}`; expected one of tcp, udp, sctp and dccp"
             ));
         }
         let (first, last) = ports.split_once(['-', ':']).unwrap_or((ports, ports));
@@ -103,7 +103,7 @@ impl Opening {
 
     /// Returns true if the rules together accept every port of this opening, for its protocol and
     /// source.
-    fn covered(&self, rules: &[Rule]) -> bool {
+    fn is_accepted_by(&self, rules: &[Rule]) -> bool {
         let fits = |r: &&Rule| {
             (r.protocol == self.protocol || r.protocol == "any")
                 && (r.source.is_none() || r.source == self.source)
@@ -172,7 +172,7 @@ impl Firewall<'_> {
     /// # Errors
     /// Returns `ModuleError::Unknown` in a plan that would install a firewall.
     pub fn detect(&mut self) -> Result<Option<Backend>, ModuleError> {
-        if firewalld::runs() {
+        if firewalld::is_firewalld_running() {
             return Ok(Some(Backend::Firewalld));
         }
         if self.ufw_enabled()? {
@@ -292,18 +292,22 @@ impl Firewall<'_> {
         Ok(openings.iter().zip(observed).map(planned).collect())
     }
 
-    /// Runs a modifying command, except in a plan. Fails with the message `doing` if its exit code
+    /// Runs a modifying command, except in a plan. Fails with the message `error_context` if its exit code
     /// is not 0.
-    fn act<S: Into<String>>(
+    fn run_change<S: Into<String>>(
         &mut self,
         argv: impl IntoIterator<Item = S>,
-        doing: &str,
+        error_context: &str,
     ) -> Result<(), ModuleError> {
-        self.host.perform(&Command::new(argv))?.map(|o| o.require(doing)).transpose().map(|_| ())
+        self.host
+            .perform(&Command::new(argv))?
+            .map(|o| o.require(error_context))
+            .transpose()
+            .map(|_| ())
     }
 
     /// Reads a file as text. Returns an empty string if it is missing, or unknown in a plan.
-    fn text(&mut self, path: &str) -> Result<String, ModuleError> {
+    fn read_text(&mut self, path: &str) -> Result<String, ModuleError> {
         let bytes = self.host.files().read(Path::new(path)).or_else(unknown_is_none)?;
         Ok(String::from_utf8_lossy(&bytes.unwrap_or_default()).into_owned())
     }
@@ -324,7 +328,7 @@ fn key(backend: Backend, opening: &Opening, zone: Option<&str>) -> String {
 }
 
 /// Returns true if `program` is in one of the standard `bin` or `sbin` directories.
-fn has(program: &str) -> bool {
+fn has_program(program: &str) -> bool {
     ["/usr/sbin", "/sbin", "/usr/bin", "/bin"]
         .iter()
         .any(|folder| Path::new(folder).join(program).exists())
@@ -367,9 +371,9 @@ mod tests {
             source: source.map(str::to_string),
         };
         let opening = Opening::parse("10-12", None).unwrap();
-        assert!(opening.covered(&[rule(10, 11, None), rule(12, 12, None)]));
-        assert!(!opening.covered(&[rule(10, 11, None)]));
-        assert!(!opening.covered(&[rule(1, 99, Some("10.0.0.1"))]));
-        assert!(!Opening::parse("10/udp", None).unwrap().covered(&[rule(1, 99, None)]));
+        assert!(opening.is_accepted_by(&[rule(10, 11, None), rule(12, 12, None)]));
+        assert!(!opening.is_accepted_by(&[rule(10, 11, None)]));
+        assert!(!opening.is_accepted_by(&[rule(1, 99, Some("10.0.0.1"))]));
+        assert!(!Opening::parse("10/udp", None).unwrap().is_accepted_by(&[rule(1, 99, None)]));
     }
 }

@@ -1,6 +1,6 @@
 //! Opens and closes ports in a user-managed nftables ruleset.
 
-use super::{Firewall, Opening, Rule, State, has, network};
+use super::{Firewall, Opening, Rule, State, has_program, network};
 use crate::files::{Content, Desired, Entry};
 use crate::{Command, Output};
 use protocol::outcome::{Failure, ModuleError};
@@ -24,7 +24,7 @@ struct Chain {
 impl Chain {
     /// Returns true if the chain's address family applies to the opening's source, or the opening
     /// has none.
-    fn concerns(&self, opening: &Opening) -> bool {
+    fn applies_to(&self, opening: &Opening) -> bool {
         match opening.ipv6() {
             None => true,
             Some(v6) => self.family == "inet" || (self.family == "ip6") == v6,
@@ -32,7 +32,7 @@ impl Chain {
     }
 
     fn opens(&self, opening: &Opening) -> bool {
-        opening.covered(&self.rules.iter().map(|(r, _)| r.clone()).collect::<Vec<_>>())
+        opening.is_accepted_by(&self.rules.iter().map(|(r, _)| r.clone()).collect::<Vec<_>>())
     }
 
     /// Returns the arguments to `insert rule` that add this opening to the chain.
@@ -73,7 +73,7 @@ impl Firewall<'_> {
     /// Returns the user-managed input chains that drop or reject anything, or none if nft is
     /// missing or fails.
     fn chains(&mut self) -> Result<Vec<Chain>, ModuleError> {
-        if !has("nft") {
+        if !has_program("nft") {
             return Ok(Vec::new());
         }
         let output =
@@ -91,9 +91,9 @@ impl Firewall<'_> {
         openings: &[Opening],
     ) -> Result<Vec<State>, ModuleError> {
         let chains = self.chains()?;
-        let kept = self.text(PERSISTENT_RULES_FILE)?;
+        let kept = self.read_text(PERSISTENT_RULES_FILE)?;
         let state = |o: &Opening| {
-            let concerned: Vec<&Chain> = chains.iter().filter(|c| c.concerns(o)).collect();
+            let concerned: Vec<&Chain> = chains.iter().filter(|c| c.applies_to(o)).collect();
             let open = concerned.iter().all(|c| c.opens(o));
             let is_kept = |c: &&Chain| kept.lines().any(|l| l == line(&c.rule(o)));
             // A port that is open without being in our file is assumed to be opened by the user's
@@ -116,13 +116,14 @@ impl Firewall<'_> {
             self.persist(&chains, todo, open)?;
         }
         for (opening, _) in todo {
-            for chain in chains.iter().filter(|c| c.concerns(opening) && c.opens(opening) != open) {
+            for chain in chains.iter().filter(|c| c.applies_to(opening) && c.opens(opening) != open)
+            {
                 if open {
                     let argv = ["nft", "insert", "rule"]
                         .iter()
                         .map(|w| w.to_string())
                         .chain(chain.rule(opening));
-                    self.act(argv, &format!("nft cannot open {opening}"))?;
+                    self.run_change(argv, &format!("nft cannot open {opening}"))?;
                 } else {
                     self.close(chain, opening)?;
                 }
@@ -160,7 +161,7 @@ impl Firewall<'_> {
             &handle.to_string(),
         ]
         .map(String::from);
-        self.act(argv, &format!("nft cannot close {opening}"))
+        self.run_change(argv, &format!("nft cannot close {opening}"))
     }
 
     /// Adds the openings to the file `PERSISTENT_RULES_FILE`, or removes them from it, and makes
@@ -171,7 +172,7 @@ impl Firewall<'_> {
         todo: &[(Opening, State)],
         open: bool,
     ) -> Result<(), ModuleError> {
-        let before = self.text(PERSISTENT_RULES_FILE)?;
+        let before = self.read_text(PERSISTENT_RULES_FILE)?;
         let Some(ruleset) =
             RULESETS.iter().find(|f| Path::new(f).exists()).filter(|_| open || !before.is_empty())
         else {
@@ -179,7 +180,7 @@ impl Firewall<'_> {
         };
         let mut lines: Vec<String> = before.lines().map(str::to_string).collect();
         for (opening, _) in todo {
-            for chain in chains.iter().filter(|c| c.concerns(opening)) {
+            for chain in chains.iter().filter(|c| c.applies_to(opening)) {
                 let line = line(&chain.rule(opening));
                 lines.retain(|l| *l != line);
                 lines.extend(open.then_some(line));
@@ -197,7 +198,7 @@ impl Firewall<'_> {
             Path::new(PERSISTENT_RULES_FILE),
             &file(lines.iter().map(|l| format!("{l}\n")).collect()),
         )?;
-        let text = self.text(ruleset)?;
+        let text = self.read_text(ruleset)?;
         if !text
             .lines()
             .any(|l| l.trim() == INCLUDE || l.trim() == "include \"/etc/nftables.d/*.nft\"")
@@ -229,7 +230,7 @@ fn parse(json: &Json) -> Vec<Chain> {
         let (family, table, name) = (text(base, "family"), text(base, "table"), text(base, "name"));
         // Skip the tables that firewalld and iptables manage.
         if table == "firewalld"
-            || (table == "filter" && name == "INPUT" && has("iptables"))
+            || (table == "filter" && name == "INPUT" && has_program("iptables"))
             || !["inet", "ip", "ip6"].contains(&family.as_str())
         {
             continue;

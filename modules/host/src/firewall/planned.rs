@@ -8,17 +8,20 @@ use protocol::value::Value;
 impl Firewall<'_> {
     /// Returns the firewall that would block a port after this plan is applied, or `None` if a rule
     /// accepts or may accept it.
-    pub(crate) fn would_shut(&mut self, port: u16) -> Result<Option<Backend>, ModuleError> {
+    pub(crate) fn would_block_port(&mut self, port: u16) -> Result<Option<Backend>, ModuleError> {
         let Ok(opening) = Opening::parse(&port.to_string(), None) else { return Ok(None) };
-        let said = |firewall: &Self, kind: &str, name: &str| {
+        let planned_value = |firewall: &Self, kind: &str, name: &str| {
             firewall.host.overlay.state(kind, name).and_then(Value::as_str).map(str::to_owned)
         };
-        let is_on = said(self, "firewall", "ufw state")
+        let is_on = planned_value(self, "firewall", "ufw state")
             .map_or_else(|| self.ufw_enabled(), |state| Ok(state == "enabled"))?;
-        let policy = match said(self, "firewall", "ufw incoming default") {
+        let policy = match planned_value(self, "firewall", "ufw incoming default") {
             Some(policy) => policy,
             None => {
-                match self.text("/etc/default/ufw")?.contains("DEFAULT_INPUT_POLICY=\"ACCEPT\"") {
+                match self
+                    .read_text("/etc/default/ufw")?
+                    .contains("DEFAULT_INPUT_POLICY=\"ACCEPT\"")
+                {
                     true => "allow".into(),
                     false => "deny".into(),
                 }
@@ -32,12 +35,16 @@ impl Firewall<'_> {
                 self.planned("firewall rule").iter().any(|rule| ufw_rule_may_accept(rule, port));
             return Ok((!lets_in).then_some(Backend::Ufw));
         }
-        if said(self, "chain", "iptables -t filter INPUT policy").as_deref() == Some("DROP") {
-            let there =
+        if planned_value(self, "chain", "iptables -t filter INPUT policy").as_deref()
+            == Some("DROP")
+        {
+            let current_rules =
                 self.host.query(&crate::Command::new(["iptables", "-w", "-S", "INPUT"]))?.text();
             let planned = self.planned("rule");
-            let rules =
-                there.lines().filter_map(|line| line.strip_prefix("-A ")).map(str::to_owned);
+            let rules = current_rules
+                .lines()
+                .filter_map(|line| line.strip_prefix("-A "))
+                .map(str::to_owned);
             let mut rules = rules.chain(
                 planned
                     .iter()

@@ -1,7 +1,7 @@
 //! Detects ports published by containers. Packets to them are forwarded to the container before the
 //! host's input rules apply.
 
-use super::{Opening, Rule, has};
+use super::{Opening, Rule, has_program};
 use crate::{Command, Host};
 use protocol::outcome::ModuleError;
 use std::path::Path;
@@ -17,15 +17,15 @@ impl Host {
     /// Returns the first of these openings that a container publishes, bypassing the host's
     /// firewall.
     pub fn published(&mut self, openings: &[Opening]) -> Result<Option<String>, ModuleError> {
-        let engines = has("docker")
-            || has("dockerd")
-            || has("podman")
+        let engines = has_program("docker")
+            || has_program("dockerd")
+            || has_program("podman")
             || Path::new("/run/docker.sock").exists();
-        if !engines || !has("iptables") {
+        if !engines || !has_program("iptables") {
             return Ok(None);
         }
-        let said = self.query(&Command::new(["iptables", "-w", "-t", "nat", "-S"]))?;
-        let published = if said.success() { parse(&said.text()) } else { Vec::new() };
+        let output = self.query(&Command::new(["iptables", "-w", "-t", "nat", "-S"]))?;
+        let published = if output.success() { parse(&output.text()) } else { Vec::new() };
         let is_published = |opening: &&Opening| {
             let meets = |rule: &Rule| {
                 rule.protocol == opening.protocol
@@ -40,9 +40,9 @@ impl Host {
     /// Returns true if the chain DOCKER-USER drops or rejects anything, in which case it is unknown
     /// which published ports are reachable.
     pub fn refuses_for_containers(&mut self) -> Result<bool, ModuleError> {
-        let said = self.query(&Command::new(["iptables", "-w", "-S", "DOCKER-USER"]))?;
-        Ok(said.success()
-            && said
+        let output = self.query(&Command::new(["iptables", "-w", "-S", "DOCKER-USER"]))?;
+        Ok(output.success()
+            && output
                 .text()
                 .lines()
                 .any(|line| line.contains("-j DROP") || line.contains("-j REJECT")))
@@ -63,7 +63,7 @@ fn parse(text: &str) -> Vec<Rule> {
         };
         let leads_on = matches!(after(&["-j"]), Some(target) if target == "DNAT" || CONTAINER_NAT_CHAINS.iter().any(|chain| target.starts_with(chain)));
         let is_theirs = words.first().is_some_and(|chain| {
-            CONTAINER_NAT_CHAINS.iter().any(|theirs| chain.starts_with(theirs))
+            CONTAINER_NAT_CHAINS.iter().any(|prefix| chain.starts_with(prefix))
         });
         // A port published on 127.0.0.1 is reachable only from this host.
         let is_far = after(&["-d"]).is_none_or(|address| !address.starts_with("127."));

@@ -6,17 +6,17 @@ use protocol::outcome::ModuleError;
 
 impl Firewall<'_> {
     pub(super) fn ufw_enabled(&mut self) -> Result<bool, ModuleError> {
-        let text = self.text("/etc/ufw/ufw.conf")?;
+        let text = self.read_text("/etc/ufw/ufw.conf")?;
         Ok(text.lines().any(|l| l.trim().eq_ignore_ascii_case("enabled=yes")))
     }
 
     pub(super) fn observe_ufw(&mut self, openings: &[Opening]) -> Result<Vec<State>, ModuleError> {
-        let mut text = self.text("/etc/ufw/user.rules")?;
-        text.push_str(&self.text("/etc/ufw/user6.rules")?);
+        let mut text = self.read_text("/etc/ufw/user.rules")?;
+        text.push_str(&self.read_text("/etc/ufw/user6.rules")?);
         let rules = parse(&text);
         Ok(openings
             .iter()
-            .map(|o| o.covered(&rules))
+            .map(|o| o.is_accepted_by(&rules))
             .map(|open| State { open, permanent: open })
             .collect())
     }
@@ -46,7 +46,7 @@ impl Firewall<'_> {
                     argv.extend(words.iter().map(|w| w.to_string()));
                 }
             }
-            self.act(
+            self.run_change(
                 argv,
                 &format!("ufw cannot {} {opening}", if open { "open" } else { "close" }),
             )?;

@@ -32,7 +32,7 @@ impl Host {
                 Some(why) => ModuleError::Unknown(format!("the zone {zone} ({why})")),
                 None => failure
                     .hint(format!(
-                        "make it first, with `zone: {zone}`, `state: present` and `permanent: true`"
+                        "create it first, with `zone: {zone}`, `state: present` and `permanent: true`"
                     ))
                     .into(),
             });
@@ -40,11 +40,13 @@ impl Host {
         if self.is_live() {
             let again = self.runtime_restore_commands()?;
             self.perform(&Command::new(["firewall-cmd", "--reload"]))?
-                .map(|said| said.require("cannot reload firewalld"))
+                .map(|output| output.require("cannot reload firewalld"))
                 .transpose()?;
             for line in again {
                 self.perform(&Command::new(["/bin/sh", "-c", &line]))?
-                    .map(|said| said.require("cannot restore firewalld's runtime configuration"))
+                    .map(|output| {
+                        output.require("cannot restore firewalld's runtime configuration")
+                    })
                     .transpose()?;
             }
         }
@@ -57,10 +59,7 @@ impl Host {
         let mut zones = |kept: &[&str]| -> Result<BTreeSet<Entry>, ModuleError> {
             let argv = [&["firewall-cmd"], kept, &["--list-all-zones"]].concat();
             Ok(parse_zone_entries(
-                &self
-                    .query(&Command::new(argv))?
-                    .require("cannot ask firewalld for its zones")?
-                    .text(),
+                &self.query(&Command::new(argv))?.require("cannot list firewalld's zones")?.text(),
             ))
         };
         Ok(restore_commands(&zones(&[])?, &zones(&["--permanent"])?))

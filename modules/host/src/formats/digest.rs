@@ -59,7 +59,7 @@ pub fn of(mut source: impl Read, algorithms: &[&str]) -> io::Result<Vec<String>>
             Err(e) => return Err(e),
         }
     }
-    Ok(sums.into_iter().map(Summing::sum).collect())
+    Ok(sums.into_iter().map(IncrementalHasher::sum).collect())
 }
 
 /// Like `of`, but uses one thread per algorithm if the input is large, because hashing is slower
@@ -91,34 +91,34 @@ pub fn side_by_side(mut source: impl Read, algorithms: &[&str]) -> io::Result<Ve
             (&mut source).take(CHUNK_BYTES).read_to_end(&mut next)?;
             piece = Arc::new(next);
         }
-        let heard = working.into_iter().map(|(give, work)| {
+        let results = working.into_iter().map(|(give, work)| {
             drop(give);
             work.join().unwrap_or_else(|_| Err(io::ErrorKind::Other.into()))
         });
-        heard.collect()
+        results.collect()
     })
 }
 
 /// An incremental hasher.
-trait Summing: io::Write + Send {
+trait IncrementalHasher: io::Write + Send {
     /// Finishes the digest and returns it in hex.
     fn sum(self: Box<Self>) -> String;
 }
 
-impl<D: Digest + io::Write + Send> Summing for D {
+impl<D: Digest + io::Write + Send> IncrementalHasher for D {
     fn sum(self: Box<Self>) -> String {
         self.finalize().iter().map(|byte| format!("{byte:02x}")).collect()
     }
 }
 
-impl Summing for Naming {
+impl IncrementalHasher for Naming {
     fn sum(self: Box<Self>) -> String {
         self.name()
     }
 }
 
 /// Returns a hasher for the algorithm's name, or an error if it is unknown.
-fn hasher(algorithm: &str) -> io::Result<Box<dyn Summing>> {
+fn hasher(algorithm: &str) -> io::Result<Box<dyn IncrementalHasher>> {
     Ok(match algorithm {
         "md5" => Box::new(md5::Md5::new()),
         "sha1" => Box::new(sha1::Sha1::new()),

@@ -110,7 +110,7 @@ pub fn words(line: &str) -> Result<Vec<String>, String> {
 }
 
 /// Returns the message of an I/O error without the trailing `(os error N)`.
-pub(crate) fn words_of(error: &io::Error) -> String {
+pub(crate) fn io_error_message(error: &io::Error) -> String {
     let text = error.to_string();
     match text.rfind(" (os error ") {
         Some(at) => text[..at].to_string(),

@@ -25,7 +25,7 @@ use std::path::Path;
 /// Returns the metadata of a path. `None` if it is missing, which includes the case that a parent
 /// is no longer a directory.
 pub(super) fn stat(host: &mut Host, path: &Path) -> Result<Option<Stat>, ModuleError> {
-    host.files().look(path).or_else(|error| {
+    host.files().stat_resolved(path).or_else(|error| {
         let is_below_file = path
             .ancestors()
             .skip(1)
@@ -74,7 +74,7 @@ pub(super) fn account_name(
     } else {
         let text = host
             .files()
-            .read_now(Path::new(if kind == "group" { "/etc/group" } else { "/etc/passwd" }))?
+            .read_if_exists(Path::new(if kind == "group" { "/etc/group" } else { "/etc/passwd" }))?
             .unwrap_or_default();
         let text = String::from_utf8_lossy(&text);
         let names: Vec<String> = if kind == "group" {
@@ -123,7 +123,7 @@ pub(super) fn read_container(
 ) -> Result<Option<PartIndex>, ModuleError> {
     let text = match id.path() {
         Some(path) if stat(host, &path)?.is_some_and(|stat| stat.kind != FileKind::Directory) => {
-            host.files().read_now(&path)?.map(|bytes| encoding::lossless(&bytes))
+            host.files().read_if_exists(&path)?.map(|bytes| encoding::lossless(&bytes))
         }
         Some(_) => None,
         None => crontab(host, id, recorded_name)?
@@ -328,7 +328,8 @@ fn shown_content(
         stat(host, path)?.is_some_and(|stat| stat.size <= crate::files::content::wanted::SHOWN);
     Ok(match declared.filter(|_| is_small && !host.holds_secret(path)) {
         Some(declared)
-            if let Some(now) = host.files().read_now(path)?.filter(|now| *now != declared) =>
+            if let Some(now) =
+                host.files().read_if_exists(path)?.filter(|now| *now != declared) =>
         {
             (shown_bytes(&now, false), shown_bytes(&declared, false))
         }

@@ -49,7 +49,7 @@ impl<'a> Claims<'a> {
 
     /// Returns true if the other project's `task` and this deployment can disagree about a
     /// resource.
-    fn contest(&self, task: &TaskRecord, id: &ResourceId) -> bool {
+    fn may_conflict(&self, task: &TaskRecord, id: &ResourceId) -> bool {
         let file = id.container().unwrap_or(id);
         let selects_same_line =
             pattern(task).is_some_and(|pattern| self.patterns.contains(&(file, pattern)));
@@ -74,14 +74,14 @@ impl<'a> Claims<'a> {
 }
 
 /// Returns the other projects' tasks that may conflict with `own`.
-fn contesting<'a>(
+fn conflicting_tasks<'a>(
     ledger: &'a Ledger,
     own: &'a Claims<'a>,
 ) -> impl Iterator<Item = (&'a Deployment, Vec<&'a TaskRecord>)> {
     let others = ledger.deployments.iter().filter(|other| other.project != own.deployment.project);
     let contests = |task: &&TaskRecord| {
         !own.identities.contains(&*task.identity)
-            && task.claims.iter().any(|claim| own.contest(task, &claim.id))
+            && task.claims.iter().any(|claim| own.may_conflict(task, &claim.id))
     };
     others
         .map(move |other| (other, other.declared_tasks().filter(contests).collect::<Vec<_>>()))
@@ -97,7 +97,7 @@ fn warning(kind: &str, name: &str, other: &Deployment, task: &TaskRecord) -> Str
 
 /// Returns a warning for each resource that the current run leaves, or would leave, different from
 /// another project's record.
-pub(super) fn with_run(
+pub(super) fn run_conflict_warnings(
     host: &mut Host,
     modules: RunModule<'_>,
     ledger: &Ledger,
@@ -107,13 +107,13 @@ pub(super) fn with_run(
         return Vec::new();
     }
     let (own, mut warnings) = (Claims::new(deployment), IndexSet::new());
-    for (other, tasks) in contesting(ledger, &own) {
+    for (other, tasks) in conflicting_tasks(ledger, &own) {
         let mut checker = Checker::new(other);
         for task in tasks {
             let differences = checker.check(host, modules, task).differences;
             let conflicts = differences
                 .iter()
-                .filter(|(id, change)| own.contest(task, id) && own.declares(id, change));
+                .filter(|(id, change)| own.may_conflict(task, id) && own.declares(id, change));
             warnings.extend(
                 conflicts.map(|(_, change)| warning(&change.kind, &change.name, other, task)),
             );
@@ -137,10 +137,10 @@ pub(super) fn drift_conflict_warnings(
     let files: HashSet<&ResourceId> =
         drifted.iter().map(|id| id.container().unwrap_or(id)).collect();
     let (own, mut warnings) = (Claims::new(deployment), IndexSet::new());
-    for (other, tasks) in contesting(ledger, &own) {
+    for (other, tasks) in conflicting_tasks(ledger, &own) {
         for task in tasks {
             let shared =
-                task.claims.iter().map(|claim| &claim.id).filter(|id| own.contest(task, id));
+                task.claims.iter().map(|claim| &claim.id).filter(|id| own.may_conflict(task, id));
             let shared: Vec<&ResourceId> = shared
                 .map(|id| id.container().unwrap_or(id))
                 .filter(|id| files.contains(id))

@@ -195,7 +195,7 @@ impl<'a> Checker<'a> {
         let path = Path::new(&change.name);
         let path = host
             .files()
-            .resolve_by(path, false, &mut Vec::new())
+            .resolve_recording_links(path, false, &mut Vec::new())
             .unwrap_or_else(|_| path.to_owned());
         let id = ResourceId::of_path(&path);
         if self.paths.contains_key(&id) && change.action != Action::Update {

@@ -11,7 +11,7 @@ mod seal;
 pub use crate::state_files::journal_files::Beginning;
 pub use seal::own_key;
 
-use crate::formats::shell::words_of;
+use crate::formats::shell::io_error_message;
 use crate::ledger::{Declaration, storage, version1};
 use crate::state_files::journal_files::DONE;
 use crate::state_files::store::LAST_ROLLBACK_FILE;
@@ -155,7 +155,8 @@ fn short_hash(name: &str) -> String {
 /// root's.
 pub fn broken(project: &str) -> Vec<String> {
     let own = format!("{}.", short_hash(project));
-    let folders = store::place("runs").into_iter().chain([PathBuf::from(ROOT_JOURNAL_DIR)]);
+    let folders =
+        store::state_file_path("runs").into_iter().chain([PathBuf::from(ROOT_JOURNAL_DIR)]);
     let names = folders
         .filter_map(|folder| fs::read_dir(folder).ok())
         .flatten()
@@ -170,11 +171,13 @@ pub fn broken(project: &str) -> Vec<String> {
 
 /// Returns true if a rollback has run on this host since the journal `file` was created.
 fn was_rolled_back_since(file: &Path) -> bool {
-    let mark =
-        store::place(LAST_ROLLBACK_FILE).and_then(|mark| fs::metadata(mark).ok()?.modified().ok());
+    let mark = store::state_file_path(LAST_ROLLBACK_FILE)
+        .and_then(|mark| fs::metadata(mark).ok()?.modified().ok());
     // If the file system has no creation times, assume a rollback. The extra checks only cost time.
-    let made = || fs::metadata(file).and_then(|file| file.created());
-    mark.is_some_and(|mark| file.exists() && made().map_or(true, |made| made <= mark))
+    let created_at = || fs::metadata(file).and_then(|file| file.created());
+    mark.is_some_and(|mark| {
+        file.exists() && created_at().map_or(true, |created_at| created_at <= mark)
+    })
 }
 
 /// Returns a path's mode and owner with a file's size and mtime or a link's target; empty if it is
@@ -209,7 +212,7 @@ impl Steps {
     /// directory.
     fn log(&mut self, step: &Step) -> Option<(PathBuf, &mut Log)> {
         let name = format!("{}.{}.{}", short_hash(&step.project), short_hash(&step.host), step.run);
-        let file = store::place("runs")?.join(name);
+        let file = store::state_file_path("runs")?.join(name);
         let own = self.claim.as_ref().map(|claim| claim.run.as_str());
         let log = self.logs.entry(file.clone()).or_insert_with(|| Log::read(&file).of_run(own));
         Some((file, log))
@@ -253,7 +256,7 @@ impl Steps {
             !name.contains(store::DAMAGED) && names.iter().any(|own| name.starts_with(own))
         };
         let mut declarations = Vec::new();
-        for entry in store::place("runs")
+        for entry in store::state_file_path("runs")
             .and_then(|folder| fs::read_dir(folder).ok())
             .into_iter()
             .flatten()
@@ -347,7 +350,7 @@ impl Steps {
         // Users without a home directory have no journal.
         let Some((file, log)) = self.log(step) else { return Ok(()) };
         let written = log.open(&file, claim).and_then(|()| log.add(done, anew));
-        written.map_err(|e| format!("cannot write {}: {}", file.display(), words_of(&e)))
+        written.map_err(|e| format!("cannot write {}: {}", file.display(), io_error_message(&e)))
     }
 
     /// Records that the run continued although this step failed, so that a resumed run reuses its
@@ -389,7 +392,7 @@ impl Done {
         let sealed = !step.key.is_empty();
         Some(Done {
             id: step.id.clone(),
-            answer: if sealed { seal::close(&step.key, answer)? } else { answer },
+            answer: if sealed { seal::encrypt(&step.key, answer)? } else { answer },
             sealed,
             failed: matches!(response.status, Status::Failed(_)),
             changed: !response.changes.is_empty(),
@@ -412,7 +415,7 @@ impl Done {
 
     fn response(&self, step: &Step) -> Option<Response> {
         let answer = if self.sealed {
-            seal::open(&step.key, self.answer.clone())?
+            seal::decrypt(&step.key, self.answer.clone())?
         } else {
             self.answer.clone()
         };
@@ -430,7 +433,7 @@ impl Log {
         {
             Ok(bytes) => (bytes, None),
             Err(e) if is_missing(&e) => return log,
-            Err(e) => (Vec::new(), Some(words_of(&e))),
+            Err(e) => (Vec::new(), Some(io_error_message(&e))),
         };
         let mut rest = bytes.as_slice();
         let end = loop {
@@ -523,8 +526,8 @@ impl Log {
         // The effect of a later command on a resource is unknown, so such resources are not checked
         // again. The exceptions are a reboot, which resets all transient state, and a guard's
         // rollback, which may have reverted anything.
-        let is_lost =
-            self.undone || self.begun.as_ref().is_some_and(|(_, boot)| *boot != run_lock::boot());
+        let is_lost = self.undone
+            || self.begun.as_ref().is_some_and(|(_, boot)| *boot != run_lock::boot_id());
         let is_last = |resource: &&Resource| {
             !later.iter().any(|done| done.resources.iter().any(|other| other.is(resource)))
         };
@@ -552,7 +555,7 @@ impl Log {
         fs::create_dir_all(folder)?;
         fs::set_permissions(folder, Permissions::from_mode(0o755))?;
         if !self.is_continued {
-            self.catch_up();
+            self.record_interrupted_steps();
         }
         if self.length > 0 && !file.exists() {
             fs::rename(done(file), file)?;
@@ -565,7 +568,7 @@ impl Log {
                 continue;
             }
             let mut log = Log::read(&entry.path());
-            log.catch_up();
+            log.record_interrupted_steps();
             match &log.damaged {
                 Some(why) => store::set_aside(
                     &entry.path(),
@@ -574,7 +577,7 @@ impl Log {
                 None => fs::remove_file(entry.path())?,
             }
         }
-        let begun = Line::Begun(claim, run_lock::boot());
+        let begun = Line::Begun(claim, run_lock::boot_id());
         if self.length == 0 {
             // Create the file atomically, because an empty journal is treated as damaged.
             let new = folder.join(format!(".new-{}", std::process::id()));
@@ -598,7 +601,7 @@ impl Log {
 
     /// Enters the finished steps of an interrupted run in the ledger, unless they are already
     /// there.
-    fn catch_up(&mut self) {
+    fn record_interrupted_steps(&mut self) {
         let open: Vec<&Done> = self.done.iter().filter(|done| !done.closed).collect();
         let declarations: Vec<Declaration> =
             open.iter().filter_map(|done| done.declaration()).collect();
@@ -620,11 +623,11 @@ impl Log {
         self.done.iter_mut().for_each(|done| done.closed = true);
     }
 
-    /// Appends a finished step and its paths' fingerprints. `anew` first drops the old steps that
+    /// Appends a finished step and its paths' fingerprints. `restart` first drops the old steps that
     /// the resumed run has not reached.
-    fn add(&mut self, done: Done, anew: bool) -> io::Result<()> {
+    fn add(&mut self, done: Done, restart: bool) -> io::Result<()> {
         let mut lines = Vec::new();
-        if anew && self.done.iter().any(|done| !done.met) {
+        if restart && self.done.iter().any(|done| !done.met) {
             self.done.retain(|done| done.met);
             lines.push(Line::Only(self.done.iter().map(|done| done.id.clone()).collect()));
         }
@@ -638,20 +641,20 @@ impl Log {
         let now = own.chain(others).map(|path| (path.clone(), path_fingerprint(&path)));
         let left: Vec<(String, String)> =
             now.filter(|(path, left)| self.left.get(path) != Some(left)).collect();
-        let lasts = done.ran;
+        let sync = done.ran;
         lines.push(Line::Done(Box::new(done)));
         if !left.is_empty() {
             self.left.extend(left.iter().cloned());
             lines.push(Line::Left(left));
         }
-        self.append(&lines, lasts)
+        self.append(&lines, sync)
     }
 
-    /// Appends entries to the journal if it is open; `lasts` syncs them to disk.
-    fn append(&mut self, lines: &[Line], lasts: bool) -> io::Result<()> {
+    /// Appends entries to the journal if it is open; `sync` syncs them to disk.
+    fn append(&mut self, lines: &[Line], sync: bool) -> io::Result<()> {
         let Some(out) = &mut self.out else { return Ok(()) };
         let lines = lines.iter().map(messages::encode).collect::<io::Result<Vec<_>>>()?;
         out.write_all(&lines.concat())?;
-        if lasts { out.sync_data() } else { Ok(()) }
+        if sync { out.sync_data() } else { Ok(()) }
     }
 }

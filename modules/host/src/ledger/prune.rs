@@ -305,7 +305,7 @@ fn link_targets(
     };
     for link in deployment.declared_ids().into_iter().filter(is_link).filter_map(ResourceId::path) {
         let mut chain = Vec::new();
-        let target = host.files().resolve_by(&link, true, &mut chain).ok();
+        let target = host.files().resolve_recording_links(&link, true, &mut chain).ok();
         ids.extend(
             chain.iter().map(|(link, _)| link).chain(&target).map(|path| ResourceId::of_path(path)),
         );
@@ -525,6 +525,6 @@ pub(super) fn leads_to(host: &mut Host, name: &str, path: &Path) -> bool {
         || name.is_absolute()
             && host
                 .files()
-                .resolve_by(name, false, &mut Vec::new())
+                .resolve_recording_links(name, false, &mut Vec::new())
                 .is_ok_and(|resolved| resolved == path)
 }

@@ -123,7 +123,7 @@ fn prepare_user(host: &mut Host, orphan: &Orphan) -> Result<Step, ModuleError> {
 fn prepare_group(host: &mut Host, orphan: &Orphan) -> Result<Step, ModuleError> {
     let read = |host: &mut Host, file| {
         Ok::<_, ModuleError>(encoding::lossless(
-            &host.files().read_now(Path::new(file))?.unwrap_or_default(),
+            &host.files().read_if_exists(Path::new(file))?.unwrap_or_default(),
         ))
     };
     let group = parse_group(&read(host, "/etc/group")?)
@@ -387,18 +387,18 @@ fn reason_to_keep(
         let mut names = host.files().list(path)?.unwrap_or_default();
         let more = if names.len() > MAX_NAMED_ENTRIES { ", …" } else { "" };
         names.truncate(MAX_NAMED_ENTRIES);
-        let heir = if entry.account.is_some() {
+        let ownership_warning = if entry.account.is_some() {
             "; the next account with the same user ID will own it"
         } else {
             ""
         };
         let is_mount_point = path
             .parent()
-            .and_then(|parent| host.files().look(parent).ok()?)
+            .and_then(|parent| host.files().stat_resolved(parent).ok()?)
             .is_some_and(|parent| parent.device != found.device);
         return Ok(match names.is_empty() {
             true => (is_mount_point && found.device != 0).then(|| "it is a mount point".to_owned()),
-            false => Some(format!("it holds {}{more}{heir}", names.join(", "))),
+            false => Some(format!("it holds {}{more}{ownership_warning}", names.join(", "))),
         });
     }
     if entry.removal == Removal::IfEmpty {

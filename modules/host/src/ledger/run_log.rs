@@ -142,7 +142,7 @@ impl RunLog {
         let index = ledger.deployment_index(&name.project, &name.host);
         let deployment = &ledger.deployments[index];
         inspection.users = deployment.users.union(&deployment.former_users).cloned().collect();
-        inspection.conflicts = conflicts::with_run(host, modules, &ledger, deployment);
+        inspection.conflicts = conflicts::run_conflict_warnings(host, modules, &ledger, deployment);
         if own.complete {
             inspection.orphans = ledger.orphans(host, modules, index, run, &self.declarations);
         }
@@ -304,7 +304,7 @@ impl RunLog {
         if let Some(Err(why)) =
             pending_handlers::place().map(|file| pending_handlers::merge_log(&file))
         {
-            store::note(why);
+            store::queue_notice(why);
         }
         let log = std::mem::take(self);
         // The journal still has the declarations that were just taken.
@@ -325,7 +325,7 @@ impl RunLog {
             return Ok(());
         };
         for PendingHandler { handler, play, .. } in &unreachable {
-            store::note(format!(
+            store::queue_notice(format!(
                 "the pending handler `{handler}` will not run: its play `{play}` no longer exists"
             ));
         }

@@ -17,15 +17,15 @@ const FILE_NAME: &str = "ledger.json";
 
 /// The only field that every format has.
 #[derive(Default, Deserialize)]
-struct Head {
+struct VersionHeader {
     version: u32,
 }
 
 /// Fails if a later release has written the file. It must not be mistaken for a damaged file and
 /// set aside.
 fn refuse_newer(file: &Path) -> Result<(), String> {
-    match store::read::<Head>(file) {
-        Ok(Head { version }) if version > VERSION => Err(format!(
+    match store::read::<VersionHeader>(file) {
+        Ok(VersionHeader { version }) if version > VERSION => Err(format!(
             "{} was written by a newer version of this program ({version})",
             file.display()
         )),
@@ -35,7 +35,7 @@ fn refuse_newer(file: &Path) -> Result<(), String> {
 
 /// Reads this user's ledger, which is empty if there is none.
 pub(crate) fn read() -> Result<Ledger, String> {
-    let Some(file) = store::place(FILE_NAME) else { return Ok(Ledger::default()) };
+    let Some(file) = store::state_file_path(FILE_NAME) else { return Ok(Ledger::default()) };
     let ledger = store::read::<Ledger>(&file);
     if !ledger.as_ref().is_ok_and(|ledger| ledger.version <= VERSION) {
         refuse_newer(&file)?;
@@ -48,7 +48,7 @@ pub(crate) fn read() -> Result<Ledger, String> {
 /// Updates this user's ledger. Returns `None` for a user without a home directory, who has no
 /// ledger.
 pub(super) fn update<T>(change: impl FnOnce(&mut Ledger) -> T) -> Result<Option<T>, String> {
-    let Some(file) = store::place(FILE_NAME) else { return Ok(None) };
+    let Some(file) = store::state_file_path(FILE_NAME) else { return Ok(None) };
     refuse_newer(&file)?;
     let mut result = None;
     let change = |ledger: &mut Ledger| {
@@ -116,7 +116,7 @@ impl Ledger {
         let secret = entries
             .filter(|(_, entry)| entry.secret && !entry.absent)
             .filter_map(|(id, _)| id.container().unwrap_or(id).path());
-        secret.map(|path| crate::tidy(&path)).collect()
+        secret.map(|path| crate::normalize_path(&path)).collect()
     }
 
     /// Returns the projects and hosts that have current tasks.

@@ -136,7 +136,7 @@ impl TrackedTask {
                 handlers: request
                     .owes
                     .iter()
-                    .map(|owed| (owed.play.clone(), owed.handler.clone()))
+                    .map(|pending| (pending.play.clone(), pending.handler.clone()))
                     .collect(),
                 ..declaration.task
             };
@@ -413,12 +413,12 @@ impl Host {
             && !is_link
             && !matches!(desired.entry, Some(Entry::Absent | Entry::Hard(_)));
         let mut links = Vec::new();
-        let at = self.files().resolve_by(path, follow, &mut links)?;
+        let at = self.files().resolve_recording_links(path, follow, &mut links)?;
         // The module may have followed a link itself.
         if let Some(written) = self.task.requested_paths.get(path).cloned() {
-            self.files().resolve_by(&written, true, &mut links)?;
+            self.files().resolve_recording_links(&written, true, &mut links)?;
         }
-        let found = self.files().look(&at)?.map(|stat| stat.kind);
+        let found = self.files().stat_resolved(&at)?.map(|stat| stat.kind);
         let kind = match desired.entry {
             Some(Entry::File(_) | Entry::Hard(_)) => FileKind::File,
             Some(Entry::Directory) => FileKind::Directory,
@@ -467,7 +467,11 @@ impl Host {
     pub(crate) fn track_external_path_change(&mut self, change: &Change) {
         if is_path_kind(&change.kind)
             && change.action != Action::Run
-            && let Ok(at) = self.files().resolve_by(Path::new(&change.name), false, &mut Vec::new())
+            && let Ok(at) = self.files().resolve_recording_links(
+                Path::new(&change.name),
+                false,
+                &mut Vec::new(),
+            )
         {
             self.track_path_change(&at, change);
         }

@@ -32,7 +32,7 @@ pub struct Guesses {
     pub(crate) blank: Option<String>,
     /// A description of the edit to a partly known file, for when the result depends on its
     /// content.
-    pub(crate) told: Option<String>,
+    pub(crate) edit_description: Option<String>,
 }
 
 impl Guesses {
@@ -45,13 +45,13 @@ impl Guesses {
             parts: BTreeMap::new(),
             taken: 0,
             blank: None,
-            told: None,
+            edit_description: None,
         }
     }
 
     /// Returns the description of the earlier planned action that may create the first path assumed
     /// missing, if any was.
-    pub(crate) fn bringer(&self) -> Option<String> {
+    pub(crate) fn possible_creator(&self) -> Option<String> {
         self.paths.values().next().cloned()
     }
 }

@@ -11,7 +11,7 @@ use std::sync::OnceLock;
 
 /// A planned action that may create more than the plan shows.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub(crate) struct Maker {
+pub(crate) struct PossibleCreator {
     /// A noun phrase for messages, such as `the package nginx`.
     pub(crate) what: String,
     /// What the action may create.
@@ -76,12 +76,12 @@ impl Package {
     }
 
     /// Returns the package with the paths that it is known to hold on other hosts of the run.
-    pub(crate) fn holding(self, elsewhere: BTreeSet<PathBuf>) -> Package {
+    pub(crate) fn with_known_paths(self, elsewhere: BTreeSet<PathBuf>) -> Package {
         Package { elsewhere, ..self }
     }
 
     /// Returns the package with the package manager's file lists as a source of its paths.
-    pub(crate) fn listed(self, lists: Option<FileLists>) -> Package {
+    pub(crate) fn with_file_lists(self, lists: Option<FileLists>) -> Package {
         Package { lists, ..self }
     }
 
@@ -97,17 +97,17 @@ impl Package {
 
     /// Returns how likely the package is to create the queried object, or `None` if it does not
     /// create it.
-    pub(crate) fn may_bring(&self, question: &Question<'_>) -> Option<MatchStrength> {
+    pub(crate) fn creation_likelihood(&self, question: &CreatorQuery<'_>) -> Option<MatchStrength> {
         // Match by name first: maintainer scripts may create files that the package does not list.
         let by_name = question
-            .bringer()
+            .providing_package()
             .match_strength(&self.name)
             .filter(|_| !self.name.is_code || !question.is_config_or_data());
         if by_name.is_some() {
             return by_name;
         }
         // Distribution packages never use certain locations.
-        let may_hold = self.homemade || *question.bringer() != ProvidingPackage::None;
+        let may_hold = self.homemade || *question.providing_package() != ProvidingPackage::None;
         let is_listed =
             || matches!(question.thing, HostObject::Path(path) if self.files().contains(path));
         if may_hold && is_listed() {
@@ -135,36 +135,39 @@ pub enum HostObject<'a> {
 }
 
 /// A query for whether an action may create an object, reused across many actions.
-pub(crate) struct Question<'a> {
+pub(crate) struct CreatorQuery<'a> {
     thing: HostObject<'a>,
     /// Computed once, because a plan with hundreds of packages may query thousands of files.
     bringer: OnceCell<ProvidingPackage>,
 }
 
-impl<'a> Question<'a> {
+impl<'a> CreatorQuery<'a> {
     /// Creates the query for which planned actions may create `thing`.
-    pub(crate) fn of(thing: HostObject<'a>) -> Question<'a> {
-        Question { thing, bringer: OnceCell::new() }
+    pub(crate) fn of(thing: HostObject<'a>) -> CreatorQuery<'a> {
+        CreatorQuery { thing, bringer: OnceCell::new() }
     }
 
     /// Returns which packages may create the object, computed once.
-    fn bringer(&self) -> &ProvidingPackage {
+    fn providing_package(&self) -> &ProvidingPackage {
         self.bringer.get_or_init(|| ProvidingPackage::of(self.thing))
     }
 
     /// Returns true if the object is a configuration or data path, which only a package of a
     /// similar name would create.
     fn is_config_or_data(&self) -> bool {
-        matches!((self.thing, self.bringer()), (HostObject::Path(_), ProvidingPackage::Named(_)))
+        matches!(
+            (self.thing, self.providing_package()),
+            (HostObject::Path(_), ProvidingPackage::Named(_))
+        )
     }
 }
 
 impl PossibleEffects {
     /// Returns true if these effects may create the queried object.
-    pub(crate) fn may_make(&self, question: &Question<'_>) -> bool {
+    pub(crate) fn may_create(&self, question: &CreatorQuery<'_>) -> bool {
         match self {
             PossibleEffects::Anything => true,
-            PossibleEffects::Package(package) => package.may_bring(question).is_some(),
+            PossibleEffects::Package(package) => package.creation_likelihood(question).is_some(),
             PossibleEffects::Started => false,
             PossibleEffects::Account(name) => match question.thing {
                 HostObject::User(other) | HostObject::Group(other) => name == other,
@@ -173,13 +176,15 @@ impl PossibleEffects {
             },
             PossibleEffects::Other => matches!(question.thing, HostObject::Other),
             PossibleEffects::Paths(paths) => match question.thing {
-                HostObject::Path(path) => {
-                    paths.iter().any(|made| path.starts_with(made) || made.starts_with(path))
-                }
+                HostObject::Path(path) => paths
+                    .iter()
+                    .any(|created| path.starts_with(created) || created.starts_with(path)),
                 HostObject::Program(name) => {
-                    paths.iter().any(|made| made.file_name().is_some_and(|file| file == name))
+                    paths.iter().any(|created| created.file_name().is_some_and(|file| file == name))
                 }
-                HostObject::Unit(name) => paths.iter().any(|made| is_unit_file_of(made, name)),
+                HostObject::Unit(name) => {
+                    paths.iter().any(|created| is_unit_file_of(created, name))
+                }
                 HostObject::User(_) | HostObject::Group(_) | HostObject::Other => false,
             },
             PossibleEffects::Within(place) => match question.thing {
@@ -194,14 +199,14 @@ impl PossibleEffects {
 
 /// Returns the package that most likely provides the queried object. Ties go to the first package.
 pub(crate) fn likeliest_package<'m>(
-    makers: &'m [Maker],
-    question: &Question<'_>,
-) -> Option<&'m Maker> {
-    let mut best: Option<(MatchStrength, &Maker)> = None;
+    makers: &'m [PossibleCreator],
+    question: &CreatorQuery<'_>,
+) -> Option<&'m PossibleCreator> {
+    let mut best: Option<(MatchStrength, &PossibleCreator)> = None;
     for maker in makers {
         if let PossibleEffects::Package(package) = &maker.makes
-            && let Some(match_strength) = package.may_bring(question)
-            && best.is_none_or(|(most, _)| match_strength > most)
+            && let Some(match_strength) = package.creation_likelihood(question)
+            && best.is_none_or(|(best_strength, _)| match_strength > best_strength)
         {
             best = Some((match_strength, maker));
         }
@@ -233,7 +238,7 @@ mod tests {
             "/opt/shop/bin/shop".into(),
             "/etc/systemd/system/shop@.service".into(),
         ]));
-        let may = |thing| makes.may_make(&Question::of(thing));
+        let may = |thing| makes.may_create(&CreatorQuery::of(thing));
         assert!(
             may(HostObject::Path(Path::new("/opt/shop/bin/shop")))
                 && may(HostObject::Path(Path::new("/opt/shop")))
@@ -245,9 +250,10 @@ mod tests {
                 && !may(HostObject::Unit("web.service"))
         );
         assert!(!may(HostObject::User("shop")) && !may(HostObject::Other));
-        assert!(PossibleEffects::Anything.may_make(&Question::of(HostObject::User("shop"))));
+        assert!(PossibleEffects::Anything.may_create(&CreatorQuery::of(HostObject::User("shop"))));
         let within = PossibleEffects::Within("/opt/shop".into());
-        let may = |path: &str| within.may_make(&Question::of(HostObject::Path(Path::new(path))));
+        let may =
+            |path: &str| within.may_create(&CreatorQuery::of(HostObject::Path(Path::new(path))));
         assert!(may("/opt/shop/etc/x") && !may("/opt") && !may("/opt/shopping"));
     }
 
@@ -257,7 +263,7 @@ mod tests {
         let may = |homemade, files: &[&str]| {
             let files = OnceLock::from(files.iter().map(PathBuf::from).collect::<BTreeSet<_>>());
             PossibleEffects::Package(Package { files, ..Package::new("zstd", homemade, None) })
-                .may_make(&Question::of(shop))
+                .may_create(&CreatorQuery::of(shop))
         };
         assert!(!may(false, &[]) && may(false, &["/srv/shop/settings"]));
         assert!(may(true, &[]), "whoever made it may have put anything anywhere");

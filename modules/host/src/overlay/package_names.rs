@@ -394,10 +394,10 @@ fn are_similar(one: &str, other: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::overlay::makers::{Package, Question};
+    use crate::overlay::makers::{CreatorQuery, Package};
 
     fn may_bring(package: &str, thing: HostObject<'_>) -> bool {
-        Package::new(package, false, None).may_bring(&Question::of(thing)).is_some()
+        Package::new(package, false, None).creation_likelihood(&CreatorQuery::of(thing)).is_some()
     }
 
     fn may(package: &str, path: &str) -> bool {

@@ -24,7 +24,7 @@ const REWRITTEN_FILES: [(&[&str], &[&str]); 6] = [
 impl Overlay {
     /// Marks the content of the files that installing a package rewrites as unknown. `what` names
     /// the package in messages.
-    pub(crate) fn leave_rewritten_files_open(&mut self, package: &str, what: &str) {
+    pub(crate) fn mark_rewritten_files_unknown(&mut self, package: &str, what: &str) {
         let rules = REWRITTEN_FILES
             .iter()
             .filter(|(prefixes, _)| prefixes.iter().any(|prefix| package.starts_with(prefix)));

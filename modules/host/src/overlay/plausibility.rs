@@ -6,7 +6,7 @@
 //! estimate is wrong, applying a reviewed plan stops before it touches the file.
 
 use super::Overlay;
-use super::makers::{HostObject, Maker, PossibleEffects, Question};
+use super::makers::{CreatorQuery, HostObject, PossibleCreator, PossibleEffects};
 use crate::formats::command_line::words;
 use std::path::Path;
 
@@ -63,40 +63,40 @@ fn is_related(command: &str, path: &Path) -> bool {
         })
 }
 
-impl Maker {
-    fn plausibly_makes(&self, path: &Path, question: &Question<'_>) -> bool {
+impl PossibleCreator {
+    fn plausibly_creates(&self, path: &Path, question: &CreatorQuery<'_>) -> bool {
         match (&self.makes, &self.command) {
             (PossibleEffects::Anything, Some(command)) => is_related(command, path),
-            (makes, _) => makes.may_make(question),
+            (makes, _) => makes.may_create(question),
         }
     }
 }
 
 impl Overlay {
     /// Returns the description of an earlier planned action that plausibly creates a missing path.
-    pub(crate) fn plausible_maker_of(&self, path: &Path) -> Option<&str> {
-        self.plausible_maker_since(self.makers_before(path), path)
+    pub(crate) fn plausible_creator_of(&self, path: &Path) -> Option<&str> {
+        self.plausible_creator_since(self.creators_before(path), path)
     }
 
-    /// Like `plausible_maker_of`, but skips the first `before` actions.
-    pub(crate) fn plausible_maker_since(&self, before: usize, path: &Path) -> Option<&str> {
-        let question = Question::of(HostObject::Path(path));
+    /// Like `plausible_creator_of`, but skips the first `before` actions.
+    pub(crate) fn plausible_creator_since(&self, before: usize, path: &Path) -> Option<&str> {
+        let question = CreatorQuery::of(HostObject::Path(path));
         let first = self
             .makers
             .get(before..)?
             .iter()
-            .find(|maker| maker.plausibly_makes(path, &question))?;
+            .find(|maker| maker.plausibly_creates(path, &question))?;
         // An action with known effects is the better explanation.
-        let best = self.maker_since(before, HostObject::Path(path));
+        let best = self.creator_since(before, HostObject::Path(path));
         best.filter(|best| !self.programs().any(|program| program == *best)).or(Some(&first.what))
     }
 
     /// Returns the description of an earlier planned action that plausibly adds entries to a
     /// directory, at any depth.
-    pub(crate) fn maker_of_entries(&self, directory: &Path) -> Option<&str> {
+    pub(crate) fn creator_of_entries(&self, directory: &Path) -> Option<&str> {
         let entry = directory.join("*");
         let is_inside = |path: &Path| path != directory && path.starts_with(directory);
-        let creates_inside = |maker: &&Maker| match &maker.makes {
+        let creates_inside = |maker: &&PossibleCreator| match &maker.makes {
             PossibleEffects::Paths(paths) => paths.iter().any(|path| is_inside(path)),
             PossibleEffects::Within(path) => is_inside(path),
             _ => false,
@@ -106,7 +106,7 @@ impl Overlay {
             .iter()
             .find(|(path, _)| is_inside(path) && !self.nodes.contains_key(*path) && !path.exists());
         let named = || {
-            self.makers[self.makers_before(&entry)..]
+            self.makers[self.creators_before(&entry)..]
                 .iter()
                 .find(creates_inside)
                 .map(|maker| maker.what.as_str())
@@ -115,12 +115,12 @@ impl Overlay {
         let since = if directory.ancestors().any(|above| self.presumed.contains(above)) {
             0
         } else {
-            self.makers_before(&entry)
+            self.creators_before(&entry)
         };
         may_appear
             .map(|(_, what)| what.as_str())
             .or_else(named)
-            .or_else(|| self.plausible_maker_since(since, &entry))
+            .or_else(|| self.plausible_creator_since(since, &entry))
     }
 
     /// Returns true if an earlier planned command, whose effects are unknown, runs the same program

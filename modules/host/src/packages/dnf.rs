@@ -86,49 +86,49 @@ impl Packages<'_> {
         wanted: Wanted,
         options: &DnfOptions,
     ) -> Result<Vec<String>, ModuleError> {
-        let (mut there, mut missing) = (Vec::new(), Vec::new());
+        let (mut present, mut missing) = (Vec::new(), Vec::new());
         for name in names {
             self.host.declare(KIND, name, wanted == Wanted::Absent);
             match self.has(name, options)? {
-                true => there.push(name.clone()),
+                true => present.push(name.clone()),
                 false => missing.push(name.clone()),
             }
         }
-        let mut said: Vec<String> = Vec::new();
+        let mut messages: Vec<String> = Vec::new();
         match wanted {
             Wanted::Absent => {
                 // Pass all names, because groups and patterns never match an installed package's
                 // name.
                 let done = self.transact(manager, "remove", names, options)?;
                 if done.is_empty() {
-                    said.extend(
+                    messages.extend(
                         missing
                             .iter()
                             .filter(|name| !name.starts_with('@'))
                             .map(|name| format!("No match for argument: {name}")),
                     );
                 }
-                said.extend(done);
+                messages.extend(done);
             }
             Wanted::Latest if options.only_upgrade => {
-                said.extend(missing.iter().map(|name| {
+                messages.extend(missing.iter().map(|name| {
                     format!("Packages providing {name} not installed due to update_only specified")
                 }));
             }
             Wanted::Present | Wanted::Latest => {
-                said.extend(
+                messages.extend(
                     missing
                         .iter()
                         .filter(|name| name.starts_with('/') && name.ends_with(".rpm"))
                         .map(|file| format!("Installed {file}")),
                 );
-                said.extend(self.transact(manager, "install", &missing, options)?);
+                messages.extend(self.transact(manager, "install", &missing, options)?);
             }
         }
         if wanted == Wanted::Latest {
-            said.extend(self.upgrade_dnf(manager, &there, options)?);
+            messages.extend(self.upgrade_dnf(manager, &present, options)?);
         }
-        Ok(said)
+        Ok(messages)
     }
 
     /// Upgrades installed packages; `*` means all.
@@ -202,7 +202,7 @@ impl Packages<'_> {
         if names.is_empty() && verb != "autoremove" {
             return Ok(Vec::new());
         }
-        let Some(mut rows) = self.foresee(manager, verb, &names, options)? else {
+        let Some(mut rows) = self.preview_transaction(manager, verb, &names, options)? else {
             self.record(
                 &names
                     .iter()
@@ -224,7 +224,7 @@ impl Packages<'_> {
             rows = if names.is_empty() {
                 Vec::new()
             } else {
-                self.foresee(manager, verb, &names, options)?.unwrap_or_default()
+                self.preview_transaction(manager, verb, &names, options)?.unwrap_or_default()
             };
         }
         let planned: Vec<Row> = rows.into_iter().filter(|row| !self.already_planned(row)).collect();
@@ -244,7 +244,7 @@ impl Packages<'_> {
         };
         let steps: Vec<Step> = planned.iter().map(step).collect();
         self.require_reviewed(&steps)?;
-        self.record_asked(&steps, &names);
+        self.record_with_requested(&steps, &names);
         if let Some(output) =
             self.host.perform(&command(manager, verb, &names, options, &["-y"]).whole())?
         {
@@ -272,7 +272,7 @@ impl Packages<'_> {
 
     /// Dry-runs a dnf transaction and returns the packages that it would touch; `None` in a plan
     /// that cannot know them yet.
-    pub(super) fn foresee(
+    pub(super) fn preview_transaction(
         &mut self,
         manager: Manager,
         verb: &str,
@@ -280,22 +280,24 @@ impl Packages<'_> {
         options: &DnfOptions,
     ) -> Result<Option<Vec<Row>>, ModuleError> {
         if (manager, verb) == (Manager::Dnf, "install")
-            && let Some(rows) = self.resolved_ahead(names, options)?
+            && let Some(rows) = self.transaction_from_batch(names, options)?
         {
             return Ok(Some(rows));
         }
-        let output = self.ask(manager, |more| {
+        let output = self.run_dnf_query(manager, |more| {
             command(manager, verb, names, options, &[&["--assumeno"], more].concat())
         })?;
         let rows = parse_table(&output.text());
-        let said = output.text() + &output.errors();
+        let dnf_output = output.text() + &output.errors();
         // With `--assumeno`, dnf exits with an error if there is anything to do.
-        if output.success() || !rows.is_empty() || said.contains("Operation aborted") {
+        if output.success() || !rows.is_empty() || dnf_output.contains("Operation aborted") {
             return Ok(Some(rows));
         }
         let lists_to_come = manager == Manager::Dnf && lacks_lists();
         if !self.host.is_live()
-            && (lacks_fresh_cache(&said) || lists_to_come || !self.host.overlay().is_pristine())
+            && (lacks_fresh_cache(&dnf_output)
+                || lists_to_come
+                || !self.host.overlay().is_pristine())
         {
             return Ok(None);
         }
@@ -304,7 +306,7 @@ impl Packages<'_> {
 
     /// Runs a read-only dnf or yum command, which `command` builds from extra options. A plan uses
     /// cached package lists only, and keeps dnf's logs off the host.
-    fn ask(
+    fn run_dnf_query(
         &mut self,
         manager: Manager,
         command: impl Fn(&[&str]) -> Command,
@@ -315,7 +317,7 @@ impl Packages<'_> {
         if manager != Manager::Dnf {
             return self.host.query(&command(&["-C"]));
         }
-        if let Some(fetched) = self.lists_of_dnf()? {
+        if let Some(fetched) = self.private_dnf_metadata()? {
             let (cache, logs) = (
                 format!("--setopt=cachedir={}", fetched.display()),
                 format!("--setopt=logdir={}", fetched.display()),
@@ -385,7 +387,7 @@ impl Packages<'_> {
             ["-y", "--downloadonly"].into_iter().chain(folder.as_deref()).collect();
         match self.host.perform(&command(manager, verb, names, options, &more))? {
             Some(output) if !output.success() => Err(dnf_error(manager, &output, names)),
-            _ => Ok(wanted.iter().map(|row| format!("Downloaded: {}", row.full())).collect()),
+            _ => Ok(wanted.iter().map(|row| format!("Downloaded: {}", row.full_name())).collect()),
         }
     }
 
@@ -403,7 +405,7 @@ impl Packages<'_> {
         if what == "repos" {
             let words = look(&["--enabled"]);
             let text = self
-                .ask(manager, |more| {
+                .run_dnf_query(manager, |more| {
                     command(manager, "repolist", &words, options, &[&["-q"], more].concat())
                 })?
                 .text();
@@ -441,7 +443,7 @@ impl Packages<'_> {
                 "updates" | "upgrades" => look(&[&format, "--upgrades"]),
                 name => look(&[&format, "--available", "--", name]),
             };
-            let output = self.ask(manager, |more| {
+            let output = self.run_dnf_query(manager, |more| {
                 command(manager, "repoquery", &words, options, &[&["-q"], more].concat())
             })?;
             if !self.host.is_live() && lacks_fresh_cache(&output.errors()) {
@@ -488,7 +490,7 @@ impl Row {
     }
 
     /// Returns `name-version.arch`, as rpm writes it.
-    pub(super) fn full(&self) -> String {
+    pub(super) fn full_name(&self) -> String {
         format!("{}-{}.{}", self.name, self.version, self.arch)
     }
 }
@@ -524,13 +526,15 @@ pub(super) fn command(
 
 /// Returns true if the output of a cache-only dnf or yum run shows that the package lists are
 /// missing or at least a day old.
-fn lacks_fresh_cache(said: &str) -> bool {
+fn lacks_fresh_cache(dnf_output: &str) -> bool {
     // `Last metadata expiration check: 2 days, 0:00:01 ago on …`: a normal run would refresh the
     // lists.
     let old =
         |line: &str| line.starts_with("Last metadata expiration check") && line.contains(" day");
     // The second message is yum's.
-    said.contains("no cache for") || said.contains("no local cache of") || said.lines().any(old)
+    dnf_output.contains("no cache for")
+        || dnf_output.contains("no local cache of")
+        || dnf_output.lines().any(old)
 }
 
 /// Returns true if a name, a versioned name or a package file's path refers to this package.
@@ -547,7 +551,7 @@ fn result_lines(rows: &[Row], before: &HashMap<String, String>) -> Vec<String> {
     let mut installed: Vec<String> = rows
         .iter()
         .filter(|row| row.action != Action::Delete)
-        .map(|row| format!("Installed: {}", row.full()))
+        .map(|row| format!("Installed: {}", row.full_name()))
         .collect();
     let removed = |row: &Row| {
         let version = before.get(&row.label())?;
@@ -606,10 +610,10 @@ fn parse_table(text: &str) -> Vec<Row> {
 /// Builds the module's failure from the output of a failed dnf or yum, naming the package if one
 /// was not found.
 fn dnf_error(manager: Manager, output: &Output, names: &[String]) -> ModuleError {
-    let said = output.text() + &output.errors();
+    let dnf_output = output.text() + &output.errors();
     let missing = |name: &&String| {
         ["No match for argument: ", "Unable to find a match: ", "No package "].iter().any(|start| {
-            said.lines().any(|line| {
+            dnf_output.lines().any(|line| {
                 line.trim_start_matches("Error: ")
                     .strip_prefix(start)
                     .is_some_and(|rest| rest.starts_with(name.as_str()))
@@ -624,11 +628,15 @@ fn dnf_error(manager: Manager, output: &Output, names: &[String]) -> ModuleError
     let failure = match names.iter().find(missing) {
         Some(name) => no_such_package(name),
         None => {
-            let lines =
-                said.lines().skip_while(|line| !line.starts_with("Error")).collect::<Vec<_>>();
-            let details = if lines.is_empty() { said.trim().to_owned() } else { lines.join("\n") };
-            let script =
-                failure::of_scripts(output).map(|why| format!("{why}\n")).unwrap_or_default();
+            let lines = dnf_output
+                .lines()
+                .skip_while(|line| !line.starts_with("Error"))
+                .collect::<Vec<_>>();
+            let details =
+                if lines.is_empty() { dnf_output.trim().to_owned() } else { lines.join("\n") };
+            let script = failure::script_failure_output(output)
+                .map(|why| format!("{why}\n"))
+                .unwrap_or_default();
             Failure::new(format!("{} failed: {script}{details}", manager.name()))
         }
     };
@@ -653,7 +661,7 @@ mod tests {
                     Groups:\n Development Tools And More\n\nTransaction Summary\n====\nInstall  3 Packages\n";
         let found: Vec<String> = parse_table(text)
             .iter()
-            .map(|r| format!("{:?} {} {}", r.action, r.older, r.full()))
+            .map(|r| format!("{:?} {} {}", r.action, r.older, r.full_name()))
             .collect();
         assert_eq!(
             found,

@@ -9,7 +9,7 @@ const MAX_SCRIPT_LINES: usize = 10;
 
 /// A package that dpkg failed to process.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Broken {
+pub(super) struct FailedPackage {
     /// Its name, or the path of its file.
     pub(super) package: String,
     /// The output that explains the failure.
@@ -34,9 +34,9 @@ const STEP_PREFIXES: [&str; 12] = [
 
 /// Parses each `dpkg: error processing package NAME (--configure):` and the line after it, together
 /// with the output since dpkg started on that package.
-fn broken(said: &str) -> Vec<Broken> {
-    let (mut found, mut since): (Vec<Broken>, Vec<&str>) = (Vec::new(), Vec::new());
-    let mut lines = said.lines().peekable();
+fn parse_failed_packages(output: &str) -> Vec<FailedPackage> {
+    let (mut found, mut since): (Vec<FailedPackage>, Vec<&str>) = (Vec::new(), Vec::new());
+    let mut lines = output.lines().peekable();
     while let Some(line) = lines.next() {
         let named = line
             .strip_prefix("dpkg: error processing ")
@@ -60,7 +60,7 @@ fn broken(said: &str) -> Vec<Broken> {
             // The same error may appear partly on the other stream. Keep the longer version.
             Some(known) if known.why.len() >= why.join("\n").len() => {}
             Some(known) => known.why = why.join("\n"),
-            None => found.push(Broken { package, why: why.join("\n") }),
+            None => found.push(FailedPackage { package, why: why.join("\n") }),
         }
     }
     found
@@ -68,21 +68,21 @@ fn broken(said: &str) -> Vec<Broken> {
 
 /// Returns the packages that dpkg failed to process. apt-get runs dpkg on a terminal, and copies
 /// that output to its own stdout.
-pub(super) fn broken_packages(output: &Output) -> Vec<Broken> {
-    broken(&format!("{}\n{}", output.text(), output.errors()))
+pub(super) fn broken_packages(output: &Output) -> Vec<FailedPackage> {
+    parse_failed_packages(&format!("{}\n{}", output.text(), output.errors()))
 }
 
 /// Returns one error message for each package that dpkg or apt-get failed on; if none is named, the
 /// last lines of the output.
-pub(super) fn of_dpkg(output: &Output) -> Vec<String> {
+pub(super) fn dpkg_failure_messages(output: &Output) -> Vec<String> {
     let packages = broken_packages(output);
     if packages.is_empty() {
-        let said = if output.stderr.is_empty() { output.text() } else { output.errors() };
-        return vec![last(&said)];
+        let error_text = if output.stderr.is_empty() { output.text() } else { output.errors() };
+        return vec![last_lines(&error_text)];
     }
     packages
         .into_iter()
-        .map(|Broken { package, why }| format!("the package {package}: {why}"))
+        .map(|FailedPackage { package, why }| format!("the package {package}: {why}"))
         .collect()
 }
 
@@ -107,9 +107,9 @@ const SCRIPT_START_PREFIXES: [&str; 8] = [
 
 /// Extracts the output of failed package scripts from the output of a manager other than apt.
 /// Returns `None` if no script failed.
-pub(super) fn of_scripts(output: &Output) -> Option<String> {
-    let of = |said: String| {
-        let lines: Vec<&str> = said.lines().map(str::trim_end).collect();
+pub(super) fn script_failure_output(output: &Output) -> Option<String> {
+    let of = |output_text: String| {
+        let lines: Vec<&str> = output_text.lines().map(str::trim_end).collect();
         let failed = |line: &&str| SCRIPT_FAILURE_MARKERS.iter().any(|mark| line.contains(mark));
         let at = lines.iter().position(failed)?;
         let end = lines.iter().rposition(failed).unwrap_or(at);
@@ -119,17 +119,18 @@ pub(super) fn of_scripts(output: &Output) -> Option<String> {
                 SCRIPT_START_PREFIXES.iter().any(|mark| line.trim_start().starts_with(mark))
             })
             .unwrap_or(at.saturating_sub(MAX_SCRIPT_LINES));
-        let told =
+        let script_output =
             lines[begun..=end].iter().filter(|line| !line.is_empty()).copied().collect::<Vec<_>>();
-        Some(told[told.len().saturating_sub(2 * MAX_SCRIPT_LINES)..].join("\n"))
+        Some(script_output[script_output.len().saturating_sub(2 * MAX_SCRIPT_LINES)..].join("\n"))
     };
-    let told: Vec<String> = [output.text(), output.errors()].into_iter().filter_map(of).collect();
-    Some(told.join("\n")).filter(|told| !told.is_empty())
+    let script_output: Vec<String> =
+        [output.text(), output.errors()].into_iter().filter_map(of).collect();
+    Some(script_output.join("\n")).filter(|script_output| !script_output.is_empty())
 }
 
 /// Returns the last five lines of a text.
-pub(super) fn last(said: &str) -> String {
-    let lines: Vec<&str> = said.trim().lines().collect();
+pub(super) fn last_lines(output: &str) -> String {
+    let lines: Vec<&str> = output.trim().lines().collect();
     lines[lines.len().saturating_sub(5)..].join("\n")
 }
 
@@ -143,8 +144,10 @@ mod tests {
                     package case-db (--configure):\n installed case-db package post-installation script subprocess returned error exit \
                     status 1\nPreparing to unpack /srv/no.deb ...\ndpkg: error processing archive /srv/no.deb (--unpack):\n trying to \
                     overwrite '/etc/x', which is also in package y 1\nErrors were encountered while processing:\n case-db\n /srv/no.deb\n";
-        let found: Vec<(String, String)> =
-            broken(said).into_iter().map(|broken| (broken.package, broken.why)).collect();
+        let found: Vec<(String, String)> = parse_failed_packages(said)
+            .into_iter()
+            .map(|broken| (broken.package, broken.why))
+            .collect();
         let script = "cannot reach the database db1\ninstalled case-db package post-installation script subprocess returned error exit status 1";
         let wanted = [
             ("case-db", script),
@@ -153,7 +156,7 @@ mod tests {
         assert_eq!(found, wanted.map(|(package, why)| (package.to_string(), why.to_string())));
         let output =
             Output { stderr: b"E: Unable to fetch some archives\n".to_vec(), ..Output::default() };
-        assert_eq!(of_dpkg(&output), ["E: Unable to fetch some archives"]);
+        assert_eq!(dpkg_failure_messages(&output), ["E: Unable to fetch some archives"]);
     }
 
     #[test]
@@ -169,11 +172,14 @@ mod tests {
                 "Executing db-1-r0.post-install\ncannot reach db1\nERROR: db-1-r0.post-install: script exited with error 1",
             ),
         ] {
-            let found = of_scripts(&Output { stdout: said.into(), ..Output::default() });
+            let found = script_failure_output(&Output { stdout: said.into(), ..Output::default() });
             assert_eq!(found.as_deref().map(str::trim_start), Some(told.trim_start()));
         }
         assert_eq!(
-            of_scripts(&Output { stdout: b"Nothing to do.\n".to_vec(), ..Output::default() }),
+            script_failure_output(&Output {
+                stdout: b"Nothing to do.\n".to_vec(),
+                ..Output::default()
+            }),
             None
         );
     }

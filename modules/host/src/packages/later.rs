@@ -37,13 +37,15 @@ impl Packages<'_> {
             Manager::Pacman => &["pacman", "-Q", "--"],
         };
         let argv = words.iter().map(|word| (*word).to_owned()).chain(names.iter().cloned());
-        self.host.query(&Command::new(argv)).is_ok_and(|said| !said.success())
+        self.host.query(&Command::new(argv)).is_ok_and(|output| !output.success())
     }
 
     /// Returns true if a plan has already resolved these packages, together with those of all later
     /// tasks.
     pub fn are_resolved_ahead(&self, names: &[String]) -> bool {
-        names.iter().all(|name| self.is_simulated(name) || self.is_resolved(name))
+        names
+            .iter()
+            .all(|name| self.is_in_batch_simulation(name) || self.is_in_batch_resolution(name))
     }
 
     /// Returns the packages that the controller expects later tasks to install, except those of

@@ -1,7 +1,7 @@
 //! Fresh package lists for plans. If the apply would update the lists, the plan fetches them into a
 //! private directory and leaves the host's lists unchanged.
 
-use super::apt::plain;
+use super::apt::untranslated_locale;
 use super::{Manager, Packages, Program};
 use crate::processes::environment::PrivateFolder;
 use crate::{Command, Host};
@@ -35,7 +35,7 @@ impl Packages<'_> {
     /// Returns the private directory with fresh package lists for this plan, calling `fetch` to
     /// fill it on first use. Returns `None` in an apply or drift check, if the plan updates no
     /// lists, or if the fetch failed.
-    fn folder_with_lists(
+    fn private_lists_directory(
         &mut self,
         fetch: impl FnOnce(&mut Host, &Path) -> Result<bool, ModuleError>,
     ) -> Result<Option<PathBuf>, ModuleError> {
@@ -63,8 +63,8 @@ impl Packages<'_> {
 
     /// Returns the options that point apt at this plan's private, freshly fetched package lists,
     /// fetching them on first use. Empty if the host's own lists are to be used.
-    pub(super) fn lists_of_apt(&mut self) -> Result<Vec<String>, ModuleError> {
-        let folder = self.folder_with_lists(|host, folder| {
+    pub(super) fn private_apt_list_options(&mut self) -> Result<Vec<String>, ModuleError> {
+        let folder = self.private_lists_directory(|host, folder| {
             if prepare(folder).is_err() {
                 return Ok(false);
             }
@@ -79,14 +79,16 @@ impl Packages<'_> {
                 conf,
             ];
             // A plan does not wait long for a mirror.
-            let patience =
+            let timeout_option =
                 ["Acquire::Retries=0", "Acquire::http::Timeout=5", "Acquire::https::Timeout=5"];
-            let patience =
-                patience.into_iter().flat_map(|option| ["-o".to_string(), option.to_string()]);
-            let argv = words.into_iter().chain(apt_list_options(folder)).chain(patience);
-            let said = host.query(&Command { environment: plain(), ..Command::new(argv) })?;
-            Ok(said.success()
-                && !said
+            let timeout_option = timeout_option
+                .into_iter()
+                .flat_map(|option| ["-o".to_string(), option.to_string()]);
+            let argv = words.into_iter().chain(apt_list_options(folder)).chain(timeout_option);
+            let output =
+                host.query(&Command { environment: untranslated_locale(), ..Command::new(argv) })?;
+            Ok(output.success()
+                && !output
                     .errors()
                     .lines()
                     .any(|line| line.starts_with("E:") || line.contains("Failed to fetch")))
@@ -97,14 +99,17 @@ impl Packages<'_> {
     /// Returns the options that point apk or pacman at this plan's private, freshly fetched package
     /// lists, fetching them on first use. Empty for other managers, or if the host's own lists are
     /// to be used.
-    pub(super) fn lists_of(&mut self, program: &Program) -> Result<Vec<String>, ModuleError> {
+    pub(super) fn private_list_options(
+        &mut self,
+        program: &Program,
+    ) -> Result<Vec<String>, ModuleError> {
         let (option, words): (&str, &[&str]) = match program.manager {
             Manager::Apk => ("--cache-dir", &["update"]),
             Manager::Pacman => ("--dbpath", &["--logfile", "/dev/null", "-Sy"]),
             _ => return Ok(Vec::new()),
         };
         let options = |folder: &Path| [option.to_string(), folder.display().to_string()];
-        let folder = self.folder_with_lists(|host, folder| {
+        let folder = self.private_lists_directory(|host, folder| {
             // pacman also reads its database of installed packages from this directory.
             if program.manager == Manager::Pacman
                 && symlink("/var/lib/pacman/local", folder.join("local")).is_err()
@@ -122,15 +127,17 @@ impl Packages<'_> {
 
     /// Returns the private cache directory with this plan's freshly fetched dnf metadata, fetching
     /// it on first use. `None` if the host's own cache is to be used.
-    pub(super) fn lists_of_dnf(&mut self) -> Result<Option<PathBuf>, ModuleError> {
-        self.folder_with_lists(|host, folder| {
+    pub(super) fn private_dnf_metadata(&mut self) -> Result<Option<PathBuf>, ModuleError> {
+        self.private_lists_directory(|host, folder| {
             let set = |name: &str, folder: &Path| format!("--setopt={name}={}", folder.display());
             let argv =
                 ["timeout".into(), FETCH_TIMEOUT_SECS.to_string(), "dnf".into(), "-q".into()]
                     .into_iter();
             let argv =
                 argv.chain([set("cachedir", folder), set("logdir", folder), "makecache".into()]);
-            Ok(host.query(&Command { environment: plain(), ..Command::new(argv) })?.success())
+            Ok(host
+                .query(&Command { environment: untranslated_locale(), ..Command::new(argv) })?
+                .success())
         })
     }
 }

@@ -172,7 +172,7 @@ impl Packages<'_> {
         let Some(reviewed) = self.host.reviewed.as_ref().filter(|_| self.host.is_live()) else {
             return Ok(());
         };
-        let told = |step: &Step| match (&step.before, &step.after) {
+        let describe_step = |step: &Step| match (&step.before, &step.after) {
             (_, None) if !step.unknown => format!("{} goes", step.name),
             (_, after) => format!(
                 "{} {}comes",
@@ -181,12 +181,12 @@ impl Packages<'_> {
             ),
         };
         let others: Vec<String> =
-            steps.iter().filter(|step| !is_reviewed(reviewed, step)).map(told).collect();
+            steps.iter().filter(|step| !is_reviewed(reviewed, step)).map(describe_step).collect();
         if others.is_empty() {
             return Ok(());
         }
         let failure =
-            Failure::new(format!("the reviewed plan does not have this: {}", others.join(", ")));
+            Failure::new(format!("the reviewed plan does not include: {}", others.join(", ")));
         Err(failure
             .hint("no package was touched; plan again, and have it reviewed")
             .with(UNREVIEWED, others)
@@ -196,39 +196,40 @@ impl Packages<'_> {
     /// Records each step as a change and, in a plan, in the overlay. The files, users and units of
     /// a new package are not predicted.
     fn record(&mut self, steps: &[Step]) {
-        self.record_asked(steps, &[]);
+        self.record_with_requested(steps, &[]);
     }
 
     /// Records each step as a change and, in a plan, in the overlay. `asked` are the names as the
     /// task gives them: a version pinned there stays known even if the lists or apt's preferences
     /// change first.
-    fn record_asked(&mut self, steps: &[Step], asked: &[String]) {
+    fn record_with_requested(&mut self, steps: &[Step], asked: &[String]) {
         if let Some(step) = steps.first() {
             self.host.needs_root(|| format!("change the package {}", step.name));
         }
-        let foreseen = if self.host.is_live() { &[] } else { steps };
+        let planned_steps = if self.host.is_live() { &[] } else { steps };
         let is_new = |step: &&Step| step.before.is_none() && (step.after.is_some() || step.unknown);
         // Managers list dependencies first. If several packages may provide something, the
         // requested one is reported. dpkg has file lists only in package archives.
         let manager = Manager::detect().filter(|manager| {
-            *manager != Manager::Apt && foreseen.iter().any(|step| is_new(&step))
+            *manager != Manager::Apt && planned_steps.iter().any(|step| is_new(&step))
         });
-        let mut lists = manager
-            .map(|manager| FileLists::of(manager.name(), foreseen.iter().map(|step| &*step.name)));
-        let elsewhere = self.files_elsewhere(foreseen.iter().filter(is_new));
-        for step in foreseen.iter().rev().filter(is_new) {
+        let mut lists = manager.map(|manager| {
+            FileLists::of(manager.name(), planned_steps.iter().map(|step| &*step.name))
+        });
+        let elsewhere = self.file_lists_from_other_hosts(planned_steps.iter().filter(is_new));
+        for step in planned_steps.iter().rev().filter(is_new) {
             let name = without_architecture(&step.name);
             let mut package = Package::new(name, step.homemade, dpkg::archive_in_cache(name))
-                .listed(lists.take());
+                .with_file_lists(lists.take());
             if let Some(found) = elsewhere.iter().find(|found| found.name == step.name) {
-                package = package.holding(found.paths.iter().map(PathBuf::from).collect());
+                package = package.with_known_paths(found.paths.iter().map(PathBuf::from).collect());
             }
             let what = format!("the package {}", step.name);
-            self.host.overlay().leave_rewritten_files_open(name, &what);
+            self.host.overlay().mark_rewritten_files_unknown(name, &what);
             self.host.overlay().add_maker(what, PossibleEffects::Package(package));
         }
-        let open = !self.host.is_live() && self.awaits_new_lists();
-        let others = !self.host.is_live() && self.awaits_other_preferences();
+        let open = !self.host.is_live() && self.has_planned_list_update();
+        let others = !self.host.is_live() && self.has_planned_preference_change();
         for step in steps {
             let mut step = step.clone();
             let is_free =
@@ -251,7 +252,10 @@ impl Packages<'_> {
 
     /// Fetches from other hosts of the run the file lists of those new packages that are `homemade`
     /// and have no cached archive here.
-    fn files_elsewhere<'s>(&mut self, new: impl Iterator<Item = &'s Step>) -> Vec<PackageFiles> {
+    fn file_lists_from_other_hosts<'s>(
+        &mut self,
+        new: impl Iterator<Item = &'s Step>,
+    ) -> Vec<PackageFiles> {
         let asked = new.filter(|step| {
             step.homemade && dpkg::archive_in_cache(without_architecture(&step.name)).is_none()
         });
@@ -261,7 +265,7 @@ impl Packages<'_> {
 
     /// Records in a plan's overlay that the package lists are updated at this point, so later
     /// packages may get newer versions. Does nothing in an apply.
-    fn expect_new_lists(&mut self) {
+    fn record_list_update(&mut self) {
         self.host.needs_root(|| "update the package lists".to_owned());
         if !self.host.is_live() {
             self.host.overlay().set_state(PACKAGE_LISTS, "", Value::Bool(true));
@@ -270,7 +274,7 @@ impl Packages<'_> {
 
     /// Returns true if this plan has already updated the package lists, or run a package manager
     /// that may have.
-    fn awaits_new_lists(&mut self) -> bool {
+    fn has_planned_list_update(&mut self) -> bool {
         let overlay = self.host.overlay();
         let is_manager = |word: &str| {
             matches!(word, "apt" | "aptitude" | "dnf" | "yum" | "zypper" | "apk" | "pacman")
@@ -281,7 +285,7 @@ impl Packages<'_> {
     }
 
     /// Returns true if this plan changes apt's version preferences.
-    fn awaits_other_preferences(&mut self) -> bool {
+    fn has_planned_preference_change(&mut self) -> bool {
         self.host.overlay().nodes.keys().any(|path| {
             path.starts_with("/etc/apt/preferences.d") || path == Path::new("/etc/apt/preferences")
         })
@@ -307,10 +311,14 @@ impl Packages<'_> {
         }
     }
 
-    /// Runs a changing command and fails with the message `doing` if it does not succeed. Returns
+    /// Runs a changing command and fails with the message `error_context` if it does not succeed. Returns
     /// `None` in a plan, where nothing runs.
-    fn perform(&mut self, command: &Command, doing: &str) -> Result<Option<Output>, ModuleError> {
-        self.host.perform(&command.clone().whole())?.map(|o| o.require(doing)).transpose()
+    fn perform(
+        &mut self,
+        command: &Command,
+        error_context: &str,
+    ) -> Result<Option<Output>, ModuleError> {
+        self.host.perform(&command.clone().whole())?.map(|o| o.require(error_context)).transpose()
     }
 }
 
@@ -332,7 +340,7 @@ fn is_version_of(asked: &str, name: &str) -> bool {
 /// Builds the error for an unknown package name.
 fn no_such_package(name: &str) -> Failure {
     Failure::new(format!("No package matching '{name}' is available"))
-        .hint("is the name right for this distribution, and are the package lists there (`update_cache`)?")
+        .hint("is the name right for this distribution, and are the package lists up to date (`update_cache`)?")
 }
 
 fn did_not_converge(names: &[String], wanted: Wanted) -> ModuleError {
@@ -371,7 +379,7 @@ mod tests {
         assert_eq!(refused(true, step("more", Some("1"))), None);
         assert_eq!(
             refused(false, step("more", Some("1"))).as_deref(),
-            Some("the reviewed plan does not have this: more 1 comes")
+            Some("the reviewed plan does not include: more 1 comes")
         );
         assert!(
             refused(true, step("tool", Some("2"))).is_some()
@@ -400,14 +408,14 @@ mod tests {
         let host = &mut bench.host;
         host.packages().record(&steps("a"));
         assert_eq!(versions(host), [Value::str("1.0")]);
-        host.packages().expect_new_lists();
+        host.packages().record_list_update();
         host.packages().record(&steps("b"));
         assert_eq!(versions(host), [Value::str("1.0 or newer")]);
         assert!(
             host.packages().is_planned("b", Some("1.1")) && !host.packages().is_planned("b", None)
         );
         assert!(!host.packages().is_planned("a", Some("1.1")), "that one is of the old lists");
-        host.packages().record_asked(&steps("d"), &["d=1.0".into()]);
+        host.packages().record_with_requested(&steps("d"), &["d=1.0".into()]);
         assert_eq!(versions(host), [Value::str("1.0")], "the task says it");
         host.forget();
         host.overlay().add_maker("`sh -c apt-get update`", PossibleEffects::Anything);

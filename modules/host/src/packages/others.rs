@@ -41,7 +41,7 @@ impl Packages<'_> {
             if wanted == Wanted::Latest { self.upgradable(program)? } else { HashMap::new() };
         let mut steps = Vec::new();
         for name in names {
-            let bare = bare(manager, name);
+            let bare = without_version(manager, name);
             self.host.declare(super::KIND, bare, wanted == Wanted::Absent);
             let has = self.planned(bare).unwrap_or_else(|| installed.get(name).cloned());
             let step = |after: Option<String>, unknown| Step {
@@ -76,7 +76,7 @@ impl Packages<'_> {
             return Ok(None);
         };
         if !program.succeeded(&output) {
-            return Err(program.refused(&output, &todo).into());
+            return Err(program.manager_error(&output, &todo).into());
         }
         let now = self.installed(program, &todo)?;
         let left: Vec<String> = todo
@@ -116,7 +116,7 @@ impl Packages<'_> {
             .chain(program.of_command.iter().cloned());
         let output = self.host.query(&program.command(words.collect()))?;
         if !output.success() {
-            return Err(self.host.premature(program.refused(&output, &[])));
+            return Err(self.host.premature(program.manager_error(&output, &[])));
         }
         self.run_steps(program, verb, &parse_zypper_summary(&output.text()))
     }
@@ -137,7 +137,7 @@ impl Packages<'_> {
         let words = std::iter::once(verb.to_string()).chain(program.of_command.iter().cloned());
         match self.host.perform(&program.command(words.collect()).whole())? {
             Some(output) if !program.succeeded(&output) => {
-                Err(program.refused(&output, &[]).into())
+                Err(program.manager_error(&output, &[]).into())
             }
             done => Ok(done),
         }
@@ -152,7 +152,7 @@ impl Packages<'_> {
             Manager::Apk => &["update"],
             Manager::Pacman => &["-Sy"],
         };
-        self.expect_new_lists();
+        self.record_list_update();
         let command = program.command(words.iter().map(|w| w.to_string()).collect());
         self.perform(
             &command,
@@ -170,7 +170,7 @@ impl Packages<'_> {
         let installed = self.installed(program, names)?;
         let is_missing = |name: &&String| {
             !self
-                .planned(bare(program.manager, name))
+                .planned(without_version(program.manager, name))
                 .map_or(installed.contains_key(*name), |has| has.is_some())
         };
         Ok(names.iter().filter(is_missing).cloned().collect())
@@ -191,10 +191,12 @@ impl Packages<'_> {
             // A package that a plan would install is requested by name, so it is explicit.
             let is_to_be = !self.host.is_live()
                 && self.installed(program, std::slice::from_ref(name))?.is_empty();
-            let name = bare(program.manager, name);
+            let name = without_version(program.manager, name);
             let observe = |host: &mut Host| {
-                let own =
-                    is_to_be || kept(host)?.iter().any(|kept| bare(program.manager, kept) == name);
+                let own = is_to_be
+                    || kept(host)?
+                        .iter()
+                        .any(|kept| without_version(program.manager, kept) == name);
                 Ok(Value::str(if own { "explicit" } else { "dependency" }))
             };
             let command =
@@ -218,12 +220,14 @@ impl Packages<'_> {
         let mut found = HashMap::new();
         for name in names {
             let argv: Vec<&str> = match program.manager {
-                Manager::Apk => vec!["apk", "info", "-e", "-v", "--", bare(program.manager, name)],
+                Manager::Apk => {
+                    vec!["apk", "info", "-e", "-v", "--", without_version(program.manager, name)]
+                }
                 Manager::Pacman => vec![
                     program.executable.as_deref().unwrap_or("pacman"),
                     "-Q",
                     "--",
-                    bare(program.manager, name),
+                    without_version(program.manager, name),
                 ],
                 // A package that provides the name or file also matches.
                 _ => vec![
@@ -259,7 +263,7 @@ impl Packages<'_> {
             Manager::Pacman => vec!["-Qu".into()],
             _ => vec!["list-updates".into()],
         };
-        let lists = self.lists_of(program)?;
+        let lists = self.private_list_options(program)?;
         let output = self.host.query(&program.command(lists.into_iter().chain(words).collect()))?;
         Ok(parse_upgradable(program.manager, &output.text()))
     }
@@ -319,8 +323,8 @@ impl Program {
 
     /// Builds the module's failure from the output of a failed manager, naming the package if one
     /// was not found.
-    fn refused(&self, output: &Output, names: &[String]) -> Failure {
-        let said = format!("{}{}", output.text(), output.errors());
+    fn manager_error(&self, output: &Output, names: &[String]) -> Failure {
+        let output_text = format!("{}{}", output.text(), output.errors());
         let markers = [
             "No match for argument",
             "Unable to find a match",
@@ -330,12 +334,15 @@ impl Program {
             "No package",
         ];
         let missing = names.iter().find(|n| {
-            said.lines().any(|l| l.contains(n.as_str()) && markers.iter().any(|m| l.contains(m)))
+            output_text
+                .lines()
+                .any(|l| l.contains(n.as_str()) && markers.iter().any(|m| l.contains(m)))
         });
         let failure = match missing {
             Some(name) => no_such_package(name),
             None => {
-                let why = failure::of_scripts(output).unwrap_or_else(|| failure::last(&said));
+                let why = failure::script_failure_output(output)
+                    .unwrap_or_else(|| failure::last_lines(&output_text));
                 Failure::new(format!("{} failed: {why}", self.manager.name()))
             }
         };
@@ -347,7 +354,7 @@ impl Program {
 }
 
 /// Strips any version constraint from a package name.
-pub(super) fn bare(manager: Manager, name: &str) -> &str {
+pub(super) fn without_version(manager: Manager, name: &str) -> &str {
     match manager {
         Manager::Apk => name.split(['=', '<', '>', '~', '@']).next().unwrap_or(name),
         Manager::Pacman | Manager::Zypper => {
@@ -361,9 +368,9 @@ pub(super) fn bare(manager: Manager, name: &str) -> &str {
 fn version_of(manager: Manager, name: &str, text: &str) -> Option<String> {
     let line = text.lines().next()?.trim();
     let version = match manager {
-        Manager::Apk => {
-            line.strip_prefix(bare(manager, name)).map_or(line, |v| v.trim_start_matches('-'))
-        }
+        Manager::Apk => line
+            .strip_prefix(without_version(manager, name))
+            .map_or(line, |v| v.trim_start_matches('-')),
         Manager::Pacman => line.split_once(' ')?.1,
         _ => line,
     };

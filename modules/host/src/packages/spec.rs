@@ -39,7 +39,7 @@ impl Spec {
     }
 
     /// Returns the spec as a task writes it: `name`, `name=version` or `name>=version`.
-    pub(super) fn written(&self) -> String {
+    pub(super) fn as_written(&self) -> String {
         match &self.version {
             Some((exact, version)) => {
                 format!("{}{}{version}", self.name, if *exact { "=" } else { ">=" })
@@ -67,7 +67,7 @@ impl Spec {
 
     /// Returns the package's name in `steps`. apt picks a foreign architecture if there is no
     /// native package.
-    pub(super) fn name_among<'a>(&'a self, steps: &'a [Step]) -> &'a str {
+    pub(super) fn name_in_steps<'a>(&'a self, steps: &'a [Step]) -> &'a str {
         let alike = steps
             .iter()
             .map(|step| step.name.as_str())

@@ -3,7 +3,7 @@
 //! Ansible's format.
 
 use crate::Host;
-use crate::command::{scope, words_of};
+use crate::command::{io_error_message, scope};
 use protocol::change::Change;
 use protocol::messages;
 use protocol::messages::{Request, Response, Status};
@@ -96,7 +96,11 @@ impl Job {
     pub fn start(&self) -> Result<Map, ModuleError> {
         let folder = self.file.parent().unwrap_or(Path::new("/"));
         let refuse = |what: &str, path: &Path, e: &io::Error| {
-            ModuleError::failed(format!("cannot {what} {}: {}", path.display(), words_of(e)))
+            ModuleError::failed(format!(
+                "cannot {what} {}: {}",
+                path.display(),
+                io_error_message(e)
+            ))
         };
         fs::create_dir_all(folder).map_err(|e| refuse("create", folder, &e))?;
         fs::set_permissions(folder, Permissions::from_mode(0o700))
@@ -193,12 +197,16 @@ impl Job {
     /// Replaces the job's results file with `state` as JSON, atomically since it may be read at any
     /// time.
     fn write(&self, state: &Map) -> io::Result<()> {
-        let beside = self.file.with_extension(format!("{}.tmp", std::process::id()));
-        let mut file =
-            OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(&beside)?;
+        let temporary_path = self.file.with_extension(format!("{}.tmp", std::process::id()));
+        let mut file = OpenOptions::new()
+            .write(true)
+            .create(true)
+            .truncate(true)
+            .mode(0o600)
+            .open(&temporary_path)?;
         file.write_all(Value::from(state.clone()).to_json().to_string().as_bytes())?;
         file.sync_all()?;
-        fs::rename(&beside, &self.file)
+        fs::rename(&temporary_path, &self.file)
     }
 }
 
@@ -224,7 +232,7 @@ impl Host {
                 return Err(ModuleError::failed(format!(
                     "cannot read {}: {}",
                     file.display(),
-                    words_of(&e)
+                    io_error_message(&e)
                 )));
             }
         };
@@ -269,7 +277,7 @@ impl Host {
             Err(e) => Err(ModuleError::failed(format!(
                 "cannot remove {}: {}",
                 file.display(),
-                words_of(&e)
+                io_error_message(&e)
             ))),
         }
     }

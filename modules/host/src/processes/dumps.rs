@@ -46,15 +46,17 @@ impl Host {
                 (
                     first,
                     output
-                        .require(&format!("{place} cannot be unpacked, and nothing of it is read"))?
+                        .require(&format!(
+                            "{place} cannot be decompressed, so nothing was imported"
+                        ))?
                         .text(),
                 )
             }
         };
-        match missing_end(&first, &last) {
+        match missing_closing_line(&first, &last) {
             None => Ok(()),
             Some(end) => Err(Failure::new(format!(
-                "{} is not whole: its last line, `{end}`, is missing, and nothing of it is read",
+                "{} is incomplete: its last line, `{end}`, is missing, so nothing was imported",
                 file.display()
             ))
             .hint("the dump was interrupted, or the file was only partly copied")
@@ -65,7 +67,7 @@ impl Host {
 
 /// Returns the closing line that a dump's head `first` calls for, if its tail `last` lacks it.
 /// Returns `None` for unknown formats.
-fn missing_end(first: &str, last: &str) -> Option<&'static str> {
+fn missing_closing_line(first: &str, last: &str) -> Option<&'static str> {
     let (_, end) =
         DUMP_MARKERS.iter().find(|(begin, _)| first.lines().any(|line| line.starts_with(begin)))?;
     (!last.lines().any(|line| line.starts_with(end))).then_some(end)
@@ -116,11 +118,11 @@ mod tests {
         );
         for (name, expected) in [
             ("whole.sql", None),
-            ("half.sql", Some("is not whole")),
+            ("half.sql", Some("is incomplete")),
             ("own.sql", None),
             ("whole.sql.gz", None),
-            ("half.sql.gz", Some("is not whole")),
-            ("cut.sql.gz", Some("cannot be unpacked")),
+            ("half.sql.gz", Some("is incomplete")),
+            ("cut.sql.gz", Some("cannot be decompressed")),
         ] {
             let file = bench.path(name);
             let said =

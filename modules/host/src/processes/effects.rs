@@ -260,7 +260,7 @@ pub fn left_by(words: &[String], folder: &Path) -> CommandEffects {
     match name {
         "sudo" | "nice" | "ionice" | "nohup" | "time" | "env" => {
             let valued = if name == "sudo" { "-u, -g, --user, --group" } else { "-n, -c" };
-            left_by(&given(rest, valued), folder)
+            left_by(&wrapped_command(rest, valued), folder)
         }
         "systemctl" | "service" => CommandEffects {
             starts: true,
@@ -354,7 +354,7 @@ fn is_read_only(words: &[String]) -> bool {
 
 /// Returns the command that a wrapper such as `sudo` runs, by skipping the wrapper's options.
 /// `valued` lists those that take a value.
-fn given(words: &[&str], valued: &str) -> Vec<String> {
+fn wrapped_command(words: &[&str], valued: &str) -> Vec<String> {
     let mut left = words;
     while let Some((word, after)) = left.split_first().filter(|(word, _)| word.starts_with('-')) {
         left = if list_contains(valued, word) { after.get(1..).unwrap_or_default() } else { after };

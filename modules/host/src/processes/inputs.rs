@@ -46,7 +46,7 @@ impl Host {
         let is_planned_program = |name: &str| {
             let is_missing = || !search_path.iter().any(|directory| directory.join(name).exists());
             search_path.iter().any(|directory| plan.nodes.contains_key(&directory.join(name)))
-                || plan.package_with(HostObject::Program(name)).is_some() && is_missing()
+                || plan.package_providing(HostObject::Program(name)).is_some() && is_missing()
         };
         let is_affected = |word: &str| {
             let name = program_name(word);
@@ -103,9 +103,9 @@ fn is_affected_path(plan: &Overlay, path: &Path, recursive: bool) -> bool {
     };
     let may_be_created = || {
         if path.is_dir() {
-            plan.maker_of_entries(&path).is_some()
+            plan.creator_of_entries(&path).is_some()
         } else {
-            !path.exists() && plan.plausible_maker_of(&path).is_some()
+            !path.exists() && plan.plausible_creator_of(&path).is_some()
         }
     };
     plan.open.contains_key(&path)

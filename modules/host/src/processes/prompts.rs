@@ -1,7 +1,7 @@
 //! Runs interactive programs on a pseudo-terminal and answers their prompts.
 
 use crate::calls::new_terminal;
-use crate::command::{CommandContext, spawn, words_of};
+use crate::command::{CommandContext, io_error_message, spawn};
 use crate::files::encoding;
 use crate::formats::python_regex::Pattern;
 use crate::overlay::makers::PossibleEffects;
@@ -72,7 +72,7 @@ impl Host {
             return Ok(None);
         }
         self.require_approval()?;
-        let around = self.programs.surroundings();
+        let around = self.programs.command_context();
         let talked = run_on_terminal(command, dialogue, &around).map(Some);
         self.drop_change_if_not_started(&talked);
         talked
@@ -85,11 +85,11 @@ fn run_on_terminal(
     dialogue: &Dialogue,
     around: &CommandContext<'_>,
 ) -> Result<Ended, ModuleError> {
-    let (ours, theirs) = open_terminal(dialogue.echo)
+    let (master, slave) = open_terminal(dialogue.echo)
         .map_err(|e| ModuleError::failed(format!("cannot open a terminal: {e}")))?;
-    let mut child = spawn(command, around, Some(&theirs))?;
-    drop(theirs);
-    let talked = answer_prompts(&mut child, dialogue, around, File::from(ours));
+    let mut child = spawn(command, around, Some(&slave))?;
+    drop(slave);
+    let talked = answer_prompts(&mut child, dialogue, around, File::from(master));
     if talked.is_err() {
         around.children.signal(rustix::process::Signal::KILL);
         // Only reap the child; the error is already in `talked`.
@@ -107,37 +107,40 @@ fn run_on_terminal(
 
 /// Opens a pseudo-terminal and returns its master and slave sides.
 fn open_terminal(echo: bool) -> rustix::io::Result<(OwnedFd, OwnedFd)> {
-    let ours = new_terminal()?;
-    grantpt(&ours)?;
-    unlockpt(&ours)?;
-    let name = ptsname(&ours, Vec::new())?;
+    let master = new_terminal()?;
+    grantpt(&master)?;
+    unlockpt(&master)?;
+    let name = ptsname(&master, Vec::new())?;
     let flags = rustix::fs::OFlags::RDWR | rustix::fs::OFlags::NOCTTY | rustix::fs::OFlags::CLOEXEC;
-    let theirs = rustix::fs::open(name, flags, rustix::fs::Mode::empty())?;
-    tcsetwinsize(&ours, Winsize { ws_row: 24, ws_col: 80, ws_xpixel: 0, ws_ypixel: 0 })?;
-    let mut modes = tcgetattr(&theirs)?;
+    let slave = rustix::fs::open(name, flags, rustix::fs::Mode::empty())?;
+    tcsetwinsize(&master, Winsize { ws_row: 24, ws_col: 80, ws_xpixel: 0, ws_ypixel: 0 })?;
+    let mut modes = tcgetattr(&slave)?;
     modes.local_modes.set(LocalModes::ECHO, echo);
-    tcsetattr(&theirs, OptionalActions::Now, &modes)?;
-    Ok((ours, theirs))
+    tcsetattr(&slave, OptionalActions::Now, &modes)?;
+    Ok((master, slave))
 }
 
-/// Reads the child's output from the terminal master `ours` and answers its prompts until it exits,
+/// Reads the child's output from the terminal master `master` and answers its prompts until it exits,
 /// killing it on timeout. Fails if a prompt has no response left.
 fn answer_prompts(
     child: &mut Child,
     dialogue: &Dialogue,
     around: &CommandContext<'_>,
-    mut ours: File,
+    mut master: File,
 ) -> Result<Ended, ModuleError> {
     let broken = |e: std::io::Error| {
-        ModuleError::failed(format!("cannot communicate with the program: {}", words_of(&e)))
+        ModuleError::failed(format!(
+            "cannot communicate with the program: {}",
+            io_error_message(&e)
+        ))
     };
-    let said = spawn_reader(ours.try_clone().map_err(broken)?);
+    let output_chunks = spawn_reader(master.try_clone().map_err(broken)?);
     let mut asked = vec![0; dialogue.questions.len()];
     let (mut all, mut pending) = (Vec::new(), Vec::new());
     let patience = || dialogue.patience.and_then(|patience| Instant::now().checked_add(patience));
     let (mut until, mut late, mut ended) = (patience(), false, None);
     loop {
-        if let Some((number, end)) = question(dialogue, &pending) {
+        if let Some((number, end)) = find_prompt(dialogue, &pending) {
             pending = end;
             let question = &dialogue.questions[number];
             let next = if question.always {
@@ -153,12 +156,13 @@ fn answer_prompts(
                     question.shown
                 )));
             };
-            ours.write_all(format!("{}\n", next.trim_end_matches('\n')).as_bytes())
+            master
+                .write_all(format!("{}\n", next.trim_end_matches('\n')).as_bytes())
                 .map_err(broken)?;
             until = patience();
             continue;
         }
-        match said.recv_timeout(Duration::from_millis(50)) {
+        match output_chunks.recv_timeout(Duration::from_millis(50)) {
             Ok(bytes) => {
                 pending.extend_from_slice(&bytes);
                 let room = super::command::KEPT.saturating_sub(all.len());
@@ -207,7 +211,7 @@ fn wait_for_exit(
 
 /// Finds the earliest prompt in the pending output. Returns its index in `dialogue.questions` and
 /// the output that follows it.
-fn question(dialogue: &Dialogue, pending: &[u8]) -> Option<(usize, Vec<u8>)> {
+fn find_prompt(dialogue: &Dialogue, pending: &[u8]) -> Option<(usize, Vec<u8>)> {
     let text = encoding::lossless(&pending[pending.len().saturating_sub(SEARCH_WINDOW_BYTES)..]);
     let found = dialogue.questions.iter().enumerate().filter_map(|(number, question)| {
         let found = question.pattern.search(&text)?.get(0)?;
@@ -220,7 +224,7 @@ fn question(dialogue: &Dialogue, pending: &[u8]) -> Option<(usize, Vec<u8>)> {
 /// Starts a thread that sends the terminal's output to the returned channel until the last program
 /// has closed it.
 fn spawn_reader(mut ours: File) -> Receiver<Vec<u8>> {
-    let (sender, said) = channel();
+    let (sender, receiver) = channel();
     std::thread::spawn(move || {
         let mut buffer = vec![0; 8 << 10];
         // On Linux, the read fails with `EIO` once the last program has closed the slave side.
@@ -230,5 +234,5 @@ fn spawn_reader(mut ours: File) -> Receiver<Vec<u8>> {
             }
         }
     });
-    said
+    receiver
 }

@@ -1,7 +1,7 @@
 //! Runs programs for modules, either as read-only queries or to make changes.
 
 use crate::Host;
-use crate::command::gate::{Gate, Passage};
+use crate::command::gate::{Gate, GateOutcome};
 use crate::command::{Answer, Command, Output, QUERY_CACHE_TTL};
 use crate::files::{FileKind, Stat};
 use crate::formats::command_line::words;
@@ -57,7 +57,7 @@ impl Host {
                 folder.display()
             )));
         }
-        let output = crate::command::run(command, &self.programs.surroundings())?;
+        let output = crate::command::run(command, &self.programs.command_context())?;
         if output.cut {
             let program = command.argv.first().map_or("", String::as_str);
             self.warn(format!(
@@ -105,9 +105,9 @@ impl Host {
         if !lacks_folder && !self.lacks_program(program, command.cwd.as_deref()) {
             return Ok(());
         }
-        Err(crate::command::cannot_start(
+        Err(crate::command::start_error(
             command,
-            &self.programs.surroundings(),
+            &self.programs.command_context(),
             program,
             &std::io::ErrorKind::NotFound.into(),
         ))
@@ -153,7 +153,7 @@ impl Host {
             for path in &paths {
                 if self
                     .files()
-                    .look(path)
+                    .stat_resolved(path)
                     .is_ok_and(|stat| stat.is_some_and(|stat| stat.kind == FileKind::File))
                 {
                     self.overlay.open.insert(path.clone(), what.clone());
@@ -192,32 +192,32 @@ impl Host {
         }
         self.require_approval()?;
         self.memory.query_outputs.clear();
-        self.watch_program();
-        self.expect_change();
+        self.snapshot_before_command();
+        self.persist_before_first_change();
         self.run(command).map(Some)
     }
 
     /// In an apply, runs an uninterruptible command that pauses at `gate` before it changes
     /// anything. `decide` receives the command's report, records the changes, and returns whether
     /// it may continue.
-    pub(crate) fn perform_through(
+    pub(crate) fn perform_with_gate(
         &mut self,
         gate: Gate,
         command: &Command,
         decide: impl FnOnce(&mut Host, &str) -> Result<bool, ModuleError>,
-    ) -> Result<(Passage, Output), ModuleError> {
+    ) -> Result<(GateOutcome, Output), ModuleError> {
         self.require_not_refused()?;
         self.require_program(command)?;
-        self.watch_program();
-        let waiting = gate.start(command, &self.programs.surroundings())?;
-        let opens = waiting.told.as_ref().map_or(Ok(false), |told| decide(self, told));
+        self.snapshot_before_command();
+        let waiting = gate.start(command, &self.programs.command_context())?;
+        let opens = waiting.report.as_ref().map_or(Ok(false), |report| decide(self, report));
         let opens = self.require_not_refused().and(opens);
         if matches!(opens, Ok(true)) {
             self.memory.query_outputs.clear();
-            self.expect_change();
+            self.persist_before_first_change();
         }
         let ended =
-            waiting.finish(matches!(opens, Ok(true)), command, &self.programs.surroundings());
+            waiting.finish(matches!(opens, Ok(true)), command, &self.programs.command_context());
         opens.and(ended)
     }
 }

@@ -29,15 +29,15 @@ impl Host {
     /// is not met yet.
     pub fn wait_until<T>(
         &mut self,
-        patience: Patience,
+        timeouts: Patience,
         what: &str,
         mut check: impl FnMut(&mut Host) -> Result<Option<T>, ModuleError>,
     ) -> Result<Option<T>, ModuleError> {
         if !self.is_live() {
             return check(self)?.map(Some).ok_or_else(|| ModuleError::Unknown(what.to_string()));
         }
-        let end = Instant::now() + patience.timeout;
-        self.pause(patience.delay)?;
+        let end = Instant::now() + timeouts.timeout;
+        self.pause(timeouts.delay)?;
         loop {
             if let Some(found) = check(self)? {
                 return Ok(Some(found));
@@ -46,7 +46,7 @@ impl Host {
             if left.is_zero() {
                 return Ok(None);
             }
-            self.pause(patience.interval.min(left))?;
+            self.pause(timeouts.interval.min(left))?;
         }
     }
 
@@ -68,7 +68,7 @@ impl Host {
     pub fn addresses_of(&mut self, name: &str) -> Result<Vec<std::net::IpAddr>, ModuleError> {
         let found = (name, 0)
             .to_socket_addrs()
-            .map_err(|e| ModuleError::failed(format!("cannot find the address of {name}: {e}")))?;
+            .map_err(|e| ModuleError::failed(format!("cannot resolve {name}: {e}")))?;
         Ok(found.map(|address| address.ip().to_canonical()).collect())
     }
 
@@ -83,19 +83,19 @@ impl Host {
     ) -> Option<Vec<u8>> {
         let end = Instant::now() + timeout;
         let mut stream = connect(address, port, timeout)?;
-        let mut heard = Vec::new();
+        let mut received = Vec::new();
         let mut piece = [0; 4096];
-        while !enough(&heard) {
+        while !enough(&received) {
             let left = end.saturating_duration_since(Instant::now());
             if left.is_zero() || stream.set_read_timeout(Some(left)).is_err() {
                 break;
             }
             match stream.read(&mut piece) {
-                Ok(length) if length > 0 => heard.extend_from_slice(&piece[..length]),
+                Ok(length) if length > 0 => received.extend_from_slice(&piece[..length]),
                 _ => break,
             }
         }
-        Some(heard)
+        Some(received)
     }
 
     /// Sends a line to a Unix socket and returns the reply, read until the peer closes. It also

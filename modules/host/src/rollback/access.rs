@@ -5,17 +5,17 @@
 //! The controller tests a new connection before its run ends. Without the controller, the host
 //! rolls back only what `evidence.rs` justifies.
 
-use super::before::{self, Put, Turn};
+use super::before::{self, RollbackPhase, RollbackStep};
 pub use super::deciding::may_decide;
 use super::deciding::{enabled_firewall, may_lock_out, program};
 use super::evidence::{self, Lockout};
 use super::login::{Login, login, ssh_connection};
 use super::login_state::{LoginState, LoginTarget};
-use super::{RollbackState, folder};
+use super::{RollbackState, timer_directory};
 use crate::Host;
 use crate::command::quoted;
 use crate::firewall::{Backend, Opening};
-use crate::state_files::run_lock::{ancestors, began, now};
+use crate::state_files::run_lock::{ancestors, now, process_start_time};
 use crate::state_files::store;
 use protocol::change::Change;
 use protocol::outcome::ModuleError;
@@ -105,7 +105,7 @@ impl Host {
 
     /// Snapshots the login configuration before the first command of a module run, for
     /// `take_access` to compare afterwards.
-    pub(crate) fn watch_program(&mut self) {
+    pub(crate) fn snapshot_before_command(&mut self) {
         if self.memory.module_run.get::<Access>().is_none_or(|access| access.before.is_some()) {
             return;
         }
@@ -148,8 +148,9 @@ impl Host {
         if !before.differs(&now) {
             return access.changed;
         }
-        let kept =
-            self.add_rollback_steps(&access.id, |_, folder, puts| before.keep(&now, folder, puts));
+        let kept = self.add_rollback_steps(&access.id, |_, folder, puts| {
+            before.add_restore_steps(&now, folder, puts)
+        });
         if let Err(ModuleError::Failed(failure)) = kept {
             self.warn(format!(
                 "if this change causes a lockout, it cannot be rolled back: {}",
@@ -164,16 +165,16 @@ impl Host {
     fn add_rollback_steps(
         &mut self,
         id: &str,
-        add: impl FnOnce(&mut Host, &Path, &mut Vec<Put>) -> Result<(), ModuleError>,
+        add: impl FnOnce(&mut Host, &Path, &mut Vec<RollbackStep>) -> Result<(), ModuleError>,
     ) -> Result<(), ModuleError> {
-        let folder = folder(id).ok_or_else(|| {
+        let folder = timer_directory(id).ok_or_else(|| {
             ModuleError::failed("there is no home directory to store rollback data in")
         })?;
         let refuse = |e: std::io::Error| {
-            ModuleError::failed(format!("{}: {}", folder.display(), super::words_of(&e)))
+            ModuleError::failed(format!("{}: {}", folder.display(), super::io_error_message(&e)))
         };
         mark_changed(&folder).map_err(refuse)?;
-        let mut puts: Vec<Put> =
+        let mut puts: Vec<RollbackStep> =
             store::read(&folder.join("puts.json")).map_err(ModuleError::failed)?;
         let known = puts.len();
         add(self, &folder, &mut puts)?;
@@ -181,10 +182,10 @@ impl Host {
             write_rollback(&folder, &puts, &folder).map_err(refuse)?;
         }
         for lockout in Lockout::ALL {
-            let causes: Vec<Put> =
+            let causes: Vec<RollbackStep> =
                 puts.iter().filter(|put| lockout.may_be_caused_by(put)).cloned().collect();
             if let Some(partial) =
-                super::folder(&lockout.rollback_id(id)).filter(|_| !causes.is_empty())
+                super::timer_directory(&lockout.rollback_id(id)).filter(|_| !causes.is_empty())
             {
                 mark_changed(&partial)
                     .and_then(|()| write_rollback(&partial, &causes, &folder))
@@ -198,39 +199,41 @@ impl Host {
     /// Backs up what one change replaces, and adds its undo command to the lockout rollback of the
     /// run `id`.
     fn back_up_for_run(&mut self, id: &str, change: &Change) -> Result<(), ModuleError> {
-        self.add_rollback_steps(id, |host, folder, puts| host.keep_change(change, folder, puts))
+        self.add_rollback_steps(id, |host, folder, puts| host.back_up_change(change, folder, puts))
     }
 
     /// Backs up what a change replaces in `folder`, and appends its undo command to `puts`. For a
     /// command, only the firewall that it touches is saved. Also records any firewall that the
     /// change enables.
-    fn keep_change(
+    fn back_up_change(
         &mut self,
         change: &Change,
         folder: &Path,
-        puts: &mut Vec<Put>,
+        puts: &mut Vec<RollbackStep>,
     ) -> Result<(), ModuleError> {
         let what = format!("{} {}", change.kind, change.name);
         match change.kind.as_str() {
             // The command's other effects are unknown, and running it again would not undo them.
             "command" => {
                 if let Some(backend) = program(&change.name).flatten()
-                    && let Some(line) = self.keep_firewall(backend, folder, puts)?
+                    && let Some(line) = self.back_up_firewall(backend, folder, puts)?
                 {
-                    puts.push(Put { turn: Turn::Firewall, line, what });
+                    puts.push(RollbackStep { turn: RollbackPhase::Firewall, line, what });
                 }
             }
-            "user" => puts.extend(self.keep_account(&change.name)?.map(|line| Put {
-                turn: Turn::System,
-                line,
-                what,
-            })),
-            _ => self.keep(change, folder, puts)?,
+            "user" => {
+                puts.extend(self.account_restore_command(&change.name)?.map(|line| RollbackStep {
+                    turn: RollbackPhase::System,
+                    line,
+                    what,
+                }))
+            }
+            _ => self.back_up(change, folder, puts)?,
         }
         if let Some(backend) = enabled_firewall(change) {
             let mark = folder.join("turned-on");
             fs::write(&mark, backend.name()).map_err(|e| {
-                ModuleError::failed(format!("{}: {}", mark.display(), super::words_of(&e)))
+                ModuleError::failed(format!("{}: {}", mark.display(), super::io_error_message(&e)))
             })?;
         }
         Ok(())
@@ -238,7 +241,10 @@ impl Host {
 
     /// Returns the shell command that restores a user account to its current state, recreating it
     /// if need be; `None` if there is no such user.
-    pub(super) fn keep_account(&mut self, name: &str) -> Result<Option<String>, ModuleError> {
+    pub(super) fn account_restore_command(
+        &mut self,
+        name: &str,
+    ) -> Result<Option<String>, ModuleError> {
         let Some(user) = self.accounts().user(name)? else { return Ok(None) };
         let (uid, gid, quoted_name) = (user.entry.uid, user.entry.gid, quoted(name));
         let again = format!(
@@ -264,11 +270,11 @@ impl Host {
 /// Creates a rollback's directory and records the time of its latest change.
 fn mark_changed(folder: &Path) -> std::io::Result<()> {
     DirBuilder::new().recursive(true).mode(0o700).create(folder)?;
-    fs::write(folder.join(LOCKOUT_BACKUP_MARKER), ticks().unwrap_or(u64::MAX).to_string())
+    fs::write(folder.join(LOCKOUT_BACKUP_MARKER), uptime_ticks().unwrap_or(u64::MAX).to_string())
 }
 
 /// Writes a rollback's list of steps and its script, which restores from the copies in `backups`.
-fn write_rollback(folder: &Path, puts: &[Put], backups: &Path) -> std::io::Result<()> {
+fn write_rollback(folder: &Path, puts: &[RollbackStep], backups: &Path) -> std::io::Result<()> {
     fs::write(folder.join("puts.json"), serde_json::to_vec(puts)?)?;
     fs::write(folder.join("put-back"), before::script(puts, backups))
 }
@@ -276,13 +282,13 @@ fn write_rollback(folder: &Path, puts: &[Put], backups: &Path) -> std::io::Resul
 /// Queues a notice for each rollback that the host ran by itself and that no controller has been
 /// informed of. With `once`, the notice is not repeated.
 pub fn report_rollbacks(once: bool) {
-    let Some(all) = store::place("guards") else { return };
+    let Some(all) = store::state_file_path("guards") else { return };
     for folder in fs::read_dir(&all).into_iter().flatten().flatten().map(|entry| entry.path()) {
         if folder.join(LOCKOUT_BACKUP_MARKER).exists()
             && folder.join("over").exists()
             && !folder.join(REPORTED).exists()
         {
-            store::note(format!(
+            store::queue_notice(format!(
                 "the host detected a lockout after an apply and rolled back: {}",
                 super::restored_resources(&folder).join(", ")
             ));
@@ -301,15 +307,15 @@ pub fn expect() {
 
 /// Returns the start time of the sshd process that serves this login, in clock ticks since boot
 /// (proc(5)).
-fn login_began() -> Option<u64> {
+fn login_start_ticks() -> Option<u64> {
     let is_sshd = |id: &u32| {
         fs::read_to_string(format!("/proc/{id}/comm")).is_ok_and(|name| name.starts_with("sshd"))
     };
-    ancestors(std::process::id()).into_iter().find(is_sshd).and_then(began)
+    ancestors(std::process::id()).into_iter().find(is_sshd).and_then(process_start_time)
 }
 
-/// Returns the uptime in hundredths of a second, the unit of `login_began`.
-fn ticks() -> Option<u64> {
+/// Returns the uptime in hundredths of a second, the unit of `login_start_ticks`.
+fn uptime_ticks() -> Option<u64> {
     let uptime = fs::read_to_string("/proc/uptime").ok()?;
     uptime.split_whitespace().next()?.replace('.', "").parse().ok()
 }
@@ -320,7 +326,7 @@ fn ticks() -> Option<u64> {
 /// abandoned rollback runs immediately, or one in progress is awaited, so that none happens during
 /// this run.
 pub fn come_in() {
-    let (own, Some(all)) = (login_began(), store::place("guards")) else { return };
+    let (own, Some(all)) = (login_start_ticks(), store::state_file_path("guards")) else { return };
     for folder in fs::read_dir(&all).into_iter().flatten().flatten().map(|entry| entry.path()) {
         let kept = fs::read_to_string(folder.join(LOCKOUT_BACKUP_MARKER))
             .ok()
@@ -392,7 +398,7 @@ pub(crate) fn start_watchdog(id: &str) {
 
 /// Returns the directory of the rollback `id` if it has anything to restore.
 fn pending_rollback(id: &str) -> Option<std::path::PathBuf> {
-    folder(id).filter(|folder| folder.join("put-back").exists())
+    timer_directory(id).filter(|folder| folder.join("put-back").exists())
 }
 
 /// Returns true if the changes that the partial rollback `id` undoes may be why the controller is
@@ -402,13 +408,13 @@ fn may_have_cut_connection(id: &str) -> bool {
     let Some(folder) = pending_rollback(id) else { return false };
     let was_heard_since =
         LAST_HEARTBEAT.load(Ordering::Relaxed) > LAST_CHANGE.load(Ordering::Relaxed) + SETTLE_SECS;
-    let only_rules = store::read::<Vec<Put>>(&folder.join("puts.json"))
-        .is_ok_and(|puts| puts.iter().all(|put| put.turn == Turn::Firewall));
+    let only_rules = store::read::<Vec<RollbackStep>>(&folder.join("puts.json"))
+        .is_ok_and(|puts| puts.iter().all(|put| put.turn == RollbackPhase::Firewall));
     !(was_heard_since && only_rules)
 }
 
 /// Returns the id of the run whose login changes this process would roll back, if it has saved any.
-pub(crate) fn kept_run() -> Option<String> {
+pub(crate) fn guarded_run_id() -> Option<String> {
     GUARDED_RUN.get().cloned()
 }
 
@@ -463,7 +469,7 @@ fn run_once(folder: &Path) {
 /// even if it fails.
 fn run_rollback_script(folder: &Path) {
     // Makes a resumed run check its finished steps again.
-    let _ = store::place(store::LAST_ROLLBACK_FILE).map(File::create);
+    let _ = store::state_file_path(store::LAST_ROLLBACK_FILE).map(File::create);
     let log = || {
         File::options()
             .create(true)
@@ -486,7 +492,7 @@ fn run_rollback_script(folder: &Path) {
 /// Opens the SSH port in the firewall that the run `id` enabled. Returns a description of the port
 /// and firewall, or `None` if there is no such firewall or opening fails.
 pub fn let_in(host: &mut Host, id: &str) -> Option<String> {
-    let turned_on = fs::read_to_string(folder(id)?.join("turned-on")).ok()?;
+    let turned_on = fs::read_to_string(timer_directory(id)?.join("turned-on")).ok()?;
     // An nftables ruleset is maintained by its author, so it is rolled back rather than amended.
     let backend = [Backend::Ufw, Backend::Firewalld, Backend::Iptables]
         .into_iter()
@@ -504,6 +510,6 @@ pub fn let_in(host: &mut Host, id: &str) -> Option<String> {
 pub fn would_shut(host: &mut Host) -> Option<String> {
     let port = login()?.port;
     host.begin(false, Vec::new());
-    let backend = host.firewall().would_shut(port).ok().flatten()?;
+    let backend = host.firewall().would_block_port(port).ok().flatten()?;
     Some(format!("{} would refuse port {port}", backend.name()))
 }

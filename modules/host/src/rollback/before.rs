@@ -12,7 +12,7 @@ use std::path::Path;
 /// The phase in which a command runs. Paths come first, because later phases read them. Firewall
 /// rules come last, because services load their own rules.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub(super) enum Turn {
+pub(super) enum RollbackPhase {
     Path,
     System,
     Service,
@@ -21,8 +21,8 @@ pub(super) enum Turn {
 
 /// One rollback step.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub(super) struct Put {
-    pub(super) turn: Turn,
+pub(super) struct RollbackStep {
+    pub(super) turn: RollbackPhase,
     pub(super) line: String,
     /// The resource's kind and name.
     pub(super) what: String,
@@ -30,7 +30,7 @@ pub(super) struct Put {
 
 /// Returns true if a change can be rolled back. A command qualifies only with `again`, because
 /// running it again applies the restored state.
-pub(super) fn is_known(change: &Change, again: bool) -> bool {
+pub(super) fn can_roll_back(change: &Change, again: bool) -> bool {
     let known = [
         "file",
         "directory",
@@ -51,34 +51,34 @@ pub(super) fn is_known(change: &Change, again: bool) -> bool {
 
 /// Builds the rollback shell script: paths, system settings, services, then firewalls. Each group
 /// is undone last change first, except services, which keep their order.
-pub(super) fn script(puts: &[Put], folder: &Path) -> String {
+pub(super) fn script(puts: &[RollbackStep], folder: &Path) -> String {
     let folder = quoted(&folder.display().to_string());
     // Only these phases use backups in the directory. The others may contain users' own commands.
-    let line = |put: &Put| {
-        if matches!(put.turn, Turn::Path | Turn::Firewall) {
-            with_folder(&put.line, &folder)
+    let line = |put: &RollbackStep| {
+        if matches!(put.turn, RollbackPhase::Path | RollbackPhase::Firewall) {
+            substitute_directory(&put.line, &folder)
         } else {
             put.line.clone()
         }
     };
-    let of = |turn: Turn| puts.iter().filter(move |put| put.turn == turn).map(line);
+    let of = |turn: RollbackPhase| puts.iter().filter(move |put| put.turn == turn).map(line);
     let mut lines =
         ["#!/bin/sh", "# Puts back what was there before a change that shut engine out."]
             .map(str::to_owned)
             .to_vec();
-    lines.extend(of(Turn::Path).rev());
-    lines.extend(of(Turn::System).rev());
+    lines.extend(of(RollbackPhase::Path).rev());
+    lines.extend(of(RollbackPhase::System).rev());
     if Path::new("/run/systemd/system").is_dir() {
         lines.push("systemctl daemon-reload".to_owned());
     }
-    lines.extend(of(Turn::Service));
-    lines.extend(of(Turn::Firewall).rev());
+    lines.extend(of(RollbackPhase::Service));
+    lines.extend(of(RollbackPhase::Firewall).rev());
     format!("{}\n", lines.join("\n"))
 }
 
 /// Replaces each `{folder}` in a shell command with a directory, except inside quotes, which
 /// contain users' file names.
-fn with_folder(line: &str, folder: &str) -> String {
+fn substitute_directory(line: &str, folder: &str) -> String {
     let (mut filled, mut quote, mut is_escaped) = (String::new(), None, false);
     for sign in line.chars() {
         match (quote, sign) {
@@ -99,32 +99,32 @@ fn with_folder(line: &str, folder: &str) -> String {
 impl Host {
     /// Backs up what a change replaces in `folder`, and appends its undo command to `puts` unless
     /// it is already there.
-    pub(super) fn keep(
+    pub(super) fn back_up(
         &mut self,
         change: &Change,
         folder: &Path,
-        puts: &mut Vec<Put>,
+        puts: &mut Vec<RollbackStep>,
     ) -> Result<(), ModuleError> {
         let what = format!("{} {}", change.kind, change.name);
         if let Some(backend) = self.firewall_of(change)?
-            && let Some(line) = self.keep_firewall(backend, folder, puts)?
+            && let Some(line) = self.back_up_firewall(backend, folder, puts)?
         {
-            puts.push(Put { turn: Turn::Firewall, line, what: what.clone() });
+            puts.push(RollbackStep { turn: RollbackPhase::Firewall, line, what: what.clone() });
         }
         let number = puts.len();
         let (turn, line) = match change.kind.as_str() {
             "file" | "directory" | "link" => {
                 if puts.iter().any(|put| {
-                    put.turn == Turn::Path
+                    put.turn == RollbackPhase::Path
                         && put.what.split_once(' ').is_some_and(|(_, name)| name == change.name)
                 }) {
                     return Ok(());
                 }
-                let back = self.keep_path(change, folder, number)?;
+                let back = self.back_up_path(change, folder, number)?;
                 // An immutable file cannot be replaced.
                 let movable = format!("chattr -ia -- {} 2>/dev/null; ", quoted(&change.name));
                 (
-                    Turn::Path,
+                    RollbackPhase::Path,
                     Some(if field(change, "attributes").is_some() {
                         movable + &back
                     } else {
@@ -132,21 +132,21 @@ impl Host {
                     }),
                 )
             }
-            "unit" | "service" => (Turn::Service, service(change)),
-            "command" => (Turn::Service, Some(change.name.clone())),
-            "parameter" => (Turn::System, undo_sysctl_command(change)),
-            "mount" => (Turn::System, mount(change)),
+            "unit" | "service" => (RollbackPhase::Service, undo_service_commands(change)),
+            "command" => (RollbackPhase::Service, Some(change.name.clone())),
+            "parameter" => (RollbackPhase::System, undo_sysctl_command(change)),
+            "mount" => (RollbackPhase::System, undo_mount_command(change)),
             _ => return Ok(()),
         };
         if let Some(line) = line.filter(|line| !puts.iter().any(|put| put.line == *line)) {
-            puts.push(Put { turn, line, what });
+            puts.push(RollbackStep { turn, line, what });
         }
         Ok(())
     }
 
     /// Backs up the path of a change as `folder/number` where a copy is needed, and returns the
     /// shell command that restores it, or removes it if it is new.
-    fn keep_path(
+    fn back_up_path(
         &mut self,
         change: &Change,
         folder: &Path,
@@ -178,13 +178,15 @@ impl Host {
         );
         let copy = folder.join(number.to_string()).display().to_string();
         self.query(&Command::new(["cp", "-a", "--", &from, &copy]))?
-            .require(&format!("cannot keep {from}"))?;
+            .require(&format!("cannot back up {from}"))?;
         if stat.is_dir() {
             return Ok(format!("[ -e {name} ] || cp -a -- {{folder}}/{number} {name}"));
         }
         // Restore atomically, through a temporary copy next to the file.
-        let beside = quoted(&format!("{from}.engine"));
-        Ok(format!("cp -a -- {{folder}}/{number} {beside} && mv -f -- {beside} {name}"))
+        let temporary_path = quoted(&format!("{from}.engine"));
+        Ok(format!(
+            "cp -a -- {{folder}}/{number} {temporary_path} && mv -f -- {temporary_path} {name}"
+        ))
     }
 }
 
@@ -200,7 +202,7 @@ fn undo_sysctl_command(change: &Change) -> Option<String> {
 
 /// Returns the shell commands that revert a change of a service's masked, enabled and running
 /// state; `None` if there is nothing to revert.
-fn service(change: &Change) -> Option<String> {
+fn undo_service_commands(change: &Change) -> Option<String> {
     let name = quoted(&change.name);
     let is_unit = change.kind == "unit";
     let act = |verb: &str| {
@@ -230,7 +232,7 @@ fn service(change: &Change) -> Option<String> {
 
 /// Returns the shell command that reverts this change of a mount; `None` if its state does not
 /// change.
-fn mount(change: &Change) -> Option<String> {
+fn undo_mount_command(change: &Change) -> Option<String> {
     let (name, state) = (quoted(&change.name), field(change, "state")?);
     Some(match (state.before.as_str(), state.after.as_str()) {
         (Some("unmounted"), _) => format!("umount -- {name}"),

@@ -56,16 +56,16 @@ fn guarded_paths() -> impl Iterator<Item = &'static str> {
 }
 
 /// Returns true if `path` starts with one of the prefixes, or is a directory above one.
-fn is_among(prefixes: &[&str], path: &str) -> bool {
+fn matches_any_prefix(prefixes: &[&str], path: &str) -> bool {
     prefixes.iter().any(|prefix| path.starts_with(prefix) || Path::new(prefix).starts_with(path))
 }
 
 pub(super) fn is_network_path(path: &str) -> bool {
-    is_among(NETWORK_PATHS, path)
+    matches_any_prefix(NETWORK_PATHS, path)
 }
 
 pub(super) fn is_ssh_server_path(path: &str) -> bool {
-    is_among(SSH_SERVER_PATHS, path)
+    matches_any_prefix(SSH_SERVER_PATHS, path)
 }
 
 /// The files in `/etc/ssh` that only matter for outgoing connections.

@@ -5,7 +5,7 @@
 //! can cause it. Keys, accounts and sudo rules cause neither, so they are rolled back only when the
 //! controller reports that a login was refused.
 
-use super::before::{Put, Turn};
+use super::before::{RollbackPhase, RollbackStep};
 use super::deciding::{is_network_path, is_network_unit, is_ssh_server_path, is_ssh_server_unit};
 use super::login::{SshConnection, ssh_connection};
 use super::login_state::listens;
@@ -39,16 +39,16 @@ impl Lockout {
     }
 
     /// Returns true if the change that `put` undoes can cause this lockout.
-    pub(super) fn may_be_caused_by(self, put: &Put) -> bool {
+    pub(super) fn may_be_caused_by(self, put: &RollbackStep) -> bool {
         let (kind, name) = put.what.split_once(' ').unwrap_or_default();
         match (self, put.turn) {
-            (Lockout::ConnectionCut, Turn::Firewall) => true,
-            (Lockout::ConnectionCut, Turn::Path) => is_network_path(name),
-            (Lockout::ConnectionCut, Turn::Service) => is_network_unit(name),
-            (Lockout::ConnectionCut, Turn::System) => kind == "parameter",
-            (Lockout::SshServerDown, Turn::Path) => is_ssh_server_path(name),
-            (Lockout::SshServerDown, Turn::Service) => is_ssh_server_unit(name),
-            (Lockout::SshServerDown, Turn::System | Turn::Firewall) => false,
+            (Lockout::ConnectionCut, RollbackPhase::Firewall) => true,
+            (Lockout::ConnectionCut, RollbackPhase::Path) => is_network_path(name),
+            (Lockout::ConnectionCut, RollbackPhase::Service) => is_network_unit(name),
+            (Lockout::ConnectionCut, RollbackPhase::System) => kind == "parameter",
+            (Lockout::SshServerDown, RollbackPhase::Path) => is_ssh_server_path(name),
+            (Lockout::SshServerDown, RollbackPhase::Service) => is_ssh_server_unit(name),
+            (Lockout::SshServerDown, RollbackPhase::System | RollbackPhase::Firewall) => false,
         }
     }
 }
@@ -185,20 +185,20 @@ mod tests {
     fn credentials_are_never_rolled_back_without_the_controller() {
         use Lockout::{ConnectionCut, SshServerDown};
         for (turn, what, expected) in [
-            (Turn::Path, "file /root/.ssh/authorized_keys", &[][..]),
-            (Turn::Path, "file /etc/ssh/authorized_keys/bob", &[]),
-            (Turn::Path, "file /etc/sudoers.d/bob", &[]),
-            (Turn::Path, "file /etc/shadow", &[]),
-            (Turn::System, "user admin", &[]),
-            (Turn::Service, "unit sssd.service", &[]),
-            (Turn::Path, "file /etc/ssh/sshd_config.d/users.conf", &[SshServerDown]),
-            (Turn::Service, "service ssh", &[SshServerDown]),
-            (Turn::Firewall, "chain filter INPUT", &[ConnectionCut]),
-            (Turn::Path, "file /etc/nftables.conf", &[ConnectionCut]),
-            (Turn::Service, "unit wg-quick@wg0.service", &[ConnectionCut]),
-            (Turn::System, "parameter net.ipv6.conf.all.disable_ipv6", &[ConnectionCut]),
+            (RollbackPhase::Path, "file /root/.ssh/authorized_keys", &[][..]),
+            (RollbackPhase::Path, "file /etc/ssh/authorized_keys/bob", &[]),
+            (RollbackPhase::Path, "file /etc/sudoers.d/bob", &[]),
+            (RollbackPhase::Path, "file /etc/shadow", &[]),
+            (RollbackPhase::System, "user admin", &[]),
+            (RollbackPhase::Service, "unit sssd.service", &[]),
+            (RollbackPhase::Path, "file /etc/ssh/sshd_config.d/users.conf", &[SshServerDown]),
+            (RollbackPhase::Service, "service ssh", &[SshServerDown]),
+            (RollbackPhase::Firewall, "chain filter INPUT", &[ConnectionCut]),
+            (RollbackPhase::Path, "file /etc/nftables.conf", &[ConnectionCut]),
+            (RollbackPhase::Service, "unit wg-quick@wg0.service", &[ConnectionCut]),
+            (RollbackPhase::System, "parameter net.ipv6.conf.all.disable_ipv6", &[ConnectionCut]),
         ] {
-            let put = Put { turn, line: String::new(), what: what.to_owned() };
+            let put = RollbackStep { turn, line: String::new(), what: what.to_owned() };
             let lockouts: Vec<_> =
                 Lockout::ALL.into_iter().filter(|lockout| lockout.may_be_caused_by(&put)).collect();
             assert_eq!(lockouts, expected, "{what}");

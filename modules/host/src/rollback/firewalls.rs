@@ -1,6 +1,6 @@
 //! Captures a firewall's rules before a change, as shell commands that restore them.
 
-use super::before::Put;
+use super::before::RollbackStep;
 use crate::command::quoted;
 use crate::firewall::Backend;
 use crate::{Command, Host};
@@ -48,11 +48,11 @@ impl Host {
     /// Backs up all rules of a firewall in `folder`, since they depend on each other, and returns
     /// the shell command that restores them. Returns `None` if `puts` already has that command, or
     /// if no tool for saving the rules is installed.
-    pub(super) fn keep_firewall(
+    pub(super) fn back_up_firewall(
         &mut self,
         backend: Backend,
         folder: &Path,
-        puts: &[Put],
+        puts: &[RollbackStep],
     ) -> Result<Option<String>, ModuleError> {
         let file = |name: &str| folder.join(name).display().to_string();
         let lines: Vec<(String, String)> = match backend {

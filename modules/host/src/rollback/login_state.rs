@@ -1,7 +1,7 @@
 //! Snapshots of everything that affects login access, compared before and after commands whose
 //! effects are unknown.
 
-use super::before::{Put, Turn};
+use super::before::{RollbackPhase, RollbackStep};
 use crate::Host;
 use crate::command::quoted;
 use protocol::outcome::ModuleError;
@@ -22,7 +22,7 @@ const FILES: [&str; 7] = [
     "/etc/sudoers",
     "/run/nologin",
 ];
-const FOLDERS: [&str; 5] =
+const DIRECTORIES: [&str; 5] =
     ["/etc/doas.d", "/etc/pam.d", "/etc/ssh", "/etc/ssh/sshd_config.d", "/etc/sudoers.d"];
 /// Programs that are needed to log in or to escalate privileges.
 const PROGRAMS: [&str; 6] = [
@@ -58,7 +58,7 @@ struct Entry {
 
 impl Entry {
     /// Returns true if both snapshots have the same owner, group, mode, type and content.
-    fn is(&self, other: &Entry) -> bool {
+    fn same_as(&self, other: &Entry) -> bool {
         (self.owner, self.is_folder, &self.content)
             == (other.owner, other.is_folder, &other.content)
     }
@@ -115,9 +115,9 @@ impl LoginState {
         let below = |folder: &&str| {
             fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path())
         };
-        let all = FILES.iter().chain(&FOLDERS).chain(&PROGRAMS).map(PathBuf::from);
+        let all = FILES.iter().chain(&DIRECTORIES).chain(&PROGRAMS).map(PathBuf::from);
         let all = all
-            .chain(FOLDERS.iter().flat_map(below))
+            .chain(DIRECTORIES.iter().flat_map(below))
             .chain(USER_SSHD_FILES.iter().map(|name| ssh.join(name)));
         let all =
             all.chain([ssh.clone(), entrance.home.to_path_buf(), entrance.shell.to_path_buf()]);
@@ -130,7 +130,8 @@ impl LoginState {
         let databases = ["/etc/passwd", "/etc/shadow", "/etc/group"]
             .map(|file| fs::metadata(file).ok().map(|meta| stamp(&meta)))
             .to_vec();
-        let account = |name: &str| Some((name.to_owned(), host.keep_account(name).ok()??));
+        let account =
+            |name: &str| Some((name.to_owned(), host.account_restore_command(name).ok()??));
         let accounts = match databases == last.databases {
             true => last.accounts.clone(),
             false => [entrance.user]
@@ -140,14 +141,20 @@ impl LoginState {
                 .filter_map(account)
                 .collect(),
         };
-        LoginState { paths, accounts, databases, listens: listens(entrance.port), rules: rules() }
+        LoginState {
+            paths,
+            accounts,
+            databases,
+            listens: listens(entrance.port),
+            rules: nftables_generation(),
+        }
     }
 
     /// Returns true if files, accounts or firewall rules differ in the later snapshot `now`, or the
     /// SSH port has lost its listener.
     pub(super) fn differs(&self, now: &LoginState) -> bool {
         let is_same = |path: &PathBuf| match (self.paths.get(path), now.paths.get(path)) {
-            (Some(before), Some(after)) => before.is(after),
+            (Some(before), Some(after)) => before.same_as(after),
             (before, after) => before.is_none() && after.is_none(),
         };
         let paths = self.paths.keys().chain(now.paths.keys()).all(is_same);
@@ -160,11 +167,11 @@ impl LoginState {
     /// Appends to `puts` the commands that restore this snapshot where `now` differs, saving old
     /// file content in `folder`. Firewall rules are left out, as only their generation number is
     /// known.
-    pub(super) fn keep(
+    pub(super) fn add_restore_steps(
         &self,
         now: &LoginState,
         folder: &Path,
-        puts: &mut Vec<Put>,
+        puts: &mut Vec<RollbackStep>,
     ) -> Result<(), ModuleError> {
         let mut restarts = self.listens && !now.listens;
         let mut names: Vec<&PathBuf> = self.paths.keys().chain(now.paths.keys()).collect();
@@ -173,7 +180,7 @@ impl LoginState {
         names.dedup();
         for path in names.into_iter().rev() {
             let (before, after) = (self.paths.get(path), now.paths.get(path));
-            if before.zip(after).is_some_and(|(before, after)| before.is(after)) {
+            if before.zip(after).is_some_and(|(before, after)| before.same_as(after)) {
                 continue;
             }
             restarts |= path.starts_with("/etc/ssh");
@@ -183,7 +190,7 @@ impl LoginState {
                     format!("rmdir -- {}", quoted(&name))
                 }
                 None => format!("rm -f -- {}", quoted(&name)),
-                Some(before) => before.line(&name, folder, puts.len())?,
+                Some(before) => before.restore_command(&name, folder, puts.len())?,
             };
             let what = format!(
                 "{} {name}",
@@ -194,21 +201,25 @@ impl LoginState {
                 }
             );
             // The first backup holds the original state.
-            if !puts.iter().any(|put| put.turn == Turn::Path && put.what == what) {
-                puts.push(Put { turn: Turn::Path, line, what });
+            if !puts.iter().any(|put| put.turn == RollbackPhase::Path && put.what == what) {
+                puts.push(RollbackStep { turn: RollbackPhase::Path, line, what });
             }
         }
         let others =
             self.accounts.iter().filter(|(name, line)| now.accounts.get(*name) != Some(line));
-        puts.extend(others.map(|(name, line)| Put {
-            turn: Turn::System,
+        puts.extend(others.map(|(name, line)| RollbackStep {
+            turn: RollbackPhase::System,
             line: line.clone(),
             what: format!("user {name}"),
         }));
         if restarts {
             let line = "systemctl restart ssh 2>/dev/null || systemctl restart sshd 2>/dev/null || service ssh restart 2>/dev/null || \
                 service sshd restart";
-            puts.push(Put { turn: Turn::Service, line: line.into(), what: "service ssh".into() });
+            puts.push(RollbackStep {
+                turn: RollbackPhase::Service,
+                line: line.into(),
+                what: "service ssh".into(),
+            });
         }
         Ok(())
     }
@@ -217,7 +228,12 @@ impl LoginState {
 impl Entry {
     /// Returns the shell command that restores the path `name` to this snapshot, after saving its
     /// content as `folder/number`.
-    fn line(&self, name: &str, folder: &Path, number: usize) -> Result<String, ModuleError> {
+    fn restore_command(
+        &self,
+        name: &str,
+        folder: &Path,
+        number: usize,
+    ) -> Result<String, ModuleError> {
         let ([uid, gid, mode], name) = (self.owner, quoted(name));
         let owned = |name: &str| format!("chown {uid}:{gid} -- {name}; chmod {mode:o} -- {name}");
         let Some(content) = &self.content else {
@@ -252,14 +268,14 @@ pub(super) fn listens(port: u16) -> bool {
         match query_listener(family, port) {
             Some(true) => return true,
             Some(false) => {}
-            None => return listens_by_table(port),
+            None => return has_listener_in_proc(port),
         }
     }
     false
 }
 
 /// Returns true if the TCP tables in proc(5) list a socket on this port in state 0A (listening).
-fn listens_by_table(port: u16) -> bool {
+fn has_listener_in_proc(port: u16) -> bool {
     let port = format!(":{port:04X}");
     ["/proc/net/tcp", "/proc/net/tcp6"].iter().filter_map(|file| fs::read_to_string(file).ok()).any(
         |table| {
@@ -298,7 +314,7 @@ fn query_listener(family: u8, port: u16) -> Option<bool> {
 /// Returns the generation number of the kernel's nftables ruleset (`NFT_MSG_GETGEN` in
 /// `linux/netfilter/nf_tables.h`). Every rule change increments it, including those of
 /// iptables-nft. `None` if the query fails; it requires root.
-fn rules() -> Option<u32> {
+fn nftables_generation() -> Option<u32> {
     // A netlink header (length, type, flags, sequence number, sender) and a netfilter header
     // (family, version, resource).
     let mut question = Vec::new();
@@ -326,9 +342,9 @@ mod tests {
             // A connection keeps the port in use after the listener is closed.
             let client = std::net::TcpStream::connect(listener.local_addr().unwrap()).unwrap();
             let served = listener.accept().unwrap();
-            assert!(listens(port) && listens_by_table(port), "{address}");
+            assert!(listens(port) && has_listener_in_proc(port), "{address}");
             drop(listener);
-            assert!(!listens(port) && !listens_by_table(port), "{address}");
+            assert!(!listens(port) && !has_listener_in_proc(port), "{address}");
             drop((client, served));
         }
     }

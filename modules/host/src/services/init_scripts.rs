@@ -30,7 +30,7 @@ impl Init {
     }
 
     /// Builds the command that runs an action such as `start` or `status` on a service.
-    fn control(self, name: &str, verb: &str) -> Command {
+    fn control_command(self, name: &str, verb: &str) -> Command {
         match self {
             Init::Openrc => Command::new(["rc-service", "--", name, verb]),
             // On systemd hosts, `service` delegates to systemd, which only tracks the script
@@ -125,9 +125,10 @@ impl Host {
                 state.enabled,
                 enabled,
             ));
-            let doing = format!("cannot {} {name}", if enabled { "enable" } else { "disable" });
+            let error_context =
+                format!("cannot {} {name}", if enabled { "enable" } else { "disable" });
             for command in init.enable(name, enabled, &service.runlevels) {
-                self.run_service_command(command, &doing)?;
+                self.run_service_command(command, &error_context)?;
             }
             state.enabled = enabled;
         }
@@ -146,7 +147,7 @@ impl Host {
             let pause = service.pause.filter(|_| verb == "restart" && state.running);
             let verbs = if pause.is_some() { vec!["stop", "start"] } else { vec![verb] };
             for verb in verbs {
-                let mut command = init.control(name, verb);
+                let mut command = init.control_command(name, verb);
                 command.argv.extend(service.arguments.iter().cloned());
                 self.run_service_command(command, &format!("cannot {verb} {name}"))?;
                 if verb == "stop" && pause.is_some() {
@@ -172,10 +173,14 @@ impl Host {
         Ok(())
     }
 
-    /// Runs a changing command, except in a plan, and fails with the message `doing` if it does not
+    /// Runs a changing command, except in a plan, and fails with the message `error_context` if it does not
     /// succeed.
-    fn run_service_command(&mut self, command: Command, doing: &str) -> Result<(), ModuleError> {
-        self.perform(&command)?.map(|o| o.require(doing)).transpose().map(|_| ())
+    fn run_service_command(
+        &mut self,
+        command: Command,
+        error_context: &str,
+    ) -> Result<(), ModuleError> {
+        self.perform(&command)?.map(|o| o.require(error_context)).transpose().map(|_| ())
     }
 
     fn service_state(&mut self, service: &Service) -> Result<State, ModuleError> {
@@ -196,11 +201,11 @@ impl Host {
         }
         let running = match &service.pattern {
             Some(pattern) => has_matching_process(pattern),
-            None => self.query(&init.control(name, "status"))?.success(),
+            None => self.query(&init.control_command(name, "status"))?.success(),
         };
         let enabled = match init {
             Init::Sysvinit if runlevels.is_empty() => {
-                LEVELS.iter().any(|level| starts_in(level, name))
+                RUNLEVELS.iter().any(|level| starts_in_runlevel(level, name))
             }
             _ => {
                 let starts = |level: &String| match init {
@@ -209,7 +214,7 @@ impl Host {
                         .join(name)
                         .symlink_metadata()
                         .is_ok(),
-                    Init::Sysvinit => starts_in(level, name),
+                    Init::Sysvinit => starts_in_runlevel(level, name),
                 };
                 // The service must be enabled in all of the runlevels, or in none.
                 if service.enabled == Some(false) {
@@ -235,10 +240,10 @@ fn has_matching_process(pattern: &str) -> bool {
 }
 
 /// The runlevels in which sysvinit services run.
-const LEVELS: [&str; 4] = ["2", "3", "4", "5"];
+const RUNLEVELS: [&str; 4] = ["2", "3", "4", "5"];
 
 /// Returns true if a runlevel has a start link (`S01name`) for the service.
-fn starts_in(level: &str, name: &str) -> bool {
+fn starts_in_runlevel(level: &str, name: &str) -> bool {
     let Ok(entries) = std::fs::read_dir(format!("/etc/rc{level}.d")) else { return false };
     let starts = |file: &str| {
         file.strip_prefix('S')

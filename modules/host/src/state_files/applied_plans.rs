@@ -10,7 +10,7 @@ const MAX_PLANS: usize = 200;
 
 /// A saved plan that was applied.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-struct Applied {
+struct AppliedPlan {
     /// The plan's ID.
     plan: String,
     /// The run that applied it.
@@ -31,9 +31,10 @@ struct Applied {
 /// # Errors
 /// Returns the path and the reason if the file cannot be written.
 pub fn use_up(plan: &str, run: &str, when: &str, by: &str) -> Result<Option<String>, String> {
-    let file = store::place("plans.json").ok_or("there is no home folder to write to")?;
+    let file =
+        store::state_file_path("plans.json").ok_or("there is no home directory to write to")?;
     let mut earlier = None;
-    let write = |all: &mut Vec<Applied>| match all.iter().find(|applied| applied.plan == plan) {
+    let write = |all: &mut Vec<AppliedPlan>| match all.iter().find(|applied| applied.plan == plan) {
         Some(applied) if applied.run == run => {}
         Some(applied) => {
             earlier = Some(if applied.by.is_empty() {
@@ -43,7 +44,7 @@ pub fn use_up(plan: &str, run: &str, when: &str, by: &str) -> Result<Option<Stri
             })
         }
         None => {
-            all.push(Applied {
+            all.push(AppliedPlan {
                 plan: plan.into(),
                 run: run.into(),
                 when: when.into(),
@@ -64,10 +65,10 @@ pub fn use_up(plan: &str, run: &str, when: &str, by: &str) -> Result<Option<Stri
 /// # Errors
 /// Returns the path and the reason if the file cannot be read.
 pub fn find(plan: &str) -> Result<Option<PlanUse>, String> {
-    let Some(file) = store::place("plans.json") else { return Ok(None) };
-    let all: Vec<Applied> = store::read(&file)?;
+    let Some(file) = store::state_file_path("plans.json") else { return Ok(None) };
+    let all: Vec<AppliedPlan> = store::read(&file)?;
     let found = all.into_iter().find(|applied| applied.plan == plan);
-    Ok(found.map(|Applied { when, by, whole, .. }| PlanUse { when, by, whole }))
+    Ok(found.map(|AppliedPlan { when, by, whole, .. }| PlanUse { when, by, whole }))
 }
 
 /// Records that a plan was applied completely, on all of its hosts.
@@ -75,8 +76,8 @@ pub fn find(plan: &str) -> Result<Option<PlanUse>, String> {
 /// # Errors
 /// Returns the path and the reason if the file cannot be written.
 pub fn finish(plan: &str) -> Result<(), String> {
-    let Some(file) = store::place("plans.json") else { return Ok(()) };
-    let write = |all: &mut Vec<Applied>| {
+    let Some(file) = store::state_file_path("plans.json") else { return Ok(()) };
+    let write = |all: &mut Vec<AppliedPlan>| {
         all.iter_mut()
             .filter(|applied| applied.plan == plan)
             .for_each(|applied| applied.whole = true)
@@ -91,7 +92,7 @@ mod tests {
     #[test]
     fn older_and_newer_programs_read_the_same_file() {
         let old = r#"[{"plan":"p","run":"r","when":"w"}]"#;
-        let read: Vec<Applied> = serde_json::from_str(old).expect("an older file");
+        let read: Vec<AppliedPlan> = serde_json::from_str(old).expect("an older file");
         assert_eq!(
             serde_json::to_string(&read).expect("plain data"),
             old,

@@ -22,7 +22,7 @@ impl Beginning {
 
 /// Returns true if this user has the journal of an interrupted run, of any project.
 pub(crate) fn any_interrupted() -> bool {
-    let names = store::place("runs")
+    let names = store::state_file_path("runs")
         .and_then(|folder| fs::read_dir(folder).ok())
         .into_iter()
         .flatten()

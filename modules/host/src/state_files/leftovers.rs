@@ -14,79 +14,81 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 /// The directory for this process's links. It is unset while the process is read-only.
-static FOLDER: OnceLock<Option<PathBuf>> = OnceLock::new();
+static REGISTRY_DIRECTORY: OnceLock<Option<PathBuf>> = OnceLock::new();
 static COUNT: AtomicU64 = AtomicU64::new(0);
 const DAY: Duration = Duration::from_secs(24 * 60 * 60);
 
-fn folder() -> Option<PathBuf> {
-    store::place("temporary")
+fn registry_directory() -> Option<PathBuf> {
+    store::state_file_path("temporary")
 }
 
 /// Returns the tag that names this process in temporary names: its PID, its start time, and its
 /// boot and PID namespace.
 fn process_tag() -> &'static str {
-    static OWN: OnceLock<String> = OnceLock::new();
-    OWN.get_or_init(|| {
+    static OWN_TAG: OnceLock<String> = OnceLock::new();
+    OWN_TAG.get_or_init(|| {
         let id = std::process::id();
-        format!("{id}-{}-{}", run_lock::began(id).unwrap_or_default(), place())
+        format!("{id}-{}-{}", run_lock::process_start_time(id).unwrap_or_default(), pid_scope())
     })
 }
 
 /// Returns the scope in which PIDs are unique: the short boot ID and, since containers have their
 /// own PIDs, the PID namespace.
-fn place() -> String {
+fn pid_scope() -> String {
     let namespace = fs::read_link("/proc/self/ns/pid").unwrap_or_default();
     let digits: String = namespace.to_string_lossy().chars().filter(char::is_ascii_digit).collect();
-    format!("{}.{digits}", boot())
+    format!("{}.{digits}", short_boot_id())
 }
 
 /// Returns the first eight characters of the boot id.
-fn boot() -> String {
-    run_lock::boot().chars().take(8).collect()
+fn short_boot_id() -> String {
+    run_lock::boot_id().chars().take(8).collect()
 }
 
 /// Returns true if the process whose tag starts `name` has ended. For processes that cannot be seen
 /// from here, as in a container or without `/proc`, returns true once `entry` is a day old.
-fn is_gone(name: &str, entry: &Path) -> bool {
+fn has_process_ended(name: &str, entry: &Path) -> bool {
     let mut parts = name.split('-');
     let (id, began, of) = (parts.next(), parts.next(), parts.next().unwrap_or_default());
-    let (place, boot) = (place(), boot());
+    let (place, boot) = (pid_scope(), short_boot_id());
     let of_boot = of.split('.').next().unwrap_or_default();
     // Names without a namespace come from older versions.
     if !boot.is_empty() && (of == place || of == boot) {
-        let now = id.and_then(|id| run_lock::began(id.parse().ok()?));
+        let now = id.and_then(|id| run_lock::process_start_time(id.parse().ok()?));
         return now.is_none() || now != began.and_then(|began| began.parse().ok());
     }
     !boot.is_empty() && !of_boot.is_empty() && of_boot != boot || is_old(entry)
 }
 
 fn is_old(entry: &Path) -> bool {
-    let made = fs::symlink_metadata(entry).and_then(|meta| meta.modified()).ok();
-    made.and_then(|made| made.elapsed().ok()).is_some_and(|age| age > DAY)
+    let modified_at = fs::symlink_metadata(entry).and_then(|meta| meta.modified()).ok();
+    modified_at.and_then(|modified_at| modified_at.elapsed().ok()).is_some_and(|age| age > DAY)
 }
 
 /// Enables the tracking of temporary files, because this process may change the host from now on.
 pub fn watch() {
-    FOLDER.get_or_init(folder);
+    REGISTRY_DIRECTORY.get_or_init(registry_directory);
 }
 
 /// The registration of a temporary file, which is removed on drop.
 #[derive(Debug, Default)]
-pub(crate) struct Moment(Option<PathBuf>);
+pub(crate) struct TempFileRegistration(Option<PathBuf>);
 
 /// Registers a temporary file before it is created, so that a later run removes it if this process
 /// is killed. Dropping the result unregisters it.
-pub(crate) fn note(path: &Path) -> Moment {
-    let Some(folder) = FOLDER.get().and_then(Option::as_ref) else { return Moment::default() };
-    let Ok(path) = std::path::absolute(path) else { return Moment::default() };
+pub(crate) fn register_temp_file(path: &Path) -> TempFileRegistration {
+    let Some(folder) = REGISTRY_DIRECTORY.get().and_then(Option::as_ref) else {
+        return TempFileRegistration::default();
+    };
+    let Ok(path) = std::path::absolute(path) else { return TempFileRegistration::default() };
     let link = folder.join(format!("{}-{}", process_tag(), COUNT.fetch_add(1, Ordering::Relaxed)));
     let make = || std::os::unix::fs::symlink(&path, &link);
     // If the link cannot be created, the file is left behind only if this process is killed.
-    let made = make().or_else(|_| fs::create_dir_all(folder).and_then(|()| make()));
-    Moment(made.ok().map(|()| link))
+    let created = make().or_else(|_| fs::create_dir_all(folder).and_then(|()| make()));
+    TempFileRegistration(created.ok().map(|()| link))
 }
 
-impl Drop for Moment {
+impl Drop for TempFileRegistration {
     fn drop(&mut self) {
         // A leftover link is dangling and harmless.
         let _ = self.0.take().map(fs::remove_file);
@@ -101,25 +103,26 @@ pub(crate) fn name() -> String {
 
 /// Returns the possible parents of temporary directories: the system's, and this executable's own
 /// directory if it is private to this user.
-pub(crate) fn folders() -> Vec<PathBuf> {
+pub(crate) fn temp_directories() -> Vec<PathBuf> {
     let user = rustix::process::geteuid().as_raw();
     let is_private = |folder: &PathBuf| {
         fs::metadata(folder).is_ok_and(|meta| meta.uid() == user && meta.mode() & 0o777 == 0o700)
     };
-    let beside = std::env::current_exe()
+    let agent_directory = std::env::current_exe()
         .ok()
         .and_then(|program| program.parent().map(Path::to_path_buf))
         .filter(is_private);
-    std::iter::once(std::env::temp_dir()).chain(beside).collect()
+    std::iter::once(std::env::temp_dir()).chain(agent_directory).collect()
 }
 
 /// Removes the temporary files and directories that dead processes left behind.
 pub fn clear() {
-    if let Some(folder) = folder() {
-        clear_in(&folder);
+    if let Some(folder) = registry_directory() {
+        remove_leftovers_in(&folder);
     }
     let user = rustix::process::geteuid().as_raw();
-    for entry in folders().iter().filter_map(|folder| fs::read_dir(folder).ok()).flatten().flatten()
+    for entry in
+        temp_directories().iter().filter_map(|folder| fs::read_dir(folder).ok()).flatten().flatten()
     {
         let name = entry.file_name().to_string_lossy().into_owned();
         let Some(name) =
@@ -130,7 +133,7 @@ pub fn clear() {
         // Names from older versions contain only the PID and the creation time.
         let tells_boot = name.matches('-').count() > 1;
         let gone = if tells_boot {
-            is_gone(name, &entry.path())
+            has_process_ended(name, &entry.path())
         } else {
             !name.split('-').next().is_some_and(exists) && is_old(&entry.path())
         };
@@ -155,11 +158,12 @@ fn exists(id: &str) -> bool {
 
 /// Removes the temporary files that dead processes registered as links in `folder`, and those
 /// links.
-fn clear_in(folder: &Path) {
+fn remove_leftovers_in(folder: &Path) {
     for link in fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path()) {
         let name =
             link.file_name().map(|name| name.to_string_lossy().into_owned()).unwrap_or_default();
-        let Some(path) = fs::read_link(&link).ok().filter(|_| is_gone(&name, &link)) else {
+        let Some(path) = fs::read_link(&link).ok().filter(|_| has_process_ended(&name, &link))
+        else {
             continue;
         };
         let gone = match fs::remove_file(&path) {
@@ -177,7 +181,7 @@ fn clear_in(folder: &Path) {
 
 /// Removes the tracking directory if it is empty. Call it when this process is done.
 pub fn leave() {
-    if let Some(Some(folder)) = FOLDER.get() {
+    if let Some(Some(folder)) = REGISTRY_DIRECTORY.get() {
         let _ = fs::remove_dir(folder);
     }
 }
@@ -193,14 +197,14 @@ mod tests {
         fs::create_dir(&links).expect("made");
         let mut child = std::process::Command::new("true").spawn().expect("a process");
         child.wait().expect("ended");
-        let of_dead = format!("{}-1-{}", child.id(), place());
-        let of_older_version = format!("{}-1-{}", child.id(), boot());
-        let of_container = format!("{}-1-{}.1", child.id(), boot());
+        let of_dead = format!("{}-1-{}", child.id(), pid_scope());
+        let of_older_version = format!("{}-1-{}", child.id(), short_boot_id());
+        let of_container = format!("{}-1-{}.1", child.id(), short_boot_id());
         let without_processes = format!("{}-0-.", child.id());
         let of_other_boot = format!(
             "{}-{}-00000000",
             std::process::id(),
-            run_lock::began(std::process::id()).expect("it runs")
+            run_lock::process_start_time(std::process::id()).expect("it runs")
         );
         let all = [
             (process_tag(), "living"),
@@ -216,7 +220,7 @@ mod tests {
         }
         std::os::unix::fs::symlink(file("never made"), links.join(format!("{of_dead}-1")))
             .expect("made");
-        clear_in(&links);
+        remove_leftovers_in(&links);
         let left: Vec<&str> =
             all.iter().map(|(_, name)| *name).filter(|name| file(name).exists()).collect();
         assert_eq!(left, ["living", "in a container", "without processes"]);

@@ -27,7 +27,7 @@ enum Update {
 
 /// Returns the path of this user's file of pending handlers; `None` without a home.
 pub fn place() -> Option<PathBuf> {
-    store::place("handlers.json")
+    store::state_file_path("handlers.json")
 }
 
 /// Returns the handlers that earlier runs notified but did not run. An unreadable file yields none
@@ -38,7 +38,7 @@ pub fn known(changes: bool) -> Vec<PendingHandler> {
         let why = format!("the handlers left pending by earlier runs are unknown: {why}");
         // Report the problem even if the file cannot be moved.
         if !changes || store::set_aside(&file, &why).is_err() {
-            store::note(why);
+            store::queue_notice(why);
         }
         Vec::new()
     })

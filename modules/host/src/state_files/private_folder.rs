@@ -18,7 +18,7 @@ impl PrivateFolder {
     /// # Errors
     /// The directory cannot be created.
     pub fn new() -> Result<PrivateFolder, ModuleError> {
-        PrivateFolder::below(&std::env::temp_dir())
+        PrivateFolder::create_in(&std::env::temp_dir())
     }
 
     /// Creates a private temporary directory, if possible on a file system that allows executing
@@ -28,15 +28,17 @@ impl PrivateFolder {
     /// The directory cannot be created.
     pub(crate) fn for_programs() -> Result<PrivateFolder, ModuleError> {
         let usual = std::env::temp_dir();
-        let folders = super::leftovers::folders();
-        PrivateFolder::below(folders.iter().find(|folder| allows_exec(folder)).unwrap_or(&usual))
+        let folders = super::leftovers::temp_directories();
+        PrivateFolder::create_in(
+            folders.iter().find(|folder| allows_exec(folder)).unwrap_or(&usual),
+        )
     }
 
-    fn below(base: &Path) -> Result<PrivateFolder, ModuleError> {
+    fn create_in(base: &Path) -> Result<PrivateFolder, ModuleError> {
         use std::os::unix::fs::DirBuilderExt;
         let folder = base.join(super::leftovers::name());
         std::fs::DirBuilder::new().mode(0o700).create(&folder).map_err(|e| {
-            ModuleError::failed(format!("cannot make the folder {}: {e}", folder.display()))
+            ModuleError::failed(format!("cannot create the directory {}: {e}", folder.display()))
         })?;
         Ok(PrivateFolder(folder))
     }

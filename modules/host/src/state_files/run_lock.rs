@@ -26,7 +26,7 @@ const HEARTBEAT_TIMEOUT_SECS: u64 = 60;
 
 /// A process that holds the lock.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-struct Held {
+struct LockHolder {
     claim: RunIdentity,
     process: u32,
     /// The process's start time in ticks since boot, because PIDs are reused.
@@ -84,15 +84,16 @@ pub fn show(run: &str) {
     }
 }
 
-fn place() -> Option<PathBuf> {
-    store::place_until_boot("lock.json")
+fn lock_file_path() -> Option<PathBuf> {
+    store::volatile_state_file_path("lock.json")
 }
 
 /// Takes the lock for a run until [`release`], unless another run holds it.
 pub fn take(claim: &RunIdentity) -> LockAnswer {
-    match place().map_or(Ok(None), |file| acquire_in(&file, claim, Processes(Path::new(PROC_PATH))))
+    match lock_file_path()
+        .map_or(Ok(None), |file| acquire_in(&file, claim, Processes(Path::new(PROC_PATH))))
     {
-        Ok(Some(Held { claim, doing, .. })) => {
+        Ok(Some(LockHolder { claim, doing, .. })) => {
             LockAnswer { holder: Some(claim), doing, ..LockAnswer::default() }
         }
         Ok(None) => LockAnswer::default(),
@@ -102,15 +103,15 @@ pub fn take(claim: &RunIdentity) -> LockAnswer {
 
 /// Releases this process's hold on the lock.
 pub fn release() {
-    if let Some(file) = place().filter(|file| file.exists()) {
+    if let Some(file) = lock_file_path().filter(|file| file.exists()) {
         // A leftover entry is recognised as belonging to a dead process.
         let _ = change(&file, |all| all.retain(|held| held.process != std::process::id()));
     }
 }
 
 /// Edits the lock file's entries if it exists, ignoring errors.
-fn amend(with: impl FnOnce(&mut Vec<Held>)) {
-    if let Some(file) = place().filter(|file| file.exists()) {
+fn update_if_exists(with: impl FnOnce(&mut Vec<LockHolder>)) {
+    if let Some(file) = lock_file_path().filter(|file| file.exists()) {
         // If the file is not writable, the lock could not have been taken either.
         let _ = change(&file, with);
     }
@@ -118,7 +119,7 @@ fn amend(with: impl FnOnce(&mut Vec<Held>)) {
 
 /// Refreshes this process's heartbeat in the lock file.
 pub fn hear() {
-    amend(|all| {
+    update_if_exists(|all| {
         all.iter_mut()
             .filter(|held| held.process == std::process::id())
             .for_each(|held| held.heard = now())
@@ -129,13 +130,13 @@ pub fn hear() {
 /// work although its controller is gone.
 pub fn finish() {
     let own = std::process::id();
-    amend(|all| {
+    update_if_exists(|all| {
         let doing = all
             .iter()
             .find(|held| held.process != own && held.agent == own)
             .and_then(|held| held.doing.clone());
         for held in all.iter_mut().filter(|held| held.process == own) {
-            (held.heard, held.doing) = (always(), doing.clone());
+            (held.heard, held.doing) = (never_expires(), doing.clone());
         }
     });
 }
@@ -144,13 +145,13 @@ pub fn finish() {
 /// the lock even if this agent is killed.
 pub(crate) fn add_worker_process(id: u32, program: &str) {
     let own = std::process::id();
-    amend(|all| {
+    update_if_exists(|all| {
         if let Some(held) = all.iter().find(|held| held.process == own).cloned() {
-            let began = began(id).unwrap_or_default();
-            all.push(Held {
+            let began = process_start_time(id).unwrap_or_default();
+            all.push(LockHolder {
                 process: id,
                 began,
-                heard: always(),
+                heard: never_expires(),
                 doing: Some(program.to_owned()),
                 agent: own,
                 ..held
@@ -161,11 +162,11 @@ pub(crate) fn add_worker_process(id: u32, program: &str) {
 
 /// Removes the child process `id`, which has exited, from the lock file.
 pub(crate) fn remove_worker_process(id: u32) {
-    amend(|all| all.retain(|held| held.process != id));
+    update_if_exists(|all| all.retain(|held| held.process != id));
 }
 
 /// Returns the heartbeat time that never expires.
-fn always() -> u64 {
+fn never_expires() -> u64 {
     u64::MAX
 }
 
@@ -177,12 +178,12 @@ pub(crate) fn now() -> u64 {
 /// Kills a lock holder that has had no heartbeat for `HEARTBEAT_TIMEOUT_SECS` seconds, and returns
 /// true if it did. A holder with a running child is spared, because its controller may only be
 /// suspended.
-fn kill_if_stale(held: &Held, processes: Processes<'_>) -> bool {
+fn kill_if_stale(held: &LockHolder, processes: Processes<'_>) -> bool {
     let deaf = to_pid(held.process).filter(|_| {
         held.process != std::process::id()
             && now().saturating_sub(held.heard) > HEARTBEAT_TIMEOUT_SECS
     });
-    let deaf = deaf.filter(|_| processes.is_readable() && !processes.works(held.process));
+    let deaf = deaf.filter(|_| processes.is_readable() && !processes.has_live_child(held.process));
     deaf.is_some_and(|id| rustix::process::kill_process(id, rustix::process::Signal::KILL).is_ok())
 }
 
@@ -192,19 +193,20 @@ fn acquire_in(
     file: &Path,
     claim: &RunIdentity,
     processes: Processes<'_>,
-) -> Result<Option<Held>, String> {
+) -> Result<Option<LockHolder>, String> {
     let own = std::process::id();
-    let boot = boot();
+    let boot = boot_id();
     let mut holder = None;
     show(&claim.run);
     change(file, |all| {
         // Either process may have been unable to read the boot ID.
         all.retain(|held| {
-            (held.boot == boot || held.boot.is_empty() || boot.is_empty()) && processes.have(held)
+            (held.boot == boot || held.boot.is_empty() || boot.is_empty())
+                && processes.is_alive(held)
         });
         // A task may apply playbooks itself. A nested run does not wait for the outer one.
-        let around = processes.around(own);
-        let is_same = |held: &&Held| {
+        let around = processes.ancestors_of(own);
+        let is_same = |held: &&LockHolder| {
             (&held.claim.run, &held.claim.by) == (&claim.run, &claim.by)
                 || around.contains(&held.process)
         };
@@ -212,7 +214,7 @@ fn acquire_in(
         holder = all.iter().find(|held| !is_same(held)).cloned();
         if holder.is_none() && !all.iter().any(|held| held.process == own) {
             let began = processes.find(own).map_or(0, |process| process.began);
-            all.push(Held {
+            all.push(LockHolder {
                 claim: claim.clone(),
                 process: own,
                 began,
@@ -226,12 +228,12 @@ fn acquire_in(
     Ok(holder)
 }
 
-fn change(file: &Path, with: impl FnOnce(&mut Vec<Held>)) -> Result<(), String> {
-    store::change_until_boot(file, with, Vec::is_empty)
+fn change(file: &Path, with: impl FnOnce(&mut Vec<LockHolder>)) -> Result<(), String> {
+    store::change_volatile(file, with, Vec::is_empty)
 }
 
 /// Returns the kernel's boot id; empty if it cannot be read.
-pub(crate) fn boot() -> String {
+pub(crate) fn boot_id() -> String {
     std::fs::read_to_string("/proc/sys/kernel/random/boot_id")
         .map(|id| id.trim().to_owned())
         .unwrap_or_default()
@@ -261,7 +263,7 @@ impl Processes<'_> {
     }
 
     /// Returns true if the process of a lock entry is still alive.
-    fn have(self, held: &Held) -> bool {
+    fn is_alive(self, held: &LockHolder) -> bool {
         match self.find(held.process) {
             Some(now) if held.began != 0 => !now.dead && now.began == held.began,
             None if held.began != 0 && self.is_readable() => false,
@@ -277,7 +279,7 @@ impl Processes<'_> {
     }
 
     /// Returns true if the process has a live child.
-    fn works(self, id: u32) -> bool {
+    fn has_live_child(self, id: u32) -> bool {
         let all = std::fs::read_dir(self.0).into_iter().flatten().flatten();
         let mut others =
             all.filter_map(|entry| self.find(entry.file_name().to_str()?.parse().ok()?));
@@ -286,10 +288,10 @@ impl Processes<'_> {
 
     /// Returns the ancestors of a process, parent first; without `/proc`, those that the variable
     /// `ANCESTORS_VARIABLE` lists.
-    fn around(self, id: u32) -> Vec<u32> {
+    fn ancestors_of(self, id: u32) -> Vec<u32> {
         if !self.is_readable() {
-            let told = std::env::var(ANCESTORS_VARIABLE).unwrap_or_default();
-            return told.split(',').filter_map(|id| id.parse().ok()).collect();
+            let inherited = std::env::var(ANCESTORS_VARIABLE).unwrap_or_default();
+            return inherited.split(',').filter_map(|id| id.parse().ok()).collect();
         }
         let parent =
             |id: &u32| self.find(*id).map(|process| process.parent).filter(|parent| *parent > 0);
@@ -298,7 +300,7 @@ impl Processes<'_> {
 }
 
 /// Returns a process's start time in ticks since boot; `None` if it has exited.
-pub(crate) fn began(id: u32) -> Option<u64> {
+pub(crate) fn process_start_time(id: u32) -> Option<u64> {
     Processes(Path::new(PROC_PATH))
         .find(id)
         .filter(|process| !process.dead)
@@ -306,16 +308,16 @@ pub(crate) fn began(id: u32) -> Option<u64> {
 }
 
 pub(crate) fn ancestors(id: u32) -> Vec<u32> {
-    Processes(Path::new(PROC_PATH)).around(id)
+    Processes(Path::new(PROC_PATH)).ancestors_of(id)
 }
 
 /// Returns the environment variable that lists this process and its ancestors for a task's
 /// programs; `None` if they can read `/proc` instead.
-pub(crate) fn surroundings() -> Option<(&'static str, String)> {
+pub(crate) fn ancestors_environment() -> Option<(&'static str, String)> {
     let (own, processes) = (std::process::id(), Processes(Path::new(PROC_PATH)));
     let all = || {
         std::iter::once(own)
-            .chain(processes.around(own))
+            .chain(processes.ancestors_of(own))
             .map(|id| id.to_string())
             .collect::<Vec<_>>()
     };
@@ -335,8 +337,8 @@ mod tests {
         }
     }
 
-    fn held(run: &str, process: u32, began: u64, boot: &str) -> Held {
-        Held {
+    fn held(run: &str, process: u32, began: u64, boot: &str) -> LockHolder {
+        LockHolder {
             claim: claim(run),
             process,
             began,
@@ -357,7 +359,7 @@ mod tests {
     }
 
     fn works(id: u32) -> bool {
-        Processes(Path::new(PROC_PATH)).works(id)
+        Processes(Path::new(PROC_PATH)).has_live_child(id)
     }
 
     fn child_of(id: u32) -> rustix::process::Pid {
@@ -377,15 +379,15 @@ mod tests {
         assert_eq!(acquire_in(&file, &claim("two")), Ok(Some(claim("one"))));
         let mut child = std::process::Command::new("sleep").arg("60").spawn().expect("a process");
         let began = |id| process(id).expect("it runs").began;
-        let write = |held: &Held| {
+        let write = |held: &LockHolder| {
             std::fs::write(&file, serde_json::to_string(&[held]).expect("json")).expect("written")
         };
-        let alive = held("other", child.id(), began(child.id()), &boot());
+        let alive = held("other", child.id(), process_start_time(child.id()), &boot_id());
         write(&alive);
         assert_eq!(acquire_in(&file, &claim("two")), Ok(Some(claim("other"))));
         for gone in [
-            Held { boot: "another".into(), ..alive.clone() },
-            Held { began: alive.began + 1, ..alive.clone() },
+            LockHolder { boot: "another".into(), ..alive.clone() },
+            LockHolder { began: alive.began + 1, ..alive.clone() },
         ] {
             write(&gone);
             assert_eq!(acquire_in(&file, &claim("two")), Ok(None), "{gone:?}");
@@ -397,7 +399,10 @@ mod tests {
         while !works(busy.id()) {
             std::thread::sleep(std::time::Duration::from_millis(5));
         }
-        write(&Held { heard: 0, ..held("busy", busy.id(), began(busy.id()), &boot()) });
+        write(&LockHolder {
+            heard: 0,
+            ..held("busy", busy.id(), process_start_time(busy.id()), &boot_id())
+        });
         assert_eq!(
             acquire_in(&file, &claim("two")),
             Ok(Some(claim("busy"))),
@@ -406,7 +411,7 @@ mod tests {
         rustix::process::kill_process(child_of(busy.id()), rustix::process::Signal::KILL)
             .expect("there");
         busy.wait().expect("ended");
-        write(&Held { heard: 0, ..alive.clone() });
+        write(&LockHolder { heard: 0, ..alive.clone() });
         assert_eq!(
             acquire_in(&file, &claim("two")),
             Ok(None),
@@ -416,7 +421,7 @@ mod tests {
         write(&alive);
         assert_eq!(acquire_in(&file, &claim("two")), Ok(None), "its process was killed");
         let around = ancestors(std::process::id())[0];
-        write(&held("outer", around, began(around), &boot()));
+        write(&held("outer", around, process_start_time(around), &boot_id()));
         assert_eq!(acquire_in(&file, &claim("inner")), Ok(None), "a run within the run");
     }
 
@@ -428,15 +433,15 @@ mod tests {
         let acquire_in = |run: &str| {
             super::acquire_in(&file, &claim(run), nothing).map(|held| held.map(|held| held.claim))
         };
-        let write = |held: &Held| {
+        let write = |held: &LockHolder| {
             std::fs::write(&file, serde_json::to_string(&[held]).expect("json")).expect("written")
         };
         assert_eq!(acquire_in("one"), Ok(None));
-        let all: Vec<Held> = store::read(&file).expect("written");
+        let all: Vec<LockHolder> = store::read(&file).expect("written");
         assert_eq!((all.len(), all[0].began), (1, 0), "when it began is not known");
 
         let mut other = std::process::Command::new("sleep").arg("60").spawn().expect("a process");
-        let held = |began| held("other", other.id(), began, &boot());
+        let held = |began| held("other", other.id(), began, &boot_id());
         let socket =
             UnixDatagram::bind_addr(&liveness_address("other", other.id()).expect("a name"))
                 .expect("free");
@@ -448,7 +453,7 @@ mod tests {
                 "whether or not it could read when it began"
             );
         }
-        write(&Held { heard: 0, ..held(0) });
+        write(&LockHolder { heard: 0, ..held(0) });
         assert_eq!(
             acquire_in("two"),
             Ok(Some(claim("other"))),

@@ -3,7 +3,7 @@
 //! They are stored in `engine` under `$XDG_STATE_HOME`. If that is unset, root uses `/var/lib`
 //! (`/run` for state that ends at reboot) and other users use `~/.local/state`.
 
-use crate::formats::shell::words_of;
+use crate::formats::shell::io_error_message;
 use rustix::fs::FlockOperation;
 use serde::{Serialize, de::DeserializeOwned};
 use std::cell::RefCell;
@@ -19,14 +19,14 @@ use std::time::SystemTime;
 pub(crate) const LAST_ROLLBACK_FILE: &str = "put-back";
 
 /// Returns the path of this user's state file `name`; `None` without a home.
-pub(crate) fn place(name: &str) -> Option<PathBuf> {
+pub(crate) fn state_file_path(name: &str) -> Option<PathBuf> {
     state_path("/var/lib", name)
 }
 
 /// Returns the path of a state file that is meaningless after a reboot. Root's is under `/run`.
 /// Other users have no such directory that is shared by all of their logins, so theirs is the same
 /// as for `place`.
-pub(crate) fn place_until_boot(name: &str) -> Option<PathBuf> {
+pub(crate) fn volatile_state_file_path(name: &str) -> Option<PathBuf> {
     state_path("/run", name)
 }
 
@@ -37,7 +37,7 @@ fn state_path(roots: &str, name: &str) -> Option<PathBuf> {
         |name: &str| std::env::var_os(name).map(PathBuf::from).filter(|path| path.is_absolute());
     let usual = || match rustix::process::geteuid().is_root() {
         true => Some(PathBuf::from(roots)),
-        false => given("HOME").filter(|home| is_own(home)).map(|home| home.join(".local/state")),
+        false => given("HOME").filter(|home| owns_home(home)).map(|home| home.join(".local/state")),
     };
     let folder = given("XDG_STATE_HOME").or_else(usual)?;
     Some(folder.join("engine").join(name))
@@ -45,7 +45,7 @@ fn state_path(roots: &str, name: &str) -> Option<PathBuf> {
 
 /// Returns true if the user owns this home directory. The homes of service accounts such as
 /// `www-data` often belong to root or do not exist, and no state is stored for such users.
-fn is_own(home: &Path) -> bool {
+fn owns_home(home: &Path) -> bool {
     fs::metadata(home).is_ok_and(|home| home.uid() == rustix::process::geteuid().as_raw())
 }
 
@@ -59,7 +59,7 @@ pub(crate) fn read<T: DeserializeOwned + Default>(file: &Path) -> Result<T, Stri
     let bytes = match fs::read(file) {
         Ok(bytes) => bytes,
         Err(e) if e.kind() == io::ErrorKind::NotFound => return Ok(T::default()),
-        Err(e) => return Err(unreadable(words_of(&e))),
+        Err(e) => return Err(unreadable(io_error_message(&e))),
     };
     if bytes.is_empty() {
         return Err(unreadable("it is empty".into()));
@@ -71,7 +71,7 @@ pub(crate) fn read<T: DeserializeOwned + Default>(file: &Path) -> Result<T, Stri
 static NOTICES: Mutex<Vec<String>> = Mutex::new(Vec::new());
 
 /// Queues a notice for the user, unless it is a duplicate; `take_notices` returns it.
-pub(crate) fn note(text: String) {
+pub(crate) fn queue_notice(text: String) {
     let mut notices = NOTICES.lock().unwrap_or_else(PoisonError::into_inner);
     if !notices.contains(&text) {
         notices.push(text);
@@ -97,7 +97,10 @@ pub(crate) fn set_aside(file: &Path, why: &str) -> io::Result<()> {
     let mut name = file.as_os_str().to_owned();
     name.push(format!("{DAMAGED}{now}"));
     fs::rename(file, &name)?;
-    note(format!("{why}; it is kept as {}, and a new file is started", Path::new(&name).display()));
+    queue_notice(format!(
+        "{why}; it is kept as {}, and a new file is started",
+        Path::new(&name).display()
+    ));
     Ok(())
 }
 
@@ -122,7 +125,7 @@ where
 ///
 /// # Errors
 /// As for [`change`].
-pub(crate) fn change_until_boot<T>(
+pub(crate) fn change_volatile<T>(
     file: &Path,
     with: impl FnOnce(&mut T),
     is_empty: impl FnOnce(&T) -> bool,
@@ -133,17 +136,17 @@ where
     rewrite(file, with, is_empty, false)
 }
 
-/// Edits a JSON state file atomically under a lock on its directory; `lasts` syncs it to disk.
+/// Edits a JSON state file atomically under a lock on its directory; `sync` syncs it to disk.
 fn rewrite<T>(
     file: &Path,
     with: impl FnOnce(&mut T),
     is_empty: impl FnOnce(&T) -> bool,
-    lasts: bool,
+    sync: bool,
 ) -> Result<(), String>
 where
     T: Serialize + DeserializeOwned + Default + Clone + PartialEq,
 {
-    locked(file, |directory| rewrite_locked(file, directory, with, is_empty, lasts))
+    locked(file, |directory| rewrite_locked(file, directory, with, is_empty, sync))
 }
 
 thread_local! {
@@ -179,7 +182,8 @@ pub(super) fn locked(
         let _guard = LockedGuard;
         work(&directory)
     };
-    lock_and_work().map_err(|e| format!("cannot write {}: {}", file.display(), words_of(&e)))
+    lock_and_work()
+        .map_err(|e| format!("cannot write {}: {}", file.display(), io_error_message(&e)))
 }
 
 /// Like `rewrite`, for a caller that holds the lock of `directory`.
@@ -188,7 +192,7 @@ pub(super) fn rewrite_locked<T>(
     directory: &File,
     with: impl FnOnce(&mut T),
     is_empty: impl FnOnce(&T) -> bool,
-    lasts: bool,
+    sync: bool,
 ) -> io::Result<()>
 where
     T: Serialize + DeserializeOwned + Default + Clone + PartialEq,
@@ -215,11 +219,11 @@ where
     let mut out = File::create(&new)?;
     out.set_permissions(Permissions::from_mode(0o600))?;
     out.write_all(&serde_json::to_vec(&all)?)?;
-    if lasts {
+    if sync {
         out.sync_all()?;
     }
     fs::rename(&new, file)?;
-    if lasts { directory.sync_all() } else { Ok(()) }
+    if sync { directory.sync_all() } else { Ok(()) }
 }
 
 #[cfg(test)]

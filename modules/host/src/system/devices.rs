@@ -52,10 +52,10 @@ impl Device {
     /// Returns the device at a path, following links; `None` if it is neither a block device nor a
     /// file.
     pub(crate) fn at(path: &Path) -> Option<Device> {
-        let there = fs::metadata(path).ok()?;
-        match there.file_type() {
-            kind if kind.is_block_device() => Some(Device::numbered(there.rdev())),
-            kind if kind.is_file() => Some(Device::Image(there.dev(), there.ino())),
+        let metadata = fs::metadata(path).ok()?;
+        match metadata.file_type() {
+            kind if kind.is_block_device() => Some(Device::from_number(metadata.rdev())),
+            kind if kind.is_file() => Some(Device::Image(metadata.dev(), metadata.ino())),
             _ => None,
         }
     }
@@ -74,8 +74,8 @@ impl Device {
 
     /// Returns the device with this device number; a loop device that covers a whole file counts as
     /// that file.
-    pub(crate) fn numbered(number: u64) -> Device {
-        let of_loop = |name: &str| fs::read(folder(number).join("loop").join(name)).ok();
+    pub(crate) fn from_number(number: u64) -> Device {
+        let of_loop = |name: &str| fs::read(sysfs_directory(number).join("loop").join(name)).ok();
         let whole = of_loop("offset").is_some_and(|offset| offset.trim_ascii() == b"0")
             && of_loop("sizelimit").is_some_and(|limit| limit.trim_ascii() == b"0");
         let file = of_loop("backing_file").filter(|_| whole);
@@ -97,7 +97,7 @@ fn split_tag(name: &str) -> Option<(&'static str, &'static str, &str)> {
 }
 
 /// Returns the sysfs directory of a block device.
-fn folder(number: u64) -> PathBuf {
+fn sysfs_directory(number: u64) -> PathBuf {
     let (major, minor) = device_parts(number);
     PathBuf::from(format!("/sys/dev/block/{major}:{minor}"))
 }
@@ -117,8 +117,8 @@ pub fn described(signatures: &[String]) -> String {
         other => other.to_string(),
     };
     // A `gpt` table always includes a protective MBR.
-    let told = signatures.iter().filter(|kind| *kind != "PMBR" || signatures.len() == 1);
-    told.map(word).collect::<Vec<_>>().join(" and ")
+    let descriptions = signatures.iter().filter(|kind| *kind != "PMBR" || signatures.len() == 1);
+    descriptions.map(word).collect::<Vec<_>>().join(" and ")
 }
 
 /// Returns the distinct signatures in the output of `wipefs --parsable`, whose last column is the
@@ -140,14 +140,14 @@ impl Host {
         Device::named(name).or_else(|| {
             // Without udev, there are no links.
             let (tag, _, value) = split_tag(name)?;
-            let said =
+            let output =
                 self.query(&Command::new(["findfs".to_string(), format!("{tag}{value}")])).ok()?;
-            Device::at(Path::new(said.text().trim())).filter(|_| said.success())
+            Device::at(Path::new(output.text().trim())).filter(|_| output.success())
         })
     }
 
     /// Returns true if two names refer to the same device.
-    pub(crate) fn is_one_device(&mut self, one: &str, other: &str) -> bool {
+    pub(crate) fn is_same_device(&mut self, one: &str, other: &str) -> bool {
         one == other || self.device(one).is_some_and(|device| self.device(other) == Some(device))
     }
 
@@ -157,12 +157,12 @@ impl Host {
         let number = |path: &Path| {
             fs::metadata(path)
                 .ok()
-                .filter(|there| there.file_type().is_block_device())
-                .map(|there| there.rdev())
+                .filter(|metadata| metadata.file_type().is_block_device())
+                .map(|metadata| metadata.rdev())
         };
         let Some(found) = number(path) else { return path.to_path_buf() };
-        let told = fs::read_to_string(folder(found).join("uevent")).unwrap_or_default();
-        let name = told
+        let uevent = fs::read_to_string(sysfs_directory(found).join("uevent")).unwrap_or_default();
+        let name = uevent
             .lines()
             .find_map(|line| line.strip_prefix("DEVNAME="))
             .map(|name| Path::new("/dev").join(name));
@@ -175,7 +175,7 @@ impl Host {
         if self.is_live() || Path::new(path).exists() {
             return false;
         }
-        let there = |state: &Value| !matches!(state, Value::Null);
+        let is_present = |state: &Value| !matches!(state, Value::Null);
         let overlay = self.overlay();
         let volume = |name: &str| {
             let (group, volume) = name.strip_suffix(" size")?.split_once('/')?;
@@ -199,13 +199,13 @@ impl Host {
         };
         overlay
             .states_of("volume group")
-            .any(|(name, state)| there(state) && grouped(name) == Some(true))
+            .any(|(name, state)| is_present(state) && grouped(name) == Some(true))
             || overlay
                 .states_of("logical volume")
-                .any(|(name, state)| there(state) && volume(name) == Some(true))
+                .any(|(name, state)| is_present(state) && volume(name) == Some(true))
             || overlay
                 .states_of("partition")
-                .any(|(name, state)| there(state) && partition(name) == Some(true))
+                .any(|(name, state)| is_present(state) && partition(name) == Some(true))
     }
 
     /// Returns libblkid's names for all signatures on a device, or those that this plan would have
@@ -232,8 +232,10 @@ impl Host {
                 "it is needed to detect a device's contents: install the package `util-linux`, or `wipefs`",
             ));
         }
-        let said = self.query(&Command::new(["wipefs", "--parsable", "--", device]))?;
-        Ok(parse_signatures(&said.require(&format!("cannot tell what is on {device}"))?.text()))
+        let output = self.query(&Command::new(["wipefs", "--parsable", "--", device]))?;
+        Ok(parse_signatures(
+            &output.require(&format!("cannot detect the contents of {device}"))?.text(),
+        ))
     }
 
     /// Returns true if this plan has rewritten the device's signatures, as by making a new file
@@ -281,21 +283,20 @@ impl Host {
     /// # Errors
     /// The message describes how the device is used.
     pub fn require_unused(&mut self, device: &str) -> Result<(), ModuleError> {
-        let Some(why) = self.use_of(device) else { return Ok(()) };
+        let Some(why) = self.describe_use(device) else { return Ok(()) };
         let failure = Failure::new(format!("{device} is in use: {why}"));
-        Err(self
-            .unless_prevented(failure.hint("take it out of use first, if it is the right device")))
+        Err(self.unless_prevented(failure.hint("stop using it first, if it is the right device")))
     }
 
     /// Describes how a device or image file is in use (mounted, swap, part of another device);
     /// `None` if it is unused.
-    pub(crate) fn use_of(&mut self, device: &str) -> Option<String> {
-        let there = fs::metadata(device).ok()?;
+    pub(crate) fn describe_use(&mut self, device: &str) -> Option<String> {
+        let metadata = fs::metadata(device).ok()?;
         let mounts = mount_points();
-        if there.file_type().is_block_device() {
-            return self.use_of_number(there.rdev(), &mounts, true);
+        if metadata.file_type().is_block_device() {
+            return self.describe_block_device_use(metadata.rdev(), &mounts, true);
         }
-        if is_swap(&there) {
+        if is_swap(&metadata) {
             return Some("it is used as swap".into());
         }
         // Check the loop devices backed by all or part of the file.
@@ -306,10 +307,11 @@ impl Host {
             let file = file.and_then(|name| {
                 fs::metadata(OsString::from_vec(name.trim_ascii_end().to_vec())).ok()
             });
-            file.is_some_and(|file| (file.dev(), file.ino()) == (there.dev(), there.ino()))
+            file.is_some_and(|file| (file.dev(), file.ino()) == (metadata.dev(), metadata.ino()))
         };
-        let numbers: Vec<u64> = loops.filter(shows).filter_map(|path| number_in(&path)).collect();
-        numbers.into_iter().find_map(|number| self.use_of_number(number, &mounts, true))
+        let numbers: Vec<u64> =
+            loops.filter(shows).filter_map(|path| read_device_number(&path)).collect();
+        numbers.into_iter().find_map(|number| self.describe_block_device_use(number, &mounts, true))
     }
 
     /// Fails if a device that is to be removed, or a device built on it, is mounted or used as
@@ -320,8 +322,8 @@ impl Host {
     pub fn require_unmounted(&mut self, device: &str) -> Result<(), ModuleError> {
         let mut pending: Vec<u64> = fs::metadata(device)
             .ok()
-            .filter(|there| there.file_type().is_block_device())
-            .map(|there| there.rdev())
+            .filter(|metadata| metadata.file_type().is_block_device())
+            .map(|metadata| metadata.rdev())
             .into_iter()
             .collect();
         let mounts = mount_points();
@@ -329,12 +331,14 @@ impl Host {
             if let Some(how) = self.direct_use(number, &mounts) {
                 let failure = Failure::new(format!("cannot remove {device}: it is {how}"));
                 return Err(self.unless_prevented(
-                    failure.hint("take it out of use first, if it is the right one"),
+                    failure.hint("stop using it first, if it is the right one"),
                 ));
             }
-            let holders =
-                fs::read_dir(folder(number).join("holders")).into_iter().flatten().flatten();
-            pending.extend(holders.filter_map(|holder| number_in(&holder.path())));
+            let holders = fs::read_dir(sysfs_directory(number).join("holders"))
+                .into_iter()
+                .flatten()
+                .flatten();
+            pending.extend(holders.filter_map(|holder| read_device_number(&holder.path())));
         }
         Ok(())
     }
@@ -347,15 +351,20 @@ impl Host {
                 return Some(format!("mounted at {}", point.path.display()));
             }
         }
-        let name = fs::canonicalize(folder(number)).ok()?;
-        let there = fs::metadata(Path::new("/dev").join(name.file_name()?)).ok()?;
-        is_swap(&there).then(|| "used as swap".to_string())
+        let name = fs::canonicalize(sysfs_directory(number)).ok()?;
+        let metadata = fs::metadata(Path::new("/dev").join(name.file_name()?)).ok()?;
+        is_swap(&metadata).then(|| "used as swap".to_string())
     }
 
     /// Describes how a block device or one of its partitions is in use. `whole` is false for a
     /// partition of the original device.
-    fn use_of_number(&mut self, number: u64, mounts: &[MountPoint], whole: bool) -> Option<String> {
-        let folder = folder(number);
+    fn describe_block_device_use(
+        &mut self,
+        number: u64,
+        mounts: &[MountPoint],
+        whole: bool,
+    ) -> Option<String> {
+        let folder = sysfs_directory(number);
         let path = fs::canonicalize(&folder).unwrap_or_else(|_| folder.clone());
         let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
         let it = if whole { "it".to_string() } else { format!("its part {name}") };
@@ -375,10 +384,10 @@ impl Host {
         let parts = fs::read_dir(&folder).into_iter().flatten().flatten().map(|entry| entry.path());
         let parts: Vec<u64> = parts
             .filter(|path| path.join("partition").exists())
-            .filter_map(|path| number_in(&path))
+            .filter_map(|path| read_device_number(&path))
             .collect();
         if let Some(found) =
-            parts.into_iter().find_map(|part| self.use_of_number(part, mounts, false))
+            parts.into_iter().find_map(|part| self.describe_block_device_use(part, mounts, false))
         {
             return Some(found);
         }
@@ -407,23 +416,23 @@ impl Host {
 }
 
 /// Reads a block device's number from its sysfs directory.
-fn number_in(path: &Path) -> Option<u64> {
+fn read_device_number(path: &Path) -> Option<u64> {
     let text = fs::read_to_string(path.join("dev")).ok()?;
     let (major, minor) = text.trim().split_once(':')?;
     Some(device_number(major.parse().ok()?, minor.parse().ok()?))
 }
 
 /// Returns true if a file or device is in use as swap.
-fn is_swap(there: &fs::Metadata) -> bool {
+fn is_swap(metadata: &fs::Metadata) -> bool {
     let table = fs::read("/proc/swaps").unwrap_or_default();
     let names = table
         .split(|byte| *byte == b'\n')
         .skip(1)
         .filter_map(|line| line.split(|byte| byte.is_ascii_whitespace()).next());
     let mut swaps = names.filter_map(|name| fs::metadata(OsString::from_vec(unescaped(name))).ok());
-    swaps.any(|swap| match there.file_type().is_block_device() {
-        true => swap.rdev() == there.rdev() && swap.file_type().is_block_device(),
-        false => (swap.dev(), swap.ino()) == (there.dev(), there.ino()),
+    swaps.any(|swap| match metadata.file_type().is_block_device() {
+        true => swap.rdev() == metadata.rdev() && swap.file_type().is_block_device(),
+        false => (swap.dev(), swap.ino()) == (metadata.dev(), metadata.ino()),
     })
 }
 
@@ -455,8 +464,10 @@ mod tests {
         std::os::unix::fs::symlink("disk", bench.path("link")).expect("made");
         let name = |name: &str| bench.path(name).display().to_string();
         let (disk, link, other) = (name("disk"), name("link"), name("other"));
-        assert!(bench.host.is_one_device(&disk, &link) && !bench.host.is_one_device(&disk, &other));
-        assert!(!bench.host.is_one_device("/nowhere/a", "/nowhere/b"));
+        assert!(
+            bench.host.is_same_device(&disk, &link) && !bench.host.is_same_device(&disk, &other)
+        );
+        assert!(!bench.host.is_same_device("/nowhere/a", "/nowhere/b"));
     }
 
     #[test]

@@ -3,7 +3,7 @@
 
 use super::devices::Device;
 use super::mount_table::{MountPoint, is_one, mount_points};
-use super::mounts::{KIND, Line, Mounted, Mounts, is_type};
+use super::mounts::{KIND, Line, Mounted, Mounts, matches_fs_type};
 use crate::calls::device_parts;
 use protocol::outcome::{Failure, ModuleError};
 use std::path::{Path, PathBuf};
@@ -15,18 +15,23 @@ impl Mounts<'_> {
     /// Returns true if the mounted source differs from the one that the line declares. `renamed`
     /// means that the line has just changed, so a missing source is not assumed to be the mounted
     /// one.
-    pub(super) fn is_other(&mut self, now: &Mounted, line: &Line, renamed: bool) -> bool {
+    pub(super) fn has_different_source(
+        &mut self,
+        now: &Mounted,
+        line: &Line,
+        renamed: bool,
+    ) -> bool {
         let path = Path::new(&line.path);
         if self.host.remembered(KIND, &line.path).is_some() {
             return now.source != line.source
-                && !self.host.is_one_device(&now.source, &line.source);
+                && !self.host.is_same_device(&now.source, &line.source);
         }
         let point = topmost_mount(path);
         if line.bind() {
             // Both sides of a bind mount are the same directory or file.
             return !is_one(path, Path::new(&line.source));
         }
-        if !is_type(&now.fstype, &line.fstype) {
+        if !matches_fs_type(&now.fstype, &line.fstype) {
             return true;
         }
         let named = |text: &str| text.replace(":/", ":").trim_end_matches('/').to_string();
@@ -38,15 +43,15 @@ impl Mounts<'_> {
         else {
             return false;
         };
-        let there = match device_parts(point.device).0 {
+        let mounted_device = match device_parts(point.device).0 {
             0 => Device::at(Path::new(&point.source)),
-            _ => Some(Device::numbered(point.device)),
+            _ => Some(Device::from_number(point.device)),
         };
         match self.host.device(&line.source) {
             // Only a subdirectory is mounted instead of the whole file system. This is normal for
             // btrfs subvolumes.
             Some(wanted) => {
-                there.is_some_and(|there| there != wanted)
+                mounted_device.is_some_and(|mounted_device| mounted_device != wanted)
                     || point.root != Path::new("/") && now.fstype != "btrfs"
             }
             None => renamed && now.source != line.source,
@@ -63,7 +68,7 @@ impl Mounts<'_> {
     }
 
     /// Fails if other file systems are mounted below `path`.
-    pub(super) fn require_nothing_below(&mut self, path: &Path) -> Result<(), ModuleError> {
+    pub(super) fn require_no_submounts(&mut self, path: &Path) -> Result<(), ModuleError> {
         let at = std::fs::canonicalize(path).unwrap_or_else(|_| path.to_path_buf());
         let Some(below) = self.host.mounts_within(&at).into_iter().find(|other| *other != at)
         else {
@@ -112,13 +117,15 @@ impl Mounts<'_> {
             source =
                 std::fs::canonicalize(&source).map_or(source, |real| real.display().to_string());
         }
-        let doing =
-            format!("{} stays as it is mounted: {} cannot take its place", line.path, line.source);
-        self.act(
+        let error_context = format!(
+            "the mount at {} is unchanged: {} cannot be mounted in its place",
+            line.path, line.source
+        );
+        self.run_mount_command(
             &["mount", "-t", &line.fstype, "-o", &line.options, "--", &source, &place],
-            &doing,
+            &error_context,
         )?;
-        self.act(&["umount", "--", &place], &format!("cannot unmount {place} again"))
+        self.run_mount_command(&["umount", "--", &place], &format!("cannot unmount {place} again"))
     }
 }
 
@@ -142,9 +149,9 @@ impl TestMountPoint {
         let base =
             ["/run", "/tmp"].into_iter().find(|base| Path::new(base).is_dir()).unwrap_or("/");
         let path = Path::new(base).join(format!("engine-mount-{}-{now}", std::process::id()));
-        let made = std::fs::DirBuilder::new().mode(0o700).create(&path);
-        made.map_err(|e| {
-            ModuleError::failed(format!("cannot make the folder {}: {e}", path.display()))
+        let created = std::fs::DirBuilder::new().mode(0o700).create(&path);
+        created.map_err(|e| {
+            ModuleError::failed(format!("cannot create the directory {}: {e}", path.display()))
         })?;
         Ok(TestMountPoint(path))
     }

@@ -107,7 +107,8 @@ impl Host {
 /// Returns true if two paths refer to the same file or directory, as both sides of a bind mount do.
 pub fn is_one(one: &Path, other: &Path) -> bool {
     use std::os::unix::fs::MetadataExt;
-    let number = |path: &Path| std::fs::metadata(path).map(|there| (there.dev(), there.ino())).ok();
+    let number =
+        |path: &Path| std::fs::metadata(path).map(|metadata| (metadata.dev(), metadata.ino())).ok();
     number(one).is_some_and(|found| Some(found) == number(other))
 }
 
@@ -118,8 +119,9 @@ pub(crate) fn is_from(point: &MountPoint, number: u64) -> bool {
     let by_name = || {
         let source = Path::new(&point.source);
         source.as_os_str().as_bytes().starts_with(b"/")
-            && std::fs::metadata(source)
-                .is_ok_and(|there| there.file_type().is_block_device() && there.rdev() == number)
+            && std::fs::metadata(source).is_ok_and(|metadata| {
+                metadata.file_type().is_block_device() && metadata.rdev() == number
+            })
     };
     point.device == number || device_parts(point.device).0 == 0 && by_name()
 }

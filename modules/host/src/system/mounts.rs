@@ -90,7 +90,7 @@ impl Line {
 
     /// Returns true if this line describes the same mount as `wanted`. Swap has no mount point, so
     /// it is matched by its source.
-    fn same(&self, wanted: &Line) -> bool {
+    fn is_same_mount(&self, wanted: &Line) -> bool {
         let path = |l: &Line| {
             if l.path == "/" { l.path.clone() } else { l.path.trim_end_matches('/').to_string() }
         };
@@ -153,7 +153,7 @@ pub fn parse_mountinfo(text: &str) -> Vec<Mounted> {
 fn edit(lines: &mut Lines, wanted: &Line, keep: bool) -> Result<(), ModuleError> {
     let (mut placed, mut at) = (false, 0);
     while let Some(text) = lines.text(at) {
-        match Line::parse(text).filter(|line| line.same(wanted)) {
+        match Line::parse(text).filter(|line| line.is_same_mount(wanted)) {
             None => at += 1,
             Some(found) if keep && !placed => {
                 // Leave an equivalent line as it is formatted.
@@ -174,13 +174,13 @@ impl Mounts<'_> {
         let name = path.to_string_lossy().into_owned();
         if let Some(state) = self.host.remembered(KIND, &name) {
             let text = |key: &str| state.get(key).map(Value::to_string).unwrap_or_default();
-            let there = Mounted {
+            let current = Mounted {
                 path: name,
                 source: text("source"),
                 fstype: text("fstype"),
                 options: text("options"),
             };
-            return Ok((!matches!(state, Value::Null)).then_some(there));
+            return Ok((!matches!(state, Value::Null)).then_some(current));
         }
         let real = std::fs::canonicalize(path).unwrap_or_else(|_| path.to_path_buf());
         let text = super::mount_table::table()
@@ -202,10 +202,10 @@ impl Mounts<'_> {
         if before.is_none() && !keep {
             return Ok((false, None));
         }
-        let there = Lines::of(before.as_deref().unwrap_or_default());
-        let mut after = there.clone();
+        let existing_lines = Lines::of(before.as_deref().unwrap_or_default());
+        let mut after = existing_lines.clone();
         edit(&mut after, line, keep)?;
-        if after == there {
+        if after == existing_lines {
             return Ok((false, None));
         }
         let kept =
@@ -230,7 +230,7 @@ impl Mounts<'_> {
         let path = PathBuf::from(&line.path);
         let now = self.mounted(&path)?;
         let other = match &now {
-            Some(now) => self.is_other(now, line, again),
+            Some(now) => self.has_different_source(now, line, again),
             None => false,
         };
         if let Some(now) = now.as_ref().filter(|_| !other && !again) {
@@ -254,9 +254,12 @@ impl Mounts<'_> {
         }
         self.host.record(change);
         if other {
-            self.require_nothing_below(&path)?;
+            self.require_no_submounts(&path)?;
             self.test_mount(line)?;
-            self.act(&["umount", "--", &line.path], &format!("cannot unmount {}", line.path))?;
+            self.run_mount_command(
+                &["umount", "--", &line.path],
+                &format!("cannot unmount {}", line.path),
+            )?;
         } else if now.is_some() {
             let done = self.host.perform(&Command::new([
                 "mount",
@@ -266,10 +269,13 @@ impl Mounts<'_> {
                 &line.path,
             ]))?;
             if !self.host.is_live() || done.is_some_and(|o| o.success()) {
-                self.remember(line, true);
+                self.store_prediction(line, true);
                 return Ok(());
             }
-            self.act(&["umount", "--", &line.path], &format!("cannot unmount {}", line.path))?;
+            self.run_mount_command(
+                &["umount", "--", &line.path],
+                &format!("cannot unmount {}", line.path),
+            )?;
         }
         let fstab_text = fstab.map(|f| f.to_string_lossy().into_owned());
         let command: Vec<&str> = match fstab_text.as_deref() {
@@ -286,8 +292,8 @@ impl Mounts<'_> {
                 &line.path,
             ],
         };
-        self.act(&command, &format!("Error mounting {}", line.path))?;
-        self.remember(line, true);
+        self.run_mount_command(&command, &format!("Error mounting {}", line.path))?;
+        self.store_prediction(line, true);
         if !self.host.is_live() {
             return self.predict_mount_content(line);
         }
@@ -296,10 +302,10 @@ impl Mounts<'_> {
                 "{} did not converge: mount reported no error, but nothing is mounted there",
                 line.path
             ))),
-            Some(now) if self.is_other(&now, line, false) => {
-                let (path, there) = (&line.path, self.shown_source(&now));
+            Some(now) if self.has_different_source(&now, line, false) => {
+                let (path, mounted_source) = (&line.path, self.shown_source(&now));
                 Err(ModuleError::failed(format!(
-                    "{path} did not converge: {there} is mounted there, not {}",
+                    "{path} did not converge: {mounted_source} is mounted there, not {}",
                     line.source
                 )))
             }
@@ -322,17 +328,17 @@ impl Mounts<'_> {
             format!("mounted without {missing}"),
             "remounted",
         ));
-        self.act(
+        self.run_mount_command(
             &["mount", "-o", &format!("remount,{}", line.options), "--", &line.path],
             &format!("Error remounting {}", line.path),
         )?;
-        self.remember(line, true);
+        self.store_prediction(line, true);
         let after = self.mounted(Path::new(&line.path))?;
         if after
             .is_some_and(|after| !mount_options::inactive_options(&after, &line.options).is_empty())
         {
             return Err(ModuleError::failed(format!(
-                "{} did not converge: a remount did not put {missing} in force",
+                "{} did not converge: remounting did not apply {missing}",
                 line.path
             )));
         }
@@ -344,7 +350,7 @@ impl Mounts<'_> {
     pub fn mount_for_now(&mut self, line: &Line) -> Result<(), ModuleError> {
         let now = self.mounted(Path::new(&line.path))?;
         if let Some(other) = &now
-            && self.is_other(other, line, false)
+            && self.has_different_source(other, line, false)
         {
             let message = format!(
                 "{} is mounted at {} already, not {}",
@@ -373,7 +379,7 @@ impl Mounts<'_> {
             "mounted",
             "remounted",
         ));
-        self.act(
+        self.run_mount_command(
             &["mount", "-o", &format!("remount,{}", line.options), "--", &line.path],
             &format!("Error remounting {}", line.path),
         )
@@ -386,14 +392,17 @@ impl Mounts<'_> {
         if self.mounted(path)?.is_none() {
             return Ok(());
         }
-        self.require_nothing_below(path)?;
+        self.require_no_submounts(path)?;
         self.host.record(Change::new(Action::Update, KIND, &*line.path).field(
             "state",
             "mounted",
             "unmounted",
         ));
-        self.act(&["umount", "--", &line.path], &format!("Error unmounting {}", line.path))?;
-        self.remember(line, false);
+        self.run_mount_command(
+            &["umount", "--", &line.path],
+            &format!("Error unmounting {}", line.path),
+        )?;
+        self.store_prediction(line, false);
         if !self.host.is_live() {
             // The directory underneath cannot be inspected until it is unmounted.
             let by = format!("the folder under the mount {}", line.path);
@@ -409,7 +418,7 @@ impl Mounts<'_> {
     }
 
     /// Stores in a plan's overlay whether the line is mounted. Does nothing in an apply.
-    fn remember(&mut self, line: &Line, mounted: bool) {
+    fn store_prediction(&mut self, line: &Line, mounted: bool) {
         if !self.host.is_live() {
             let text = |t: &str| Value::str(t);
             let state = Value::map([
@@ -449,12 +458,16 @@ impl Mounts<'_> {
         self.host.replace_directory(path, Some(by.as_str()).filter(|_| !is_empty))
     }
 
-    /// Runs a changing command, except in a plan, and fails with the message `doing` if it does not
+    /// Runs a changing command, except in a plan, and fails with the message `error_context` if it does not
     /// succeed.
-    pub(super) fn act(&mut self, argv: &[&str], doing: &str) -> Result<(), ModuleError> {
+    pub(super) fn run_mount_command(
+        &mut self,
+        argv: &[&str],
+        error_context: &str,
+    ) -> Result<(), ModuleError> {
         self.host
             .perform(&Command::new(argv.iter().copied()))?
-            .map(|o| o.require(doing))
+            .map(|o| o.require(error_context))
             .transpose()
             .map(|_| ())
     }
@@ -462,7 +475,7 @@ impl Mounts<'_> {
 
 /// Returns true if a mounted type matches the wanted one. The kernel reports different names for
 /// mount helpers and newer protocol versions.
-pub(super) fn is_type(mounted: &str, wanted: &str) -> bool {
+pub(super) fn matches_fs_type(mounted: &str, wanted: &str) -> bool {
     let plain = |name: &str| name.trim_start_matches("fuse.").to_string();
     matches!(wanted, "auto" | "none")
         || plain(mounted) == plain(wanted)
@@ -565,9 +578,9 @@ mod tests {
             ("fuseblk", "ntfs-3g"),
             ("xfs", "auto"),
         ] {
-            assert!(is_type(mounted, wanted), "{mounted} {wanted}");
+            assert!(matches_fs_type(mounted, wanted), "{mounted} {wanted}");
         }
-        assert!(!is_type("ext4", "xfs") && !is_type("nfs", "nfs4"));
+        assert!(!matches_fs_type("ext4", "xfs") && !matches_fs_type("nfs", "nfs4"));
     }
 
     #[test]

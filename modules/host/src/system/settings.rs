@@ -71,12 +71,14 @@ impl Host {
         self.settle(setting, wanted, observe, |host, before| {
             let mut outputs = Vec::new();
             for command in commands(before) {
-                let doing = format!(
+                let error_context = format!(
                     "cannot set the {field} of the {kind} {name}: `{}`",
                     command.argv.first().map_or("", String::as_str)
                 );
                 outputs.extend(
-                    host.perform(&command.whole())?.map(|o| o.require(&doing)).transpose()?,
+                    host.perform(&command.whole())?
+                        .map(|o| o.require(&error_context))
+                        .transpose()?,
                 );
             }
             Ok(outputs)
@@ -136,10 +138,12 @@ impl Host {
         of: (&str, &str),
         steps: &[(String, Value, Value)],
         command: &Command,
-        doing: &str,
+        error_context: &str,
     ) -> Result<Option<Output>, ModuleError> {
         self.record_together(of, steps);
-        self.perform(&command.clone().whole())?.map(|output| output.require(doing)).transpose()
+        self.perform(&command.clone().whole())?
+            .map(|output| output.require(error_context))
+            .transpose()
     }
 
     /// Records changes to several resources of one kind. Each step is a name with the field's value

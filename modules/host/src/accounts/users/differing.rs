@@ -60,7 +60,7 @@ impl Accounts<'_> {
                 let before = name.map_or(user.entry.gid.into(), Value::from);
                 // `lusermod` requires a numeric GID.
                 let number =
-                    gid.filter(|_| desired.local && has("lusermod")).map(|g| g.to_string());
+                    gid.filter(|_| desired.local && has_program("lusermod")).map(|g| g.to_string());
                 differ(
                     "group",
                     before,
@@ -97,8 +97,9 @@ impl Accounts<'_> {
                 &["-s", shell],
             );
         }
-        if let Some(groups) =
-            found.iter_mut().find(|d| d.name == "groups" && desired.local && has("lgroupmod"))
+        if let Some(groups) = found
+            .iter_mut()
+            .find(|d| d.name == "groups" && desired.local && has_program("lgroupmod"))
         {
             use_lgroupmod(groups, &user.groups);
         }
@@ -109,9 +110,11 @@ impl Accounts<'_> {
 
     fn expiry_differences(&self, user: &User, desired: &DesiredUser, found: &mut Vec<Difference>) {
         let shadow = user.shadow.clone().unwrap_or_default();
-        let local = desired.local && has("lchage");
-        if let Some(days) =
-            desired.expires.map(expiry).filter(|d| *d != shadow.expires || user.shadow.is_none())
+        let local = desired.local && has_program("lchage");
+        if let Some(days) = desired
+            .expires
+            .map(expiry_in_days)
+            .filter(|d| *d != shadow.expires || user.shadow.is_none())
         {
             let text = days.map(date).unwrap_or_default();
             let before = shadow.expires.map(date).into();
@@ -161,14 +164,16 @@ impl Accounts<'_> {
         let hash = user.shadow.as_ref().map_or("", |s| s.hash.as_str());
         // The lock is compared separately. An empty hash still differs from a bare lock, because it
         // allows login without a password.
-        let differ =
-            |one: &str, other: &str| bare(one) != bare(other) || one.is_empty() != other.is_empty();
+        let differ = |one: &str, other: &str| {
+            without_lock_prefix(one) != without_lock_prefix(other)
+                || one.is_empty() != other.is_empty()
+        };
         let password = desired
             .password
             .as_deref()
             .filter(|p| !desired.password_on_create_only && differ(p, hash));
         // An account without a password cannot be unlocked.
-        let unlocks = hash.starts_with('!') && !bare(hash).is_empty();
+        let unlocks = hash.starts_with('!') && !without_lock_prefix(hash).is_empty();
         if let Some(password) = password {
             let (before, after) =
                 (Value::str(hash).into_secret(), Value::str(password).into_secret());
@@ -223,7 +228,7 @@ fn use_lgroupmod(groups: &mut Difference, now: &[String]) {
 
 /// Converts the `expires` timestamp from seconds to days since 1970. Returns `None` for a negative
 /// one, which means never.
-pub(super) fn expiry(seconds: f64) -> Option<i64> {
+pub(super) fn expiry_in_days(seconds: f64) -> Option<i64> {
     (seconds >= 0.0).then_some((seconds / 86400.0).floor() as i64)
 }
 

@@ -24,10 +24,10 @@ impl Host {
             .into());
         }
         let text = fs::read_to_string(folder.join(".dockerignore")).unwrap_or_default();
-        let rules = rules(&text);
+        let rules = parse_ignore_rules(&text);
         let mut archive = tar::Builder::new(Vec::new());
         archive.follow_symlinks(false);
-        pack(folder, "", &rules, dockerfile, &mut archive)
+        add_directory(folder, "", &rules, dockerfile, &mut archive)
             .and_then(|()| archive.into_inner())
             .map_err(|e| Failure::new(format!("cannot pack {}: {e}", folder.display())).into())
     }
@@ -50,7 +50,7 @@ impl Host {
 
 /// Recursively adds the directory `below`, relative to `root`, to the archive. Skips paths that the
 /// `.dockerignore` rules exclude.
-fn pack(
+fn add_directory(
     root: &Path,
     below: &str,
     rules: &[(Regex, bool)],
@@ -73,7 +73,7 @@ fn pack(
             }
             // A `!` rule may re-include entries of an excluded directory.
             if !left_out || rules.iter().any(|(_, ignore)| !ignore) {
-                pack(root, &path, rules, dockerfile, archive)?;
+                add_directory(root, &path, rules, dockerfile, archive)?;
             }
         } else if !left_out && (kind.is_file() || kind.is_symlink()) {
             archive.append_path_with_name(&full, &path)?;
@@ -101,7 +101,7 @@ fn is_ignored(path: &str, rules: &[(Regex, bool)]) -> bool {
 
 /// Parses a `.dockerignore` into regular expressions, each with true if it excludes and false if it
 /// re-includes (`!`).
-fn rules(text: &str) -> Vec<(Regex, bool)> {
+fn parse_ignore_rules(text: &str) -> Vec<(Regex, bool)> {
     let lines =
         text.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with('#'));
     lines
@@ -140,7 +140,7 @@ mod tests {
 
     #[test]
     fn what_is_left_out() {
-        let rules = rules("# no\n*.log\n/target/\n**/tmp\n!keep.log\nsrc/?.c\n");
+        let rules = parse_ignore_rules("# no\n*.log\n/target/\n**/tmp\n!keep.log\nsrc/?.c\n");
         for (path, out) in [
             ("a.log", true),
             ("keep.log", false),

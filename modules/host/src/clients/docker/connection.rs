@@ -47,11 +47,11 @@ impl Tunnel {
     /// Starts `docker system dial-stdio` over ssh on `place`, which is `[user@]host[:port]`.
     fn open(place: &str) -> Done<Tunnel> {
         let place = format!("ssh://{}", place.trim_end_matches('/'));
-        let (stream, theirs) = UnixStream::pair()?;
+        let (stream, child_end) = UnixStream::pair()?;
         let mut ssh = Command::new("ssh");
         ssh.args(["-T", "-o", "BatchMode=yes", "--", &place, "docker", "system", "dial-stdio"]);
-        ssh.stdin(OwnedFd::from(theirs.try_clone()?))
-            .stdout(OwnedFd::from(theirs))
+        ssh.stdin(OwnedFd::from(child_end.try_clone()?))
+            .stdout(OwnedFd::from(child_end))
             .stderr(Stdio::piped());
         Ok(Tunnel { stream, ssh: ssh.spawn()?, answered: false })
     }
@@ -61,9 +61,9 @@ impl Read for Tunnel {
     fn read(&mut self, into: &mut [u8]) -> Done<usize> {
         let count = self.stream.read(into)?;
         if let (0, false, Some(errors)) = (count, self.answered, &mut self.ssh.stderr) {
-            let mut said = String::new();
-            errors.read_to_string(&mut said)?;
-            return Err(Error::other(said.trim().to_owned()));
+            let mut stderr_text = String::new();
+            errors.read_to_string(&mut stderr_text)?;
+            return Err(Error::other(stderr_text.trim().to_owned()));
         }
         self.answered = true;
         Ok(count)
@@ -93,19 +93,19 @@ impl Drop for Tunnel {
     }
 }
 
-/// Connects to a Docker Engine by Unix socket, SSH, TCP or TLS, with `patience` as the timeout;
+/// Connects to a Docker Engine by Unix socket, SSH, TCP or TLS, with `timeout` as the timeout;
 /// `None` or zero means no timeout.
 pub(super) fn open(
     engine: &Engine,
-    patience: Option<Duration>,
+    timeout: Option<Duration>,
 ) -> Result<Box<dyn Connection>, String> {
-    let patience = patience.filter(|time| !time.is_zero());
+    let timeout = timeout.filter(|time| !time.is_zero());
     let words = |error: std::io::Error| error.to_string();
     if let Some(socket) = engine.address.strip_prefix("unix://") {
         let stream = UnixStream::connect(socket).map_err(words)?;
         stream
-            .set_read_timeout(patience)
-            .and_then(|()| stream.set_write_timeout(patience))
+            .set_read_timeout(timeout)
+            .and_then(|()| stream.set_write_timeout(timeout))
             .map_err(words)?;
         return Ok(Box::new(stream));
     }
@@ -113,8 +113,8 @@ pub(super) fn open(
         let tunnel = Tunnel::open(place).map_err(|error| format!("ssh: {error}"))?;
         tunnel
             .stream
-            .set_read_timeout(patience)
-            .and_then(|()| tunnel.stream.set_write_timeout(patience))
+            .set_read_timeout(timeout)
+            .and_then(|()| tunnel.stream.set_write_timeout(timeout))
             .map_err(words)?;
         return Ok(Box::new(tunnel));
     }
@@ -122,14 +122,14 @@ pub(super) fn open(
     let secure = match scheme {
         "tcp" | "http" => engine.tls || engine.validate_certs,
         "https" => true,
-        other => return Err(format!("connections by {other} are not supported")),
+        other => return Err(format!("{other} connections are not supported")),
     };
     let place = rest.trim_end_matches('/');
     let (name, _) = place.rsplit_once(':').ok_or("the address has no port")?;
-    let stream = connect_tcp(place, patience)?;
+    let stream = connect_tcp(place, timeout)?;
     stream
-        .set_read_timeout(patience)
-        .and_then(|()| stream.set_write_timeout(patience))
+        .set_read_timeout(timeout)
+        .and_then(|()| stream.set_write_timeout(timeout))
         .map_err(words)?;
     if !secure {
         return Ok(Box::new(stream));
@@ -143,19 +143,19 @@ pub(super) fn open(
     Ok(Box::new(secured(&request, engine.tls_hostname.as_deref().unwrap_or(name), stream)?))
 }
 
-/// Connects to the first reachable address of `host:port`, with `patience` as the timeout for each
+/// Connects to the first reachable address of `host:port`, with `timeout` as the timeout for each
 /// attempt.
-fn connect_tcp(place: &str, patience: Option<Duration>) -> Result<TcpStream, String> {
-    let mut trouble = "the host name is not known".to_string();
+fn connect_tcp(place: &str, timeout: Option<Duration>) -> Result<TcpStream, String> {
+    let mut last_error = "the host name is not known".to_string();
     for address in place.to_socket_addrs().map_err(|e| e.to_string())? {
-        let reached = patience.map_or_else(
+        let reached = timeout.map_or_else(
             || TcpStream::connect(address),
-            |patience| TcpStream::connect_timeout(&address, patience),
+            |timeout| TcpStream::connect_timeout(&address, timeout),
         );
         match reached {
             Ok(stream) => return Ok(stream),
-            Err(error) => trouble = error.to_string(),
+            Err(error) => last_error = error.to_string(),
         }
     }
-    Err(trouble)
+    Err(last_error)
 }

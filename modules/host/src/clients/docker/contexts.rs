@@ -25,14 +25,14 @@ impl Host {
             .join("contexts");
         let id = digest::hex("sha256", name.as_bytes()).unwrap_or_default();
         let file = folder.join("meta").join(&id).join("meta.json");
-        let told = std::fs::read(&file)
+        let metadata = std::fs::read(&file)
             .ok()
             .and_then(|bytes| serde_json::from_slice::<Json>(&bytes).ok())
             .unwrap_or_default();
-        let docker = &told["Endpoints"]["docker"];
+        let docker = &metadata["Endpoints"]["docker"];
         let Some(address) = docker["Host"].as_str().filter(|address| !address.is_empty()) else {
             let failure = Failure::new(format!(
-                "DOCKER_CONTEXT names {name:?}, and {} names no engine",
+                "DOCKER_CONTEXT is {name:?}, but {} does not specify an engine",
                 file.display()
             ));
             return Err(failure

@@ -100,11 +100,11 @@ impl Answer {
     }
 
     /// Fails if the status is 400 or above. A request that needed no action counts as a success.
-    pub fn require(self, doing: &str) -> Result<Answer, ModuleError> {
+    pub fn require(self, action: &str) -> Result<Answer, ModuleError> {
         if self.status < 400 {
             return Ok(self);
         }
-        Err(Failure::new(format!("{doing}: {} {}", self.status, self.message()))
+        Err(Failure::new(format!("{action}: {} {}", self.status, self.message()))
             .with("status", i64::from(self.status))
             .into())
     }
@@ -206,7 +206,7 @@ impl Host {
     /// Sends a request to the engine. If that is unreachable, a plan simulates an engine that
     /// earlier tasks install, or may report the result as unknown.
     fn call(&mut self, engine: &Engine, call: &Call) -> Result<Answer, ModuleError> {
-        engine.answer(call, self.time_left()).or_else(|why| self.simulate_planned_engine(engine, call).ok_or(why)).map_err(|why| {
+        engine.send_request(call, self.time_left()).or_else(|why| self.simulate_planned_engine(engine, call).ok_or(why)).map_err(|why| {
             let failure =
                 Failure::new(format!("Error connecting: Error while fetching server API version: cannot reach the Docker Engine at {why}"));
             self.premature(failure.hint("is Docker running, and does this user have access to it? Set `docker_host` to use another engine"))
@@ -217,18 +217,18 @@ impl Host {
 impl Engine {
     /// Sends a request, with the timeout capped by `time_left`, and returns the response. The error
     /// names the engine's address and the cause.
-    fn answer(&self, call: &Call, time_left: Option<Duration>) -> Result<Answer, String> {
+    fn send_request(&self, call: &Call, time_left: Option<Duration>) -> Result<Answer, String> {
         let path = match &self.version {
             Some(version) => format!("/v{version}{}", call.path),
             None => call.path.clone(),
         };
         let own = call.patience.unwrap_or(self.timeout);
-        let patience = match (own.is_zero(), time_left) {
+        let timeout = match (own.is_zero(), time_left) {
             (true, left) => left,
             (false, left) => Some(left.map_or(own, |left| own.min(left))),
         };
         let shown = self.address.strip_prefix("unix://").unwrap_or(&self.address);
-        connection::open(self, patience)
+        connection::open(self, timeout)
             .and_then(|stream| exchange(stream, &path, call))
             .map_err(|why| format!("{shown}: {why}"))
     }
@@ -270,12 +270,12 @@ fn exchange(mut stream: Box<dyn Connection>, path: &str, call: &Call) -> Result<
                 std::io::ErrorKind::WouldBlock | std::io::ErrorKind::TimedOut
             ) =>
         {
-            return Err("it did not answer in time (see the argument `timeout`)".into());
+            return Err("it did not respond in time (see the argument `timeout`)".into());
         }
         Err(e) if raw.is_empty() => return Err(sent.err().unwrap_or(e).to_string()),
         Err(_) => {}
     }
-    parse(&raw).ok_or_else(|| "its answer is not HTTP".into())
+    parse(&raw).ok_or_else(|| "its response is not valid HTTP".into())
 }
 
 /// Reads into `raw` until the end of the HTTP headers or of the stream.

@@ -36,7 +36,7 @@ impl Host {
 fn empty_engine_response(path: &str) -> Answer {
     let usual = |name: &str, driver: &str| json!({"Name": name, "Driver": driver, "Scope": "local", "Containers": {}});
     let networks = [usual("bridge", "bridge"), usual("host", "host"), usual("none", "null")];
-    let said = match path {
+    let response = match path {
         "/containers/json" | "/images/json" => json!([]),
         "/volumes" => json!({"Volumes": []}),
         "/networks" => json!(networks),
@@ -56,7 +56,7 @@ fn empty_engine_response(path: &str) -> Answer {
             None => return error_response(404, "there is nothing yet"),
         },
     };
-    Answer { status: 200, body: said.to_string().into_bytes(), ..Answer::default() }
+    Answer { status: 200, body: response.to_string().into_bytes(), ..Answer::default() }
 }
 
 fn error_response(status: u16, message: &str) -> Answer {

@@ -111,7 +111,7 @@ fn handle_request(
             length = value
                 .trim()
                 .parse()
-                .map_err(|_| std::io::Error::other(format!("{name} is no number")))?;
+                .map_err(|_| std::io::Error::other(format!("{name} is not a number")))?;
         }
     }
     let mut body = Vec::new();
@@ -162,7 +162,7 @@ fn forward_query(
     path: &str,
     wishes: &[Wish],
 ) -> Answer {
-    let mut answer = match engine.answer(&Call::new(method, path), None) {
+    let mut answer = match engine.send_request(&Call::new(method, path), None) {
         Ok(answer) => answer,
         Err(why) => {
             return Answer {
@@ -191,9 +191,9 @@ fn forward_query(
     if let Json::Array(all) = &mut json
         && list
     {
-        let made = wishes.iter().filter(|wish| wish.path == format!("{place}/create"));
+        let created = wishes.iter().filter(|wish| wish.path == format!("{place}/create"));
         all.extend(
-            made.map(|wish| json!({"ID": placeholder_id(wish), "Id": placeholder_id(wish), "Name": wish.body["Name"], "Spec": wish.body, "Scope": "swarm"})),
+            created.map(|wish| json!({"ID": placeholder_id(wish), "Id": placeholder_id(wish), "Name": wish.body["Name"], "Spec": wish.body, "Scope": "swarm"})),
         );
         answer.body = json.to_string().into_bytes();
     }
@@ -202,14 +202,18 @@ fn forward_query(
 
 /// Returns the response that the engine would give if it had carried out the intercepted request.
 fn fake_success(wish: &Wish) -> Answer {
-    let made = wish.path.ends_with("/create");
-    let body = if made {
+    let is_create = wish.path.ends_with("/create");
+    let body = if is_create {
         json!({"ID": placeholder_id(wish), "Id": placeholder_id(wish)})
     } else {
         json!({})
     };
     let headers = vec![("content-type".to_string(), "application/json".to_string())];
-    Answer { status: if made { 201 } else { 200 }, headers, body: body.to_string().into_bytes() }
+    Answer {
+        status: if is_create { 201 } else { 200 },
+        headers,
+        body: body.to_string().into_bytes(),
+    }
 }
 
 /// Returns the placeholder ID `new-<name>` for an object whose creation was intercepted.

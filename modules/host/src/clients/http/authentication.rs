@@ -5,7 +5,7 @@ use base64::Engine;
 use std::io::Read;
 
 /// Returns the `Authorization` value for Basic authentication.
-pub(super) fn basic(user: &str, password: &str) -> String {
+pub(super) fn basic_authorization(user: &str, password: &str) -> String {
     format!(
         "Basic {}",
         base64::engine::general_purpose::STANDARD.encode(format!("{user}:{password}"))
@@ -14,7 +14,7 @@ pub(super) fn basic(user: &str, password: &str) -> String {
 
 /// Returns an `Authorization` value that satisfies one of the `WWW-Authenticate` challenges, or
 /// `None` if none is supported. Prefers Digest, because it does not reveal the password.
-pub(super) fn answer(
+pub(super) fn answer_challenge(
     challenges: &[&str],
     login: (&str, &str),
     method: &str,
@@ -27,9 +27,9 @@ pub(super) fn answer(
         challenges.iter().filter(begins).map(move |challenge| &challenge[scheme.len()..])
     };
     let proof = of("Digest ").find_map(|parameters| {
-        proof(&parse_challenge(parameters), login, method, target, &nonce())
+        digest_authorization(&parse_challenge(parameters), login, method, target, &nonce())
     });
-    proof.or_else(|| of("Basic").next().map(|_| basic(login.0, login.1)))
+    proof.or_else(|| of("Basic").next().map(|_| basic_authorization(login.0, login.1)))
 }
 
 /// Parses a challenge's comma-separated `name=value` and `name="value"` parameters, with names in
@@ -53,7 +53,7 @@ fn parse_challenge(text: &str) -> Vec<(String, String)> {
 
 /// Computes the Digest `Authorization` value for a challenge. Returns `None` if the challenge lacks
 /// a nonce, or requires an unsupported algorithm or `qop`.
-fn proof(
+fn digest_authorization(
     challenge: &[(String, String)],
     (user, password): (&str, &str),
     method: &str,
@@ -126,9 +126,14 @@ mod tests {
             ("SHA-256", "753927fa0e85d155564e2e272a28d1802ca10daf4496794697cf8db5856cb6c1"),
         ] {
             let challenge = parse_challenge(&challenge.replace("ALGORITHM", algorithm));
-            let line =
-                proof(&challenge, ("Mufasa", "Circle of Life"), "GET", "/dir/index.html", cnonce)
-                    .unwrap();
+            let line = digest_authorization(
+                &challenge,
+                ("Mufasa", "Circle of Life"),
+                "GET",
+                "/dir/index.html",
+                cnonce,
+            )
+            .unwrap();
             assert!(line.contains(&format!("response=\"{response}\"")), "{line}");
             assert!(
                 line.contains("nc=00000001")
@@ -142,7 +147,7 @@ mod tests {
     fn the_best_challenge_that_can_be_met_is() {
         let login = ("me", "secret");
         let asked = |challenges: &[&str]| {
-            answer(challenges, login, "GET", "/")
+            answer_challenge(challenges, login, "GET", "/")
                 .map(|line| line.split(' ').next().unwrap().to_owned())
         };
         assert_eq!(asked(&["Basic realm=\"x\"", "Digest nonce=\"1\""]).as_deref(), Some("Digest"));
@@ -151,6 +156,9 @@ mod tests {
             Some("Basic")
         );
         assert_eq!(asked(&["Negotiate", "Bearer realm=\"x\""]), None);
-        assert_eq!(basic("Aladdin", "open sesame"), "Basic QWxhZGRpbjpvcGVuIHNlc2FtZQ==");
+        assert_eq!(
+            basic_authorization("Aladdin", "open sesame"),
+            "Basic QWxhZGRpbjpvcGVuIHNlc2FtZQ=="
+        );
     }
 }

@@ -1,7 +1,7 @@
 //! A connection pool, so that many requests to one service need only one handshake.
 
-use super::proxy::Whole;
-use super::reason::Phrase;
+use super::proxy::AbsoluteTargetConnector;
+use super::reason::ReasonPhraseRecorder;
 use super::{Pem, Request, tls};
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -19,7 +19,7 @@ const MAX_IDLE_CONNECTIONS: usize = 32;
 /// clone is dropped.
 #[derive(Clone, Default)]
 pub struct Connections {
-    idle: Arc<Mutex<Vec<(Purpose, Line)>>>,
+    idle: Arc<Mutex<Vec<(PoolKey, PooledClient)>>>,
 }
 
 impl std::fmt::Debug for Connections {
@@ -30,7 +30,7 @@ impl std::fmt::Debug for Connections {
 
 /// The pool key: a connection is reused only for a request with identical settings.
 #[derive(PartialEq)]
-pub(super) struct Purpose {
+pub(super) struct PoolKey {
     place: (Option<String>, Option<String>),
     proxy: Option<ureq::Proxy>,
     validate_certs: bool,
@@ -42,9 +42,9 @@ pub(super) struct Purpose {
     agent: String,
 }
 
-impl Purpose {
-    pub(super) fn of(request: &Request, uri: &Uri, proxy: Option<&ureq::Proxy>) -> Purpose {
-        Purpose {
+impl PoolKey {
+    pub(super) fn of(request: &Request, uri: &Uri, proxy: Option<&ureq::Proxy>) -> PoolKey {
+        PoolKey {
             place: (
                 uri.scheme_str().map(str::to_owned),
                 uri.authority().map(|it| it.as_str().to_owned()),
@@ -64,14 +64,14 @@ impl Purpose {
 impl Connections {
     /// Removes and returns an idle connection with the same server and settings from the pool, if
     /// there is one.
-    pub(super) fn take(&self, purpose: &Purpose) -> Option<Line> {
+    pub(super) fn take(&self, purpose: &PoolKey) -> Option<PooledClient> {
         let mut idle = self.idle.lock().unwrap_or_else(PoisonError::into_inner);
         let place = idle.iter().rposition(|(known, _)| known == purpose)?;
         Some(idle.swap_remove(place).1)
     }
 
     /// Returns a connection to the pool for reuse, unless the pool is full.
-    pub(super) fn keep(&self, purpose: Purpose, line: Line) {
+    pub(super) fn return_to_pool(&self, purpose: PoolKey, line: PooledClient) {
         let mut idle = self.idle.lock().unwrap_or_else(PoisonError::into_inner);
         if idle.len() < MAX_IDLE_CONNECTIONS {
             idle.push((purpose, line));
@@ -80,16 +80,20 @@ impl Connections {
 }
 
 /// An HTTP client that holds one connection at a time.
-pub(super) struct Line {
+pub(super) struct PooledClient {
     agent: ureq::Agent,
     /// Records the reason phrase of the response.
-    pub(super) phrase: Phrase,
+    pub(super) phrase: ReasonPhraseRecorder,
 }
 
-impl Line {
+impl PooledClient {
     /// Creates an HTTP client with the request's TLS settings and the proxy. `whole` is the URL
     /// prefix for the request line of plain HTTP through a proxy.
-    pub(super) fn new(request: &Request, proxy: Option<ureq::Proxy>, whole: Whole) -> Line {
+    pub(super) fn new(
+        request: &Request,
+        proxy: Option<ureq::Proxy>,
+        whole: AbsoluteTargetConnector,
+    ) -> PooledClient {
         let config = ureq::Agent::config_builder()
             .http_status_as_error(false)
             .allow_non_standard_methods(true)
@@ -100,22 +104,22 @@ impl Line {
         let connector =
             ().chain(ConnectProxyConnector::default())
                 .chain(TcpConnector::default())
-                .chain(tls::Secure::of(request));
-        let phrase = Phrase::within(request.patience);
+                .chain(tls::TlsConnector::of(request));
+        let phrase = ReasonPhraseRecorder::with_timeout(request.patience);
         let connector = connector.chain(phrase.clone()).chain(whole);
-        Line {
+        PooledClient {
             agent: ureq::Agent::with_parts(config, connector, DefaultResolver::default()),
             phrase,
         }
     }
 
     /// Sends `built` with the body and timeouts of `request`.
-    fn ask(
+    fn send_once(
         &self,
         request: &Request,
         built: HttpRequest<()>,
     ) -> Result<Response<Body>, ureq::Error> {
-        self.phrase.forget();
+        self.phrase.clear();
         let (all, connect) = (Some(request.timeout), Some(request.patience.min(request.timeout)));
         match &request.body {
             Some(body) => {
@@ -138,11 +142,11 @@ impl Line {
 pub(super) fn answer(
     request: &Request,
     built: &HttpRequest<()>,
-    kept: Option<&(&Connections, Purpose)>,
-    new: impl FnOnce() -> Line,
-) -> Result<(Line, Response<Body>), ureq::Error> {
+    kept: Option<&(&Connections, PoolKey)>,
+    new: impl FnOnce() -> PooledClient,
+) -> Result<(PooledClient, Response<Body>), ureq::Error> {
     if let Some(line) = kept.and_then(|(kept, purpose)| kept.take(purpose)) {
-        match line.ask(request, built.clone()) {
+        match line.send_once(request, built.clone()) {
             Ok(answer) => return Ok((line, answer)),
             Err(late @ ureq::Error::Timeout(_)) => return Err(late),
             // The server may have closed the connection while it was idle.
@@ -150,7 +154,7 @@ pub(super) fn answer(
         }
     }
     let line = new();
-    let answer = line.ask(request, built.clone())?;
+    let answer = line.send_once(request, built.clone())?;
     Ok((line, answer))
 }
 
@@ -206,8 +210,8 @@ mod tests {
             assert_eq!(*connected.lock().unwrap(), wanted);
             let other = Request { server_name: Some("other".into()), ..request.clone() };
             assert!(
-                Purpose::of(&other, &url.parse().unwrap(), None)
-                    != Purpose::of(&request, &url.parse().unwrap(), None)
+                PoolKey::of(&other, &url.parse().unwrap(), None)
+                    != PoolKey::of(&request, &url.parse().unwrap(), None)
             );
         }
     }

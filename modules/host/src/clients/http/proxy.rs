@@ -9,19 +9,19 @@ use ureq::unversioned::transport::{Buffers, ConnectionDetails, Connector, NextTi
 
 /// The parts of a request that differ when it is sent through a proxy.
 #[derive(Debug, Clone)]
-pub(super) struct Proxied {
+pub(super) struct ProxiedRequest {
     /// The proxy's URL, with the requested path.
     pub(super) uri: Uri,
     /// Additional headers to send.
     pub(super) headers: Vec<(&'static str, String)>,
     /// The scheme and authority that precede the path in the request line.
-    pub(super) whole: Whole,
+    pub(super) whole: AbsoluteTargetConnector,
 }
 
-impl Proxied {
+impl ProxiedRequest {
     /// Rewrites a request for an `http://` URL so that it goes to an HTTP(S) proxy without a
     /// tunnel. Returns `None` for other URLs and proxies.
-    pub(super) fn of(uri: &Uri, proxy: &ureq::Proxy) -> Option<Proxied> {
+    pub(super) fn of(uri: &Uri, proxy: &ureq::Proxy) -> Option<ProxiedRequest> {
         let scheme = match proxy.protocol() {
             ureq::ProxyProtocol::Http => "http",
             ureq::ProxyProtocol::Https => "https",
@@ -29,16 +29,16 @@ impl Proxied {
         };
         let authority = uri.authority().filter(|_| uri.scheme_str() == Some("http"))?.as_str();
         let path = uri.path_and_query().map_or("/", |path| path.as_str());
-        let login = proxy
-            .username()
-            .map(|user| authentication::basic(user, proxy.password().unwrap_or_default()));
-        Some(Proxied {
+        let login = proxy.username().map(|user| {
+            authentication::basic_authorization(user, proxy.password().unwrap_or_default())
+        });
+        Some(ProxiedRequest {
             uri: format!("{scheme}://{}:{}{path}", proxy.host(), proxy.port()).parse().ok()?,
             headers: [("Host", authority.to_owned())]
                 .into_iter()
                 .chain(login.map(|login| ("Proxy-Authorization", login)))
                 .collect(),
-            whole: Whole(Some(format!("http://{authority}"))),
+            whole: AbsoluteTargetConnector(Some(format!("http://{authority}"))),
         })
     }
 }
@@ -46,28 +46,28 @@ impl Proxied {
 /// A connector that inserts the scheme and authority before the path of a connection's only
 /// request.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Whole(Option<String>);
+pub(super) struct AbsoluteTargetConnector(Option<String>);
 
-impl<In: Transport> Connector<In> for Whole {
-    type Out = Addressed<In>;
+impl<In: Transport> Connector<In> for AbsoluteTargetConnector {
+    type Out = AbsoluteTargetTransport<In>;
 
     fn connect(
         &self,
         _: &ConnectionDetails<'_>,
         chained: Option<In>,
     ) -> Result<Option<Self::Out>, Error> {
-        Ok(chained.map(|inner| Addressed { inner, start: self.0.clone() }))
+        Ok(chained.map(|inner| AbsoluteTargetTransport { inner, start: self.0.clone() }))
     }
 }
 
 /// A transport that rewrites the request line on its first write.
 #[derive(Debug)]
-pub(super) struct Addressed<In> {
+pub(super) struct AbsoluteTargetTransport<In> {
     inner: In,
     start: Option<String>,
 }
 
-impl<In: Transport> Transport for Addressed<In> {
+impl<In: Transport> Transport for AbsoluteTargetTransport<In> {
     fn buffers(&mut self) -> &mut dyn Buffers {
         self.inner.buffers()
     }
@@ -77,8 +77,8 @@ impl<In: Transport> Transport for Addressed<In> {
             return self.inner.transmit_output(amount, timeout);
         };
         let all = with_absolute_target(&self.inner.buffers().output()[..amount], &start);
-        let most = self.inner.buffers().output().len();
-        for piece in all.chunks(most) {
+        let capacity = self.inner.buffers().output().len();
+        for piece in all.chunks(capacity) {
             self.inner.buffers().output()[..piece.len()].copy_from_slice(piece);
             self.inner.transmit_output(piece.len(), timeout)?;
         }

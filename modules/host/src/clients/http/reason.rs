@@ -8,29 +8,29 @@ use ureq::unversioned::transport::{Buffers, ConnectionDetails, Connector, NextTi
 
 /// Records the reason phrase from a response's status line.
 #[derive(Debug, Clone)]
-pub(super) struct Phrase {
+pub(super) struct ReasonPhraseRecorder {
     line: Arc<Mutex<Option<String>>>,
-    patience: Duration,
+    timeout: Duration,
 }
 
-impl Phrase {
-    /// Creates a recorder of the response's reason phrase that also limits each read to `patience`.
-    pub(super) fn within(patience: Duration) -> Phrase {
-        Phrase { line: Arc::default(), patience }
+impl ReasonPhraseRecorder {
+    /// Creates a recorder of the response's reason phrase that also limits each read to `timeout`.
+    pub(super) fn with_timeout(timeout: Duration) -> ReasonPhraseRecorder {
+        ReasonPhraseRecorder { line: Arc::default(), timeout }
     }
 
     /// Returns the reason phrase of the response's status line, if one was seen.
-    pub(super) fn heard(&self) -> Option<String> {
+    pub(super) fn recorded(&self) -> Option<String> {
         self.line.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
     /// Clears the recorded reason phrase before the next request.
-    pub(super) fn forget(&self) {
+    pub(super) fn clear(&self) {
         self.line.lock().unwrap_or_else(PoisonError::into_inner).take();
     }
 }
 
-impl<In: Transport> Connector<In> for Phrase {
+impl<In: Transport> Connector<In> for ReasonPhraseRecorder {
     type Out = StatusLineTransport<In>;
 
     fn connect(
@@ -46,7 +46,7 @@ impl<In: Transport> Connector<In> for Phrase {
 #[derive(Debug)]
 pub(super) struct StatusLineTransport<In> {
     inner: In,
-    phrase: Phrase,
+    phrase: ReasonPhraseRecorder,
 }
 
 impl<In: Transport> Transport for StatusLineTransport<In> {
@@ -59,11 +59,11 @@ impl<In: Transport> Transport for StatusLineTransport<In> {
     }
 
     fn await_input(&mut self, timeout: NextTimeout) -> Result<bool, Error> {
-        let after = (*timeout.after).min(self.phrase.patience).into();
+        let after = (*timeout.after).min(self.phrase.timeout).into();
         let more = self.inner.await_input(NextTimeout { after, ..timeout })?;
-        let mut heard = self.phrase.line.lock().unwrap_or_else(PoisonError::into_inner);
-        if heard.is_none() {
-            *heard = parse_reason_phrase(self.inner.buffers().input());
+        let mut status_line = self.phrase.line.lock().unwrap_or_else(PoisonError::into_inner);
+        if status_line.is_none() {
+            *status_line = parse_reason_phrase(self.inner.buffers().input());
         }
         Ok(more)
     }

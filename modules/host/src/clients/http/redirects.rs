@@ -3,11 +3,15 @@
 use super::{Redirects, Request};
 
 /// The maximum number of redirects to follow.
-pub(super) const LIMIT: u32 = 10;
+pub(super) const MAX_REDIRECTS: u32 = 10;
 
 /// Builds the next request for a redirect with this status and `Location`, dropping headers that
 /// must not be forwarded. Returns `None` if the redirect should not be followed.
-pub(super) fn next(asked: &Request, status: u16, location: Option<&str>) -> Option<Request> {
+pub(super) fn next_request(
+    asked: &Request,
+    status: u16,
+    location: Option<&str>,
+) -> Option<Request> {
     let (location, asks) = (location?, matches!(asked.method.as_str(), "GET" | "HEAD"));
     let becomes_get = match (asked.redirects, status) {
         (Redirects::All, 301) => asked.method == "POST",
@@ -121,36 +125,41 @@ mod tests {
         let sent = |request: &Request| {
             request.headers.iter().map(|(n, _)| n.as_str()).collect::<Vec<_>>().join(" ")
         };
-        let seen = next(&asked, 303, Some("/y")).unwrap();
+        let seen = next_request(&asked, 303, Some("/y")).unwrap();
         assert_eq!(
             (seen.url.as_str(), seen.method.as_str(), seen.body.as_ref()),
             ("https://a/y", "GET", None)
         );
         assert_eq!(sent(&seen), "Authorization X-My");
-        let kept = next(&asked, 307, Some("http://a/y")).unwrap();
+        let kept = next_request(&asked, 307, Some("http://a/y")).unwrap();
         assert_eq!(
             (kept.method.as_str(), sent(&kept).as_str()),
             ("POST", "Content-Type"),
             "no secret leaves TLS"
         );
         assert_eq!(
-            sent(&next(&asked, 308, Some("https://b/")).unwrap()),
+            sent(&next_request(&asked, 308, Some("https://b/")).unwrap()),
             "Content-Type",
             "nor goes to another machine"
         );
         let listed =
             Request { unredirected: vec!["x-my".into(), "AUTHORIZATION".into()], ..asked.clone() };
-        assert_eq!(sent(&next(&listed, 307, Some("/y")).unwrap()), "Content-Type");
-        assert!(next(&asked, 200, Some("/y")).is_none() && next(&asked, 302, None).is_none());
+        assert_eq!(sent(&next_request(&listed, 307, Some("/y")).unwrap()), "Content-Type");
         assert!(
-            next(&Request { redirects: Redirects::None, ..asked.clone() }, 302, Some("/y"))
+            next_request(&asked, 200, Some("/y")).is_none()
+                && next_request(&asked, 302, None).is_none()
+        );
+        assert!(
+            next_request(&Request { redirects: Redirects::None, ..asked.clone() }, 302, Some("/y"))
                 .is_none()
         );
         let plain = Request { redirects: Redirects::Plain, ..asked };
-        assert_eq!(next(&plain, 301, Some("/y")).unwrap().method, "GET");
-        assert!(next(&plain, 307, Some("/y")).is_none());
+        assert_eq!(next_request(&plain, 301, Some("/y")).unwrap().method, "GET");
+        assert!(next_request(&plain, 307, Some("/y")).is_none());
         assert_eq!(
-            next(&Request { method: "HEAD".into(), ..plain }, 307, Some("/y")).unwrap().method,
+            next_request(&Request { method: "HEAD".into(), ..plain }, 307, Some("/y"))
+                .unwrap()
+                .method,
             "GET"
         );
     }

@@ -23,12 +23,12 @@ pub fn pause(method: &str, answer: &Response, tries: u32) -> Option<Duration> {
     // A `POST` may already have taken effect, unless the service asks for a retry with
     // `Retry-After`.
     let may_be_done = method == "POST" && wanted.is_none();
-    let most = match answer.status? {
+    let max_retries = match answer.status? {
         429 | 503 => MAX_RETRIES,
         500 if !may_be_done => MAX_RETRIES_AFTER_ERROR,
         502 | 504 if !may_be_done => MAX_RETRIES,
         _ => return None,
     };
     let pause = wanted.unwrap_or_else(|| Duration::from_millis(200) * 2_u32.saturating_pow(tries));
-    (tries < most && pause <= MAX_RETRY_DELAY).then_some(pause)
+    (tries < max_retries && pause <= MAX_RETRY_DELAY).then_some(pause)
 }

@@ -32,12 +32,12 @@ const CA_BUNDLE_PATHS: &[&str] = &[
 
 /// An error in setting up a TLS connection.
 #[derive(Debug, thiserror::Error)]
-pub(super) enum Trouble {
+pub(super) enum TlsSetupError {
     /// A certificate or key file is unusable.
     #[error("{0}: {1}")]
     File(PathBuf, String),
     /// The expected server name is invalid.
-    #[error("{0:?} is not the name of a server")]
+    #[error("{0:?} is not a valid server name")]
     Name(String),
     /// The TLS library rejected the settings.
     #[error(transparent)]
@@ -46,7 +46,7 @@ pub(super) enum Trouble {
 
 /// A connector that adds TLS to those connections of a request that need it.
 #[derive(Debug)]
-pub(super) struct Secure {
+pub(super) struct TlsConnector {
     validate: bool,
     ca_path: Option<PathBuf>,
     client: Option<(PathBuf, Option<PathBuf>)>,
@@ -57,14 +57,14 @@ pub(super) struct Secure {
     settings: OnceLock<Arc<ClientConfig>>,
 }
 
-impl Secure {
+impl TlsConnector {
     /// Takes the TLS options from a request, with `SSL_CERT_FILE` as the default CA file.
-    pub(super) fn of(request: &Request) -> Secure {
+    pub(super) fn of(request: &Request) -> TlsConnector {
         let ca_path = request
             .ca_path
             .clone()
             .or_else(|| std::env::var_os("SSL_CERT_FILE").map(PathBuf::from));
-        Secure {
+        TlsConnector {
             validate: request.validate_certs,
             ca_path,
             client: request.client_certificate.clone(),
@@ -79,7 +79,7 @@ impl Secure {
             return Ok(settings.clone());
         }
         let provider = Arc::new(ring::default_provider());
-        let trust = Trust::new(
+        let trust = CertificateVerifier::new(
             self.validate,
             self.ca_path.as_deref(),
             self.pem.authorities.clone(),
@@ -118,7 +118,7 @@ impl Secure {
     ) -> Result<StreamOwned<ClientConnection, S>, Error> {
         let bare = server.trim_start_matches('[').trim_end_matches(']').to_owned();
         let name = ServerName::try_from(bare.clone())
-            .map_err(|_| Error::Other(Trouble::Name(bare).into()))?;
+            .map_err(|_| Error::Other(TlsSetupError::Name(bare).into()))?;
         let mut conn = ClientConnection::new(self.settings()?, name).map_err(tls_error)?;
         conn.complete_io(&mut sock)?;
         Ok(StreamOwned { conn, sock })
@@ -135,7 +135,7 @@ pub fn secured<S: Read + Write>(
     server: &str,
     sock: S,
 ) -> Result<StreamOwned<ClientConnection, S>, String> {
-    Secure::of(request).handshake(server, sock).map_err(super::words)
+    TlsConnector::of(request).handshake(server, sock).map_err(super::error_message)
 }
 
 /// Verifies that `chain`, a list of DER certificates that starts with the server's own, is trusted
@@ -149,15 +149,15 @@ pub fn verify_certificate_chain(
     server: &str,
     chain: &[Vec<u8>],
 ) -> Result<(), String> {
-    let name =
-        ServerName::try_from(server).map_err(|_| Trouble::Name(server.to_owned()).to_string())?;
+    let name = ServerName::try_from(server)
+        .map_err(|_| TlsSetupError::Name(server.to_owned()).to_string())?;
     let chain: Vec<CertificateDer<'_>> =
         chain.iter().map(|der| CertificateDer::from(der.as_slice())).collect();
     let (own, intermediates) = chain.split_first().ok_or("the server sent no certificate")?;
-    let Secure { validate, ca_path, pem, .. } = Secure::of(request);
+    let TlsConnector { validate, ca_path, pem, .. } = TlsConnector::of(request);
     let provider = Arc::new(ring::default_provider());
-    let trust = Trust::new(validate, ca_path.as_deref(), pem.authorities, &provider)
-        .map_err(super::words)?;
+    let trust = CertificateVerifier::new(validate, ca_path.as_deref(), pem.authorities, &provider)
+        .map_err(super::error_message)?;
     trust
         .verify_server_cert(own, intermediates, &name, &[], UnixTime::now())
         .map(drop)
@@ -166,12 +166,12 @@ pub fn verify_certificate_chain(
 
 /// Wraps a rustls error as an error of the HTTP client.
 fn tls_error(why: rustls::Error) -> Error {
-    Error::Other(Trouble::Tls(why).into())
+    Error::Other(TlsSetupError::Tls(why).into())
 }
 
 /// Returns the error for an unusable certificate or key file.
 fn file_error(path: &Path, why: &dyn std::fmt::Display) -> Error {
-    Error::Other(Trouble::File(path.to_path_buf(), why.to_string()).into())
+    Error::Other(TlsSetupError::File(path.to_path_buf(), why.to_string()).into())
 }
 
 fn read(path: &Path) -> Result<Vec<u8>, Error> {
@@ -182,8 +182,8 @@ fn certificates(pem: &[u8]) -> Vec<CertificateDer<'static>> {
     CertificateDer::pem_slice_iter(pem).filter_map(Result::ok).collect()
 }
 
-impl<In: Transport> Connector<In> for Secure {
-    type Out = Either<In, Secured>;
+impl<In: Transport> Connector<In> for TlsConnector {
+    type Out = Either<In, TlsTransport>;
 
     fn connect(
         &self,
@@ -202,23 +202,23 @@ impl<In: Transport> Connector<In> for Secure {
             details.config.input_buffer_size(),
             details.config.output_buffer_size(),
         );
-        Ok(Some(Either::B(Secured { buffers, stream })))
+        Ok(Some(Either::B(TlsTransport { buffers, stream })))
     }
 }
 
 /// A TLS transport.
-pub(super) struct Secured {
+pub(super) struct TlsTransport {
     buffers: LazyBuffers,
     stream: StreamOwned<ClientConnection, TransportAdapter>,
 }
 
-impl std::fmt::Debug for Secured {
+impl std::fmt::Debug for TlsTransport {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.write_str("secured connection")
     }
 }
 
-impl Transport for Secured {
+impl Transport for TlsTransport {
     fn buffers(&mut self) -> &mut dyn Buffers {
         &mut self.buffers
     }
@@ -247,7 +247,7 @@ impl Transport for Secured {
 
 /// Verifies server certificates.
 #[derive(Debug)]
-struct Trust {
+struct CertificateVerifier {
     provider: Arc<CryptoProvider>,
     /// The certificate chain verifier, or `None` if verification is disabled.
     chains: Option<Arc<WebPkiServerVerifier>>,
@@ -255,16 +255,16 @@ struct Trust {
     roots: Vec<CertificateDer<'static>>,
 }
 
-impl Trust {
+impl CertificateVerifier {
     fn new(
         validate: bool,
         ca_path: Option<&Path>,
         pem: Option<Vec<u8>>,
         provider: &Arc<CryptoProvider>,
-    ) -> Result<Trust, Error> {
+    ) -> Result<CertificateVerifier, Error> {
         let provider = provider.clone();
         if !validate {
-            return Ok(Trust { provider, chains: None, roots: Vec::new() });
+            return Ok(CertificateVerifier { provider, chains: None, roots: Vec::new() });
         }
         let bundle = match (pem, ca_path) {
             (Some(pem), _) => Some(pem),
@@ -282,7 +282,7 @@ impl Trust {
         let chains = WebPkiServerVerifier::builder_with_provider(Arc::new(store), provider.clone())
             .build()
             .map_err(unusable)?;
-        Ok(Trust { provider, chains: Some(chains), roots })
+        Ok(CertificateVerifier { provider, chains: Some(chains), roots })
     }
 }
 
@@ -295,7 +295,7 @@ fn is_ca_used_as_end_entity(error: &rustls::Error) -> bool {
     other.0.downcast_ref::<webpki::Error>() == Some(&webpki::Error::CaUsedAsEndEntity)
 }
 
-impl ServerCertVerifier for Trust {
+impl ServerCertVerifier for CertificateVerifier {
     fn verify_server_cert(
         &self,
         end_entity: &CertificateDer<'_>,

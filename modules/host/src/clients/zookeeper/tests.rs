@@ -14,7 +14,7 @@ impl Read for Forest {
 
 impl Write for Forest {
     fn write(&mut self, request: &[u8]) -> std::io::Result<usize> {
-        let mut fields = Fields(&request[4..]);
+        let mut fields = RecordReader(&request[4..]);
         let (xid, kind) = (fields.int().expect("a number"), fields.int().expect("a kind"));
         let path = fields.buffer().unwrap_or_default();
         let mut answer = Record::default();
@@ -65,7 +65,7 @@ fn server() -> u16 {
             stream.read_exact(&mut bytes).expect("a request");
             let mut answer = Record::default();
             if std::mem::replace(&mut greeted, true) {
-                let mut fields = Fields(&bytes);
+                let mut fields = RecordReader(&bytes);
                 let (xid, kind) = (fields.int().expect("a number"), fields.int().expect("a kind"));
                 if kind == -11 {
                     return;
@@ -103,7 +103,7 @@ fn nodes_are_made_below_those_that_others_own() {
         .err()
         .map(|halt| format!("{halt:?}"))
         .unwrap_or_default();
-    assert!(refused.contains("may not do that"), "{refused}");
+    assert!(refused.contains("permission denied"), "{refused}");
 }
 
 /// Starts a mock server that writes `says` repeatedly, with `pause` in between, until the client
@@ -128,7 +128,7 @@ fn a_server_that_never_comes_to_the_point_is_left() {
         .map_err(|t| t.to_string())
         .expect("a session");
     let said = session.read("/a").map_err(|halt| format!("{halt:?}")).expect_err("no answer");
-    assert!(said.contains("the answer is not ZooKeeper's"), "{said}");
+    assert!(said.contains("the reply is not a valid ZooKeeper message"), "{said}");
 
     let stream =
         TcpStream::connect(("127.0.0.1", repeating_server(b"\0", Duration::from_millis(50))))
@@ -147,11 +147,11 @@ fn records() {
     let mut record = Record::default();
     record.int(1).text("/a").long(-1).byte(0);
     assert_eq!(record.0, *b"\0\0\0\x01\0\0\0\x02/a\xff\xff\xff\xff\xff\xff\xff\xff\0");
-    let mut fields = Fields(&record.0);
+    let mut fields = RecordReader(&record.0);
     assert_eq!(
         (fields.int(), fields.buffer(), fields.long(), fields.long()),
         (Some(1), Some(b"/a".to_vec()), Some(-1), None)
     );
-    assert_eq!(Fields(b"\xff\xff\xff\xff").buffer(), Some(Vec::new()));
-    assert_eq!(Fields(b"\0\0\0\x09ab").buffer(), None);
+    assert_eq!(RecordReader(b"\xff\xff\xff\xff").buffer(), Some(Vec::new()));
+    assert_eq!(RecordReader(b"\0\0\0\x09ab").buffer(), None);
 }

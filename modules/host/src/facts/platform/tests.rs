@@ -53,12 +53,15 @@ fn distributions() {
 #[test]
 fn names_and_parameters() {
     assert_eq!(
-        full_name("a", "127.0.0.1 localhost\n10.0.0.1 a.example.org a # x\n"),
+        fqdn_from_hosts_file("a", "127.0.0.1 localhost\n10.0.0.1 a.example.org a # x\n"),
         "a.example.org"
     );
-    assert_eq!(full_name("a", "10.0.0.1 a b.example.org c.example.org\n"), "b.example.org");
-    assert_eq!(full_name("a", "10.0.0.1 b.example.org\n10.0.0.2 a\n"), "a");
-    assert_eq!(full_name("a.b", ""), "a.b");
+    assert_eq!(
+        fqdn_from_hosts_file("a", "10.0.0.1 a b.example.org c.example.org\n"),
+        "b.example.org"
+    );
+    assert_eq!(fqdn_from_hosts_file("a", "10.0.0.1 b.example.org\n10.0.0.2 a\n"), "a");
+    assert_eq!(fqdn_from_hosts_file("a.b", ""), "a.b");
     assert_eq!(
         Value::from(command_line("ro a=1 a=2 quiet\n", true)).to_string(),
         "{'ro': True, 'a': ['1', '2'], 'quiet': True}"
@@ -68,14 +71,14 @@ fn names_and_parameters() {
 #[test]
 fn the_resolver_is_asked_unless_it_would_end_at_the_hosts_file() {
     let hosts = "127.0.0.1 localhost\n10.0.0.1 a # b\n";
-    assert!(ends_at_hosts_file(
+    assert!(is_resolved_by_hosts_file(
         "a",
         hosts,
         "# hosts: dns\nhosts:  files mdns4_minimal [NOTFOUND=return] dns\n"
     ));
-    assert!(!ends_at_hosts_file("b", hosts, "hosts: files dns\n"));
+    assert!(!is_resolved_by_hosts_file("b", hosts, "hosts: files dns\n"));
     for nsswitch in ["hosts: dns files\n", "hosts: files [SUCCESS=continue] dns\n", ""] {
-        assert!(!ends_at_hosts_file("a", hosts, nsswitch), "{nsswitch}");
+        assert!(!is_resolved_by_hosts_file("a", hosts, nsswitch), "{nsswitch}");
     }
 }
 
@@ -106,7 +109,7 @@ fn capabilities_in_words() {
     assert_eq!(said("0000000000000000"), "[''] True");
     assert_eq!(said("0000000000000001"), "['ep'] True");
     assert_eq!(
-        initiator("# x\nInitiatorName=iqn.1993-08.org.debian:01:a\n"),
+        iscsi_initiator_name("# x\nInitiatorName=iqn.1993-08.org.debian:01:a\n"),
         "iqn.1993-08.org.debian:01:a"
     );
 }

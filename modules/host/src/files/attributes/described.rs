@@ -42,17 +42,17 @@ impl Host {
             .with("owner", owner)
             .with("group", group)
             .with("mode", mode_text(stat.mode))
-            .with("state", state_word(&stat))
+            .with("state", state_name(&stat))
             .with("size", size);
         self.veil_uncertain(path, &mut outcome.returns);
         Ok(outcome)
     }
 
-    /// In a plan, marks the uncertain return values in `told` (mode, owner, size, checksum and so
+    /// In a plan, marks the uncertain return values in `result` (mode, owner, size, checksum and so
     /// on) as unknown. A value is uncertain if something else may have created the path and no task
     /// has declared it.
-    pub fn veil_uncertain(&mut self, path: &Path, told: &mut Map) {
-        let (supposed, is_open) = self.files().uncertain(path);
+    pub fn veil_uncertain(&mut self, path: &Path, result: &mut Map) {
+        let (assumed, is_open) = self.files().uncertain_attributes(path);
         let of_mode = [
             "mode", "wusr", "rusr", "xusr", "wgrp", "rgrp", "xgrp", "woth", "roth", "xoth",
             "isuid", "isgid",
@@ -60,26 +60,26 @@ impl Host {
         let of_access = ["readable", "writeable", "executable"];
         let of_content = ["size", "blocks", "checksum", "md5", "md5sum", "mimetype", "charset"];
         // Only entries that the plan creates have no inode.
-        let is_planned = !self.is_live() && told.get("inode") == Some(&Value::Int(0));
+        let is_planned = !self.is_live() && result.get("inode") == Some(&Value::Int(0));
         let groups: [(bool, &[&str]); 6] = [
             (is_planned, &["atime", "mtime", "ctime", "inode"]),
-            (supposed.mode, &of_mode),
-            (supposed.mode || supposed.owner, &of_access),
-            (supposed.owner, &["uid", "owner", "pw_name"]),
-            (supposed.group, &["gid", "group", "gr_name"]),
+            (assumed.mode, &of_mode),
+            (assumed.mode || assumed.owner, &of_access),
+            (assumed.owner, &["uid", "owner", "pw_name"]),
+            (assumed.group, &["gid", "group", "gr_name"]),
             (is_open, &of_content),
         ];
         for name in
             groups.iter().filter(|(is_uncertain, _)| *is_uncertain).flat_map(|(_, names)| *names)
         {
-            if let Some(value) = told.get_mut(*name) {
+            if let Some(value) = result.get_mut(*name) {
                 *value = Value::unknown(name);
             }
         }
     }
 }
 
-fn state_word(stat: &Stat) -> &'static str {
+fn state_name(stat: &Stat) -> &'static str {
     match stat.kind {
         FileKind::Link => "link",
         FileKind::Directory => "directory",

@@ -139,7 +139,7 @@ impl Files<'_> {
     pub fn selinux_context(&mut self, path: &Path) -> Option<Vec<String>> {
         let at = self.followed(path).ok()?;
         // The level may itself contain colons.
-        Some(system::label_of(&at)?.splitn(4, ':').map(str::to_owned).collect())
+        Some(system::read_selinux_label(&at)?.splitn(4, ':').map(str::to_owned).collect())
     }
 
     /// Returns the inode's generation number, or `None` if the file system has none.

@@ -7,20 +7,24 @@ use protocol::value::COVER;
 use std::collections::HashMap;
 
 /// The text that a module run writes, with its secrets redacted.
-pub(in crate::files) struct CoveredText(String);
+pub(in crate::files) struct RedactedText(String);
 
 impl Host {
     /// Sets the redacted version of the text that this module run writes, to be shown in its diff.
     pub fn show_covered(&mut self, text: String) {
-        self.memory.module_run.set(CoveredText(text));
+        self.memory.module_run.set(RedactedText(text));
     }
 }
 
-impl CoveredText {
+impl RedactedText {
     /// Returns redacted versions of a file's old and new text for a diff. Removed lines are
     /// redacted entirely, since any of them may have held a secret. Returns `None` if either text
     /// is too large or binary, or `after` does not match this redacted text.
-    pub(in crate::files) fn shown(&self, before: &[u8], after: &[u8]) -> Option<(String, String)> {
+    pub(in crate::files) fn redacted_versions(
+        &self,
+        before: &[u8],
+        after: &[u8],
+    ) -> Option<(String, String)> {
         if before.len() as u64 > SHOWN || after.len() as u64 > SHOWN {
             return None;
         }
@@ -77,31 +81,34 @@ mod tests {
 
     #[test]
     fn secrets_are_covered_and_the_rest_is_shown() {
-        let covered = CoveredText("colour = red\ntoken = (sensitive)\n\nsize = 3\n".to_owned());
+        let covered = RedactedText("colour = red\ntoken = (sensitive)\n\nsize = 3\n".to_owned());
         let after = b"colour = red\ntoken = new\n\nsize = 3\n";
         let (before, now) =
-            covered.shown(b"colour = green\ntoken = old\n\nsize = 3\n", after).unwrap();
+            covered.redacted_versions(b"colour = green\ntoken = old\n\nsize = 3\n", after).unwrap();
         assert_eq!(
             (before.as_str(), now),
             ("(sensitive)\n(sensitive)\n\nsize = 3\n", covered.0.clone())
         );
         assert_eq!(
-            covered.shown(after, after).unwrap().0,
+            covered.redacted_versions(after, after).unwrap().0,
             covered.0,
             "what stays is shown as it will be"
         );
         assert_eq!(
-            covered.shown(b"", b"colour = red\ntoken = a\nb\n\nsize = 3\n"),
+            covered.redacted_versions(b"", b"colour = red\ntoken = a\nb\n\nsize = 3\n"),
             None,
             "a secret with a line's end"
         );
-        assert_eq!(covered.shown(b"", b"another text\n"), None);
+        assert_eq!(covered.redacted_versions(b"", b"another text\n"), None);
     }
 
     #[test]
     fn a_text_that_is_a_secret_elsewhere_is_covered_everywhere() {
-        let covered = CoveredText("green\n(sensitive)\n".to_owned());
-        assert_eq!(covered.shown(b"green\n", b"green\ngreen\n").unwrap().0, "(sensitive)\n");
+        let covered = RedactedText("green\n(sensitive)\n".to_owned());
+        assert_eq!(
+            covered.redacted_versions(b"green\n", b"green\ngreen\n").unwrap().0,
+            "(sensitive)\n"
+        );
     }
 
     #[test]

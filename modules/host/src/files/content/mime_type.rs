@@ -60,11 +60,12 @@ impl Files<'_> {
             FileKind::Socket => return plain("inode/socket"),
         }
         if stat.inode == 0 {
-            return Ok(self.read(path)?.map(|bytes| of(&bytes)));
+            return Ok(self.read(path)?.map(|bytes| detect_mime_type(&bytes)));
         }
         let at = self.followed(path)?;
-        match self.host.memory.agent.of::<crate::files::Seen>().beginning(&at, SAMPLE_BYTES) {
-            Ok(bytes) => Ok(Some(of(&bytes))),
+        match self.host.memory.agent.of::<crate::files::ReadCache>().read_prefix(&at, SAMPLE_BYTES)
+        {
+            Ok(bytes) => Ok(Some(detect_mime_type(&bytes))),
             Err(error) if error.kind() == std::io::ErrorKind::PermissionDenied => Ok(None),
             Err(error) => Err(failed("read", path, &error)),
         }
@@ -72,7 +73,7 @@ impl Files<'_> {
 }
 
 /// Detects the MIME type and character set from the first bytes of a file.
-fn of(bytes: &[u8]) -> (&'static str, &'static str) {
+fn detect_mime_type(bytes: &[u8]) -> (&'static str, &'static str) {
     let charset = charset(bytes);
     if bytes.is_empty() {
         return ("inode/x-empty", charset);
@@ -130,7 +131,12 @@ mod tests {
             (b"{\"a\": 1}\n", "application/json", "us-ascii"),
             (b"\x1f\x8b\x08\0", "application/gzip", "binary"),
         ] {
-            assert_eq!(of(bytes), (mimetype, charset), "{:?}", String::from_utf8_lossy(bytes));
+            assert_eq!(
+                detect_mime_type(bytes),
+                (mimetype, charset),
+                "{:?}",
+                String::from_utf8_lossy(bytes)
+            );
         }
     }
 }

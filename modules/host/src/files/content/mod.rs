@@ -8,4 +8,4 @@ pub mod staging;
 pub mod wanted;
 
 pub use crate::large_content;
-pub(super) use covered::CoveredText;
+pub(super) use covered::RedactedText;

@@ -16,7 +16,7 @@ const MAX_CACHE_BYTES: usize = 4 << 20;
 const MAX_CACHED_FILES: usize = 4096;
 /// The read cache for the host's files.
 #[derive(Debug, Default)]
-pub(crate) struct Seen {
+pub(crate) struct ReadCache {
     /// Keyed by device and inode.
     files: HashMap<(u64, u64), CacheEntry>,
     held: usize,
@@ -29,39 +29,39 @@ struct CacheEntry {
     digests: Vec<(String, String)>,
 }
 
-impl Seen {
+impl ReadCache {
     /// Reads a whole file, from the cache if it has not changed.
     pub(crate) fn read(&mut self, path: &Path) -> io::Result<Vec<u8>> {
         let mut file = open(path)?;
         let stamp = Stamp::of(&file)?;
         if let Some(CacheEntry { content: Some(content), .. }) =
-            stamp.and_then(|stamp| self.known(stamp))
+            stamp.and_then(|stamp| self.fresh_entry(stamp))
         {
             return Ok(content.clone());
         }
         let mut content = Vec::new();
         file.read_to_end(&mut content)?;
         if let Some(stamp) = stamp {
-            self.keep(stamp, &content);
+            self.cache_content(stamp, &content);
         }
         Ok(content)
     }
 
-    /// Returns at most the first `most` bytes of a file. A file that is no longer than that is read
+    /// Returns at most the first `max_bytes` bytes of a file. A file that is no longer than that is read
     /// whole and cached.
-    pub(super) fn beginning(&mut self, path: &Path, most: u64) -> io::Result<Vec<u8>> {
+    pub(super) fn read_prefix(&mut self, path: &Path, max_bytes: u64) -> io::Result<Vec<u8>> {
         let file = open(path)?;
         let stamp = Stamp::of(&file)?;
         if let Some(CacheEntry { content: Some(content), .. }) =
-            stamp.and_then(|stamp| self.known(stamp))
+            stamp.and_then(|stamp| self.fresh_entry(stamp))
         {
-            return Ok(content[..content.len().min(most as usize)].to_vec());
+            return Ok(content[..content.len().min(max_bytes as usize)].to_vec());
         }
-        if stamp.is_some_and(|stamp| stamp.size <= most) {
+        if stamp.is_some_and(|stamp| stamp.size <= max_bytes) {
             return self.read(path);
         }
         let mut content = Vec::new();
-        file.take(most).read_to_end(&mut content)?;
+        file.take(max_bytes).read_to_end(&mut content)?;
         Ok(content)
     }
 
@@ -76,7 +76,7 @@ impl Seen {
             };
             algorithms.iter().map(digest).collect::<Option<Vec<String>>>()
         };
-        if let Some(all) = self.known(stamp).and_then(found) {
+        if let Some(all) = self.fresh_entry(stamp).and_then(found) {
             return Ok(all);
         }
         let digests = match stamp.size {
@@ -91,15 +91,15 @@ impl Seen {
     }
 
     /// Returns the cache entry for a file, unless it is stale.
-    fn known(&mut self, stamp: Stamp) -> Option<&mut CacheEntry> {
+    fn fresh_entry(&mut self, stamp: Stamp) -> Option<&mut CacheEntry> {
         self.files.get_mut(&stamp.place).filter(|known| known.stamp == stamp)
     }
 
     /// Returns the cache entry for a file, replacing a stale one. Clears the cache if it is full.
     fn entry(&mut self, stamp: Stamp) -> &mut CacheEntry {
-        if self.known(stamp).is_none() {
+        if self.fresh_entry(stamp).is_none() {
             if self.files.len() >= MAX_CACHED_FILES {
-                *self = Seen::default();
+                *self = ReadCache::default();
             }
             let old = self.files.remove(&stamp.place);
             self.held -= old.and_then(|old| old.content).map_or(0, |content| content.len());
@@ -113,7 +113,7 @@ impl Seen {
 
     /// Caches a small file's content, dropping all other cached contents if they would exceed
     /// `MAX_CACHE_BYTES`.
-    fn keep(&mut self, stamp: Stamp, content: &[u8]) {
+    fn cache_content(&mut self, stamp: Stamp, content: &[u8]) {
         // The file may have grown since it was stamped.
         if content.len() as u64 > MAX_CACHED_FILE_BYTES {
             return;
@@ -137,7 +137,7 @@ mod tests {
     fn files_are_read_anew_once_they_change() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("f");
-        let mut seen = Seen::default();
+        let mut seen = ReadCache::default();
         std::fs::write(&path, "one").unwrap();
         assert_eq!(seen.read(&path).unwrap(), b"one");
         assert!(seen.files.is_empty(), "it may change again in the same moment");
@@ -155,7 +155,7 @@ mod tests {
             (seen.read(&path).unwrap(), seen.digests(&path, &["sha1"]).unwrap()),
             (b"kept".to_vec(), vec![digests[1].clone()])
         );
-        assert_eq!(seen.beginning(&path, 2).unwrap(), b"ke");
+        assert_eq!(seen.read_prefix(&path, 2).unwrap(), b"ke");
         std::fs::write(&path, "two").unwrap();
         assert_eq!(seen.read(&path).unwrap(), b"two");
         assert_ne!(seen.digests(&path, &["sha1"]).unwrap(), digests[1..]);
@@ -163,15 +163,15 @@ mod tests {
 
     #[test]
     fn there_is_room_for_so_much() {
-        let (mut seen, most) = (Seen::default(), vec![0; MAX_CACHED_FILE_BYTES as usize]);
+        let (mut seen, most) = (ReadCache::default(), vec![0; MAX_CACHED_FILE_BYTES as usize]);
         let stamp = |inode, size| Stamp { place: (0, inode), size, changed: (0, 0) };
         for inode in 1..=5 {
-            seen.keep(stamp(inode, 1), &most);
+            seen.cache_content(stamp(inode, 1), &most);
         }
         let kept =
-            |seen: &Seen| seen.files.values().filter(|known| known.content.is_some()).count();
+            |seen: &ReadCache| seen.files.values().filter(|known| known.content.is_some()).count();
         assert_eq!((seen.held, kept(&seen)), (most.len(), 1));
-        seen.keep(stamp(5, 1), &most);
+        seen.cache_content(stamp(5, 1), &most);
         assert_eq!(seen.held, most.len());
         seen.entry(stamp(5, 2));
         assert_eq!((seen.held, kept(&seen)), (0, 0));
@@ -179,7 +179,7 @@ mod tests {
 
     #[test]
     fn what_the_kernel_makes_is_made_anew() {
-        let mut seen = Seen::default();
+        let mut seen = ReadCache::default();
         for path in
             ["/proc/uptime", "/sys/kernel/mm/transparent_hugepage/enabled", "/sys/kernel/notes"]
         {

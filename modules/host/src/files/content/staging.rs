@@ -11,7 +11,7 @@ use std::path::{Path, PathBuf};
 pub struct StagedFiles {
     _folder: Option<PrivateFolder>,
     /// Pairs of a real directory and its staged copy.
-    stands: Vec<(PathBuf, PathBuf)>,
+    staged_directories: Vec<(PathBuf, PathBuf)>,
 }
 
 impl StagedFiles {
@@ -19,18 +19,18 @@ impl StagedFiles {
     /// its directory is not staged.
     pub fn place(&self, file: &Path) -> PathBuf {
         let found = self
-            .stands
+            .staged_directories
             .iter()
-            .find_map(|(real, stand)| Some(stand.join(file.strip_prefix(real).ok()?)));
+            .find_map(|(real, staged)| Some(staged.join(file.strip_prefix(real).ok()?)));
         found.unwrap_or_else(|| file.to_path_buf())
     }
 
     /// Replaces the staged paths in a program's output with the real ones.
-    pub fn unmasked(&self, said: &str) -> String {
+    pub fn unmasked(&self, message: &str) -> String {
         let name = |path: &Path| path.display().to_string();
-        self.stands
-            .iter()
-            .fold(said.to_string(), |said, (real, stand)| said.replace(&name(stand), &name(real)))
+        self.staged_directories.iter().fold(message.to_string(), |message, (real, staged)| {
+            message.replace(&name(staged), &name(real))
+        })
     }
 }
 
@@ -47,18 +47,18 @@ impl Files<'_> {
             }
         }
         if folders.is_empty() {
-            return Ok(StagedFiles { _folder: None, stands: Vec::new() });
+            return Ok(StagedFiles { _folder: None, staged_directories: Vec::new() });
         }
         let private = PrivateFolder::new()?;
-        let stands = folders
+        let staged_directories = folders
             .into_iter()
             .enumerate()
             .map(|(index, real)| (real, private.path().join(index.to_string())));
-        let stands: Vec<(PathBuf, PathBuf)> = stands.collect();
-        for (real, stand) in &stands {
-            self.stage_folder(real, stand)?;
+        let staged_directories: Vec<(PathBuf, PathBuf)> = staged_directories.collect();
+        for (real, staged) in &staged_directories {
+            self.stage_directory(real, staged)?;
         }
-        Ok(StagedFiles { _folder: Some(private), stands })
+        Ok(StagedFiles { _folder: Some(private), staged_directories })
     }
 
     /// Returns true if the plan's overlay has an entry at, below or above the path. Always false in
@@ -73,14 +73,14 @@ impl Files<'_> {
             || at.ancestors().any(|a| nodes.contains_key(a)))
     }
 
-    /// Recreates the directory `real` at `stand`. Planned files and directories are written out,
+    /// Recreates the directory `real` at `staged`. Planned files and directories are written out,
     /// and everything else is symlinked.
-    fn stage_folder(&mut self, real: &Path, stand: &Path) -> Result<(), ModuleError> {
-        std::fs::create_dir(stand).map_err(|e| failed("make", stand, &e))?;
+    fn stage_directory(&mut self, real: &Path, staged: &Path) -> Result<(), ModuleError> {
+        std::fs::create_dir(staged).map_err(|e| failed("make", staged, &e))?;
         for name in self.names(real)?.unwrap_or_default() {
-            let (from, to) = (real.join(&name), stand.join(&name));
+            let (from, to) = (real.join(&name), staged.join(&name));
             let kind = self.stat(&from)?.map(|stat| stat.kind);
-            let made = match kind {
+            let created = match kind {
                 Some(kind)
                     if !self.is_planned(&from)?
                         || !matches!(kind, FileKind::File | FileKind::Directory) =>
@@ -88,13 +88,13 @@ impl Files<'_> {
                     symlink(&from, &to)
                 }
                 Some(FileKind::Directory) => {
-                    self.stage_folder(&from, &to)?;
+                    self.stage_directory(&from, &to)?;
                     Ok(())
                 }
                 Some(_) => std::fs::write(&to, self.read(&from)?.unwrap_or_default()),
                 None => Ok(()),
             };
-            made.map_err(|e| failed("make", &to, &e))?;
+            created.map_err(|e| failed("make", &to, &e))?;
         }
         Ok(())
     }

@@ -50,13 +50,13 @@ impl Files<'_> {
         let usual = || {
             self.host
                 .variable("ANSIBLE_UNSAFE_WRITES")
-                .is_some_and(|said| bool::from_value(&Value::from(said)).unwrap_or(false))
+                .is_some_and(|setting| bool::from_value(&Value::from(setting)).unwrap_or(false))
         };
         let in_place = desired.in_place.unwrap_or_else(usual);
         let mut attributes = Attributes { uid, gid, mode, times: desired.times, in_place, flags };
         // New entries in a setgid directory inherit its group.
         if before.is_none()
-            && let Some(above) = at.parent().and_then(|p| self.look(p).ok().flatten())
+            && let Some(above) = at.parent().and_then(|p| self.stat_resolved(p).ok().flatten())
             && above.mode & 0o2000 != 0
         {
             let inherited = inherit_setgid((above.gid, above.mode), attributes, desired);
@@ -69,7 +69,7 @@ impl Files<'_> {
     /// Adjusts `attributes` for a file that a non-root user rewrites. Unless desired otherwise,
     /// that user becomes the owner. If they cannot assign the file's group, their own group is
     /// used, with no more permissions than others have.
-    pub(in crate::files) fn as_made_by_user(
+    pub(in crate::files) fn adjust_for_unprivileged_user(
         &self,
         at: &Path,
         attributes: &mut Attributes,
@@ -96,7 +96,7 @@ impl Files<'_> {
     /// Returns true if this user can create a file with group `gid`, through membership or a setgid
     /// parent directory.
     fn can_assign_group(&self, at: &Path, gid: u32) -> bool {
-        let above = at.parent().and_then(|above| self.look(above).ok().flatten());
+        let above = at.parent().and_then(|above| self.stat_resolved(above).ok().flatten());
         above.is_some_and(|above| above.mode & 0o2000 != 0 && above.gid == gid)
             || rustix::process::getgroups()
                 .is_ok_and(|all| all.iter().any(|group| group.as_raw() == gid))
@@ -114,10 +114,10 @@ impl Files<'_> {
     ) -> Result<Change, ModuleError> {
         let mut change = change;
         // If an attribute's current value is only assumed, show it whenever the task declares it.
-        let supposed = before.and_then(|_| self.supposed(at)).unwrap_or_default();
+        let assumed = before.and_then(|_| self.assumed_attributes(at)).unwrap_or_default();
         let was = |is_supposed: bool, value: Value| {
             if is_supposed {
-                Value::unknown(format!("{} may be made by {}", at.display(), supposed.by))
+                Value::unknown(format!("{} may be made by {}", at.display(), assumed.by))
             } else {
                 value
             }
@@ -126,38 +126,38 @@ impl Files<'_> {
             if is_supposed { is_declared } else { is_other }
         };
         if differs(
-            supposed.mode,
+            assumed.mode,
             desired.mode.is_some(),
             before.is_none_or(|b| b.mode != after.mode),
         ) && kind != FileKind::Link
         {
             let will = match &desired.mode {
-                Some(Mode::Symbolic(_)) if supposed.mode => was(true, Value::Null),
+                Some(Mode::Symbolic(_)) if assumed.mode => was(true, Value::Null),
                 _ => mode_text(after.mode).into(),
             };
             change = change.field(
                 "mode",
-                was(supposed.mode, before.map(|b| mode_text(b.mode)).into()),
+                was(assumed.mode, before.map(|b| mode_text(b.mode)).into()),
                 will,
             );
         }
         if differs(
-            supposed.owner,
+            assumed.owner,
             desired.owner.is_some(),
             before.is_none_or(|b| b.uid != after.uid),
         ) {
             let found = before.map(|b| self.host.names().user_name(b.uid)).transpose()?;
             let will = self.host.names().user_name(after.uid)?;
-            change = change.field("owner", was(supposed.owner, found.into()), will);
+            change = change.field("owner", was(assumed.owner, found.into()), will);
         }
         if differs(
-            supposed.group,
+            assumed.group,
             desired.group.is_some(),
             before.is_none_or(|b| b.gid != after.gid),
         ) {
             let found = before.map(|b| self.host.names().group_name(b.gid)).transpose()?;
             let will = self.host.names().group_name(after.gid)?;
-            change = change.field("group", was(supposed.group, found.into()), will);
+            change = change.field("group", was(assumed.group, found.into()), will);
         }
         if before.is_none() && self.may_inherit_group(at) {
             let inherits_mode = kind == FileKind::Directory && desired.mode.is_none();

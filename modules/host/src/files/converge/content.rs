@@ -1,12 +1,12 @@
 //! Compares a regular file with its desired content, and decides how a change shows that content.
 
-use super::steps::state_word;
-use crate::files::content::CoveredText;
+use super::steps::state_name;
+use crate::files::content::RedactedText;
 use crate::files::content::wanted::{
     AS_DECLARED, SHOWN, Written, shown_bytes, shown_digest, shown_path, told_by_digest,
 };
-use crate::files::foresight::expected::Part;
-use crate::files::perform::{Act, Step};
+use crate::files::foresight::expected::PartialContentDiff;
+use crate::files::perform::{Step, StepAction};
 use crate::files::{Content, Desired, FileKind, Files, Stat};
 use crate::formats::digest;
 use crate::large_content::HELD;
@@ -26,7 +26,7 @@ impl Files<'_> {
         desired: &Desired,
     ) -> Result<Vec<Step>, ModuleError> {
         let at = self.resolve(path, desired.follow)?;
-        let before = self.look_or_unknown(&at)?;
+        let before = self.stat_resolved_or_unknown(&at)?;
         match &before {
             None => self.require_directory(path, &at)?,
             Some(Stat { kind: FileKind::File | FileKind::Link, .. }) => {}
@@ -45,10 +45,10 @@ impl Files<'_> {
         let action = if before.is_some() { Action::Update } else { Action::Create };
         let mut change = Change::new(action, "file", shown_path(path));
         if old.is_none() {
-            change = change.field("state", state_word(before.as_ref()), "file");
+            change = change.field("state", state_name(before.as_ref()), "file");
         }
-        let mut act = Act::SetAttributes { is_link: false };
-        if old.is_none_or(|stat| !self.holds(&at, stat, content)) {
+        let mut act = StepAction::SetAttributes { is_link: false };
+        if old.is_none_or(|stat| !self.has_same_content(&at, stat, content)) {
             let written = match content {
                 Content::Bytes(bytes) => Written::Here(bytes.clone()),
                 Content::Blob(hash)
@@ -69,7 +69,9 @@ impl Files<'_> {
             let is_named = self.host.task.is_replayed && matches!(content, Content::Blob(_));
             let part = match (&written, old) {
                 _ if is_named => None,
-                (Written::Here(bytes), Some(stat)) => self.part_of(&at, stat, bytes)?,
+                (Written::Here(bytes), Some(stat)) => {
+                    self.partial_content_diff(&at, stat, bytes)?
+                }
                 _ => None,
             };
             let (shown, lines) = match (part, old) {
@@ -105,8 +107,8 @@ impl Files<'_> {
             if lines.is_some() {
                 change.fields.iter_mut().for_each(|field| field.partial = Some(Partial::Lines));
             }
-            act = Act::Write(written);
-            self.as_made_by_user(&at, &mut attributes, desired);
+            act = StepAction::Write(written);
+            self.adjust_for_unprivileged_user(&at, &mut attributes, desired);
         }
         let change =
             self.with_attributes(change, &at, old, &attributes, FileKind::File, desired)?;
@@ -129,17 +131,17 @@ impl Files<'_> {
     ) -> Result<(Value, Value), ModuleError> {
         let Written::Here(bytes) = written else { return Ok((before, after)) };
         if !is_secret
-            || self.host.memory.module_run.get::<CoveredText>().is_none()
+            || self.host.memory.module_run.get::<RedactedText>().is_none()
             || old.is_some_and(|stat| stat.size > SHOWN)
         {
             return Ok((before, after));
         }
-        let there = if old.is_some() { self.read(at)? } else { None };
-        let covered = self.host.memory.module_run.get::<CoveredText>();
+        let existing = if old.is_some() { self.read(at)? } else { None };
+        let covered = self.host.memory.module_run.get::<RedactedText>();
         Ok(
-            match covered
-                .and_then(|covered| covered.shown(there.as_deref().unwrap_or_default(), bytes))
-            {
+            match covered.and_then(|covered| {
+                covered.redacted_versions(existing.as_deref().unwrap_or_default(), bytes)
+            }) {
                 Some((_, now)) if old.is_none() => (before, after.into_secret_shown_as(now)),
                 Some((then, now)) => {
                     (before.into_secret_shown_as(then), after.into_secret_shown_as(now))
@@ -151,7 +153,7 @@ impl Files<'_> {
 
     /// Returns true if the file at `at` already has this content. Returns false if it is
     /// unreadable.
-    fn holds(&mut self, at: &Path, stat: &Stat, content: &Content) -> bool {
+    fn has_same_content(&mut self, at: &Path, stat: &Stat, content: &Content) -> bool {
         match content {
             Content::Bytes(bytes) if stat.size != bytes.len() as u64 => false,
             Content::Bytes(bytes) if bytes.len() > HELD => {
@@ -170,18 +172,18 @@ impl Files<'_> {
     }
 
     /// Returns the before and after content to display, if only part of the existing file is known.
-    fn part_of(
+    fn partial_content_diff(
         &mut self,
         at: &Path,
         stat: &Stat,
         after: &[u8],
-    ) -> Result<Option<Part>, ModuleError> {
+    ) -> Result<Option<PartialContentDiff>, ModuleError> {
         let known = if self.host.guesses.is_some() && stat.size <= HELD as u64 {
-            self.known_part(at)?
+            self.known_partial_content(at)?
         } else {
             None
         };
-        Ok(known.and_then(|known| self.shown_part(at, &known, after)))
+        Ok(known.and_then(|known| self.partial_content_for_display(at, &known, after)))
     }
 
     fn shown_content(

@@ -2,7 +2,7 @@
 
 use super::attributes::inherit_setgid;
 use crate::files::content::wanted::shown_path;
-use crate::files::perform::{Act, Step};
+use crate::files::perform::{Step, StepAction};
 use crate::files::system::Attributes;
 use crate::files::{Desired, Entry, FileKind, Files, Stat};
 use protocol::change::{Action, Change};
@@ -33,7 +33,7 @@ impl Files<'_> {
         desired: &Desired,
     ) -> Result<Vec<Step>, ModuleError> {
         let at = self.resolve(path, desired.follow)?;
-        let Some(before) = self.look_or_unknown(&at)? else {
+        let Some(before) = self.stat_resolved_or_unknown(&at)? else {
             return Err(ModuleError::failed(format!(
                 "cannot set attributes of {}: it does not exist",
                 path.display()
@@ -43,7 +43,7 @@ impl Files<'_> {
         let change = Change::new(Action::Update, change_kind(before.kind), shown_path(path));
         let change =
             self.with_attributes(change, &at, Some(&before), &attributes, before.kind, desired)?;
-        let act = Act::SetAttributes { is_link: before.kind == FileKind::Link };
+        let act = StepAction::SetAttributes { is_link: before.kind == FileKind::Link };
         Ok(if change.fields.is_empty() {
             Vec::new()
         } else {
@@ -57,7 +57,7 @@ impl Files<'_> {
         desired: &Desired,
     ) -> Result<Vec<Step>, ModuleError> {
         let at = self.resolve(path, desired.follow)?;
-        match self.look_or_unknown(&at)? {
+        match self.stat_resolved_or_unknown(&at)? {
             Some(stat) if stat.kind == FileKind::Directory => {
                 return self.attribute_steps(path, desired);
             }
@@ -81,7 +81,7 @@ impl Files<'_> {
         }
         let mut missing = vec![at.clone()];
         for above in at.ancestors().skip(1) {
-            match self.look_or_unknown(above)? {
+            match self.stat_resolved_or_unknown(above)? {
                 None => missing.push(above.to_path_buf()),
                 // The apply creates it, unless an earlier task has.
                 Some(_) if self.is_assumed(above)? && !self.has_planned_entries(above) => {
@@ -113,7 +113,7 @@ impl Files<'_> {
             );
             let change =
                 self.with_attributes(change, &at, None, &attributes, FileKind::Directory, desired)?;
-            steps.push(Step { at, change, act: Act::MakeDirectory, attributes });
+            steps.push(Step { at, change, act: StepAction::MakeDirectory, attributes });
         }
         Ok(steps)
     }
@@ -125,7 +125,7 @@ impl Files<'_> {
         desired: &Desired,
     ) -> Result<Vec<Step>, ModuleError> {
         let at = self.resolve(path, false)?;
-        let before = self.look_or_unknown(&at)?;
+        let before = self.stat_resolved_or_unknown(&at)?;
         self.require_replaceable(path, &at, before.as_ref())?;
         let old = before.as_ref().filter(|stat| stat.kind == FileKind::Link);
         let mut steps = Vec::new();
@@ -141,14 +141,14 @@ impl Files<'_> {
             let action = if before.is_some() { Action::Update } else { Action::Create };
             let mut change = Change::new(action, "link", shown_path(path));
             if old.is_none() {
-                change = change.field("state", state_word(before.as_ref()), "link");
+                change = change.field("state", state_name(before.as_ref()), "link");
             }
             let was = old.and_then(|stat| stat.target.as_ref()).map(|t| t.display().to_string());
             let change = change.field("target", was, target.display().to_string());
             steps.push(Step {
                 at: at.clone(),
                 change,
-                act: Act::MakeLink(target.to_path_buf()),
+                act: StepAction::MakeLink(target.to_path_buf()),
                 attributes,
             });
         }
@@ -170,14 +170,14 @@ impl Files<'_> {
         desired: &Desired,
     ) -> Result<Vec<Step>, ModuleError> {
         let (at, from) = (self.resolve(path, false)?, self.resolve(source, true)?);
-        let Some(origin) = self.look_or_unknown(&from)? else {
+        let Some(origin) = self.stat_resolved_or_unknown(&from)? else {
             return Err(ModuleError::failed(format!(
                 "cannot link {} to {}: that file does not exist",
                 path.display(),
                 source.display()
             )));
         };
-        let before = self.look_or_unknown(&at)?;
+        let before = self.stat_resolved_or_unknown(&at)?;
         self.require_replaceable(path, &at, before.as_ref())?;
         if before.as_ref().is_some_and(|stat| self.is_same_file(&at, stat, &from, &origin)) {
             return if has_attributes(desired) {
@@ -189,7 +189,7 @@ impl Files<'_> {
         let attributes = self.attributes(&from, desired, Some(&origin), FileKind::File)?;
         let action = if before.is_some() { Action::Update } else { Action::Create };
         let change = Change::new(action, "link", shown_path(path))
-            .field("state", state_word(before.as_ref()), "hard")
+            .field("state", state_name(before.as_ref()), "hard")
             .field("target", Value::Null, source.display().to_string());
         let change = if has_attributes(desired) {
             self.with_attributes(
@@ -203,12 +203,12 @@ impl Files<'_> {
         } else {
             change
         };
-        Ok(vec![Step { at, change, act: Act::MakeHardLink(from), attributes }])
+        Ok(vec![Step { at, change, act: StepAction::MakeHardLink(from), attributes }])
     }
 
     fn absent_steps(&mut self, path: &Path) -> Result<Vec<Step>, ModuleError> {
         let at = self.resolve(path, false)?;
-        let Some(before) = self.look_or_unknown(&at)? else { return Ok(Vec::new()) };
+        let Some(before) = self.stat_resolved_or_unknown(&at)? else { return Ok(Vec::new()) };
         if at == Path::new("/") {
             return Err(ModuleError::failed("will not remove /, the whole system"));
         }
@@ -226,13 +226,13 @@ impl Files<'_> {
             in_place: false,
             flags: None,
         };
-        Ok(vec![Step { at, change, act: Act::Remove, attributes }])
+        Ok(vec![Step { at, change, act: StepAction::Remove, attributes }])
     }
 
     /// Fails unless the parent of `at` is a directory; `path` is the name for messages.
     pub(super) fn require_directory(&mut self, path: &Path, at: &Path) -> Result<(), ModuleError> {
         let Some(directory) = at.parent() else { return Ok(()) };
-        match self.look_or_unknown(directory)? {
+        match self.stat_resolved_or_unknown(directory)? {
             Some(stat) if stat.kind == FileKind::Directory => Ok(()),
             Some(other) => Err(ModuleError::failed(format!(
                 "cannot write {}: {} is a {}",
@@ -245,7 +245,7 @@ impl Files<'_> {
                 path.display(),
                 directory.display()
             ))
-            .hint("make it first with the module `file` and `state: directory`")
+            .hint("create it first with the module `file` and `state: directory`")
             .into()),
         }
     }
@@ -265,11 +265,11 @@ impl Files<'_> {
                 Ok(())
             }
             Some(FileKind::Directory) => Err(ModuleError::failed(format!(
-                "cannot put a link at {}: it is a directory and not empty",
+                "cannot create a link at {}: it is a directory and not empty",
                 path.display()
             ))),
             Some(other) => Err(ModuleError::failed(format!(
-                "cannot put a link at {}: it is a {}",
+                "cannot create a link at {}: it is a {}",
                 path.display(),
                 other.word()
             ))),
@@ -306,6 +306,6 @@ fn change_kind(kind: FileKind) -> &'static str {
     }
 }
 
-pub(super) fn state_word(before: Option<&Stat>) -> &'static str {
+pub(super) fn state_name(before: Option<&Stat>) -> &'static str {
     before.map_or("absent", |stat| stat.kind.word())
 }

@@ -138,7 +138,7 @@ pub fn refuse_utf16(path: &Path, bytes: &[u8]) -> Result<(), ModuleError> {
     }
     let failure =
         Failure::new(format!("{} is in UTF-16: lines in UTF-8 would damage it", path.display()));
-    Err(failure.hint("give `encoding: utf-16` where the module takes it, or turn the file into UTF-8 with `iconv`").into())
+    Err(failure.hint("set `encoding: utf-16` if the module supports it, or convert the file to UTF-8 with `iconv`").into())
 }
 
 /// Returns the most common line ending in a text.
@@ -176,9 +176,10 @@ pub fn one(text: &str) -> Result<&str, ModuleError> {
 pub fn field(text: &str, separates: impl Fn(char) -> bool) -> Result<&str, ModuleError> {
     let line = one(text)?;
     match line.chars().find(|c| separates(*c)) {
-        Some(c) => {
-            Err(refused(text, &format!("may not hold {c:?}, which separates the fields of a line")))
-        }
+        Some(c) => Err(refused(
+            text,
+            &format!("must not contain {c:?}, which separates the fields of a line"),
+        )),
         None => Ok(line),
     }
 }
@@ -224,7 +225,7 @@ pub fn blamed(halt: ModuleError, module: &str, given: &Map) -> ModuleError {
 fn source_argument(text: &str, given: &Map) -> Option<String> {
     let breaks = |part: &str| bare(part).contains(['\n', '\r', '\0']);
     let named = |is: &dyn Fn(&str) -> bool| {
-        given.iter().find(|(_, value)| any(value, is)).map(|(name, _)| name.to_string())
+        given.iter().find(|(_, value)| any_string(value, is)).map(|(name, _)| name.to_string())
     };
     named(&|part| bare(part) == bare(text))
         .or_else(|| named(&|part| breaks(part) && text.contains(bare(part))))
@@ -233,11 +234,13 @@ fn source_argument(text: &str, given: &Map) -> Option<String> {
 }
 
 /// Returns true if any string in a value, at any depth and keys included, satisfies `is`.
-fn any(value: &Value, is: &dyn Fn(&str) -> bool) -> bool {
+fn any_string(value: &Value, is: &dyn Fn(&str) -> bool) -> bool {
     match value.reveal() {
         Value::Str(text) => is(text),
-        Value::List(items) => items.iter().any(|item| any(item, is)),
-        Value::Map(pairs) => pairs.iter().any(|(key, value)| any(key, is) || any(value, is)),
+        Value::List(items) => items.iter().any(|item| any_string(item, is)),
+        Value::Map(pairs) => {
+            pairs.iter().any(|(key, value)| any_string(key, is) || any_string(value, is))
+        }
         _ => false,
     }
 }
@@ -245,15 +248,15 @@ fn any(value: &Value, is: &dyn Fn(&str) -> bool) -> bool {
 /// Returns a module's arguments with one final line break, as left by YAML's `>` and `|`, removed
 /// from every string. Intended for modules whose values are lines or parts of a line.
 pub fn unended(given: &Map) -> Map {
-    given.iter().map(|(name, value)| (name.clone(), without_end(value))).collect()
+    given.iter().map(|(name, value)| (name.clone(), without_line_ending(value))).collect()
 }
 
-fn without_end(value: &Value) -> Value {
+fn without_line_ending(value: &Value) -> Value {
     match value {
         Value::Str(text) if text.ends_with('\n') => Value::str(bare(text)),
-        Value::List(items) => Value::list(items.iter().map(without_end)),
+        Value::List(items) => Value::list(items.iter().map(without_line_ending)),
         Value::Map(pairs) => Value::Map(unended(pairs).into()),
-        Value::Secret(hidden) => without_end(hidden).into_secret(),
+        Value::Secret(hidden) => without_line_ending(hidden).into_secret(),
         other => other.clone(),
     }
 }
@@ -299,10 +302,10 @@ mod tests {
         for text in ["a\nb", "a\n\n", "a\rb", "a\0b"] {
             assert!(why(one(text)).contains("has to be one line"), "{text:?}");
         }
-        assert!(why(field("a:b", |c| c == ':')).contains("may not hold ':'"));
+        assert!(why(field("a:b", |c| c == ':')).contains("must not contain ':'"));
         assert!(
             why(word("#a")).contains("must not be a comment")
-                && why(word("a b")).contains("may not hold")
+                && why(word("a b")).contains("must not contain")
         );
     }
 

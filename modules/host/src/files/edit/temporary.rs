@@ -33,7 +33,7 @@ impl Host {
             // Each `RandomState` has its own random keys.
             let random = RandomState::new().build_hasher().finish() as u32;
             let path = within.join(format!("{prefix}{random:08x}{suffix}"));
-            let made = match directory {
+            let created = match directory {
                 true => DirBuilder::new().mode(0o700).create(&path),
                 false => OpenOptions::new()
                     .write(true)
@@ -42,7 +42,7 @@ impl Host {
                     .open(&path)
                     .map(drop),
             };
-            match made {
+            match created {
                 Ok(()) => return Ok(Some(path)),
                 Err(e) if e.kind() == ErrorKind::AlreadyExists => {}
                 Err(e) => {

@@ -15,7 +15,7 @@ use std::path::Path;
 
 /// What a change displays for partly known content: the old value and, if the task edits part of
 /// the file, the new lines.
-pub(in crate::files) type Part = (Value, Option<Vec<u8>>);
+pub(in crate::files) type PartialContentDiff = (Value, Option<Vec<u8>>);
 
 /// The earlier task that may have produced a step's file, as a noun phrase.
 pub(in crate::files) struct Origin {
@@ -31,8 +31,8 @@ impl Files<'_> {
     /// `None`, depending on this run's `Assumption`.
     ///
     /// # Errors
-    /// Returns `ModuleError::Unknown` if the module is not running under `Host::guess`.
-    pub(in crate::files) fn guess(
+    /// Returns `ModuleError::Unknown` if the module is not running under `Host::assumed_stat`.
+    pub(in crate::files) fn assumed_stat(
         &mut self,
         at: &Path,
         by: &str,
@@ -76,7 +76,7 @@ impl Files<'_> {
     /// Fails on an I/O error.
     pub(in crate::files) fn is_assumed(&self, at: &Path) -> Result<bool, ModuleError> {
         Ok(self.host.guesses.as_ref().is_some_and(|guesses| guesses.paths.contains_key(at))
-            && self.look(at)?.is_none())
+            && self.stat_resolved(at)?.is_none())
     }
 
     /// Returns true if the plan cannot tell whether a new path's parent directory has the setgid
@@ -87,7 +87,7 @@ impl Files<'_> {
         is_guessed
             && at
                 .parent()
-                .and_then(|parent| self.supposed(parent))
+                .and_then(|parent| self.assumed_attributes(parent))
                 .is_some_and(|supposed| supposed.mode)
     }
 
@@ -120,8 +120,8 @@ impl Files<'_> {
     ///
     /// # Errors
     /// Returns `ModuleError::Unknown` if the content is uncertain and the module is not running
-    /// under `Host::guess`.
-    pub(in crate::files) fn known_part(
+    /// under `Host::assumed_stat`.
+    pub(in crate::files) fn known_partial_content(
         &mut self,
         at: &Path,
     ) -> Result<Option<LargeContent>, ModuleError> {
@@ -161,19 +161,19 @@ impl Files<'_> {
 
     /// Returns what a change displays for a partly known file: an unknown old value and, if the
     /// file is assumed to exist, the added lines. Returns `None` if the content is fully known.
-    pub(in crate::files) fn shown_part(
+    pub(in crate::files) fn partial_content_for_display(
         &self,
         at: &Path,
         known: &[u8],
         after: &[u8],
-    ) -> Option<Part> {
+    ) -> Option<PartialContentDiff> {
         let guesses = self.host.guesses.as_ref()?;
         let by = guesses.parts.get(at)?;
         let before = Value::unknown(format!("what {} holds depends on {by}", at.display()));
-        let shown = || match (new_lines(known, after), &guesses.told) {
+        let shown = || match (new_lines(known, after), &guesses.edit_description) {
             (new, _) if !new.is_empty() => new,
             // If lines are only removed, show the module's description of the edit.
-            (_, Some(told)) => told.clone().into_bytes(),
+            (_, Some(description)) => description.clone().into_bytes(),
             _ => after.to_vec(),
         };
         Some((before, (guesses.how == Assumption::There).then(shown)))
@@ -181,7 +181,7 @@ impl Files<'_> {
 
     /// In a plan, returns which of a path's mode, owner and group are only assumed, and what may
     /// have set them. Returns `None` if all are known.
-    pub(in crate::files) fn supposed(&self, at: &Path) -> Option<Supposed> {
+    pub(in crate::files) fn assumed_attributes(&self, at: &Path) -> Option<Supposed> {
         if self.host.live {
             return None;
         }
@@ -199,19 +199,19 @@ impl Files<'_> {
 
     /// In a plan, returns the earlier task that may have created the step's path, or the rest of
     /// its content, if any. Must be called before the step is stored in the overlay.
-    pub(in crate::files) fn brought_by(&self, step: &Step) -> Option<Origin> {
+    pub(in crate::files) fn possible_creator(&self, step: &Step) -> Option<Origin> {
         if self.host.live {
             return None;
         }
         let guesses = self.host.guesses.as_ref();
         // The file exists in the plan or on the host, but an earlier task may change its content.
-        let is_there = |guesses: &Guesses| match self.host.overlay.lookup(&step.at) {
+        let exists = |guesses: &Guesses| match self.host.overlay.lookup(&step.at) {
             OverlayEntry::There(_) => true,
             OverlayEntry::Missing => false,
             _ => !guesses.paths.contains_key(&step.at),
         };
         if let Some(by) = guesses
-            .filter(|guesses| is_there(guesses))
+            .filter(|guesses| exists(guesses))
             .and_then(|guesses| guesses.parts.get(&step.at))
         {
             return Some(Origin { by: by.clone(), is_rest: true });
@@ -222,7 +222,7 @@ impl Files<'_> {
             let overlay = &self.host.overlay;
             let is_new = step.change.action == Action::Create
                 && step.at.ancestors().any(|above| overlay.presumed.contains(above));
-            if is_new { overlay.plausible_maker_since(0, &step.at) } else { None }
+            if is_new { overlay.plausible_creator_since(0, &step.at) } else { None }
         };
         guessed.or_else(presumed).map(|by| Origin { by: by.to_owned(), is_rest: false })
     }
@@ -230,7 +230,7 @@ impl Files<'_> {
     /// Returns the step's change with its old values marked unknown if `by` may have created the
     /// path, and records in the overlay what stays uncertain. Must be called after the step is
     /// stored there.
-    pub(in crate::files) fn marked(
+    pub(in crate::files) fn with_unknown_old_values(
         &mut self,
         step: &Step,
         Origin { by, is_rest }: Origin,
@@ -278,10 +278,10 @@ impl Files<'_> {
 
     /// Returns which attributes of a planned path are only assumed, and true if its content is
     /// unknown until apply.
-    pub(crate) fn uncertain(&mut self, path: &Path) -> (Supposed, bool) {
+    pub(crate) fn uncertain_attributes(&mut self, path: &Path) -> (Supposed, bool) {
         let at = self.resolve(path, false).unwrap_or_else(|_| path.to_path_buf());
         (
-            self.supposed(&at).unwrap_or_default(),
+            self.assumed_attributes(&at).unwrap_or_default(),
             !self.host.live && self.host.overlay.open.contains_key(&at),
         )
     }
@@ -289,7 +289,7 @@ impl Files<'_> {
     /// Returns a possible content change for a partly known file whose known part the task leaves
     /// unchanged; only the apply can tell whether it changes. Returns `None` if there is no such
     /// uncertainty.
-    pub(in crate::files) fn left_open(
+    pub(in crate::files) fn possible_content_change(
         &mut self,
         path: &Path,
         desired: &Desired,
@@ -306,8 +306,8 @@ impl Files<'_> {
         };
         let is_known = matches!(self.host.overlay.lookup(&at), OverlayEntry::There(node) if matches!(&node.kind, NodeKind::File(bytes) if !bytes.is_empty()));
         let unknown = Value::unknown(format!("what {} holds depends on {by}", at.display()));
-        let after = match &guesses.told {
-            Some(told) => Value::str(told),
+        let after = match &guesses.edit_description {
+            Some(description) => Value::str(description),
             // A line that the plan has already written is certain to be present.
             None if is_known => return Ok(None),
             None => unknown.clone(),
@@ -368,13 +368,13 @@ impl Host {
 
 /// Returns the lines of `after` that are not in `known`.
 fn new_lines(known: &[u8], after: &[u8]) -> Vec<u8> {
-    let mut there: HashMap<&[u8], usize> = HashMap::new();
+    let mut known_counts: HashMap<&[u8], usize> = HashMap::new();
     for line in known.split_inclusive(|byte| *byte == b'\n') {
-        *there.entry(line).or_default() += 1;
+        *known_counts.entry(line).or_default() += 1;
     }
     let mut new = Vec::new();
     for line in after.split_inclusive(|byte| *byte == b'\n') {
-        match there.get_mut(line) {
+        match known_counts.get_mut(line) {
             Some(left) if *left > 0 => *left -= 1,
             _ => new.extend_from_slice(line),
         }

@@ -13,7 +13,7 @@ const ACCOUNT_DATABASE_FILES: [&str; 3] = ["passwd", "group", "nsswitch.conf"];
 
 /// Cached lookups, which stay valid until something other than a regular file changes.
 #[derive(Debug, Default)]
-pub(crate) struct Passage {
+pub(crate) struct TraversalCache {
     /// The most recent directory and its resolved path.
     folder: RefCell<Option<(PathBuf, PathBuf)>>,
     /// User and group names, keyed by database and ID.
@@ -26,10 +26,10 @@ impl Host {
     /// apply.
     pub fn pass_through<T>(&mut self, work: impl FnOnce(&mut Host) -> T) -> T {
         if !self.live {
-            self.memory.module_run.set(Passage::default());
+            self.memory.module_run.set(TraversalCache::default());
         }
         let done = work(self);
-        self.memory.module_run.take::<Passage>();
+        self.memory.module_run.take::<TraversalCache>();
         done
     }
 
@@ -41,20 +41,20 @@ impl Host {
             change.kind == "file" && !ACCOUNT_DATABASE_FILES.iter().any(|other| name == *other)
         };
         if let Some(passage) =
-            self.memory.module_run.get_mut::<Passage>().filter(|_| !is_plain(change))
+            self.memory.module_run.get_mut::<TraversalCache>().filter(|_| !is_plain(change))
         {
-            *passage = Passage::default();
+            *passage = TraversalCache::default();
         }
     }
 
     /// Returns the name that `pass_through` has cached for a user or group ID, if any.
-    pub(crate) fn known_name(&self, database: &'static str, id: u32) -> Option<String> {
-        self.memory.module_run.get::<Passage>()?.names.get(&(database, id)).cloned()
+    pub(crate) fn cached_account_name(&self, database: &'static str, id: u32) -> Option<String> {
+        self.memory.module_run.get::<TraversalCache>()?.names.get(&(database, id)).cloned()
     }
 
     /// Caches the name of a user or group ID while `pass_through` runs.
-    pub(crate) fn know_name(&mut self, database: &'static str, id: u32, name: &str) {
-        if let Some(passage) = self.memory.module_run.get_mut::<Passage>() {
+    pub(crate) fn cache_account_name(&mut self, database: &'static str, id: u32, name: &str) {
+        if let Some(passage) = self.memory.module_run.get_mut::<TraversalCache>() {
             passage.names.insert((database, id), name.to_owned());
         }
     }
@@ -63,20 +63,20 @@ impl Host {
 impl Files<'_> {
     /// Returns the resolved parent directory and the file name of `path`, if `pass_through` has
     /// cached that parent.
-    pub(in crate::files) fn known_folder<'p>(
+    pub(in crate::files) fn cached_parent<'p>(
         &self,
         path: &'p Path,
     ) -> Option<(PathBuf, &'p std::ffi::OsStr)> {
-        let known = self.host.memory.module_run.get::<Passage>()?.folder.borrow();
+        let known = self.host.memory.module_run.get::<TraversalCache>()?.folder.borrow();
         let (folder, at) = known.as_ref()?;
         (path.parent()? == folder).then(|| Some((at.clone(), path.file_name()?)))?
     }
 
     /// Caches the parent of `at` as the resolved parent of the absolute `path` while `pass_through`
     /// runs.
-    pub(in crate::files) fn know_folder(&self, path: &Path, at: &Path) {
+    pub(in crate::files) fn cache_parent(&self, path: &Path, at: &Path) {
         let Some(passage) =
-            self.host.memory.module_run.get::<Passage>().filter(|_| path.is_absolute())
+            self.host.memory.module_run.get::<TraversalCache>().filter(|_| path.is_absolute())
         else {
             return;
         };
@@ -88,7 +88,7 @@ impl Files<'_> {
 
 #[cfg(test)]
 mod tests {
-    use super::Passage;
+    use super::TraversalCache;
     use crate::files::{Content, Desired, Entry};
     use crate::test_support::TestHost;
 
@@ -112,7 +112,7 @@ mod tests {
                     && host.files().stat(&other.join("c")).unwrap().is_some()
             );
         });
-        assert!(bench.host.memory.module_run.get::<Passage>().is_none());
+        assert!(bench.host.memory.module_run.get::<TraversalCache>().is_none());
     }
 
     #[test]
@@ -122,13 +122,17 @@ mod tests {
         std::fs::create_dir(&folder).unwrap();
         bench.host.pass_through(|host| {
             let name = host.names().user_name(0).unwrap();
-            assert_eq!(host.known_name("passwd", 0), Some(name.clone()));
+            assert_eq!(host.cached_account_name("passwd", 0), Some(name.clone()));
             let desired =
                 Desired { entry: Some(Entry::File(Content::of("x"))), ..Desired::default() };
             host.files().converge(&folder.join("file"), &desired).unwrap();
-            assert_eq!(host.known_name("passwd", 0), Some(name));
+            assert_eq!(host.cached_account_name("passwd", 0), Some(name));
             host.files().converge(&folder.join("passwd"), &desired).unwrap();
-            assert_eq!(host.known_name("passwd", 0), None, "it may say something else now");
+            assert_eq!(
+                host.cached_account_name("passwd", 0),
+                None,
+                "it may say something else now"
+            );
         });
     }
 }

@@ -2,7 +2,7 @@
 //! if its apply would.
 
 use crate::calls::is_mounted;
-use crate::files::perform::{Act, Step};
+use crate::files::perform::{Step, StepAction};
 use crate::files::system::failed;
 use crate::files::{FileKind, Files, Stat, remove};
 use crate::overlay::makers::HostObject;
@@ -20,7 +20,7 @@ const IMMUTABLE_OR_APPEND_ONLY: u32 = 0x10 | 0x20;
 impl Files<'_> {
     /// Fails in a plan with the error that the apply would get for this step (permissions,
     /// read-only mount, immutable file), unless an earlier task may have made it possible.
-    pub(in crate::files) fn require_possible(
+    pub(in crate::files) fn require_step_permitted(
         &mut self,
         step: &Step,
         before: Option<&Stat>,
@@ -29,7 +29,7 @@ impl Files<'_> {
         if self.host.overlay.maker_of(HostObject::Path(&step.at)).is_some() {
             return Ok(());
         }
-        let is_tree = matches!(step.act, Act::Remove)
+        let is_tree = matches!(step.act, StepAction::Remove)
             && before.is_some_and(|stat| stat.inode != 0 && stat.kind == FileKind::Directory);
         // The plan may have changed the attributes.
         let as_found =
@@ -39,11 +39,15 @@ impl Files<'_> {
             .and_then(|at| remove::first_immutable_path(at))
             .filter(as_found)
         {
-            return Err(failed(step.act.doing(), &step.at, &remove::refusal(&fixed)));
+            return Err(failed(
+                step.act.description(),
+                &step.at,
+                &remove::contains_mounts_error(&fixed),
+            ));
         }
         match self.predicted_errno(step, before) {
             Some(why) => Err(failed(
-                step.act.doing(),
+                step.act.description(),
                 &step.at,
                 &io::Error::from_raw_os_error(why.raw_os_error()),
             )),
@@ -55,14 +59,16 @@ impl Files<'_> {
     /// `EACCES`), or `None` if no obstacle is found.
     fn predicted_errno(&self, step: &Step, before: Option<&Stat>) -> Option<Errno> {
         let Step { at, change, act, attributes } = step;
-        let dresses = matches!(act, Act::SetAttributes { .. });
+        let dresses = matches!(act, StepAction::SetAttributes { .. });
         let above =
             at.parent().filter(|above| !dresses && above.is_dir() && self.is_preexisting(above));
         // Only existing entries can block the step, although the plan may have changed their
         // attributes. Entries that the plan created are modifiable.
-        let there = before.filter(|stat| stat.inode != 0);
+        let existing = before.filter(|stat| stat.inode != 0);
         let mounts = self.host.overlay.states_of("mount").next().is_some();
-        if !mounts && [above, there.map(|_| at.as_path())].into_iter().flatten().any(is_read_only) {
+        if !mounts
+            && [above, existing.map(|_| at.as_path())].into_iter().flatten().any(is_read_only)
+        {
             return Some(Errno::ROFS);
         }
         let is_fixed = |path: &Path, stat: &Stat| {
@@ -70,18 +76,22 @@ impl Files<'_> {
         };
         // The attributes themselves can always be changed.
         let only_flags = dresses && change.fields.iter().all(|field| field.name == "attributes");
-        if there.is_some_and(|stat| !only_flags && is_fixed(at, stat)) {
+        if existing.is_some_and(|stat| !only_flags && is_fixed(at, stat)) {
             return Some(Errno::PERM);
         }
-        let folder = above.and_then(|above| Some((above, self.look(above).ok().flatten()?)));
+        let folder =
+            above.and_then(|above| Some((above, self.stat_resolved(above).ok().flatten()?)));
         if folder.as_ref().is_some_and(|(above, stat)| is_fixed(above, stat)) {
             return Some(Errno::PERM);
         }
-        let replaces = matches!(act, Act::Write(_) | Act::MakeLink(_) | Act::MakeHardLink(_));
+        let replaces = matches!(
+            act,
+            StepAction::Write(_) | StepAction::MakeLink(_) | StepAction::MakeHardLink(_)
+        );
         let user = rustix::process::geteuid();
         if !user.is_root() {
             // Only root can change a file's owner, or modify another user's file.
-            let owner = there.map_or(user.as_raw(), |stat| stat.uid);
+            let owner = existing.map_or(user.as_raw(), |stat| stat.uid);
             let others = dresses
                 && owner != user.as_raw()
                 && change.fields.iter().any(|field| field.name == "mode" || field.name == "group");
@@ -92,7 +102,7 @@ impl Files<'_> {
         if attributes.in_place {
             return None;
         }
-        if replaces && !mounts && there.is_some() && is_mounted(at) {
+        if replaces && !mounts && existing.is_some() && is_mounted(at) {
             return Some(Errno::BUSY);
         }
         let refused = |above: &Path| {

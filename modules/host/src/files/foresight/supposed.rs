@@ -84,7 +84,7 @@ impl Host {
         filled_by: Option<&str>,
     ) -> Result<(), ModuleError> {
         let at = self.files().followed(path)?;
-        let (mode, uid, gid, times) = match self.files().look(&at)? {
+        let (mode, uid, gid, times) = match self.files().stat_resolved(&at)? {
             Some(stat) => (stat.mode, stat.uid, stat.gid, (stat.times.0, stat.times.1)),
             None => (0o755, 0, 0, (0.0, 0.0)),
         };
@@ -120,7 +120,7 @@ impl Host {
         let guesses = self.guesses.take();
         match &done {
             Ok(_) => {
-                self.overlay.presume_since(&before.certain);
+                self.overlay.presume_new_since(&before.certain);
                 // Partly known content may have been copied to another file.
                 if let Some(by) = guesses.and_then(|guesses| guesses.parts.into_values().next()) {
                     let mut changes = std::mem::take(&mut self.changes.pending);
@@ -158,7 +158,7 @@ impl Host {
         mut change: Change,
         thing: HostObject<'_>,
     ) -> Change {
-        if let Some(by) = self.overlay.package_with(thing).filter(|_| !self.live) {
+        if let Some(by) = self.overlay.package_providing(thing).filter(|_| !self.live) {
             for field in &mut change.fields {
                 field.before = Value::unknown(format!("{by} comes first"));
             }
@@ -199,7 +199,7 @@ impl Host {
     /// enough of the file's content for a diff.
     pub fn in_words(&mut self, what: impl FnOnce() -> String) {
         if let Some(guesses) = &mut self.guesses {
-            guesses.told = Some(what());
+            guesses.edit_description = Some(what());
         }
     }
 
@@ -210,7 +210,7 @@ impl Host {
         &mut self,
         work: impl FnOnce(&mut Host) -> Result<T, ModuleError>,
     ) -> Option<String> {
-        if self.live || self.overlay.presumed.is_empty() && !self.overlay.starts_something() {
+        if self.live || self.overlay.presumed.is_empty() && !self.overlay.starts_any_service() {
             return None;
         }
         let overlay = self.overlay.clone();

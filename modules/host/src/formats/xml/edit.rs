@@ -1,7 +1,7 @@
 //! Edits the parts of an XML document that an XPath expression selects, creating missing nodes if
 //! needed.
 
-use super::evaluate::{Found, Item, Spaces, evaluate, space_of};
+use super::evaluate::{Found, Item, Namespaces, evaluate, namespace_of};
 use super::tree::{Id, Kind, Name, Reading, Tree, is_name};
 use super::xpath::{Axis, Expression, Path, Step, Test};
 use protocol::value::Value;
@@ -11,7 +11,7 @@ pub struct Editor<'a> {
     /// The document.
     pub tree: Tree,
     /// Namespace URIs, keyed by prefix.
-    pub spaces: &'a Spaces,
+    pub spaces: &'a Namespaces,
     /// The expression as written in the task, for messages.
     pub shown: &'a str,
 }
@@ -126,7 +126,7 @@ impl Editor<'_> {
             for parent in
                 parents.iter().filter(|item| item.attribute.is_none()).map(|item| item.node)
             {
-                let child = self.spawn(parent, &last)?;
+                let child = self.create_element(parent, &last)?;
                 self.tree.set_text(child, value);
             }
             return Ok(());
@@ -172,7 +172,7 @@ impl Editor<'_> {
                 let name = self.name_of(&step)?;
                 self.tree.set_attribute(parent, name, "");
             } else {
-                self.spawn(parent, &step)?;
+                self.create_element(parent, &step)?;
             }
         }
         match self.evaluate_at(&expression, at)? {
@@ -185,13 +185,13 @@ impl Editor<'_> {
         let Test::Name(prefix, local) = &step.test else {
             return Err(self.cannot_create_message());
         };
-        let space = space_of(self.spaces, prefix)?.map(str::to_string);
+        let space = namespace_of(self.spaces, prefix)?.map(str::to_string);
         Ok(Name { prefix: prefix.clone(), local: local.clone(), space })
     }
 
     /// Appends the element that a step names to `parent`, makes it satisfy the step's predicates,
     /// and returns it.
-    fn spawn(&mut self, parent: Id, step: &Step) -> Result<Id, String> {
+    fn create_element(&mut self, parent: Id, step: &Step) -> Result<Id, String> {
         let child = self.name_of(step)?;
         let child = self.tree.add_element(child);
         self.tree.append(parent, child);
@@ -201,11 +201,11 @@ impl Editor<'_> {
 
     /// Returns unattached deep copies of `children`, in which elements without a namespace take the
     /// default namespace of `place`.
-    fn copies(&mut self, children: &[Id], place: Id) -> Vec<Id> {
+    fn deep_copies(&mut self, children: &[Id], place: Id) -> Vec<Id> {
         let source = self.tree.clone();
         let copies: Vec<Id> =
-            children.iter().map(|child| self.tree.graft(&source, *child)).collect();
-        copies.iter().for_each(|copy| self.tree.settle_in(*copy, place));
+            children.iter().map(|child| self.tree.import_node(&source, *child)).collect();
+        copies.iter().for_each(|copy| self.tree.inherit_default_namespace(*copy, place));
         copies
     }
 
@@ -218,7 +218,7 @@ impl Editor<'_> {
         beside: Option<bool>,
     ) -> Result<(), String> {
         for target in self.elements(expression)? {
-            let copies = self.copies(children, target);
+            let copies = self.deep_copies(children, target);
             let (parent, at) = match beside {
                 None => (target, self.tree.nodes[target].children.len()),
                 Some(after) => {
@@ -257,9 +257,9 @@ impl Editor<'_> {
                 |id: &Id| !matches!(self.tree.nodes[*id].kind, Kind::Text(_) | Kind::Cdata(_));
             let old: Vec<Id> =
                 self.tree.nodes[target].children.iter().copied().filter(inside).collect();
-            let children = self.copies(children, target);
+            let children = self.deep_copies(children, target);
             if old.len() == children.len()
-                && old.iter().zip(&children).all(|(one, other)| self.same(*one, *other))
+                && old.iter().zip(&children).all(|(one, other)| self.elements_equal(*one, *other))
             {
                 continue;
             }
@@ -271,7 +271,7 @@ impl Editor<'_> {
 
     /// Returns true if two elements have equal names, attributes, leading text and child elements.
     /// Content between child elements is ignored.
-    fn same(&self, one: Id, other: Id) -> bool {
+    fn elements_equal(&self, one: Id, other: Id) -> bool {
         let elements = |id: Id| -> Vec<Id> {
             self.tree.nodes[id]
                 .children
@@ -294,7 +294,7 @@ impl Editor<'_> {
             && (text(one) == text(other)
                 || !inner.is_empty() && text(one).trim() == text(other).trim())
             && inner.len() == wished.len()
-            && inner.iter().zip(&wished).all(|(one, other)| self.same(*one, *other))
+            && inner.iter().zip(&wished).all(|(one, other)| self.elements_equal(*one, *other))
     }
 
     /// Builds an unattached element from a task's value: a name, `{name: text}` or
@@ -354,7 +354,7 @@ impl Editor<'_> {
     pub fn literal(&mut self, text: &str) -> Result<Id, String> {
         let other = Tree::parse(text, Reading::default())
             .map_err(|why| format!("Error while parsing child element: {why}"))?;
-        Ok(self.tree.graft(&other, other.root()))
+        Ok(self.tree.import_node(&other, other.root()))
     }
 
     /// Parses `prefix:local` or `local` into a name and resolves its namespace prefix.
@@ -363,7 +363,7 @@ impl Editor<'_> {
             return Err(format!("Invalid name '{word}'"));
         }
         let (prefix, local) = word.split_once(':').unwrap_or(("", word));
-        let space = space_of(self.spaces, prefix)?.map(str::to_string);
+        let space = namespace_of(self.spaces, prefix)?.map(str::to_string);
         Ok(Name { prefix: prefix.to_string(), local: local.to_string(), space })
     }
 }

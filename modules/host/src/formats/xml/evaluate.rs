@@ -33,7 +33,7 @@ pub enum Found {
 }
 
 /// Pairs of a prefix used in expressions and its namespace URI.
-pub(crate) type Spaces = [(String, String)];
+pub(crate) type Namespaces = [(String, String)];
 
 /// Evaluates an XPath expression with `from` as the context node.
 ///
@@ -42,7 +42,7 @@ pub(crate) type Spaces = [(String, String)];
 /// set is not.
 pub fn evaluate(
     tree: &Tree,
-    spaces: &Spaces,
+    spaces: &Namespaces,
     expression: &Expression,
     from: Id,
 ) -> Result<Found, String> {
@@ -61,7 +61,10 @@ fn number(tree: &Tree, id: Id, next: &mut usize, order: &mut [usize]) {
 }
 
 /// Resolves a prefix to its namespace URI.
-pub(crate) fn space_of<'a>(spaces: &'a Spaces, prefix: &str) -> Result<Option<&'a str>, String> {
+pub(crate) fn namespace_of<'a>(
+    spaces: &'a Namespaces,
+    prefix: &str,
+) -> Result<Option<&'a str>, String> {
     match prefix {
         "" => Ok(None),
         "xml" => Ok(Some("http://www.w3.org/XML/1998/namespace")),
@@ -81,7 +84,7 @@ struct Context {
 
 struct Evaluator<'a> {
     tree: &'a Tree,
-    spaces: &'a Spaces,
+    spaces: &'a Namespaces,
     /// The document-order position of each node.
     order: Vec<usize>,
 }
@@ -106,10 +109,10 @@ impl Evaluator<'_> {
             }
             Expression::Call(name, given) => self.call(name, given, context)?,
             Expression::Binary("or", left, right) => Found::Bool(
-                truth(&self.value(left, context)?) || truth(&self.value(right, context)?),
+                to_boolean(&self.value(left, context)?) || to_boolean(&self.value(right, context)?),
             ),
             Expression::Binary("and", left, right) => Found::Bool(
-                truth(&self.value(left, context)?) && truth(&self.value(right, context)?),
+                to_boolean(&self.value(left, context)?) && to_boolean(&self.value(right, context)?),
             ),
             Expression::Binary("|", left, right) => {
                 let mut items = self.items(left, context)?;
@@ -141,7 +144,7 @@ impl Evaluator<'_> {
     fn items(&self, expression: &Expression, context: &Context) -> Result<Vec<Item>, String> {
         match self.value(expression, context)? {
             Found::Items(items) => Ok(items),
-            _ => Err("Invalid expression: nodes are wanted".into()),
+            _ => Err("Invalid expression: expected a node set".into()),
         }
     }
 
@@ -184,7 +187,7 @@ impl Evaluator<'_> {
         for (at, item) in items.into_iter().enumerate() {
             let keeps = match self.value(predicate, &Context { item, position: at + 1, size })? {
                 Found::Number(number) => number == (at + 1) as f64,
-                other => truth(&other),
+                other => to_boolean(&other),
             };
             kept.extend(keeps.then_some(item));
         }
@@ -285,7 +288,7 @@ impl Evaluator<'_> {
             },
             Test::Name(prefix, local) => {
                 let Some(name) = self.name(item) else { return Ok(false) };
-                let space = if prefix == "*" { None } else { space_of(self.spaces, prefix)? };
+                let space = if prefix == "*" { None } else { namespace_of(self.spaces, prefix)? };
                 (prefix == "*" || name.space.as_deref() == space)
                     && (local == "*" || name.local == *local)
             }
@@ -355,7 +358,9 @@ impl Evaluator<'_> {
                 .any(|item| self.compare(operator, other, &Found::Text(self.string_of(*item)))),
             _ => {
                 let equal = || match (left, right) {
-                    (Found::Bool(_), _) | (_, Found::Bool(_)) => truth(left) == truth(right),
+                    (Found::Bool(_), _) | (_, Found::Bool(_)) => {
+                        to_boolean(left) == to_boolean(right)
+                    }
                     (Found::Number(_), _) | (_, Found::Number(_)) => {
                         self.number(left) == self.number(right)
                     }
@@ -385,7 +390,7 @@ impl Evaluator<'_> {
             Found::Items(items) => Ok(items.first().and_then(|item| self.name(*item))),
             _ => Err("Invalid type".to_string()),
         };
-        let (least, most) = match name {
+        let (min_args, max_args) = match name {
             "last" | "position" | "true" | "false" => (0, 0),
             "name" | "local-name" | "namespace-uri" | "string" | "string-length"
             | "normalize-space" | "number" => (0, 1),
@@ -396,7 +401,7 @@ impl Evaluator<'_> {
             "concat" => (2, usize::MAX),
             _ => return Err(format!("Unregistered function {name}")),
         };
-        if !(least..=most).contains(&values.len()) {
+        if !(min_args..=max_args).contains(&values.len()) {
             return Err(format!("Invalid number of arguments of {name}"));
         }
         Ok(match (name, first()) {
@@ -454,7 +459,7 @@ impl Evaluator<'_> {
                 };
                 Found::Text(text(0).chars().filter_map(turned).collect())
             }
-            ("boolean" | "not", found) => Found::Bool(truth(found) == (name == "boolean")),
+            ("boolean" | "not", found) => Found::Bool(to_boolean(found) == (name == "boolean")),
             ("floor", found) => Found::Number(self.number(found).floor()),
             ("ceiling", found) => Found::Number(self.number(found).ceil()),
             ("round", found) => Found::Number((self.number(found) + 0.5).floor()),
@@ -464,7 +469,7 @@ impl Evaluator<'_> {
 }
 
 /// Converts a value to a boolean, as XPath's `boolean()` does.
-fn truth(found: &Found) -> bool {
+fn to_boolean(found: &Found) -> bool {
     match found {
         Found::Items(items) => !items.is_empty(),
         Found::Text(text) => !text.is_empty(),

@@ -9,7 +9,7 @@ use std::collections::HashMap;
 use std::fmt::Write;
 
 /// The maximum nesting depth of elements, as in libxml2.
-const DEPTH: usize = 256;
+const MAX_ELEMENT_DEPTH: usize = 256;
 /// The namespace of the predeclared `xml` prefix.
 const XML_NAMESPACE: &str = "http://www.w3.org/XML/1998/namespace";
 
@@ -167,7 +167,7 @@ impl Tree {
             known.1 = value.to_string();
             return;
         }
-        self.settle_prefix(id, &mut name, true);
+        self.bind_prefix(id, &mut name, true);
         if let Some(all) = self.attributes_mut(id) {
             all.push((name, value.to_string()));
         }
@@ -236,7 +236,7 @@ impl Tree {
         self.nodes[child].parent = Some(parent);
         self.nodes[parent].children.insert(at, child);
         if let Some(mut name) = self.name(child).cloned() {
-            self.settle_prefix(child, &mut name, false);
+            self.bind_prefix(child, &mut name, false);
             if let Kind::Element { name: own, .. } = &mut self.nodes[child].kind {
                 *own = name;
             }
@@ -250,10 +250,10 @@ impl Tree {
 
     /// Deep-copies a node of another document into this one, and returns the copy, which has no
     /// parent yet.
-    pub(crate) fn graft(&mut self, other: &Tree, id: Id) -> Id {
+    pub(crate) fn import_node(&mut self, other: &Tree, id: Id) -> Id {
         let copy = self.add(other.nodes[id].kind.clone());
         for child in other.nodes[id].children.clone() {
-            let child = self.graft(other, child);
+            let child = self.import_node(other, child);
             self.nodes[child].parent = Some(copy);
             self.nodes[copy].children.push(child);
         }
@@ -271,8 +271,8 @@ impl Tree {
 
     /// Gives an element and its descendants the default namespace in scope at `place`, if they have
     /// no namespace, prefix or declaration of their own.
-    pub(crate) fn settle_in(&mut self, id: Id, place: Id) {
-        let own = self.space(place, "");
+    pub(crate) fn inherit_default_namespace(&mut self, id: Id, place: Id) {
+        let own = self.resolve_prefix(place, "");
         if let Kind::Element { name, spaces, .. } = &mut self.nodes[id].kind
             && name.prefix.is_empty()
             && name.space.is_none()
@@ -280,11 +280,15 @@ impl Tree {
         {
             name.space = own;
         }
-        self.nodes[id].children.clone().into_iter().for_each(|child| self.settle_in(child, place));
+        self.nodes[id]
+            .children
+            .clone()
+            .into_iter()
+            .for_each(|child| self.inherit_default_namespace(child, place));
     }
 
     /// Resolves a prefix to its namespace in the scope of an element.
-    fn space(&self, id: Id, prefix: &str) -> Option<String> {
+    fn resolve_prefix(&self, id: Id, prefix: &str) -> Option<String> {
         if prefix == "xml" {
             return Some(XML_NAMESPACE.to_string());
         }
@@ -302,9 +306,9 @@ impl Tree {
 
     /// Gives `name` a prefix that is bound to its namespace at the element `id`. If none is in
     /// scope, declares one (`ns0`, `ns1` …) there.
-    fn settle_prefix(&mut self, id: Id, name: &mut Name, attribute: bool) {
+    fn bind_prefix(&mut self, id: Id, name: &mut Name, attribute: bool) {
         let fits = |tree: &Tree, prefix: &str| {
-            tree.space(id, prefix) == name.space && (!attribute || !prefix.is_empty())
+            tree.resolve_prefix(id, prefix) == name.space && (!attribute || !prefix.is_empty())
         };
         let plain = attribute && name.space.is_none();
         if plain || fits(self, &name.prefix) {

@@ -104,7 +104,7 @@ const OPERATORS: [&[&str]; 7] = [
     &["|"],
 ];
 
-const SIGNS: [&str; 22] = [
+const SYMBOLS: [&str; 22] = [
     "::", "//", "..", "!=", "<=", ">=", "(", ")", "[", "]", ".", "@", ",", "/", "|", "+", "-", "=",
     "<", ">", "*", "$",
 ];
@@ -143,18 +143,18 @@ fn tokens(text: &str) -> Result<Vec<Token>, String> {
         {
             let end = rest.find(|c: char| !c.is_ascii_digit() && c != '.').unwrap_or(rest.len());
             out.push(Token::Number(
-                rest[..end].parse().map_err(|_| format!("{:?} is no number", &rest[..end]))?,
+                rest[..end].parse().map_err(|_| format!("{:?} is not a number", &rest[..end]))?,
             ));
             end
         } else if first.is_alphabetic() || first == '_' {
-            let end = word(rest);
+            let end = name_length(rest);
             out.push(Token::Word(rest[..end].to_string()));
             end
         } else {
-            let sign = SIGNS
+            let sign = SYMBOLS
                 .into_iter()
                 .find(|sign| rest.starts_with(sign))
-                .ok_or_else(|| format!("{first:?} has no meaning"))?;
+                .ok_or_else(|| format!("unexpected character {first:?}"))?;
             out.push(Token::Sign(sign));
             sign.len()
         };
@@ -164,7 +164,7 @@ fn tokens(text: &str) -> Result<Vec<Token>, String> {
 }
 
 /// Returns the length in bytes of the name that starts `text`, including its prefix.
-fn word(text: &str) -> usize {
+fn name_length(text: &str) -> usize {
     let part = |text: &str| {
         text.find(|c: char| !c.is_alphanumeric() && !"_-.·".contains(c)).unwrap_or(text.len())
     };
@@ -213,7 +213,7 @@ impl Parser {
         }
         self.depth += usize::from(level == 0);
         if self.depth > MAX_DEPTH {
-            return Err("it is nested too deep".into());
+            return Err("it is nested too deeply".into());
         }
         let mut left = self.binary(level + 1)?;
         loop {

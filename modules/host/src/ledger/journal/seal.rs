@@ -8,7 +8,7 @@ use ring::rand::{SecureRandom, SystemRandom};
 /// Returns the current user's key on this machine, generating it on first use. `None` if no key can
 /// be stored.
 pub fn own_key() -> Option<Vec<u8>> {
-    let file = store::place("key")?;
+    let file = store::state_file_path("key")?;
     let make = |key: &mut Vec<u8>| {
         if key.len() != 32 {
             *key = vec![0; 32];
@@ -27,7 +27,7 @@ fn key(bytes: &[u8]) -> Option<LessSafeKey> {
 
 /// Encrypts `text` with ChaCha20-Poly1305 under the 32-byte key `bytes`, and prepends the random
 /// nonce. `None` if the key's length is wrong or no random numbers are available.
-pub(super) fn close(bytes: &[u8], mut text: Vec<u8>) -> Option<Vec<u8>> {
+pub(super) fn encrypt(bytes: &[u8], mut text: Vec<u8>) -> Option<Vec<u8>> {
     let mut nonce = [0; NONCE_LEN];
     SystemRandom::new().fill(&mut nonce).ok()?;
     key(bytes)?
@@ -38,7 +38,7 @@ pub(super) fn close(bytes: &[u8], mut text: Vec<u8>) -> Option<Vec<u8>> {
 
 /// Decrypts what `close` encrypted with the key `bytes`. `None` if the key is wrong or the data
 /// damaged.
-pub(super) fn open(bytes: &[u8], sealed: Vec<u8>) -> Option<Vec<u8>> {
+pub(super) fn decrypt(bytes: &[u8], sealed: Vec<u8>) -> Option<Vec<u8>> {
     let (nonce, text) = sealed.split_at_checked(NONCE_LEN)?;
     let mut text = text.to_vec();
     let opened = key(bytes)?

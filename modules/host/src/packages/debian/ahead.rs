@@ -2,7 +2,7 @@
 //! as long for one package as for twenty.
 
 use super::apt::{is_missing, is_refused};
-use super::joint::{Joint, MAX_BATCH_PACKAGES, is_plain, not_upgraded};
+use super::joint::{BatchTransaction, MAX_BATCH_PACKAGES, is_bare_name, not_upgraded};
 use crate::packages::Packages;
 use crate::packages::spec::Spec;
 use crate::{Command, Output};
@@ -18,7 +18,7 @@ type PlainInstall<'a> = (&'a [String], Vec<&'a str>);
 
 /// The result of one simulation for the packages of several tasks.
 #[derive(Debug, Default)]
-pub(crate) struct Simulated {
+pub(crate) struct BatchSimulation {
     /// The command without its packages.
     command: Vec<String>,
     /// When the package lists were fetched.
@@ -30,50 +30,50 @@ pub(crate) struct Simulated {
     /// The number of tasks that have used a share of this simulation; `None` if it includes no
     /// guessed packages.
     served: Option<usize>,
-    pub(super) joint: Joint,
+    pub(super) joint: BatchTransaction,
 }
 
 /// The output of failed multi-task simulations, each with its command minus the packages.
 #[derive(Default)]
-struct Refusals(Vec<(Vec<String>, Output)>);
+struct FailedSimulations(Vec<(Vec<String>, Output)>);
 
 impl Packages<'_> {
     /// Returns the output of the simulation `command`, which ends with the packages `todo`, derived
     /// from a cached simulation that also covers later tasks' packages; runs that first if needed.
     /// Returns `None` if the task needs a simulation of its own.
-    pub(super) fn simulated_ahead(
+    pub(super) fn simulation_from_batch(
         &mut self,
         command: &Command,
         todo: &[Spec],
     ) -> Result<Option<Output>, ModuleError> {
         let Some((words, own)) = self.split_plain_install(command, todo)? else { return Ok(None) };
-        if let Some(refusal) = self.refusal(words, &own) {
+        if let Some(refusal) = self.cached_failure(words, &own) {
             return Ok(Some(refusal));
         }
-        let (expected, lists) = (self.expected()?, self.lists_fetched());
-        let there = expected.with_unfinished();
-        let holds = |simulated: &Simulated| {
-            let is_known = own.iter().all(|name| simulated.joint.knows(name));
+        let (expected, lists) = (self.predicted_database()?, self.lists_fetched());
+        let installed_versions = expected.with_unfinished();
+        let holds = |simulated: &BatchSimulation| {
+            let is_known = own.iter().all(|name| simulated.joint.includes_package(name));
             let is_alike = simulated.command == words
                 && simulated.lists == lists
                 && simulated.held == expected.held;
-            is_known && is_alike && simulated.joint.fits(&there)
+            is_known && is_alike && simulated.joint.is_valid_for(&installed_versions)
         };
-        if !self.host.memory.agent.get::<Simulated>().is_some_and(holds) {
-            if !self.simulate_later(command, words, &own)? {
+        if !self.host.memory.agent.get::<BatchSimulation>().is_some_and(holds) {
+            if !self.simulate_with_later_tasks(command, words, &own)? {
                 return Ok(None);
             }
-            if let Some(refusal) = self.refusal(words, &own) {
+            if let Some(refusal) = self.cached_failure(words, &own) {
                 return Ok(Some(refusal));
             }
         }
         let is_live = self.host.is_live();
-        let Simulated { joint, not_upgraded, served, .. } =
-            self.host.memory.agent.of::<Simulated>();
-        let is_done = |name: &str| there.get(name) != joint.version_before(name);
+        let BatchSimulation { joint, not_upgraded, served, .. } =
+            self.host.memory.agent.of::<BatchSimulation>();
+        let is_done = |name: &str| installed_versions.get(name) != joint.version_before(name);
         let share = joint
             .share_of(&own, is_done)
-            .filter(|share| is_live || joint.is_certain(&own, share, is_done));
+            .filter(|share| is_live || joint.is_share_independent(&own, share, is_done));
         tracing::debug!(
             packages = own.len(),
             is_usable = share.is_some(),
@@ -81,31 +81,32 @@ impl Packages<'_> {
         );
         served.iter_mut().for_each(|served| *served += usize::from(share.is_some()));
         Ok(share.map(|share| Output {
-            stdout: joint.printed(&share, &own, *not_upgraded).into_bytes(),
+            stdout: joint.simulation_output(&share, &own, *not_upgraded).into_bytes(),
             ..Output::default()
         }))
     }
 
     /// Returns true if a plan has simulated this package together with those of all later tasks.
-    pub(in crate::packages) fn is_simulated(&self, name: &str) -> bool {
+    pub(in crate::packages) fn is_in_batch_simulation(&self, name: &str) -> bool {
         let simulated = self
             .host
             .memory
             .agent
-            .get::<Simulated>()
+            .get::<BatchSimulation>()
             .filter(|simulated| simulated.served.is_some());
-        simulated.is_some_and(|simulated| simulated.joint.knows(name))
+        simulated.is_some_and(|simulated| simulated.joint.includes_package(name))
     }
 
     /// In a plan, returns the earlier output of the command `words` if it reported one of these
     /// packages as missing, since a retry would fail the same way. An apply reports apt's output
     /// for the current task alone.
-    fn refusal(&mut self, words: &[String], names: &[&str]) -> Option<Output> {
-        let refusals = &self.host.memory.plan.get::<Refusals>().filter(|_| !self.host.is_live())?.0;
-        let is_of_these = |(command, said): &&(Vec<String>, Output)| {
-            command == words && names.iter().any(|name| is_missing(name, said))
+    fn cached_failure(&mut self, words: &[String], names: &[&str]) -> Option<Output> {
+        let refusals =
+            &self.host.memory.plan.get::<FailedSimulations>().filter(|_| !self.host.is_live())?.0;
+        let is_of_these = |(command, failed_output): &&(Vec<String>, Output)| {
+            command == words && names.iter().any(|name| is_missing(name, failed_output))
         };
-        refusals.iter().find(is_of_these).map(|(_, said)| said.clone())
+        refusals.iter().find(is_of_these).map(|(_, failed_output)| failed_output.clone())
     }
 
     /// Splits a command that installs the new packages `todo` by bare name into its leading
@@ -115,13 +116,13 @@ impl Packages<'_> {
         command: &'a Command,
         todo: &'a [Spec],
     ) -> Result<Option<PlainInstall<'a>>, ModuleError> {
-        let installed = self.expected()?;
+        let installed = self.predicted_database()?;
         let own: Vec<&str> = todo.iter().map(|spec| spec.name.as_str()).collect();
         let (words, names) = command.argv.split_at(command.argv.len().saturating_sub(own.len()));
         // A package that is unpacked and only needs configuring is not a transaction step. The task
         // that names it handles it.
         let is_new = |name: &&str| {
-            is_plain(name)
+            is_bare_name(name)
                 && !installed.versions.contains_key(*name)
                 && !installed.is_unfinished(name)
         };
@@ -133,26 +134,26 @@ impl Packages<'_> {
 
     /// Simulates and caches one transaction for `own` and the packages of later tasks. `words` is
     /// `command` without packages. Returns false if no later task is known to need a new package.
-    fn simulate_later(
+    fn simulate_with_later_tasks(
         &mut self,
         command: &Command,
         words: &[String],
         own: &[&str],
     ) -> Result<bool, ModuleError> {
         if let Some(served) =
-            self.host.memory.agent.take::<Simulated>().and_then(|earlier| earlier.served)
+            self.host.memory.agent.take::<BatchSimulation>().and_then(|earlier| earlier.served)
         {
             self.note_served(served);
         }
         let (waiting, guessed) = (self.host.packages_later.clone(), self.guessed_packages());
-        let certain = self.with_new(own, &waiting, words)?;
-        let all = self.with_new(&certain, &guessed, words)?;
+        let certain = self.with_later_packages(own, &waiting, words)?;
+        let all = self.with_later_packages(&certain, &guessed, words)?;
         if all.len() > certain.len() {
             let simulated = self.simulate_all(command, words, &all)?;
             if simulated.joint.len() > 0
-                || all.iter().all(|name| self.refusal(words, &[name]).is_some())
+                || all.iter().all(|name| self.cached_failure(words, &[name]).is_some())
             {
-                self.host.memory.agent.set(Simulated { served: Some(0), ..simulated });
+                self.host.memory.agent.set(BatchSimulation { served: Some(0), ..simulated });
                 return Ok(true);
             }
             self.stop_guessing();
@@ -166,16 +167,16 @@ impl Packages<'_> {
 
     /// Returns `names`, followed by up to `MAX_BATCH_PACKAGES` of `later` that are neither installed nor known to
     /// be missing from the lists.
-    fn with_new<'a>(
+    fn with_later_packages<'a>(
         &mut self,
         names: &[&'a str],
         later: &'a [String],
         words: &[String],
     ) -> Result<Vec<&'a str>, ModuleError> {
         let (installed, mut seen) =
-            (self.expected()?, names.iter().copied().collect::<HashSet<_>>());
+            (self.predicted_database()?, names.iter().copied().collect::<HashSet<_>>());
         let is_new = |name: &&str| {
-            is_plain(name)
+            is_bare_name(name)
                 && !installed.versions.contains_key(*name)
                 && !installed.is_unfinished(name)
         };
@@ -184,7 +185,8 @@ impl Packages<'_> {
             .iter()
             .copied()
             .chain(
-                new.filter(|name| self.refusal(words, &[name]).is_none()).take(MAX_BATCH_PACKAGES),
+                new.filter(|name| self.cached_failure(words, &[name]).is_none())
+                    .take(MAX_BATCH_PACKAGES),
             )
             .collect())
     }
@@ -196,34 +198,34 @@ impl Packages<'_> {
         command: &Command,
         words: &[String],
         asked: &[&str],
-    ) -> Result<Simulated, ModuleError> {
+    ) -> Result<BatchSimulation, ModuleError> {
         tracing::debug!(packages = asked.len(), "simulating one apt transaction for several tasks");
-        let (mut left, mut said) = (asked.to_vec(), String::new());
+        let (mut left, mut stdout) = (asked.to_vec(), String::new());
         for _ in 0..MAX_ATTEMPTS {
             let argv = words.iter().cloned().chain(left.iter().map(ToString::to_string));
             let output = self.predict_apt(&Command { argv: argv.collect(), ..command.clone() })?;
             if output.success() {
-                said = output.text();
+                stdout = output.text();
                 break;
             }
             // In a plan, a repository that an earlier task adds does not exist yet.
             let count = left.len();
             left.retain(|name| !is_refused(name, &output));
-            self.host.memory.plan.of::<Refusals>().0.push((words.to_vec(), output));
+            self.host.memory.plan.of::<FailedSimulations>().0.push((words.to_vec(), output));
             if left.is_empty() || left.len() == count {
                 break;
             }
         }
-        let mut joint = self.joint(&said, asked, words)?;
+        let mut joint = self.joint(&stdout, asked, words)?;
         if !self.host.is_live() {
-            self.learn_offers(&mut joint)?;
+            self.load_offers(&mut joint)?;
         }
-        let (lists, held) = (self.lists_fetched(), self.expected()?.held.clone());
-        Ok(Simulated {
+        let (lists, held) = (self.lists_fetched(), self.predicted_database()?.held.clone());
+        Ok(BatchSimulation {
             command: words.to_vec(),
             lists,
             held,
-            not_upgraded: not_upgraded(&said),
+            not_upgraded: not_upgraded(&stdout),
             served: None,
             joint,
         })

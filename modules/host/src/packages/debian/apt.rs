@@ -97,21 +97,21 @@ impl Packages<'_> {
                 protocol::value::Value::unknown("when the lists are fetched"),
             ));
         }
-        self.expect_new_lists();
+        self.record_list_update();
         let command = self.apt_get(options, &["update"]);
         let mut tries = 0;
         loop {
             let Some(output) = self.host.perform(&command)? else { return Ok(true) };
-            let said = output.errors();
+            let stderr = output.errors();
             // apt-get update exits 0 when some lists could not be fetched, with lines that start
             // with W: or E:.
             if output.success()
-                && !said.lines().any(|l| l.starts_with("E:") || l.contains("Failed to fetch"))
+                && !stderr.lines().any(|l| l.starts_with("E:") || l.contains("Failed to fetch"))
             {
                 break;
             }
             if tries >= retries.times {
-                return Err(Failure::new(format!("Failed to update apt cache: {}", said.trim()))
+                return Err(Failure::new(format!("Failed to update apt cache: {}", stderr.trim()))
                     .hint("can the host reach the package sources in /etc/apt?")
                     .into());
             }
@@ -144,9 +144,9 @@ impl Packages<'_> {
         specs
             .iter()
             .for_each(|spec| self.host.declare(KIND, &*spec.name, wanted == Wanted::Absent));
-        let todo = self.todo(&specs, wanted, options)?;
+        let todo = self.packages_to_change(&specs, wanted, options)?;
         if wanted != Wanted::Absent {
-            self.keep_asked(&specs)?;
+            self.mark_requested_as_manual(&specs)?;
         }
         if todo.is_empty() {
             return Ok(None);
@@ -168,11 +168,11 @@ impl Packages<'_> {
             let installed = self.dpkg()?;
             let is_stood_for =
                 |s: &Spec| s.is_provided(&installed) || installed.foreign.contains(&s.name);
-            let is_there = |s: &Spec| {
+            let is_installed = |s: &Spec| {
                 s.installed(&installed).is_some() || wanted != Wanted::Absent && is_stood_for(s)
             };
             let held_back =
-                |s: &&Spec| is_there(s) == (wanted == Wanted::Absent) && !options.only_upgrade;
+                |s: &&Spec| is_installed(s) == (wanted == Wanted::Absent) && !options.only_upgrade;
             let left: Vec<String> = todo.iter().filter(held_back).map(|s| s.name.clone()).collect();
             if !left.is_empty() {
                 return Err(did_not_converge(&left, wanted));
@@ -204,10 +204,13 @@ impl Packages<'_> {
                 _ => {
                     let argv = ["apt-cache".to_string()]
                         .into_iter()
-                        .chain(self.lists_of_apt()?)
+                        .chain(self.private_apt_list_options()?)
                         .chain(["pkgnames".into()]);
                     self.host
-                        .query(&Command { environment: plain(), ..Command::new(argv) })?
+                        .query(&Command {
+                            environment: untranslated_locale(),
+                            ..Command::new(argv)
+                        })?
                         .text()
                         .lines()
                         .map(str::to_string)
@@ -230,7 +233,7 @@ impl Packages<'_> {
     }
 
     /// Returns the packages that are not in the desired state.
-    fn todo(
+    fn packages_to_change(
         &mut self,
         specs: &[Spec],
         wanted: Wanted,
@@ -241,7 +244,8 @@ impl Packages<'_> {
         let is_open = |spec: &Spec| {
             spec.installed(&installed).is_none() && self.planned(&spec.name).is_none()
         };
-        let installed = if specs.iter().any(is_open) { self.expected()? } else { installed };
+        let installed =
+            if specs.iter().any(is_open) { self.predicted_database()? } else { installed };
         let mut todo: Vec<Spec> = Vec::new();
         let mut asked = Vec::new();
         let provided: Vec<&Spec> = specs
@@ -276,14 +280,14 @@ impl Packages<'_> {
             }
         }
         if !asked.is_empty() {
-            todo.extend(self.newer(asked, options)?);
+            todo.extend(self.outdated_packages(asked, options)?);
         }
         Ok(todo)
     }
 
     /// Returns the packages whose installed version, given in `asked`, differs from apt's best
     /// matching version. Fails if that version does not satisfy the spec.
-    fn newer(
+    fn outdated_packages(
         &mut self,
         asked: Vec<(Spec, Option<String>)>,
         options: &AptOptions,
@@ -333,7 +337,7 @@ impl Packages<'_> {
         options: &AptOptions,
     ) -> Result<HashMap<String, Policy>, ModuleError> {
         let mut argv = vec!["apt-cache".to_string()];
-        argv.extend(self.lists_of_apt()?);
+        argv.extend(self.private_apt_list_options()?);
         argv.extend(
             options
                 .default_release
@@ -343,14 +347,20 @@ impl Packages<'_> {
         argv.extend(["policy".into(), "--".into()]);
         argv.extend(specs.iter().map(|spec| spec.name.clone()));
         Ok(parse_policy(
-            &self.host.query(&Command { environment: plain(), ..Command::new(argv) })?.text(),
+            &self
+                .host
+                .query(&Command { environment: untranslated_locale(), ..Command::new(argv) })?
+                .text(),
         ))
     }
 
     /// Warns about a broken package that no task has asked for.
-    pub(in crate::packages) fn warn_of_other(&mut self, other: &failure::Broken) {
+    pub(in crate::packages) fn warn_of_unrelated_package(
+        &mut self,
+        other: &failure::FailedPackage,
+    ) {
         self.host.warn(format!(
-            "another package of this host is not ready: {}: {}",
+            "an unrelated package on this host is broken: {}: {}",
             other.package, other.why
         ));
     }
@@ -358,9 +368,10 @@ impl Packages<'_> {
     /// Builds the command that simulates an apt-get run.
     fn simulation(&mut self, options: &AptOptions, words: &[&str]) -> Result<Command, ModuleError> {
         let mut simulation = self.apt_get(options, words);
-        simulation
-            .argv
-            .splice(1..1, ["--simulate".to_string()].into_iter().chain(self.lists_of_apt()?));
+        simulation.argv.splice(
+            1..1,
+            ["--simulate".to_string()].into_iter().chain(self.private_apt_list_options()?),
+        );
         Ok(simulation)
     }
 
@@ -386,7 +397,7 @@ impl Packages<'_> {
         argv.extend(options.default_release.iter().flat_map(|r| ["-t".to_string(), r.clone()]));
         argv.extend(options.flags.iter().cloned());
         argv.extend(words.iter().map(|w| w.to_string()));
-        let mut environment = plain();
+        let mut environment = untranslated_locale();
         environment.extend(
             [
                 ("DEBIAN_FRONTEND", "noninteractive"),
@@ -401,14 +412,16 @@ impl Packages<'_> {
 }
 
 /// Returns the environment `LC_ALL=C.UTF-8`, which keeps the output of apt and dpkg untranslated.
-pub(in crate::packages) fn plain() -> Vec<(String, String)> {
+pub(in crate::packages) fn untranslated_locale() -> Vec<(String, String)> {
     vec![("LC_ALL".into(), "C.UTF-8".into())]
 }
 
 /// Builds the error for a failed apt-get run, naming the packages that failed.
 fn apt_failed(verb: &str, output: &Output) -> ModuleError {
-    let failure =
-        Failure::new(format!("apt-get {verb} failed: {}", failure::of_dpkg(output).join("\n")));
+    let failure = Failure::new(format!(
+        "apt-get {verb} failed: {}",
+        failure::dpkg_failure_messages(output).join("\n")
+    ));
     failure
         .with("rc", output.code)
         .with("stdout", output.text())
@@ -418,6 +431,6 @@ fn apt_failed(verb: &str, output: &Output) -> ModuleError {
 
 /// Builds the error for a package that has no matching version.
 fn no_candidate(spec: &Spec) -> Failure {
-    Failure::new(format!("no available installation candidate for {}", spec.written()))
+    Failure::new(format!("no available installation candidate for {}", spec.as_written()))
         .hint("`apt-cache policy` on the host lists the available versions")
 }

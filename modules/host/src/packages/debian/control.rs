@@ -17,7 +17,7 @@ pub(super) struct Relation {
 
 /// A dependency with its alternatives, in order of preference.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Need {
+pub(super) struct Dependency {
     pub(super) any: Vec<Relation>,
     /// True if it is only a recommendation.
     pub(super) recommended: bool,
@@ -28,7 +28,7 @@ pub(super) struct Need {
 pub(super) struct Control {
     pub(super) name: String,
     pub(super) version: String,
-    pub(super) needs: Vec<Need>,
+    pub(super) needs: Vec<Dependency>,
     pub(super) provides: Vec<Relation>,
     /// Its `Conflicts` and `Breaks` relations.
     excludes: Vec<Relation>,
@@ -100,7 +100,7 @@ impl Control {
         for (kind, recommended) in
             [("Pre-Depends", false), ("Depends", false), ("Recommends", true)]
         {
-            let need = |entry: &String| Need {
+            let need = |entry: &String| Dependency {
                 any: entry.split('|').map(Relation::parse).collect(),
                 recommended,
             };
@@ -119,7 +119,7 @@ impl Control {
 
     /// Returns true if this package is, or provides, the one that `relation` names. Only a
     /// versioned `Provides` can satisfy a version constraint.
-    pub(super) fn meets(&self, relation: &Relation) -> bool {
+    pub(super) fn satisfies(&self, relation: &Relation) -> bool {
         let will_do = |own: &Relation| {
             own.bound
                 .as_ref()
@@ -130,9 +130,10 @@ impl Control {
     }
 
     /// Returns true if the two packages cannot be installed together.
-    pub(super) fn clashes_with(&self, other: &Control) -> bool {
-        let excludes =
-            |one: &Control, two: &Control| one.excludes.iter().any(|relation| two.meets(relation));
+    pub(super) fn conflicts_with(&self, other: &Control) -> bool {
+        let excludes = |one: &Control, two: &Control| {
+            one.excludes.iter().any(|relation| two.satisfies(relation))
+        };
         self.name != other.name && (excludes(self, other) || excludes(other, self))
     }
 }
@@ -172,12 +173,12 @@ mod tests {
         let met =
             ["post", "post (>> 3)", "post (<< 3)", "mta", "mta (>= 1)", "api (>= 7)", "api (>> 7)"];
         assert_eq!(
-            met.map(|text| post.meets(&Relation::parse(text))),
+            met.map(|text| post.satisfies(&Relation::parse(text))),
             [true, true, false, true, false, true, false]
         );
         assert_eq!((&post.source, post.is_metapackage), (&("mail".into(), "3".into()), true));
         let other = Control::parse("Package: other\nVersion: 1\nProvides: mta\n");
-        assert!(post.clashes_with(&other) && other.clashes_with(&post));
-        assert!(!post.clashes_with(&post) && !post.clashes_with(&Control::bare("tool", "1")));
+        assert!(post.conflicts_with(&other) && other.conflicts_with(&post));
+        assert!(!post.conflicts_with(&post) && !post.conflicts_with(&Control::bare("tool", "1")));
     }
 }

@@ -6,7 +6,7 @@
 //! fails, apt-get exits without calling dpkg.
 
 use super::dpkg::Installed;
-use crate::command::gate::{Gate, Passage};
+use crate::command::gate::{Gate, GateOutcome};
 use crate::packages::Packages;
 use crate::{Command, Output};
 use protocol::outcome::ModuleError;
@@ -20,7 +20,7 @@ const ONLY_STEPS: &str = "sed '1,/^$/d'";
 /// Converts the hook protocol to the format of `apt-get --simulate`. Each input line has the name,
 /// the old version with its architecture and multiarch type, a comparison sign, the same fields for
 /// the new version, and the action.
-fn to_simulation_format(told: &str, installed: &Installed) -> String {
+fn to_simulation_format(report: &str, installed: &Installed) -> String {
     let line = |line: &str| {
         let [name, old, old_arch, _, _, new, new_arch, _, action] =
             line.splitn(9, ' ').collect::<Vec<_>>()[..]
@@ -30,15 +30,15 @@ fn to_simulation_format(told: &str, installed: &Installed) -> String {
         let full = format!("{name}:{}", if new == "-" { old_arch } else { new_arch });
         let name = installed.name_of(&full);
         // A simulation prints no version for a package of which only configuration files remain.
-        let is_there = installed.versions.contains_key(name) || installed.is_unfinished(name);
-        let old = if old == "-" || !is_there { String::new() } else { format!(" [{old}]") };
+        let is_installed = installed.versions.contains_key(name) || installed.is_unfinished(name);
+        let old = if old == "-" || !is_installed { String::new() } else { format!(" [{old}]") };
         Some(match action {
             "**REMOVE**" => format!("Remv {name}{old}\n"),
             "**CONFIGURE**" => format!("Conf {name} ({new})\n"),
             _ => format!("Inst {name}{old} ({new})\n"),
         })
     };
-    told.lines().filter_map(line).collect()
+    report.lines().filter_map(line).collect()
 }
 
 impl Packages<'_> {
@@ -55,7 +55,7 @@ impl Packages<'_> {
         &mut self,
         command: &Command,
         decide: impl FnOnce(&mut Packages<'_>, &str) -> Result<bool, ModuleError>,
-    ) -> Result<Option<(Passage, Output)>, ModuleError> {
+    ) -> Result<Option<(GateOutcome, Output)>, ModuleError> {
         let (Some(gate), Some(end)) =
             (Gate::new(), command.argv.iter().position(|word| word == "--"))
         else {
@@ -69,14 +69,14 @@ impl Packages<'_> {
             ["-o".into(), hook, "-o".into(), format!("DPkg::Tools::Options::{HOOK}()::Version=3")],
         );
         let mut is_understood = true;
-        let (passage, output) = self.host.perform_through(gate, &command, |host, told| {
+        let (passage, output) = self.host.perform_with_gate(gate, &command, |host, report| {
             let mut packages = host.packages();
-            let steps = to_simulation_format(told, &*packages.dpkg()?);
+            let steps = to_simulation_format(report, &*packages.dpkg()?);
             is_understood =
-                !steps.is_empty() && steps.lines().count() == told.trim_end().lines().count();
+                !steps.is_empty() && steps.lines().count() == report.trim_end().lines().count();
             Ok(is_understood && decide(&mut packages, &steps)?)
         })?;
-        let has_failed = passage == Passage::NotReached && output.errors().contains(HOOK);
+        let has_failed = passage == GateOutcome::NotReached && output.errors().contains(HOOK);
         Ok((is_understood && !has_failed).then_some((passage, output)))
     }
 }

@@ -4,7 +4,7 @@
 //! takes three to ten times as long. So the lists are requested instead and converted to simulation
 //! format. If they are ambiguous, a real simulation is run.
 
-use super::apt::plain;
+use super::apt::untranslated_locale;
 use super::dpkg::Installed;
 use crate::packages::{Packages, Step};
 use crate::{Command, Output};
@@ -33,15 +33,15 @@ struct Listing {
 impl Listing {
     /// Parses apt's output. Returns `None` unless every package in the summary is new, upgraded or
     /// removed, and was found in the lists.
-    fn parse(said: &str, installed: &Installed) -> Option<Listing> {
+    fn parse(apt_output: &str, installed: &Installed) -> Option<Listing> {
         let (mut listing, mut heading, mut is_in_list) = (Listing::default(), "", false);
-        let there = installed.with_unfinished();
-        for line in said.lines() {
+        let installed_versions = installed.with_unfinished();
+        for line in apt_output.lines() {
             let Some(entry) = line.strip_prefix("   ") else {
                 listing.words +=
                     &format!("{}{line}\n", if std::mem::take(&mut is_in_list) { "\n" } else { "" });
                 if line.ends_with(SUMMARY_SUFFIX) {
-                    return listing.is_counted_by(line).then_some(listing);
+                    return listing.matches_summary(line).then_some(listing);
                 }
                 heading = line;
                 continue;
@@ -61,7 +61,7 @@ impl Listing {
             };
             let versions = versions.trim_end_matches(')');
             let (before, after) = match versions.split_once(" => ") {
-                _ if verb != "Inst" => (there.get(name).cloned(), None),
+                _ if verb != "Inst" => (installed_versions.get(name).cloned(), None),
                 Some((before, after)) => (Some(before.to_owned()), Some(after.to_owned())),
                 None => (None, Some(versions.to_owned())),
             };
@@ -74,7 +74,7 @@ impl Listing {
 
     /// Returns true if the summary `line` counts exactly these steps, with no reinstalls or
     /// downgrades.
-    fn is_counted_by(&self, line: &str) -> bool {
+    fn matches_summary(&self, line: &str) -> bool {
         let count = |is: fn(&Step) -> bool| self.steps.iter().filter(|(_, step)| is(step)).count();
         let upgraded = count(|step| step.before.is_some() && step.after.is_some());
         let (new, removed) = (
@@ -111,7 +111,7 @@ impl Listing {
 
 /// Parses the output of `apt-cache policy` for package lists whose `Release` file has neither a
 /// label nor an archive. Maps apt's description of each list to its server.
-fn nameless(policy: &str) -> HashMap<String, String> {
+fn parse_unnamed_repositories(policy: &str) -> HashMap<String, String> {
     let mut found = HashMap::new();
     let mut lines =
         policy.lines().skip(1).take_while(|line| line.starts_with(' ')).map(str::trim).peekable();
@@ -140,12 +140,12 @@ impl Packages<'_> {
         if let Some(status) = self.planned_status()? {
             let mut later = simulation.clone();
             later.argv.splice(1..1, status.options.iter().cloned());
-            let expected = self.expected()?;
-            let said = self.list_steps(&later, &expected)?;
+            let expected = self.predicted_database()?;
+            let apt_output = self.list_steps(&later, &expected)?;
             // The planned status omits packages that are not in apt's lists, and other packages may
             // depend on them.
-            if !said.errors().contains(BROKEN_DEPENDENCIES) {
-                return Ok(said);
+            if !apt_output.errors().contains(BROKEN_DEPENDENCIES) {
+                return Ok(apt_output);
             }
         }
         let installed = self.dpkg()?;
@@ -172,12 +172,13 @@ impl Packages<'_> {
             }
         });
         let listed = self.host.query(&Command { argv: argv.collect(), ..simulation.clone() })?;
-        let said = listed.text();
-        if !listed.success() && !said.lines().any(|line| line.ends_with(SUMMARY_SUFFIX)) {
+        let apt_output = listed.text();
+        if !listed.success() && !apt_output.lines().any(|line| line.ends_with(SUMMARY_SUFFIX)) {
             // The command failed before the point at which a simulation would differ.
             return Ok(listed);
         }
-        let Some(listing) = Listing::parse(&said, installed).filter(|_| listed.success()) else {
+        let Some(listing) = Listing::parse(&apt_output, installed).filter(|_| listed.success())
+        else {
             return self.host.query(simulation);
         };
         let places = if self.host.is_live() {
@@ -205,15 +206,16 @@ impl Packages<'_> {
         if names.is_empty() {
             return Ok(HashMap::new());
         }
-        let lists = self.lists_of_apt()?;
+        let lists = self.private_apt_list_options()?;
         let apt_cache = |words: &[&str]| {
             let argv = ["apt-cache"]
                 .into_iter()
                 .chain(lists.iter().map(String::as_str))
                 .chain(words.iter().copied());
-            Command { environment: plain(), ..Command::new(argv) }
+            Command { environment: untranslated_locale(), ..Command::new(argv) }
         };
-        let nameless = nameless(&self.host.query_once(&apt_cache(&["policy"]))?.text());
+        let nameless =
+            parse_unnamed_repositories(&self.host.query_once(&apt_cache(&["policy"]))?.text());
         if nameless.is_empty() {
             return Ok(HashMap::new());
         }
@@ -284,6 +286,9 @@ mod tests {
             ("file:/srv/own ./ Packages", "localhost"),
             ("http://own.example.org ./ Packages", "own.example.org"),
         ];
-        assert_eq!(nameless(policy), own.map(|(list, server)| (list.into(), server.into())).into());
+        assert_eq!(
+            parse_unnamed_repositories(policy),
+            own.map(|(list, server)| (list.into(), server.into())).into()
+        );
     }
 }

@@ -2,9 +2,9 @@
 
 use super::control::Control;
 use super::dpkg::Installed;
-use super::planned::{Planned, name_in};
+use super::planned::{Planned, package_name_in};
 use crate::Command;
-use crate::packages::apt::plain;
+use crate::packages::apt::untranslated_locale;
 use crate::packages::spec::Spec;
 use crate::packages::{KIND, Packages, Step};
 use protocol::change::{Action, Change};
@@ -20,13 +20,13 @@ const AUTOMATIC: &str = "automatically";
 const MANUAL: &str = "manually";
 
 /// Returns the packages that apt's `extended_states` marks as automatically installed.
-fn automatic(states: &str, installed: &Installed) -> HashSet<String> {
+fn auto_installed_packages(states: &str, installed: &Installed) -> HashSet<String> {
     let is_automatic =
         |paragraph: &&str| paragraph.lines().any(|line| line.trim_end() == "Auto-Installed: 1");
     states
         .split("\n\n")
         .filter(is_automatic)
-        .map(|paragraph| name_in(paragraph, installed))
+        .map(|paragraph| package_name_in(paragraph, installed))
         .collect()
 }
 
@@ -42,7 +42,7 @@ impl Packages<'_> {
 
     /// In a plan, records the marks of the packages that `steps` installs or removes. Dependencies
     /// of `todo` are marked as automatic.
-    pub(in crate::packages) fn expect_marks(
+    pub(in crate::packages) fn predict_marks(
         &mut self,
         steps: &[Step],
         todo: &[Spec],
@@ -50,7 +50,7 @@ impl Packages<'_> {
         if self.host.is_live() {
             return Ok(());
         }
-        let named: Vec<&str> = todo.iter().map(|spec| spec.name_among(steps)).collect();
+        let named: Vec<&str> = todo.iter().map(|spec| spec.name_in_steps(steps)).collect();
         // For a virtual package name, apt marks the provider as manually installed.
         let provided: Vec<&&str> =
             named.iter().filter(|name| !steps.iter().any(|step| step.name == **name)).collect();
@@ -104,7 +104,8 @@ impl Packages<'_> {
         }
         let states = std::fs::read_to_string(EXTENDED_STATES).unwrap_or_default();
         let stay = states.split("\n\n").filter(|paragraph| {
-            !paragraph.trim().is_empty() && !marks.contains_key(&name_in(paragraph, installed))
+            !paragraph.trim().is_empty()
+                && !marks.contains_key(&package_name_in(paragraph, installed))
         });
         let new = marks.iter().filter(|(_, mark)| is_complete && mark.as_str() == Some(AUTOMATIC));
         let new = new.map(|(name, _)| {
@@ -115,10 +116,13 @@ impl Packages<'_> {
 
     /// Marks those of `specs` that are installed automatically as manually installed, as
     /// `apt-get install` does, so that autoremove keeps them.
-    pub(in crate::packages) fn keep_asked(&mut self, specs: &[Spec]) -> Result<(), ModuleError> {
+    pub(in crate::packages) fn mark_requested_as_manual(
+        &mut self,
+        specs: &[Spec],
+    ) -> Result<(), ModuleError> {
         let states = std::fs::read_to_string(EXTENDED_STATES).unwrap_or_default();
         let installed = self.dpkg()?;
-        let automatic = automatic(&states, &installed);
+        let automatic = auto_installed_packages(&states, &installed);
         let is_automatic = |spec: &&Spec| match self.host.remembered(MARK, &spec.name) {
             Some(mark) => mark.as_str() == Some(AUTOMATIC),
             None => spec.installed(&installed).is_some() && automatic.contains(&spec.name),
@@ -136,7 +140,7 @@ impl Packages<'_> {
         }
         let words = ["apt-mark", "manual", "--"].into_iter().map(String::from).chain(names);
         self.perform(
-            &Command { environment: plain(), ..Command::new(words) },
+            &Command { environment: untranslated_locale(), ..Command::new(words) },
             "apt-mark manual failed",
         )
         .map(|_| ())
@@ -151,7 +155,10 @@ mod tests {
     fn what_came_with_others() {
         let states = "Package: a\nArchitecture: amd64\nAuto-Installed: 1\n\nPackage: b\nArchitecture: amd64\nAuto-Installed: 0\n\nPackage: c\nAuto-Installed: 1\n\nPackage: b\nArchitecture: i386\nAuto-Installed: 1\n";
         let installed = Installed::parse("Package: dpkg\nArchitecture: amd64\n");
-        assert_eq!(automatic(states, &installed), ["a", "b:i386", "c"].map(String::from).into());
-        assert!(automatic("", &installed).is_empty());
+        assert_eq!(
+            auto_installed_packages(states, &installed),
+            ["a", "b:i386", "c"].map(String::from).into()
+        );
+        assert!(auto_installed_packages("", &installed).is_empty());
     }
 }

@@ -2,7 +2,7 @@
 //! packages (`Dir::State::status`, apt.conf(5)), so it resolves removals and already satisfied
 //! dependencies as it will once those tasks have run.
 
-use super::apt::{STATUS, plain};
+use super::apt::{STATUS, untranslated_locale};
 use super::control::field;
 use super::dpkg::Installed;
 use crate::Command;
@@ -36,7 +36,7 @@ pub(super) struct PlannedStatus {
 }
 
 /// Returns apt's name of the package in a paragraph, on a host that has the packages `installed`.
-pub(super) fn name_in(paragraph: &str, installed: &Installed) -> String {
+pub(super) fn package_name_in(paragraph: &str, installed: &Installed) -> String {
     installed
         .name_of(&format!("{}:{}", field(paragraph, "Package"), field(paragraph, "Architecture")))
         .to_owned()
@@ -68,10 +68,11 @@ fn amend_status(
         .split("\n\n")
         .map(|paragraph| paragraph.trim_matches('\n'))
         .filter(|paragraph| !paragraph.is_empty());
-    let stays = own.filter(|paragraph| !planned.contains_key(&name_in(paragraph, installed)));
+    let stays =
+        own.filter(|paragraph| !planned.contains_key(&package_name_in(paragraph, installed)));
     let mut text = String::with_capacity(status.len());
     for paragraph in stays.chain(planned.values().flatten().map(|paragraph| &**paragraph)) {
-        let selection = selections.get(&name_in(paragraph, installed));
+        let selection = selections.get(&package_name_in(paragraph, installed));
         for line in paragraph.lines() {
             match selection
                 .zip(line.strip_prefix("Status: ").and_then(|words| words.split_once(' ')))
@@ -88,10 +89,10 @@ fn amend_status(
 }
 
 impl Packages<'_> {
-    /// In a plan, records the steps in a simulation's output `said`, so that later simulations
+    /// In a plan, records the steps in a simulation's output `apt_output`, so that later simulations
     /// build on them.
-    pub(in crate::packages) fn expect_steps(&mut self, said: &str) {
-        for line in said.lines().filter(|_| !self.host.is_live()).collect::<Vec<_>>() {
+    pub(in crate::packages) fn record_planned_steps(&mut self, apt_output: &str) {
+        for line in apt_output.lines().filter(|_| !self.host.is_live()).collect::<Vec<_>>() {
             let version = line.split_once(" (").and_then(|(_, rest)| rest.split([' ', ')']).next());
             match line.split(' ').collect::<Vec<_>>()[..] {
                 ["Inst", name, ..] if version.is_some() => {
@@ -117,12 +118,12 @@ impl Packages<'_> {
         if !new.is_empty() {
             let argv = ["apt-cache".to_string()]
                 .into_iter()
-                .chain(self.lists_of_apt()?)
+                .chain(self.private_apt_list_options()?)
                 .chain(["show".into(), "--".into()]);
             let shown = self
                 .host
                 .query(&Command {
-                    environment: plain(),
+                    environment: untranslated_locale(),
                     ..Command::new(argv.chain(new.iter().cloned()))
                 })?
                 .text();
@@ -130,8 +131,11 @@ impl Packages<'_> {
             let known = &mut self.host.memory.plan.of::<Paragraphs>().0;
             known.extend(new.into_iter().map(|version| (version, None)));
             for paragraph in shown.split("\n\n") {
-                let version =
-                    format!("{}={}", name_in(paragraph, &installed), field(paragraph, "Version"));
+                let version = format!(
+                    "{}={}",
+                    package_name_in(paragraph, &installed),
+                    field(paragraph, "Version")
+                );
                 known.insert(version, Some(as_installed(paragraph).into()));
             }
         }
@@ -179,7 +183,9 @@ impl Packages<'_> {
 
     /// Returns dpkg's database as it would be after the earlier tasks of a plan; in an apply, the
     /// real one.
-    pub(in crate::packages) fn expected(&mut self) -> Result<Arc<Installed>, ModuleError> {
+    pub(in crate::packages) fn predicted_database(
+        &mut self,
+    ) -> Result<Arc<Installed>, ModuleError> {
         let (installed, planned, selections) =
             (self.dpkg()?, self.planned_packages()?, self.planned_selections());
         if planned.is_empty() && selections.is_empty() {

@@ -2,8 +2,8 @@
 //! other package operation.
 
 use crate::Command;
-use crate::command::words_of;
-use crate::packages::apt::{STATUS, plain};
+use crate::command::io_error_message;
+use crate::packages::apt::{STATUS, untranslated_locale};
 use crate::packages::{KIND, Manager, Packages};
 use protocol::change::{Action, Change};
 use protocol::outcome::{Failure, ModuleError};
@@ -27,7 +27,7 @@ const POLICY_MARKER: &str = "# Of engine, for the time of one installation.";
 
 /// Returns a shell script that runs the program `"$@"` while `policy-rc.d` exits with `$0`, so that
 /// services do not start.
-pub(in crate::packages) fn under_policy() -> String {
+pub(in crate::packages) fn script_with_policy() -> String {
     format!(
         r#"p={POLICY}; grep -qs '^{POLICY_MARKER}' "$p" || [ ! -e "$p" ] || mv -f "$p" "$p.engine" || exit; printf '#!/bin/sh\n{POLICY_MARKER}\nexit %s\n' "$0" >"$p" && chmod 755 "$p" || exit; "$@"; s=$?; if [ -e "$p.engine" ]; then mv -f "$p.engine" "$p"; else rm -f "$p"; fi; exit $s"#
     )
@@ -54,11 +54,11 @@ fn is_dpkg_locked() -> bool {
 
 impl Packages<'_> {
     /// Finishes an interrupted dpkg run with `dpkg --configure -a`, and restores `policy-rc.d`. An
-    /// apply waits up to `patience` seconds for dpkg's lock, and does nothing if it is still held.
+    /// apply waits up to `lock_timeout` seconds for dpkg's lock, and does nothing if it is still held.
     pub(in crate::packages) fn repair_dpkg(
         &mut self,
         dpkg_options: &[String],
-        patience: u64,
+        lock_timeout: u64,
     ) -> Result<(), ModuleError> {
         const LINE: &str = "dpkg --configure -a";
         if !Path::new(STATUS).exists() {
@@ -67,7 +67,7 @@ impl Packages<'_> {
         let mut waited = 0;
         while is_dpkg_locked() {
             // A plan never waits. apt-get will report which process holds the lock.
-            if !self.host.is_live() || waited >= patience {
+            if !self.host.is_live() || waited >= lock_timeout {
                 return Ok(());
             }
             self.host.pause(Duration::from_secs(1))?;
@@ -95,14 +95,14 @@ impl Packages<'_> {
         let argv = std::iter::once("dpkg".to_string())
             .chain(options)
             .chain(["--configure".into(), "-a".into()]);
-        let mut environment = plain();
+        let mut environment = untranslated_locale();
         environment.push(("DEBIAN_FRONTEND".into(), "noninteractive".into()));
         let done = self.host.perform(&Command { environment, ..Command::new(argv).whole() })?;
         if let Some(output) = done.filter(|output| !output.success()) {
             // If this blocks the task, the task itself will fail.
             self.host.warn(format!(
                 "`{LINE}` did not complete the interrupted installation: {}",
-                crate::packages::failure::of_dpkg(&output).join("\n")
+                crate::packages::failure::dpkg_failure_messages(&output).join("\n")
             ));
         }
         Ok(())
@@ -124,8 +124,8 @@ impl Packages<'_> {
         };
         done.map_err(|e| {
             ModuleError::failed(format!(
-                "cannot put back {POLICY}, which an interrupted installation left: {}",
-                words_of(&e)
+                "cannot restore {POLICY}, which an interrupted installation left: {}",
+                io_error_message(&e)
             ))
         })
     }
@@ -154,7 +154,7 @@ impl Packages<'_> {
         }
         match fs::remove_file(PACMAN_LOCK) {
             Err(e) if e.kind() != ErrorKind::NotFound => {
-                Err(Failure::new(format!("cannot remove {PACMAN_LOCK}: {}", words_of(&e)))
+                Err(Failure::new(format!("cannot remove {PACMAN_LOCK}: {}", io_error_message(&e)))
                     .hint("does it need `become: true`?")
                     .into())
             }
@@ -172,14 +172,14 @@ fn is_process_running(name: &str) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use super::under_policy;
+    use super::script_with_policy;
     use crate::test_support::TestHost;
 
     #[test]
     fn services_do_not_start_meanwhile_and_the_old_policy_comes_back() {
         let mut bench = TestHost::new();
         let policy = bench.path("policy-rc.d").display().to_string();
-        let script = under_policy().replace(super::POLICY, &policy);
+        let script = script_with_policy().replace(super::POLICY, &policy);
         let mut run = |program: &str| {
             let argv = ["sh", "-c", &script, "101", "sh", "-c", program];
             bench.host.query(&crate::Command::new(argv)).expect("an answer").code

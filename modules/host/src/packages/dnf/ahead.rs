@@ -24,7 +24,7 @@ const FORMAT: &str = "--qf==%{name}\\n=provides\\n%{provides}\\n=requires\\n%{re
 
 /// dnf's resolution for the packages of several tasks.
 #[derive(Debug, Default)]
-struct Resolved {
+struct BatchResolution {
     /// The options, and the directory of the package lists if the plan has fetched new ones.
     given: (Vec<String>, Option<PathBuf>),
     /// The packages that tasks asked for.
@@ -85,7 +85,7 @@ impl IncomingPackage {
     }
 }
 
-impl Resolved {
+impl BatchResolution {
     /// Returns the indexes in `coming` of the packages that provide a capability.
     fn providers(&self, capability: &str) -> Vec<usize> {
         (0..self.coming.len()).filter(|at| self.coming[*at].provides.contains(capability)).collect()
@@ -108,7 +108,7 @@ impl Resolved {
                 .chain(recommends.iter().map(|need| (need, self.recommends)))
             {
                 if need.starts_with('(') {
-                    doubtful.extend(words_of_condition(need).map(|word| self.providers(word)));
+                    doubtful.extend(rich_dependency_words(need).map(|word| self.providers(word)));
                     continue;
                 }
                 // A virtual name such as `smtp-server` has several possible providers. rpm's
@@ -139,7 +139,8 @@ impl Resolved {
         while let Some(IncomingPackage { requires, recommends, .. }) =
             come.get(next).map(|at| &self.coming[*at])
         {
-            let words = requires.iter().chain(recommends).flat_map(|need| words_of_condition(need));
+            let words =
+                requires.iter().chain(recommends).flat_map(|need| rich_dependency_words(need));
             for at in words.flat_map(|word| self.providers(word)) {
                 come.extend((!come.contains(&at)).then_some(at));
             }
@@ -151,7 +152,7 @@ impl Resolved {
 
 /// Returns the words of a dependency such as `(a >= 2 or (b(x86-64) if c))`, without the grouping
 /// parentheses.
-fn words_of_condition(condition: &str) -> impl Iterator<Item = &str> {
+fn rich_dependency_words(condition: &str) -> impl Iterator<Item = &str> {
     condition.split(' ').map(|word| {
         let word = word.trim_start_matches('(');
         let spare = word.matches(')').count().saturating_sub(word.matches('(').count());
@@ -161,7 +162,7 @@ fn words_of_condition(condition: &str) -> impl Iterator<Item = &str> {
 
 /// Returns true for a bare package name, as opposed to a versioned name, group, file, URL or
 /// pattern.
-fn is_plain(name: &str) -> bool {
+fn is_bare_name(name: &str) -> bool {
     name.starts_with(|c: char| c.is_ascii_alphanumeric())
         && name.chars().all(|c| c.is_ascii_alphanumeric() || "+-._".contains(c))
 }
@@ -170,57 +171,65 @@ impl Packages<'_> {
     /// In a plan, returns dnf's install transaction for `names`, derived from a cached resolution
     /// that also covers later tasks' packages; runs that first if worthwhile. Returns `None` if the
     /// task has to query dnf itself.
-    pub(super) fn resolved_ahead(
+    pub(super) fn transaction_from_batch(
         &mut self,
         names: &[String],
         options: &DnfOptions,
     ) -> Result<Option<Vec<Row>>, ModuleError> {
-        if self.host.is_live() || options.root.is_some() || !names.iter().all(|name| is_plain(name))
+        if self.host.is_live()
+            || options.root.is_some()
+            || !names.iter().all(|name| is_bare_name(name))
         {
             return Ok(None);
         }
-        let given = (options.flags.clone(), self.lists_of_dnf()?);
-        let knows = |resolved: &Resolved| {
+        let given = (options.flags.clone(), self.private_dnf_metadata()?);
+        let knows = |resolved: &BatchResolution| {
             resolved.given == given && names.iter().all(|name| resolved.asked.contains(name))
         };
-        if !self.host.memory.plan.get::<Resolved>().is_some_and(knows) {
-            let Some(resolved) = self.resolve_later(names, options)? else { return Ok(None) };
-            self.host.memory.plan.set(Resolved { given, ..resolved });
+        if !self.host.memory.plan.get::<BatchResolution>().is_some_and(knows) {
+            let Some(resolved) = self.resolve_with_later_tasks(names, options)? else {
+                return Ok(None);
+            };
+            self.host.memory.plan.set(BatchResolution { given, ..resolved });
         }
-        let resolved = self.host.memory.plan.of::<Resolved>();
+        let resolved = self.host.memory.plan.of::<BatchResolution>();
         let rows = resolved.rows_for(names);
         resolved.served.iter_mut().for_each(|served| *served += usize::from(rows.is_some()));
         Ok(rows)
     }
 
     /// Returns true if a plan has resolved this package together with those of all later tasks.
-    pub(in crate::packages) fn is_resolved(&self, name: &str) -> bool {
+    pub(in crate::packages) fn is_in_batch_resolution(&self, name: &str) -> bool {
         self.host
             .memory
             .plan
-            .get::<Resolved>()
+            .get::<BatchResolution>()
             .is_some_and(|resolved| resolved.served.is_some() && resolved.asked.contains(name))
     }
 
     /// Resolves `names` together with the packages of later tasks. Returns `None` if there are too
     /// few of them.
-    fn resolve_later(
+    fn resolve_with_later_tasks(
         &mut self,
         names: &[String],
         options: &DnfOptions,
-    ) -> Result<Option<Resolved>, ModuleError> {
-        if let Some(served) =
-            self.host.memory.plan.get_mut::<Resolved>().and_then(|earlier| earlier.served.take())
+    ) -> Result<Option<BatchResolution>, ModuleError> {
+        if let Some(served) = self
+            .host
+            .memory
+            .plan
+            .get_mut::<BatchResolution>()
+            .and_then(|earlier| earlier.served.take())
         {
             self.note_served(served);
         }
         let (waiting, guessed) = (self.host.packages_later.clone(), self.guessed_packages());
-        let certain = self.with_later(names, &waiting, options)?;
-        let all = self.with_later(&certain, &guessed, options)?;
+        let certain = self.with_later_packages(names, &waiting, options)?;
+        let all = self.with_later_packages(&certain, &guessed, options)?;
         let is_worth = |asked: &[String]| asked.len() >= names.len() + MIN_BATCH_PACKAGES - 1;
         if all.len() > certain.len() && is_worth(&all) {
             if let Some(resolved) = self.resolve(&all, options)? {
-                return Ok(Some(Resolved {
+                return Ok(Some(BatchResolution {
                     asked: all.into_iter().collect(),
                     served: Some(0),
                     ..resolved
@@ -232,19 +241,19 @@ impl Packages<'_> {
             return Ok(None);
         }
         let resolved = self.resolve(&certain, options)?.unwrap_or_default();
-        Ok(Some(Resolved { asked: certain.into_iter().collect(), ..resolved }))
+        Ok(Some(BatchResolution { asked: certain.into_iter().collect(), ..resolved }))
     }
 
     /// Returns `names` followed by those of `later` that are neither installed nor planned; dnf
     /// would upgrade the installed ones.
-    fn with_later(
+    fn with_later_packages(
         &mut self,
         names: &[String],
         later: &[String],
         options: &DnfOptions,
     ) -> Result<Vec<String>, ModuleError> {
         let later = later.iter().filter(|name| {
-            is_plain(name) && !names.contains(name) && self.planned(name).flatten().is_none()
+            is_bare_name(name) && !names.contains(name) && self.planned(name).flatten().is_none()
         });
         let later: BTreeSet<String> = later.take(MAX_BATCH_PACKAGES).cloned().collect();
         let installed = self.provided(later.iter(), options)?;
@@ -265,10 +274,12 @@ impl Packages<'_> {
         if names.is_empty() {
             return Ok(HashSet::new());
         }
-        let said =
+        let dnf_output =
             self.rpm(&[&["-q", "--whatprovides", "--"], &names[..]].concat(), options)?.text();
-        let missing: HashSet<&str> =
-            said.lines().filter_map(|line| line.strip_prefix("no package provides ")).collect();
+        let missing: HashSet<&str> = dnf_output
+            .lines()
+            .filter_map(|line| line.strip_prefix("no package provides "))
+            .collect();
         Ok(names.into_iter().filter(|name| !missing.contains(name)).map(str::to_owned).collect())
     }
 
@@ -278,37 +289,40 @@ impl Packages<'_> {
         &mut self,
         asked: &[String],
         options: &DnfOptions,
-    ) -> Result<Option<Resolved>, ModuleError> {
+    ) -> Result<Option<BatchResolution>, ModuleError> {
         tracing::debug!(packages = asked.len(), "resolving one dnf transaction for several tasks");
-        let mut install = |names: &[String]| self.ask_dnf("install", "--assumeno", names, options);
-        let mut said = install(asked)?;
+        let mut install =
+            |names: &[String]| self.query_dnf_output("install", "--assumeno", names, options);
+        let mut dnf_output = install(asked)?;
         // An unknown package may come from a repository that an earlier task adds.
-        let unknown: Vec<&str> =
-            said.lines().filter_map(|line| line.strip_prefix("No match for argument: ")).collect();
+        let unknown: Vec<&str> = dnf_output
+            .lines()
+            .filter_map(|line| line.strip_prefix("No match for argument: "))
+            .collect();
         let found: Vec<String> =
             asked.iter().filter(|name| !unknown.contains(&name.as_str())).cloned().collect();
         if (MIN_BATCH_PACKAGES..asked.len()).contains(&found.len()) {
-            said = install(&found)?;
+            dnf_output = install(&found)?;
         }
-        let rows = parse_table(&said);
+        let rows = parse_table(&dnf_output);
         if rows.is_empty() || !rows.iter().all(Row::is_new_and_native) {
             return Ok(None);
         }
         let words: Vec<String> = [FORMAT.to_owned(), "--".to_owned()]
             .into_iter()
-            .chain(rows.iter().map(Row::full))
+            .chain(rows.iter().map(Row::full_name))
             .collect();
         let Some(coming) =
-            IncomingPackage::all(rows, &self.ask_dnf("repoquery", "-q", &words, options)?)
+            IncomingPackage::all(rows, &self.query_dnf_output("repoquery", "-q", &words, options)?)
         else {
             return Ok(None);
         };
-        let recommends = said.contains("\nInstalling weak dependencies:");
-        let mut resolved = Resolved {
+        let recommends = dnf_output.contains("\nInstalling weak dependencies:");
+        let mut resolved = BatchResolution {
             coming,
             recommends,
             asked: found.into_iter().collect(),
-            ..Resolved::default()
+            ..BatchResolution::default()
         };
         if !self.add_file_provides(&mut resolved, options)? {
             return Ok(None);
@@ -329,7 +343,7 @@ impl Packages<'_> {
     /// `MAX_FILE_LOOKUPS` files would have to be looked up.
     fn add_file_provides(
         &mut self,
-        resolved: &mut Resolved,
+        resolved: &mut BatchResolution,
         options: &DnfOptions,
     ) -> Result<bool, ModuleError> {
         let needs = resolved
@@ -337,20 +351,20 @@ impl Packages<'_> {
             .iter()
             .flat_map(|coming| coming.requires.iter().chain(&coming.recommends));
         let files: BTreeSet<String> = needs.filter(|need| need.starts_with('/')).cloned().collect();
-        let (there, missing): (Vec<String>, Vec<String>) =
+        let (present, missing): (Vec<String>, Vec<String>) =
             files.into_iter().partition(|file| Path::new(file).exists());
         // A file that already exists is no reason to install an incoming package.
         resolved
             .coming
             .iter_mut()
-            .for_each(|coming| coming.provides.retain(|capability| !there.contains(capability)));
+            .for_each(|coming| coming.provides.retain(|capability| !present.contains(capability)));
         let open: Vec<String> =
             missing.into_iter().filter(|file| resolved.providers(file).is_empty()).collect();
         if open.len() > MAX_FILE_LOOKUPS {
             return Ok(false);
         }
         for file in open {
-            let holders = self.ask_dnf(
+            let holders = self.query_dnf_output(
                 "repoquery",
                 "-q",
                 &["--qf=%{name}\\n".to_owned(), format!("--whatprovides={file}")],
@@ -368,14 +382,14 @@ impl Packages<'_> {
     }
 
     /// Runs a read-only dnf command and returns its stdout, followed by its stderr for `install`.
-    fn ask_dnf(
+    fn query_dnf_output(
         &mut self,
         verb: &str,
         option: &str,
         words: &[String],
         options: &DnfOptions,
     ) -> Result<String, ModuleError> {
-        let output = self.ask(Manager::Dnf, |more| {
+        let output = self.run_dnf_query(Manager::Dnf, |more| {
             command(Manager::Dnf, verb, words, options, &[&[option], more].concat())
         })?;
         Ok(if verb == "install" { output.text() + &output.errors() } else { output.text() })
@@ -389,7 +403,7 @@ mod tests {
 
     /// Packages as `NAME: what it provides besides; what it requires; what it recommends`, all of
     /// which come.
-    fn resolved(packages: &[&str]) -> Resolved {
+    fn resolved(packages: &[&str]) -> BatchResolution {
         let (mut rows, mut printed) = (Vec::new(), String::new());
         for (name, lists) in packages.iter().map(|package| package.split_once(':').unwrap()) {
             let lists: Vec<String> = lists
@@ -409,10 +423,13 @@ mod tests {
                 version: "1-1".into(),
             });
         }
-        Resolved { coming: IncomingPackage::all(rows, &printed).unwrap(), ..Resolved::default() }
+        BatchResolution {
+            coming: IncomingPackage::all(rows, &printed).unwrap(),
+            ..BatchResolution::default()
+        }
     }
 
-    fn names_for(resolved: &Resolved, name: &str) -> Option<String> {
+    fn names_for(resolved: &BatchResolution, name: &str) -> Option<String> {
         Some(
             resolved
                 .rows_for(&[name.to_owned()])?

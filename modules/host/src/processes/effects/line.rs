@@ -5,7 +5,7 @@ use super::CommandEffects;
 use std::path::Path;
 
 /// A token of a shell command line.
-enum Part {
+enum Token {
     Word(String),
     /// An output redirection. The next word is the target file.
     Write,
@@ -17,15 +17,15 @@ enum Part {
 /// parsed may create anything.
 pub(super) fn left_by(line: &str, folder: &Path) -> CommandEffects {
     let (mut left, mut folder) = (CommandEffects::default(), folder.to_path_buf());
-    let Some(parts) = parts(line, &folder, &mut left) else { return CommandEffects::anything() };
-    for command in parts.split(|part| matches!(part, Part::End)) {
+    let Some(parts) = tokenize(line, &folder, &mut left) else { return CommandEffects::anything() };
+    for command in parts.split(|part| matches!(part, Token::End)) {
         let (mut words, mut writes) = (Vec::new(), false);
         for part in command {
             match part {
-                Part::Word(file) if std::mem::take(&mut writes) => left.write(file, &folder),
-                Part::Word(word) => words.push(word.clone()),
-                Part::Write => writes = true,
-                Part::End => {}
+                Token::Word(file) if std::mem::take(&mut writes) => left.write(file, &folder),
+                Token::Word(word) => words.push(word.clone()),
+                Token::Write => writes = true,
+                Token::End => {}
             }
         }
         // Skip the shell keywords that precede a command.
@@ -48,7 +48,7 @@ pub(super) fn left_by(line: &str, folder: &Path) -> CommandEffects {
 /// Tokenises a shell line into words, output redirections and command ends, and adds the effects of
 /// `$(…)` to `left`. Returns `None` for background jobs, subshells, backticks, here-documents and
 /// unclosed quotes.
-fn parts(line: &str, folder: &Path, left: &mut CommandEffects) -> Option<Vec<Part>> {
+fn tokenize(line: &str, folder: &Path, left: &mut CommandEffects) -> Option<Vec<Token>> {
     let (mut parts, mut word) = (Vec::new(), None::<String>);
     let mut rest = line;
     while let Some(c) = rest.chars().next() {
@@ -58,12 +58,12 @@ fn parts(line: &str, folder: &Path, left: &mut CommandEffects) -> Option<Vec<Par
             parts.extend(
                 word.take()
                     .filter(|word| !word.chars().all(|c| c.is_ascii_digit()))
-                    .map(Part::Word),
+                    .map(Token::Word),
             );
             rest = match tail.strip_prefix('&') {
                 Some(other) => other.trim_start_matches(|c: char| c.is_ascii_digit() || c == '-'),
                 None => {
-                    parts.push(Part::Write);
+                    parts.push(Token::Write);
                     tail.trim_start_matches(['>', '|'])
                 }
             };
@@ -91,15 +91,15 @@ fn parts(line: &str, folder: &Path, left: &mut CommandEffects) -> Option<Vec<Par
             '<' if after.starts_with(['<', '(']) => return None,
             '#' if word.is_none() => rest = after.find('\n').map_or("", |end| &after[end..]),
             '|' | '&' | ';' | '\n' => {
-                parts.extend(word.take().map(Part::Word));
-                parts.push(Part::End);
+                parts.extend(word.take().map(Token::Word));
+                parts.push(Token::End);
                 rest = after.strip_prefix(c).unwrap_or(after);
             }
-            c if c.is_whitespace() || c == '<' => parts.extend(word.take().map(Part::Word)),
+            c if c.is_whitespace() || c == '<' => parts.extend(word.take().map(Token::Word)),
             c => word.get_or_insert_default().push(c),
         }
     }
-    parts.extend(word.map(Part::Word));
+    parts.extend(word.map(Token::Word));
     Some(parts)
 }
 

@@ -8,7 +8,7 @@ impl Units<'_> {
     /// while that unit is disabled.
     pub(super) fn owner_of_alias(&mut self, name: &str) -> Option<String> {
         let kind = name.rsplit_once('.')?.1;
-        for folder in self.folders() {
+        for folder in self.unit_directories() {
             for file in self.host.files().list(&folder).ok().flatten().unwrap_or_default() {
                 if file == name || file.rsplit_once('.').is_none_or(|(_, end)| end != kind) {
                     continue;
@@ -48,7 +48,7 @@ impl Units<'_> {
         let template = name.split_once('@').map(|(stem, rest)| {
             format!("{stem}@.{}", rest.rsplit('.').next().unwrap_or("service"))
         });
-        for folder in self.folders() {
+        for folder in self.unit_directories() {
             for file in std::iter::once(name).chain(template.as_deref()) {
                 if let Ok(Some(content)) = self.host.files().read(&folder.join(file)) {
                     return Some(String::from_utf8_lossy(&content).into_owned());
@@ -59,7 +59,7 @@ impl Units<'_> {
     }
 
     /// Returns the unit file directories, in order of precedence.
-    fn folders(&self) -> Vec<PathBuf> {
+    fn unit_directories(&self) -> Vec<PathBuf> {
         let folders: &[&str] = match self.scope {
             Scope::System => &[
                 "/etc/systemd/system",

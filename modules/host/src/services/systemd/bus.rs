@@ -28,7 +28,7 @@ const BUS_TIMEOUT: Duration = Duration::from_secs(1);
 /// Larger than any property.
 const MAX_MESSAGE_BYTES: usize = 1 << 20;
 /// Message types.
-const RETURN: u8 = 2;
+const METHOD_RETURN: u8 = 2;
 const ERROR: u8 = 3;
 /// The flag that prevents the bus from starting a message's recipient.
 const NO_AUTO_START: u8 = 2;
@@ -37,10 +37,10 @@ const NO_AUTO_START: u8 = 2;
 ///
 /// # Errors
 /// Fails for users other than root, and if systemd is not running.
-pub(super) fn ask(object: &str, interface: &str, names: &[&str]) -> io::Result<Unit> {
+pub(super) fn read_properties(object: &str, interface: &str, names: &[&str]) -> io::Result<Unit> {
     let has_bus = rustix::process::geteuid().is_root()
         && BUS_INVOCATION_LINKS.iter().any(|link| Path::new(link).is_symlink());
-    ask_at(
+    read_properties_at(
         has_bus.then_some(Path::new(SYSTEM_BUS)),
         Path::new(PRIVATE_SOCKET),
         (object, interface),
@@ -50,14 +50,14 @@ pub(super) fn ask(object: &str, interface: &str, names: &[&str]) -> io::Result<U
 
 /// Queries the system `bus` if there is one. Falls back to systemd's `private` socket unless the
 /// bus returns every property.
-fn ask_at(
+fn read_properties_at(
     bus: Option<&Path>,
     private: &Path,
     (object, interface): (&str, &str),
     names: &[&str],
 ) -> io::Result<Unit> {
     let over_bus = |socket| {
-        let mut bus = Bus::greet(UnixStream::connect(socket).ok()?, BUS_TIMEOUT).ok()?;
+        let mut bus = Bus::authenticate(UnixStream::connect(socket).ok()?, BUS_TIMEOUT).ok()?;
         bus.call(&hello()).ok()??;
         // An error may come from the bus itself, for example if systemd has disconnected, so it
         // does not prove that the property is missing.
@@ -69,7 +69,7 @@ fn ask_at(
     if let Some(properties) = bus.and_then(over_bus) {
         return Ok(Unit { properties });
     }
-    let mut manager = Bus::greet(UnixStream::connect(private)?, PRIVATE_SOCKET_TIMEOUT)?;
+    let mut manager = Bus::authenticate(UnixStream::connect(private)?, PRIVATE_SOCKET_TIMEOUT)?;
     let properties = names.iter().map(|name| {
         Ok(((*name).to_owned(), manager.property(object, interface, name)?.unwrap_or_default()))
     });
@@ -83,19 +83,19 @@ struct Bus {
 
 impl Bus {
     /// Authenticates on a new D-Bus connection as the effective user.
-    fn greet(mut stream: UnixStream, patience: Duration) -> io::Result<Bus> {
-        stream.set_read_timeout(Some(patience))?;
-        stream.set_write_timeout(Some(patience))?;
+    fn authenticate(mut stream: UnixStream, timeout: Duration) -> io::Result<Bus> {
+        stream.set_read_timeout(Some(timeout))?;
+        stream.set_write_timeout(Some(timeout))?;
         let user = rustix::process::geteuid().as_raw().to_string();
         let user: String = user.bytes().map(|digit| format!("{digit:02x}")).collect();
         stream.write_all(format!("\0AUTH EXTERNAL {user}\r\nBEGIN\r\n").as_bytes())?;
-        let mut said = Vec::new();
-        while !said.ends_with(b"\r\n") && said.len() < 256 {
+        let mut reply = Vec::new();
+        while !reply.ends_with(b"\r\n") && reply.len() < 256 {
             let mut byte = [0];
             stream.read_exact(&mut byte)?;
-            said.push(byte[0]);
+            reply.push(byte[0]);
         }
-        if said.starts_with(b"OK") {
+        if reply.starts_with(b"OK") {
             Ok(Bus { stream })
         } else {
             Err(io::Error::other("systemd refuses the connection"))
@@ -112,10 +112,8 @@ impl Bus {
     ) -> io::Result<Option<String>> {
         let body =
             self.call(&get(object, &format!("org.freedesktop.systemd1.{interface}"), name))?;
-        body.map(|body| {
-            text(&body).ok_or_else(|| io::Error::other("systemd's answer cannot be read"))
-        })
-        .transpose()
+        body.map(|body| text(&body).ok_or_else(|| io::Error::other("cannot parse systemd's reply")))
+            .transpose()
     }
 
     /// Sends a method call and returns the body of its reply; `None` for an error.
@@ -129,12 +127,12 @@ impl Bus {
             };
             let (body, fields) = (number(4), number(12).next_multiple_of(8));
             if head[0] != b'l' || body + fields > MAX_MESSAGE_BYTES {
-                return Err(io::Error::other("systemd's answer cannot be read"));
+                return Err(io::Error::other("cannot parse systemd's reply"));
             }
             let mut rest = vec![0; fields + body];
             self.stream.read_exact(&mut rest)?;
             match head[1] {
-                RETURN => return Ok(Some(rest.split_off(fields))),
+                METHOD_RETURN => return Ok(Some(rest.split_off(fields))),
                 ERROR => return Ok(None),
                 // Ignore signals.
                 _ => {}
@@ -291,7 +289,7 @@ mod tests {
     fn word(text: &str) -> (u8, Vec<u8>) {
         let mut body = vec![1, b's', 0];
         string(&mut body, text);
-        (RETURN, body)
+        (METHOD_RETURN, body)
     }
 
     #[test]
@@ -305,9 +303,9 @@ mod tests {
         let number = [[1, b't', 0, 0, 0, 0, 0, 0], 7u64.to_le_bytes()].concat();
         let systemd = serve(
             &private,
-            vec![word("active"), (RETURN, number), (ERROR, vec![]), (RETURN, list)],
+            vec![word("active"), (METHOD_RETURN, number), (ERROR, vec![]), (METHOD_RETURN, list)],
         );
-        let told = ask_at(
+        let told = read_properties_at(
             None,
             &private,
             (&unit("a.service"), "Unit"),
@@ -329,7 +327,9 @@ mod tests {
             let folder = tempfile::tempdir().unwrap();
             let [bus, private] = ["bus", "private"].map(|name| folder.path().join(name));
             let _servers = (serve(&bus, answers), serve(&private, vec![word("A"), word("B")]));
-            let told = ask_at(Some(&bus), &private, (MANAGER, "Manager"), &["One", "Two"]).unwrap();
+            let told =
+                read_properties_at(Some(&bus), &private, (MANAGER, "Manager"), &["One", "Two"])
+                    .unwrap();
             assert_eq!(told.properties.values().collect::<Vec<_>>(), expected);
         }
     }

@@ -10,13 +10,13 @@ const ENABLED_BY_PLAN: &str = "unit links";
 impl Units<'_> {
     /// Records the planned changes of a unit that does not exist yet but that an earlier task may
     /// install. Its prior state is unknown, except where this plan has set it.
-    pub(super) fn foresee(
+    pub(super) fn plan_future_unit(
         &mut self,
         name: &str,
         mut unit: Unit,
         desired: &DesiredUnit,
     ) -> Converged {
-        let by = unit.property(BROUGHT_BY).to_string();
+        let by = unit.property(POSSIBLY_CREATED_BY).to_string();
         let unknown = || Value::unknown(format!("the unit {name} may be brought by {by}"));
         let known =
             |property: &str| Some(unit.property(property)).filter(|value| !value.is_empty());
@@ -76,7 +76,7 @@ impl Units<'_> {
         unit.properties.extend(
             properties.into_iter().map(|(name, value)| (name.to_string(), value.to_string())),
         );
-        self.remember(name, &unit);
+        self.store_prediction(name, &unit);
         Converged { found: Unit::default(), unit }
     }
 
@@ -107,14 +107,18 @@ impl Units<'_> {
             if desired.force && masked { &[verb, "--force", name] } else { &[verb, name] };
         let change = Change::new(Action::Update, KIND, name).field("masked", !masked, masked);
         self.host.approve([&change])?;
-        self.act(words, &format!("cannot {verb} {name}"))?;
+        self.run_change(words, &format!("cannot {verb} {name}"))?;
         self.host.record_unchecked(change);
         let state = if masked {
             ("masked", "masked")
         } else {
             ("loaded", if self.is_linked(name) { "enabled" } else { "disabled" })
         };
-        self.settle(name, unit, &[("LoadState", state.0), ("UnitFileState", state.1)])?;
+        self.update_after_action(
+            name,
+            unit,
+            &[("LoadState", state.0), ("UnitFileState", state.1)],
+        )?;
         if unit.masked() != masked {
             return Err(did_not_converge(name, "masked", masked));
         }
@@ -133,9 +137,9 @@ impl Units<'_> {
         let only_takes =
             matches!(desired.run, None | Some(Run::Stopped)) && desired.enabled != Some(true);
         let links = if desired.enabled == Some(false) { self.links(name) } else { Vec::new() };
-        let there = unit.stoppable() || !links.is_empty();
+        let exists = unit.stoppable() || !links.is_empty();
         // A unit that an earlier run removed is already in the desired state.
-        if !only_takes || !there && !self.host.is_in_ledger(KIND, name) {
+        if !only_takes || !exists && !self.host.is_in_ledger(KIND, name) {
             return Err(self.not_found(name));
         }
         let found = unit.clone();
@@ -201,10 +205,10 @@ impl Units<'_> {
             if desired.force && enabled { &[verb, "--force", name] } else { &[verb, name] };
         let change = Change::new(Action::Update, KIND, name).field("enabled", !enabled, enabled);
         self.host.approve([&change])?;
-        self.act(words, &format!("cannot {verb} {name}"))?;
+        self.run_change(words, &format!("cannot {verb} {name}"))?;
         self.host.record_unchecked(change);
         self.predict_links(name, enabled);
-        self.settle(
+        self.update_after_action(
             name,
             unit,
             &[("UnitFileState", if enabled { "enabled" } else { "disabled" })],
@@ -246,7 +250,7 @@ impl Units<'_> {
 
     fn predict_links(&mut self, name: &str, enabled: bool) {
         let key = self.key(name);
-        self.host.foresee(ENABLED_BY_PLAN, &key, Value::Bool(enabled));
+        self.host.plan_future_unit(ENABLED_BY_PLAN, &key, Value::Bool(enabled));
     }
 
     /// For an indirect unit, returns true if the units in its `Also=` are enabled. If it lists
@@ -260,8 +264,8 @@ impl Units<'_> {
             .collect();
         let mut any = also.is_empty();
         for unit in also {
-            let said = self.systemctl(&["is-enabled", unit])?;
-            match said.text().trim() {
+            let output = self.systemctl(&["is-enabled", unit])?;
+            match output.text().trim() {
                 "enabled" | "enabled-runtime" => any = true,
                 "disabled" => return Ok(false),
                 _ => {}
@@ -309,7 +313,7 @@ impl Units<'_> {
             return Err(self.action_failed(verb, name, &output));
         }
         let stopped = run == Run::Stopped;
-        self.settle(
+        self.update_after_action(
             name,
             unit,
             if stopped {
@@ -329,19 +333,19 @@ impl Units<'_> {
 
     /// Updates `unit` after an action: an apply reads its state again, a plan sets the `expected`
     /// properties and stores them in the overlay.
-    pub(super) fn settle(
+    pub(super) fn update_after_action(
         &mut self,
         name: &str,
         unit: &mut Unit,
         expected: &[(&str, &str)],
     ) -> Result<(), ModuleError> {
         if self.host.is_live() {
-            *unit = if self.offline()? { self.by_files(name)? } else { self.show(name)? };
+            *unit = if self.offline()? { self.state_from_files(name)? } else { self.show(name)? };
         } else {
             for (property, value) in expected {
                 unit.properties.insert(property.to_string(), value.to_string());
             }
-            self.remember(name, unit);
+            self.store_prediction(name, unit);
         }
         Ok(())
     }
@@ -349,17 +353,20 @@ impl Units<'_> {
 
 /// Returns a placeholder for a unit of unknown state that the earlier planned action `by` may
 /// install.
-pub(super) fn awaited(by: String) -> Unit {
+pub(super) fn placeholder_unit(by: String) -> Unit {
     Unit {
-        properties: [("LoadState".to_string(), "loaded".to_string()), (BROUGHT_BY.to_string(), by)]
-            .into_iter()
-            .collect(),
+        properties: [
+            ("LoadState".to_string(), "loaded".to_string()),
+            (POSSIBLY_CREATED_BY.to_string(), by),
+        ]
+        .into_iter()
+        .collect(),
     }
 }
 
 /// Predicts the state of a unit whose file, with this `content`, only the plan has written.
 /// `linked`: another unit wants or requires it by a link.
-pub(super) fn predicted(content: &str, linked: bool) -> Unit {
+pub(super) fn predict_from_unit_file(content: &str, linked: bool) -> Unit {
     let enabled = match content.lines().any(|l| l.trim() == "[Install]") {
         _ if linked => "enabled",
         true => "disabled",

@@ -9,7 +9,7 @@ mod show;
 
 use crate::overlay::makers::HostObject;
 use crate::{Command, Host, Output};
-use converge::{awaited, predicted};
+use converge::{placeholder_unit, predict_from_unit_file};
 use protocol::change::{Action, Change};
 use protocol::outcome::{Failure, ModuleError};
 use protocol::value::Value;
@@ -92,9 +92,9 @@ impl Units<'_> {
         if self.scope != Scope::System {
             return Ok(false);
         }
-        if let Some(said) = self.host.variable("SYSTEMD_OFFLINE") {
+        if let Some(value) = self.host.variable("SYSTEMD_OFFLINE") {
             return Ok(matches!(
-                said.to_ascii_lowercase().as_str(),
+                value.to_ascii_lowercase().as_str(),
                 "1" | "yes" | "y" | "true" | "t" | "on"
             ));
         }
@@ -114,7 +114,7 @@ impl Units<'_> {
         if let Some(state) = self.host.remembered(KIND, &key) {
             return Ok(from_value(&state));
         }
-        let unit = if self.offline()? { self.by_files(name)? } else { self.show(name)? };
+        let unit = if self.offline()? { self.state_from_files(name)? } else { self.show(name)? };
         // A running unit exists even if its file was removed.
         if unit.exists() || unit.stoppable() {
             let unit = self.mark_possibly_started(name, unit);
@@ -130,10 +130,10 @@ impl Units<'_> {
         }
         if let Some(content) = self.unit_file(name) {
             let linked = !self.links(name).is_empty();
-            return Ok(predicted(&content, linked));
+            return Ok(predict_from_unit_file(&content, linked));
         }
         match self.host.overlay().provider_of(HostObject::Unit(name)).map(str::to_owned) {
-            Some(by) if self.host.supposes() => Ok(awaited(by)),
+            Some(by) if self.host.supposes() => Ok(placeholder_unit(by)),
             Some(by) => Err(ModuleError::Unknown(format!("the unit {name} ({by} comes first)"))),
             None => Ok(unit),
         }
@@ -145,10 +145,11 @@ impl Units<'_> {
         let may_start =
             !unit.running() && matches!(unit.property("UnitFileState"), "enabled" | "disabled");
         if may_start && !self.host.is_live() && self.scope == Scope::System {
-            let by = self.host.overlay().package_with(HostObject::Unit(name)).map(str::to_owned);
+            let by =
+                self.host.overlay().package_providing(HostObject::Unit(name)).map(str::to_owned);
             if let Some(by) = by {
                 unit.properties.shift_remove("ActiveState");
-                unit.properties.insert(BROUGHT_BY.into(), by);
+                unit.properties.insert(POSSIBLY_CREATED_BY.into(), by);
             }
         }
         unit
@@ -163,7 +164,7 @@ impl Units<'_> {
         {
             unit.properties.shift_remove("ActiveState");
             unit.properties.shift_remove("UnitFileState");
-            unit.properties.insert(BROUGHT_BY.into(), by);
+            unit.properties.insert(POSSIBLY_CREATED_BY.into(), by);
         }
         unit
     }
@@ -180,15 +181,19 @@ impl Units<'_> {
         {
             return Ok(None);
         }
-        Ok(bus::ask(&bus::unit(name), "Unit", &["Id", "LoadState", "ActiveState", "UnitFileState"])
-            .ok())
+        Ok(bus::read_properties(
+            &bus::unit(name),
+            "Unit",
+            &["Id", "LoadState", "ActiveState", "UnitFileState"],
+        )
+        .ok())
     }
 
     /// Determines a unit's state from its files alone, for when no manager runs; its `ActiveState`
     /// is `unknown`.
-    fn by_files(&mut self, name: &str) -> Result<Unit, ModuleError> {
-        let said = self.systemctl(&["is-enabled", name])?;
-        let state = said.text().trim().lines().last().unwrap_or_default().to_string();
+    fn state_from_files(&mut self, name: &str) -> Result<Unit, ModuleError> {
+        let output = self.systemctl(&["is-enabled", name])?;
+        let state = output.text().trim().lines().last().unwrap_or_default().to_string();
         let exists = self.unit_file(name).is_some() || (!state.is_empty() && state != "not-found");
         let load = if exists { "loaded" } else { "not-found" };
         Ok(Unit::parse(&format!("LoadState={load}\nActiveState=unknown\nUnitFileState={state}")))
@@ -216,8 +221,8 @@ impl Units<'_> {
             return self.converge_alias(name, &target, unit, desired);
         }
         self.host.declare(KIND, name, false);
-        if unit.properties.contains_key(BROUGHT_BY) {
-            return Ok(self.foresee(name, unit, desired));
+        if unit.properties.contains_key(POSSIBLY_CREATED_BY) {
+            return Ok(self.plan_future_unit(name, unit, desired));
         }
         if !unit.exists() && desired.masked.is_none() && self.scope != Scope::Global {
             return self.remove_fileless_unit(name, unit, desired);
@@ -279,7 +284,7 @@ impl Units<'_> {
 
     /// Runs `systemctl daemon-reexec`.
     pub fn reexecute_manager(&mut self) -> Result<(), ModuleError> {
-        self.act(&["daemon-reexec"], "cannot re-execute the systemd manager")
+        self.run_change(&["daemon-reexec"], "cannot re-execute the systemd manager")
     }
 
     /// Runs `daemon-reload` and `reset-failed` for a unit whose file was removed; a plan records
@@ -288,7 +293,7 @@ impl Units<'_> {
         self.force_daemon_reload()?;
         self.systemctl_perform(&["reset-failed", name])?;
         let gone = Unit::parse("LoadState=not-found\nActiveState=inactive\nUnitFileState=");
-        self.remember(name, &gone);
+        self.store_prediction(name, &gone);
         Ok(())
     }
 
@@ -348,7 +353,7 @@ impl Units<'_> {
     }
 
     /// Stores a unit's predicted state in the overlay. Does nothing in an apply.
-    fn remember(&mut self, name: &str, unit: &Unit) {
+    fn store_prediction(&mut self, name: &str, unit: &Unit) {
         if !self.host.is_live() {
             let key = self.key(name);
             self.host.overlay().set_state(KIND, &key, unit.to_value());
@@ -373,12 +378,12 @@ impl Units<'_> {
         if output.success() {
             return Ok(Unit::parse(&output.text()));
         }
-        let said = output.errors();
+        let stderr = output.errors();
         let failure =
-            Failure::new(format!("systemctl cannot report the state of {name}: {}", said.trim()));
+            Failure::new(format!("systemctl cannot report the state of {name}: {}", stderr.trim()));
         Err(
-            match said.contains("not been booted with systemd")
-                || said.contains("Failed to connect to bus")
+            match stderr.contains("not been booted with systemd")
+                || stderr.contains("Failed to connect to bus")
             {
                 true if self.scope == Scope::User => failure
                     .hint("is the user logged in, or `loginctl enable-linger` set for it?")
@@ -415,7 +420,7 @@ impl Units<'_> {
     /// Builds the error for a failed start, stop, restart or reload, with the unit's state and its
     /// last log lines.
     fn action_failed(&mut self, verb: &str, name: &str, output: &Output) -> ModuleError {
-        let said = output.errors();
+        let stderr = output.errors();
         let scope = if self.scope == Scope::User { "--user" } else { "--system" };
         let log = Command::new([
             "journalctl",
@@ -435,7 +440,7 @@ impl Units<'_> {
             .map(|u| format!("{} ({})", u.property("ActiveState"), u.property("Result")))
             .unwrap_or_default();
         let mut message = format!("Unable to {verb} service {name}: it is {state}");
-        for text in [said.trim(), log.trim()].iter().filter(|t| !t.is_empty()) {
+        for text in [stderr.trim(), log.trim()].iter().filter(|t| !t.is_empty()) {
             message.push('\n');
             message.push_str(text);
         }
@@ -445,11 +450,11 @@ impl Units<'_> {
             .into()
     }
 
-    /// Runs a changing `systemctl` command, except in a plan, and fails with the message `doing` if
+    /// Runs a changing `systemctl` command, except in a plan, and fails with the message `error_context` if
     /// it does not succeed.
-    fn act(&mut self, words: &[&str], doing: &str) -> Result<(), ModuleError> {
+    fn run_change(&mut self, words: &[&str], error_context: &str) -> Result<(), ModuleError> {
         match self.systemctl_perform(words)? {
-            Some(output) => output.require(doing).map(|_| ()),
+            Some(output) => output.require(error_context).map(|_| ()),
             None => Ok(()),
         }
     }
@@ -512,4 +517,4 @@ fn from_value(state: &Value) -> Unit {
 
 /// A pseudo-property that marks a unit which an earlier task of the plan may install, and names
 /// that task's action. The unit's other properties hold what the plan has set.
-const BROUGHT_BY: &str = "(brought by)";
+const POSSIBLY_CREATED_BY: &str = "(brought by)";

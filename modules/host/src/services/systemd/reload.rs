@@ -71,7 +71,7 @@ impl Units<'_> {
             && self.systemctl(&["is-enabled", name])?.text().trim() == "disabled"
         {
             self.host.record(Change::new(Action::Update, KIND, name).field("enabled", false, true));
-            self.act(&["enable", "--no-reload", name], &format!("cannot enable {name}"))?;
+            self.run_change(&["enable", "--no-reload", name], &format!("cannot enable {name}"))?;
             std::thread::sleep(Duration::from_secs_f64(TICK_SECS));
         }
         self.force_daemon_reload()
@@ -79,7 +79,7 @@ impl Units<'_> {
 
     /// Runs `systemctl daemon-reload` unconditionally, except in a plan.
     pub(super) fn force_daemon_reload(&mut self) -> Result<(), ModuleError> {
-        self.act(&["daemon-reload"], "cannot reload the manager's unit files")
+        self.run_change(&["daemon-reload"], "cannot reload the manager's unit files")
     }
 
     /// Returns true if this is the system manager, and nothing that it reads has changed since its
@@ -90,17 +90,17 @@ impl Units<'_> {
         }
         // The cached time is either still correct or errs towards a reload, so query again before
         // reloading.
-        let heard =
+        let bus_reply =
             self.host.memory.agent.get::<Manager>().cloned().and_then(|Manager(manager)| manager);
-        Ok(heard.is_some_and(|manager| has_read_all(&manager))
-            || self.ask_manager()?.is_some_and(|manager| has_read_all(&manager)))
+        Ok(bus_reply.is_some_and(|manager| is_unchanged_since_reload(&manager))
+            || self.ask_manager()?.is_some_and(|manager| is_unchanged_since_reload(&manager)))
     }
 
     /// Queries and caches the system manager's properties in `MANAGER_PROPERTIES`, such as its
     /// version and last reload time. Returns `None` if no manager is running or it is too old to
     /// report them.
     pub fn ask_manager(&mut self) -> Result<Option<Unit>, ModuleError> {
-        let manager = match bus::ask(bus::MANAGER, "Manager", &MANAGER_PROPERTIES) {
+        let manager = match bus::read_properties(bus::MANAGER, "Manager", &MANAGER_PROPERTIES) {
             Ok(mut manager) => {
                 // D-Bus returns microseconds; `systemctl` prints seconds.
                 let read =
@@ -110,7 +110,7 @@ impl Units<'_> {
                     .insert("UnitsLoadTimestamp".into(), format!("@{}", read as f64 / 1e6));
                 manager
             }
-            Err(_) => self.ask_by_systemctl()?,
+            Err(_) => self.query_with_systemctl()?,
         };
         let manager = Some(manager).filter(|manager| !manager.property("Version").is_empty());
         self.host.memory.agent.set(Manager(manager.clone()));
@@ -119,7 +119,7 @@ impl Units<'_> {
 
     /// Reads the manager's properties in `MANAGER_PROPERTIES` with `systemctl show`; empty if that
     /// fails.
-    fn ask_by_systemctl(&mut self) -> Result<Unit, ModuleError> {
+    fn query_with_systemctl(&mut self) -> Result<Unit, ModuleError> {
         let mut command = Command::new(["systemctl", "show", "--timestamp=unix"]);
         command.argv.extend(MANAGER_PROPERTIES.iter().map(|name| format!("--property={name}")));
         command.environment.push(("LC_ALL".into(), "C".into()));
@@ -129,8 +129,8 @@ impl Units<'_> {
 }
 
 /// Returns true if nothing that a manager reads has changed since its last reload began.
-fn has_read_all(manager: &Unit) -> bool {
-    let Some(read) = last_read(manager) else { return false };
+fn is_unchanged_since_reload(manager: &Unit) -> bool {
+    let Some(read) = last_reload_time(manager) else { return false };
     let named = manager
         .property("UnitPath")
         .split_whitespace()
@@ -165,18 +165,19 @@ fn is_generated(path: &Path) -> bool {
 ///
 /// A clock adjustment of under a second is indistinguishable from a timestamp in whole seconds, so
 /// the earlier time is used.
-fn last_read(manager: &Unit) -> Option<f64> {
+fn last_reload_time(manager: &Unit) -> Option<f64> {
     let since_boot = Duration::from_micros(
         manager.property("UnitsLoadTimestampMonotonic").parse().ok().filter(|&at| at > 0)?,
     );
-    let told: f64 = manager.property("UnitsLoadTimestamp").strip_prefix('@')?.parse().ok()?;
+    let reported_time: f64 =
+        manager.property("UnitsLoadTimestamp").strip_prefix('@')?.parse().ok()?;
     let clock = |id| {
         let t = rustix::time::clock_gettime(id);
         t.tv_sec as f64 + t.tv_nsec as f64 / 1e9
     };
     let age = clock(rustix::time::ClockId::Monotonic) - since_boot.as_secs_f64();
     let read = clock(rustix::time::ClockId::Realtime) - age;
-    (told - 0.1..told + 1.1).contains(&read).then_some(read.min(told))
+    (reported_time - 0.1..reported_time + 1.1).contains(&read).then_some(read.min(reported_time))
 }
 
 /// A search for files that changed since a given time.
@@ -197,12 +198,12 @@ impl ChangeSearch {
     fn is_older(&mut self, folder: &Path) -> bool {
         let Ok(opened) = open(CWD, folder) else { return false };
         rustix::fs::fstat(&opened).is_ok_and(|own| ctime(&own) < self.time)
-            && self.holds_older(opened, 0)
+            && self.are_entries_older(opened, 0)
     }
 
     /// Returns true if everything in an open directory, recursively, was last changed before
     /// `self.time`.
-    fn holds_older(&mut self, folder: OwnedFd, depth: u32) -> bool {
+    fn are_entries_older(&mut self, folder: OwnedFd, depth: u32) -> bool {
         let Ok(mut listing) = Dir::new(folder) else { return false };
         let entries = listing.by_ref().filter(|entry| {
             !entry.as_ref().is_ok_and(|entry| [c".", c".."].contains(&entry.file_name()))
@@ -232,11 +233,11 @@ impl ChangeSearch {
             FileType::Directory if self.aside.contains(&(device_of(&target), target.st_ino)) => {
                 true
             }
-            FileType::Directory if holds_only_names(name.to_bytes()) => ctime(&target) < self.time,
+            FileType::Directory if only_names_matter(name.to_bytes()) => ctime(&target) < self.time,
             FileType::RegularFile => ctime(&target) < self.time,
             FileType::Directory => {
                 ctime(&target) < self.time
-                    && open(folder, name).is_ok_and(|opened| self.holds_older(opened, depth))
+                    && open(folder, name).is_ok_and(|opened| self.are_entries_older(opened, depth))
             }
             _ => true,
         }
@@ -246,7 +247,7 @@ impl ChangeSearch {
 /// Returns true for a directory of links of which only the names are read, so that its own time is
 /// sufficient: the dependencies of a unit (systemd.unit(5)), and the scripts of a runlevel
 /// (systemd-sysv-generator(8)).
-fn holds_only_names(folder: &[u8]) -> bool {
+fn only_names_matter(folder: &[u8]) -> bool {
     let is_runlevel = matches!(folder, [b'r', b'c', b'0'..=b'6' | b'S', b'.', b'd']);
     is_runlevel
         || [".wants", ".requires", ".upholds"]
@@ -339,7 +340,7 @@ mod tests {
                 "UnitsLoadTimestamp=@{told}\nUnitsLoadTimestampMonotonic={}",
                 ((uptime - 0.01) * 1e6) as u64
             );
-            last_read(&Unit::parse(&text))
+            last_reload_time(&Unit::parse(&text))
         };
         assert!(manager(now() - 0.01).is_some_and(|read| (0.01..0.5).contains(&(now() - read))));
         let earlier = now() - 0.5;
@@ -351,7 +352,7 @@ mod tests {
         assert_eq!(manager(now() - 60.0), None);
         assert_eq!(manager(now() + 60.0), None);
         assert_eq!(
-            last_read(&Unit::parse("UnitsLoadTimestampMonotonic=0")),
+            last_reload_time(&Unit::parse("UnitsLoadTimestampMonotonic=0")),
             None,
             "an older systemd"
         );

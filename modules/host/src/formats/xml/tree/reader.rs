@@ -163,9 +163,9 @@ impl<'a> Reader<'a> {
             self.tree.written.extend(written.map(|written| ((id, String::new()), (text, written))));
             return;
         };
-        let there = self.tree.written.remove(&(id, String::new())).map(|(_, written)| written);
-        let joined = (there.is_some() || written.is_some()).then(|| {
-            there.unwrap_or_else(|| escaped(before, false))
+        let existing = self.tree.written.remove(&(id, String::new())).map(|(_, written)| written);
+        let joined = (existing.is_some() || written.is_some()).then(|| {
+            existing.unwrap_or_else(|| escaped(before, false))
                 + &written.unwrap_or_else(|| escaped(&text, false))
         });
         before.push_str(&text);
@@ -180,8 +180,8 @@ impl<'a> Reader<'a> {
         if self.open.len() == 1 && self.tree.root() != 0 {
             return Err("Extra content at the end of the document".to_string());
         }
-        if self.open.len() > DEPTH {
-            return Err(format!("Excessive depth in document: {DEPTH}"));
+        if self.open.len() > MAX_ELEMENT_DEPTH {
+            return Err(format!("Excessive depth in document: {MAX_ELEMENT_DEPTH}"));
         }
         self.at += 1;
         let name = self.name()?;
@@ -245,9 +245,9 @@ impl<'a> Reader<'a> {
         let mut name = Name { prefix: prefix.into(), local: local.into(), space: None };
         self.tree.nodes[id].kind =
             Kind::Element { name: name.clone(), spaces: spaces.clone(), attributes: Vec::new() };
-        name.space = self.tree.space(id, prefix);
+        name.space = self.tree.resolve_prefix(id, prefix);
         for (name, _) in attributes.iter_mut().filter(|(name, _)| !name.prefix.is_empty()) {
-            name.space = self.tree.space(id, &name.prefix);
+            name.space = self.tree.resolve_prefix(id, &name.prefix);
         }
         let unknown = std::iter::once(&name)
             .chain(attributes.iter().map(|(name, _)| name))

@@ -26,7 +26,7 @@ impl Packages<'_> {
         if open.is_empty() {
             return Ok(());
         }
-        let expected = self.expected()?;
+        let expected = self.predicted_database()?;
         open.retain(|spec| expected.foreign.contains(&spec.name));
         if open.is_empty() {
             return Ok(());
@@ -56,15 +56,15 @@ impl Packages<'_> {
                 Some((name, find(without_architecture(name)).filter(|resource| resource.made)?))
             })
             .collect();
-        let is_there = |resource: &Resource| installed.versions.contains_key(&resource.name);
+        let is_installed = |resource: &Resource| installed.versions.contains_key(&resource.name);
         // Such an entry is detected by a package that the task requested with its architecture, or
         // that is installed only for the foreign architecture.
         let is_misnamed =
-            twins.iter().any(|(name, resource)| find(name).is_some() || !is_there(resource));
+            twins.iter().any(|(name, resource)| find(name).is_some() || !is_installed(resource));
         twins
             .into_iter()
             .map(|(_, resource)| resource)
-            .filter(|resource| is_misnamed && is_there(resource))
+            .filter(|resource| is_misnamed && is_installed(resource))
             .collect()
     }
 }

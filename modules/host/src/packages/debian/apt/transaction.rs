@@ -2,10 +2,10 @@
 //! apply, and each step is recorded as a change.
 
 use super::{AptOptions, apt_failed, no_candidate};
-use crate::command::gate::Passage;
+use crate::command::gate::GateOutcome;
 use crate::overlay::makers::HostObject;
 use crate::packages::dpkg::parse_simulation;
-use crate::packages::repair::under_policy;
+use crate::packages::repair::script_with_policy;
 use crate::packages::spec::Spec;
 use crate::packages::{Packages, Step, failure, no_such_package};
 use crate::{Command, Output};
@@ -27,7 +27,9 @@ impl Packages<'_> {
         let (verb, simulation) = (words[0], self.simulation(options, &words)?);
         let mut command = self.apt_get(options, &words).whole();
         if let Some(code) = options.policy_rc_d {
-            command.argv.splice(0..0, ["sh".into(), "-c".into(), under_policy(), code.to_string()]);
+            command
+                .argv
+                .splice(0..0, ["sh".into(), "-c".into(), script_with_policy(), code.to_string()]);
         }
         if self.may_hook()
             && let Some(output) =
@@ -35,9 +37,9 @@ impl Packages<'_> {
         {
             return Ok(Some(output));
         }
-        let said = self.simulate_install(&simulation, todo)?;
+        let apt_output = self.simulate_install(&simulation, todo)?;
         // A pending list update or an earlier command may make the package available.
-        if !said.success()
+        if !apt_output.success()
             && !self.host.is_live()
             && (lists_to_come || self.simulation_may_differ())
         {
@@ -46,12 +48,12 @@ impl Packages<'_> {
             self.record(&todo.iter().map(unknown).collect::<Vec<_>>());
             return Ok(None);
         }
-        let steps = self.reviewed_steps(verb, &require_success(&said, todo)?, todo)?;
-        self.record_asked(&steps, asked);
-        self.expect_steps(&said.text());
-        self.expect_marks(&steps, todo)?;
+        let steps = self.reviewed_steps(verb, &require_success(&apt_output, todo)?, todo)?;
+        self.record_with_requested(&steps, asked);
+        self.record_planned_steps(&apt_output.text());
+        self.predict_marks(&steps, todo)?;
         // A plan returns the simulation's output.
-        Ok(self.run_recorded(&command, verb, &steps, todo)?.or(Some(said)))
+        Ok(self.run_recorded(&command, verb, &steps, todo)?.or(Some(apt_output)))
     }
 
     /// Runs `command` without simulating it first, and records the steps that its hook reports.
@@ -66,17 +68,17 @@ impl Packages<'_> {
         // apt runs packages' configuration scripts before the hook, so steps that are missing from
         // a saved plan must be rejected earlier.
         if self.host.reviewed.is_some() || self.host.is_restricted() {
-            let said = self.simulate_install(simulation, todo)?;
-            self.reviewed_steps(verb, &require_success(&said, todo)?, todo)?;
+            let apt_output = self.simulate_install(simulation, todo)?;
+            self.reviewed_steps(verb, &require_success(&apt_output, todo)?, todo)?;
         }
         let mut steps = Vec::new();
-        let ran = self.run_hooked(command, |packages, said| {
-            steps = packages.reviewed_steps(verb, said, todo)?;
-            packages.record_asked(&steps, asked);
+        let ran = self.run_hooked(command, |packages, apt_output| {
+            steps = packages.reviewed_steps(verb, apt_output, todo)?;
+            packages.record_with_requested(&steps, asked);
             Ok(true)
         })?;
         match ran {
-            Some((Passage::Passed, output)) if !output.success() => {
+            Some((GateOutcome::Passed, output)) if !output.success() => {
                 self.tolerate_unrelated_failure(verb, output, &steps, todo).map(Some)
             }
             // A simulation shows whether apt rejects the packages, or failed because of its lock or
@@ -96,18 +98,19 @@ impl Packages<'_> {
         simulation: &Command,
         todo: &[Spec],
     ) -> Result<Output, ModuleError> {
-        self.simulated_ahead(simulation, todo)?.map_or_else(|| self.predict_apt(simulation), Ok)
+        self.simulation_from_batch(simulation, todo)?
+            .map_or_else(|| self.predict_apt(simulation), Ok)
     }
 
-    /// Returns this task's steps from apt's output `said`. Fails if one of them is missing from a
+    /// Returns this task's steps from apt's output `apt_output`. Fails if one of them is missing from a
     /// saved plan.
     fn reviewed_steps(
         &mut self,
         verb: &str,
-        said: &str,
+        apt_output: &str,
         todo: &[Spec],
     ) -> Result<Vec<Step>, ModuleError> {
-        let mut steps = parse_simulation(said);
+        let mut steps = parse_simulation(apt_output);
         // A simulation has no step for a package that is unpacked and only needs configuring.
         for (name, version) in self.dpkg()?.unfinished.iter().filter(|_| verb != "remove") {
             if todo.iter().any(|spec| spec.name == *name)
@@ -142,7 +145,7 @@ impl Packages<'_> {
     /// Returns true if this plan has already updated the lists, or run something that may have.
     /// apt's simulation does not reflect that.
     fn simulation_may_differ(&mut self) -> bool {
-        self.host.overlay().maker_of(HostObject::Other).is_some() || self.awaits_new_lists()
+        self.host.overlay().maker_of(HostObject::Other).is_some() || self.has_planned_list_update()
     }
 
     /// Runs `command`, whose `steps` are recorded already, and returns its output; `None` in a
@@ -172,7 +175,7 @@ impl Packages<'_> {
         todo: &[Spec],
     ) -> Result<Output, ModuleError> {
         let installed = self.dpkg()?;
-        let names: Vec<&str> = todo.iter().map(|spec| spec.name_among(steps)).collect();
+        let names: Vec<&str> = todo.iter().map(|spec| spec.name_in_steps(steps)).collect();
         let own: Vec<&Step> =
             steps.iter().filter(|step| names.contains(&step.name.as_str())).collect();
         let is_done = |step: &&Step| installed.versions.get(&step.name) == step.after.as_ref();
@@ -180,7 +183,7 @@ impl Packages<'_> {
         if others.is_empty() || own.len() < todo.len() || !own.iter().all(is_done) {
             return Err(apt_failed(verb, &output));
         }
-        others.iter().for_each(|other| self.warn_of_other(other));
+        others.iter().for_each(|other| self.warn_of_unrelated_package(other));
         Ok(Output { code: 0, ..output })
     }
 }
@@ -208,20 +211,20 @@ fn require_success(output: &Output, todo: &[Spec]) -> Result<String, ModuleError
     if output.success() {
         return Ok(output.text());
     }
-    let said = output.errors();
+    let stderr = output.errors();
     let missing = todo.iter().find(|spec| is_missing(&spec.name, output));
     let unfit =
-        todo.iter().find(|spec| said.contains(&format!("for '{}' was not found", spec.name)));
+        todo.iter().find(|spec| stderr.contains(&format!("for '{}' was not found", spec.name)));
     // Ansible detects these two errors before it runs any program, so roles recognise them by the
     // missing `rc`.
     Err(match (missing, unfit) {
         (Some(spec), _) => no_such_package(&spec.name).into(),
         (None, Some(spec)) => no_candidate(spec).into(),
         (None, None) => {
-            let failure = Failure::new(format!("apt-get refuses: {}", said.trim()));
+            let failure = Failure::new(format!("apt-get refuses: {}", stderr.trim()));
             failure
                 .with("rc", output.code)
-                .with("stderr", said.as_str())
+                .with("stderr", stderr.as_str())
                 .with("stdout", output.text())
                 .into()
         }

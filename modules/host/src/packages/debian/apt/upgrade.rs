@@ -18,14 +18,14 @@ impl Packages<'_> {
         let mut words = vec![verb.to_string()];
         words.extend((how == Upgrade::Safe).then(|| "--with-new-pkgs".to_string()));
         words.extend(options.autoremove.then(|| "--auto-remove".to_string()));
-        self.whole(&words, options)
+        self.run_system_wide(&words, options)
     }
 
     /// Removes packages that are no longer needed.
     pub fn autoremove_apt(&mut self, options: &AptOptions) -> Result<Option<Output>, ModuleError> {
         let mut words = vec!["autoremove".to_string()];
         words.extend(options.purge.then(|| "--purge".to_string()));
-        self.whole(&words, options)
+        self.run_system_wide(&words, options)
     }
 
     /// Installs the build dependencies of source packages.
@@ -38,35 +38,35 @@ impl Packages<'_> {
             .into_iter()
             .chain(names.iter().cloned())
             .collect();
-        self.whole(&words, options)
+        self.run_system_wide(&words, options)
     }
 
     /// Runs `apt-get install --fix-broken` to repair an interrupted installation.
     pub fn fix_apt(&mut self, options: &AptOptions) -> Result<Option<Output>, ModuleError> {
-        self.whole(&["install".to_string(), "--fix-broken".into()], options)
+        self.run_system_wide(&["install".to_string(), "--fix-broken".into()], options)
     }
 
     /// Removes downloaded package files: all of them with `clean`, or those that are no longer
     /// available with `autoclean`.
     pub fn clean_apt(&mut self, verb: &str, options: &AptOptions) -> Result<(), ModuleError> {
         let command = self.apt_get(options, &[verb]);
-        let doing = format!("apt-get {verb} failed");
+        let error_context = format!("apt-get {verb} failed");
         if verb == "autoclean" {
             let mut simulation = self.apt_get(options, &[verb]);
             simulation.argv.insert(1, "--simulate".into());
-            let said = self.host.query(&simulation)?.require(&doing)?.text();
+            let apt_output = self.host.query(&simulation)?.require(&error_context)?.text();
             // The lines have the form `Del NAME VERSION [SIZE]`.
-            for file in said.lines().filter_map(|line| line.strip_prefix("Del ")) {
+            for file in apt_output.lines().filter_map(|line| line.strip_prefix("Del ")) {
                 let name = file.rsplit_once(" [").map_or(file, |(name, _)| name);
                 self.host.record(Change::new(Action::Delete, "package file", name));
             }
         }
-        self.perform(&command, &doing).map(|_| ())
+        self.perform(&command, &error_context).map(|_| ())
     }
 
     /// Simulates an apt-get command such as `upgrade`, records its steps as changes, and runs it if
     /// there are any. Returns the simulation's output if it is not run.
-    fn whole(
+    fn run_system_wide(
         &mut self,
         words: &[String],
         options: &AptOptions,
@@ -74,25 +74,25 @@ impl Packages<'_> {
         self.repair_dpkg(&options.dpkg_options, options.lock_timeout)?;
         let simulation =
             self.simulation(options, &words.iter().map(String::as_str).collect::<Vec<_>>())?;
-        let said = self.predict_apt(&simulation)?;
-        if !said.success() {
-            return Err(apt_failed(&words[0], &said));
+        let apt_output = self.predict_apt(&simulation)?;
+        if !apt_output.success() {
+            return Err(apt_failed(&words[0], &apt_output));
         }
-        let steps = self.not_planned_yet(parse_simulation(&said.text()));
+        let steps = self.not_planned_yet(parse_simulation(&apt_output.text()));
         if steps.is_empty() {
-            return Ok(Some(said));
+            return Ok(Some(apt_output));
         }
         self.require_reviewed(&steps)?;
         self.record(&steps);
-        self.expect_steps(&said.text());
+        self.record_planned_steps(&apt_output.text());
         // Build dependencies are marked as manually installed.
         if words[0] != "build-dep" {
-            self.expect_marks(&steps, &[])?;
+            self.predict_marks(&steps, &[])?;
         }
         let command = self.apt_get(options, &words.iter().map(String::as_str).collect::<Vec<_>>());
         match self.host.perform(&command.whole())? {
             Some(output) if !output.success() => Err(apt_failed(&words[0], &output)),
-            output => Ok(output.or(Some(said))),
+            output => Ok(output.or(Some(apt_output))),
         }
     }
 }

@@ -4,11 +4,11 @@
 //! much later, or never. Those packages may have influenced apt's choice among alternative
 //! dependencies, or for a recommendation.
 
-use super::{Joint, Share};
+use super::{BatchTransaction, Share};
 use crate::Command;
 use crate::packages::Packages;
-use crate::packages::apt::plain;
-use crate::packages::debian::control::Need;
+use crate::packages::apt::untranslated_locale;
+use crate::packages::debian::control::Dependency;
 use protocol::outcome::ModuleError;
 use std::collections::{BTreeSet, HashMap};
 
@@ -24,7 +24,7 @@ pub(super) enum Offer {
 
 /// Parses the output of `apt-cache showpkg`, which lists each name's versions and, at the end, its
 /// providers.
-fn parse_offers(said: &str) -> HashMap<String, Offer> {
+fn parse_offers(apt_output: &str) -> HashMap<String, Offer> {
     let offer = |part: &str| {
         let mut lines = part.lines();
         let name = lines.next()?.trim().to_owned();
@@ -40,16 +40,16 @@ fn parse_offers(said: &str) -> HashMap<String, Offer> {
         };
         Some((name, offer))
     };
-    format!("\n{said}").split("\nPackage: ").skip(1).filter_map(offer).collect()
+    format!("\n{apt_output}").split("\nPackage: ").skip(1).filter_map(offer).collect()
 }
 
-impl Joint {
+impl BatchTransaction {
     /// Returns apt's default choice for an unsatisfied dependency: the offer for the first
     /// alternative that has one. `None` if it was not looked up.
-    fn first_offer(&self, need: &Need) -> Option<Offer> {
+    fn first_offer(&self, need: &Dependency) -> Option<Offer> {
         for relation in &need.any {
             match self
-                .place(&relation.name)
+                .index_of(&relation.name)
                 .map(|_| Offer::Only(relation.name.clone()))
                 .or_else(|| self.offers.get(&relation.name).cloned())?
             {
@@ -76,13 +76,15 @@ impl Joint {
             .filter(|(other, touched)| !share.contains(other) && !is_done(&touched.name));
         gone.after.is_none()
             && others.any(|(_, other)| {
-                self.displaces(other, gone, &|name| name != gone.name && self.place(name).is_some())
+                self.displaces(other, gone, &|name| {
+                    name != gone.name && self.index_of(name).is_some()
+                })
             })
     }
 
     /// Returns true if a task that requests `own` has this `share` regardless of the other packages
     /// in the batch. `is_done` identifies the packages that earlier tasks have processed.
-    pub(in crate::packages::debian) fn is_certain(
+    pub(in crate::packages::debian) fn is_share_independent(
         &self,
         own: &[&str],
         share: &Share,
@@ -100,9 +102,12 @@ impl Joint {
         let (mut certain, mut left, mut choices) =
             (given.clone(), given.iter().copied().collect::<Vec<_>>(), Vec::new());
         while let Some(at) = left.pop() {
-            for need in self.needs_of(&self.touched[at]).filter(|need| !self.is_met(need, &is_done))
+            for need in self
+                .dependencies_of(&self.touched[at])
+                .filter(|need| !self.is_satisfied(need, &is_done))
             {
-                let able: Vec<usize> = self.able(&need.any).intersection(share).copied().collect();
+                let able: Vec<usize> =
+                    self.indexes_satisfying(&need.any).intersection(share).copied().collect();
                 // apt starts with the named packages, and prefers upgrading an installed package to
                 // installing a new one.
                 let may_upgrade = need.any.len() > 1
@@ -111,7 +116,7 @@ impl Joint {
                     _ if able.iter().any(|at| own.contains(&self.touched[*at].name.as_str())) => {}
                     Some(Offer::Nothing) if able.is_empty() => {}
                     Some(Offer::Only(name)) => {
-                        match self.place(&name).filter(|first| able.contains(first)) {
+                        match self.index_of(&name).filter(|first| able.contains(first)) {
                             Some(first) if may_upgrade && !given.contains(&first) => return false,
                             Some(first) if able.len() == 1 => {
                                 left.extend(certain.insert(first).then_some(first))
@@ -132,24 +137,29 @@ impl Joint {
 
 impl Packages<'_> {
     /// Looks up the offers for the names in the transaction's unresolved dependencies.
-    pub(in crate::packages::debian) fn learn_offers(
+    pub(in crate::packages::debian) fn load_offers(
         &mut self,
-        joint: &mut Joint,
+        joint: &mut BatchTransaction,
     ) -> Result<(), ModuleError> {
-        let is_open =
-            |need: &&Need| !joint.is_met(need, &|_| false) && joint.first_offer(need).is_none();
-        let open = joint.touched.iter().flat_map(|touched| joint.needs_of(touched)).filter(is_open);
+        let is_open = |need: &&Dependency| {
+            !joint.is_satisfied(need, &|_| false) && joint.first_offer(need).is_none()
+        };
+        let open =
+            joint.touched.iter().flat_map(|touched| joint.dependencies_of(touched)).filter(is_open);
         let names: BTreeSet<String> =
             open.flat_map(|need| &need.any).map(|relation| relation.name.clone()).collect();
         if !names.is_empty() {
             let argv = ["apt-cache".to_string()]
                 .into_iter()
-                .chain(self.lists_of_apt()?)
+                .chain(self.private_apt_list_options()?)
                 .chain(["showpkg".into(), "--".into()]);
             joint.offers = parse_offers(
                 &self
                     .host
-                    .query(&Command { environment: plain(), ..Command::new(argv.chain(names)) })?
+                    .query(&Command {
+                        environment: untranslated_locale(),
+                        ..Command::new(argv.chain(names))
+                    })?
                     .text(),
             );
         }
@@ -201,12 +211,12 @@ mod tests {
             "Package: own\nVersion: 1\n{fields}\n\nPackage: editor\nVersion: 1\nDepends: qt\n\n\
              Package: exim\nVersion: 1\nProvides: mta, default-mta\n\nPackage: tool\nVersion: 1\nDepends: gtk, qt\n"
         );
-        let joint = Joint {
+        let joint = BatchTransaction {
             offers: parse_offers(&showpkg_output()),
             ..joint(&said, &paragraphs, &["editor", "own"], &[])
         };
         let share = joint.share_of(&["own"], |_| false).expect("a share");
-        joint.is_certain(&["own"], &share, |_| false)
+        joint.is_share_independent(&["own"], &share, |_| false)
     }
 
     #[test]
@@ -233,7 +243,7 @@ mod tests {
                 "Package: own\nVersion: 1\nBreaks: plugin (<< 2)\n\nPackage: other\nVersion: 1\n{of_other}"
             );
             let joint = joint(said, &paragraphs, &["own", "other"], &["plugin 1"]);
-            joint.is_certain(
+            joint.is_share_independent(
                 &["own"],
                 &joint.share_of(&["own"], |_| false).expect("a share"),
                 |_| false,

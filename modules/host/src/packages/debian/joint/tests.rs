@@ -12,30 +12,35 @@ const PARAGRAPHS: &str = "Package: shop\nVersion: 2.0\nDepends: libx (>= 1), lib
 
 /// Builds a transaction on a host with the installed packages `there`, each given as
 /// `name version`.
-pub(in crate::packages) fn joint(said: &str, shown: &str, asked: &[&str], there: &[&str]) -> Joint {
+pub(in crate::packages) fn joint(
+    said: &str,
+    shown: &str,
+    asked: &[&str],
+    there: &[&str],
+) -> BatchTransaction {
     let versions = there
         .iter()
         .filter_map(|one| one.split_once(' '))
         .map(|(name, version)| (name.into(), version.into()))
         .collect();
-    let mut joint = Joint {
+    let mut joint = BatchTransaction {
         recommends: true,
-        ..Joint::parse(said, asked, &Installed { versions, ..Installed::default() })
+        ..BatchTransaction::parse(said, asked, &Installed { versions, ..Installed::default() })
     };
-    joint.learn(shown.split("\n\n"));
+    joint.load_relationships(shown.split("\n\n"));
     joint.require_reasons();
     joint
 }
 
 /// The transaction for `shop`, `post`, `blog` and `tool`, which are all new.
-pub(in crate::packages) fn of_new_packages() -> Joint {
+pub(in crate::packages) fn of_new_packages() -> BatchTransaction {
     joint(SIMULATION, PARAGRAPHS, &["shop", "post", "blog", "tool"], &["libc6 2.36"])
 }
 
 /// Returns the names in the share of a task that requests `own`, after earlier tasks have processed
 /// `done`.
-fn share(joint: &Joint, own: &str, done: &[&str]) -> Option<String> {
-    let steps = parse_simulation(&joint.printed(
+fn share(joint: &BatchTransaction, own: &str, done: &[&str]) -> Option<String> {
+    let steps = parse_simulation(&joint.simulation_output(
         &joint.share_of(&[own], |name| done.contains(&name))?,
         &[],
         0,
@@ -62,7 +67,7 @@ fn each_task_brings_what_its_own_packages_need() {
 fn each_task_is_told_what_apt_says_of_it() {
     let joint = of_new_packages();
     assert_eq!(
-        joint.printed(
+        joint.simulation_output(
             &joint.share_of(&["shop"], |_| false).expect("told"),
             &["shop"],
             not_upgraded(SIMULATION)
@@ -84,7 +89,7 @@ const CHANGING_PARAGRAPHS: &str = "Package: old\nVersion: 1\nDepends: lib (>= 1)
     Package: clock\nVersion: 1\nProvides: time-daemon\n\nPackage: clock-face\nVersion: 1\nDepends: clock\n\n";
 
 /// A transaction in which `new` needs an upgrade, and `watch` replaces an installed package.
-pub(in crate::packages) fn changing(apt: &str) -> Joint {
+pub(in crate::packages) fn changing(apt: &str) -> BatchTransaction {
     let there = [
         "lib 1",
         "lib-dev 1",
@@ -112,7 +117,7 @@ fn upgrades_and_removals_belong_to_the_task_that_causes_them() {
     );
     let share = joint.share_of(&["watch"], |_| false).expect("told");
     assert_eq!(
-        joint.printed(&share, &["watch"], 1),
+        joint.simulation_output(&share, &["watch"], 1),
         "The following packages will be REMOVED:\n  clock clock-face\nThe following NEW packages will be installed:\n  watch\n\
          0 upgraded, 1 newly installed, 2 to remove and 5 not upgraded.\nRemv clock [1]\nRemv clock-face [1]\nInst watch (1 s [all])\n"
     );
@@ -171,7 +176,7 @@ fn a_transaction_fits_as_long_as_only_parts_of_it_have_happened() {
         &["clock 1", "lib 1"],
     );
     let fits = |there: &[(&str, &str)]| {
-        joint.fits(
+        joint.is_valid_for(
             &there.iter().map(|(name, version)| (name.to_string(), version.to_string())).collect(),
         )
     };
