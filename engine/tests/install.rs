@@ -279,9 +279,9 @@ fn what_is_not_as_announced_is_not_installed() {
     curious.archive_url = Some("file:///etc/x.tar.gz".into());
     let curious = curious.start();
     let project = Project::new(&curious, "collections: [acme.base]\n");
-    assert!(project.refused("").contains("does not answer as documented"));
+    assert!(project.refused("").contains("returned an unexpected response"));
     std::fs::write(project.at("requirements.yml"), "roles: [acme.odd]\n").unwrap();
-    assert!(project.refused("").contains("the role `acme.odd` depends on a file of this machine"));
+    assert!(project.refused("").contains("the role `acme.odd` depends on a local file"));
     // A release that was modified after it was locked.
     let honest = site().start();
     let project = Project::new(&honest, "roles: [acme.common]\n");
@@ -414,7 +414,7 @@ fn what_people_made_or_edited_stays() {
     let server = site().start();
     let project = Project::new(&server, "roles: [acme.common]\n");
     write(&project.at(ROLES), &[("acme.common/tasks/main.yml", "# mine\n")]);
-    assert!(project.refused("").contains("was not installed from anywhere"));
+    assert!(project.refused("").contains("has no installation record"));
     assert_eq!(project.read(&format!("{ROLES}/acme.common/tasks/main.yml")), "# mine\n");
     project.install("--force");
     std::fs::write(project.at(&format!("{ROLES}/acme.common/tasks/main.yml")), "# edited\n")
@@ -538,7 +538,7 @@ fn collections_for_another_ansible_are_left_out() {
     )
     .unwrap();
     let refused = project.refused("--upgrade");
-    assert!(refused.contains("it is for ansible-core >=2.99"), "{refused}");
+    assert!(refused.contains("it requires ansible-core >=2.99"), "{refused}");
     std::fs::write(
         project.at("ansible.cfg"),
         project.read("ansible.cfg")

@@ -48,12 +48,12 @@ pub struct RoleInfo {
 pub struct Api {
     /// The server.
     pub server: Server,
-    roots: OnceLock<Result<Roots>>,
+    roots: OnceLock<Result<ApiBaseUrls>>,
 }
 
 /// The base URLs of the role and collection APIs.
 #[derive(Debug, Clone)]
-struct Roots {
+struct ApiBaseUrls {
     roles: Option<String>,
     collections: Option<String>,
 }
@@ -65,13 +65,13 @@ impl Api {
     }
 
     /// Returns the base URLs of the server's role and collection APIs, discovered once and cached.
-    fn roots(&self) -> Result<Roots> {
-        self.roots.get_or_init(|| self.find_roots()).clone()
+    fn roots(&self) -> Result<ApiBaseUrls> {
+        self.roots.get_or_init(|| self.discover_base_urls()).clone()
     }
 
     /// Asks the server for the base URLs of its v1 and v3 APIs. The configured URL may be that of
     /// the server or of its API.
-    fn find_roots(&self) -> Result<Roots> {
+    fn discover_base_urls(&self) -> Result<ApiBaseUrls> {
         let url = &self.server.url;
         let (own, below) = (format!("{url}/"), format!("{url}/api/"));
         let has_path = url.splitn(4, '/').nth(3).is_some_and(|path| !path.is_empty());
@@ -86,7 +86,7 @@ impl Api {
                             .map(|to| with_trailing_slash(joined(&root, to)))
                     };
                     if json["available_versions"].is_object() {
-                        return Ok(Roots { roles: at("v1"), collections: at("v3") });
+                        return Ok(ApiBaseUrls { roles: at("v1"), collections: at("v3") });
                     }
                 }
                 JsonResponse::NotFound => {}
@@ -100,7 +100,7 @@ impl Api {
             .flat_map(|parse_failure| parse_failure.notes)
             .fold(error, Diagnostic::note);
         Err(Box::new(
-            error.hint("is the address of the server right? An automation hub has one for each repository, which ends in `/content/NAME/`"),
+            error.hint("check the server URL. An automation hub has one URL per repository, ending in `/content/NAME/`"),
         ))
     }
 
@@ -120,7 +120,7 @@ impl Api {
     pub fn versions(&self, name: &str) -> Result<Option<Vec<Version>>> {
         let Some(url) = self.versions_url(name)? else { return Ok(None) };
         let mut versions = Vec::new();
-        let known = self.pages(&format!("{url}?limit=100"), &mut |json| {
+        let known = self.for_each_page(&format!("{url}?limit=100"), &mut |json| {
             // Pulp and Galaxy call the list `data`; older servers call it `results`.
             let list = json["data"].as_array().or_else(|| json["results"].as_array())?;
             versions
@@ -134,7 +134,7 @@ impl Api {
 
     /// Passes each page of a paginated list to `read`, which returns the link to the next page, if
     /// any, or `None` for a malformed page. Returns false if the first page does not exist.
-    fn pages(
+    fn for_each_page(
         &self,
         first: &str,
         read: &mut dyn FnMut(&Json) -> Option<Option<String>>,
@@ -158,9 +158,10 @@ impl Api {
                 Some(Some(next)) => {
                     let next = joined(&url, &next);
                     if next == url {
-                        return Err(Box::new(
-                            self.unexpected_response(&url, "the next page is the same"),
-                        ));
+                        return Err(Box::new(self.unexpected_response(
+                            &url,
+                            "the link to the next page points to the current page",
+                        )));
                     }
                     url = next;
                 }
@@ -175,7 +176,10 @@ impl Api {
     fn unexpected_response(&self, url: &str, what: &str) -> Diagnostic {
         let error = Diagnostic::new(
             Kind::System,
-            format!("the galaxy server {} does not answer as documented: {what}", self.server.name),
+            format!(
+                "the galaxy server {} returned an unexpected response: {what}",
+                self.server.name
+            ),
         );
         error.note(format!("asked for {url}"))
     }
@@ -236,7 +240,7 @@ impl Api {
         let id =
             id.ok_or_else(|| Box::new(self.unexpected_response(&url, "the role has no `id`")))?;
         let mut tags: Vec<(String, Option<String>)> = Vec::new();
-        self.pages(&format!("{root}roles/{id}/versions/?page_size=50"), &mut |json| {
+        self.for_each_page(&format!("{root}roles/{id}/versions/?page_size=50"), &mut |json| {
             let text =
                 |value: &Json| value.as_str().filter(|text| !text.is_empty()).map(str::to_owned);
             let list = json["results"].as_array()?.iter();
@@ -320,7 +324,7 @@ impl Api {
         };
         let answer = self.server.ask(request)?;
         if !matches!(answer.status, Some(200..300)) {
-            return Err(Box::new(self.server.refusal(&url, &answer)));
+            return Err(Box::new(self.server.http_error(&url, &answer)));
         }
         let json: Json = serde_json::from_slice(&answer.body).unwrap_or_default();
         Ok(json["task"].as_str().map(|task| joined(&url, task)))
@@ -346,11 +350,13 @@ impl Api {
                         .into_iter()
                         .flatten()
                         .filter(|one| one["level"] != "INFO");
-                    let said = messages
+                    let server_messages = messages
                         .filter_map(|one| one["message"].as_str())
                         .chain(json["error"]["description"].as_str());
                     return Err(Box::new(
-                        said.take(20).fold(error, |error, said| error.note(said)),
+                        server_messages
+                            .take(20)
+                            .fold(error, |error, server_messages| error.note(server_messages)),
                     ));
                 }
                 _ if limit.is_some_and(|limit| started.elapsed() > limit) => {

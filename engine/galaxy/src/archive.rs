@@ -197,13 +197,13 @@ impl Tree {
         }
         for (path, entry) in &self.entries {
             let Entry::Link(target) = entry else { continue };
-            if !stays_inside(path, target) {
+            if !link_stays_inside_root(path, target) {
                 return Err(format!("the link `{path}` leads out of it, to `{target}`"));
             }
             let link = folder.join(path);
-            let made = std::fs::create_dir_all(link.parent().unwrap_or(folder))
+            let link_result = std::fs::create_dir_all(link.parent().unwrap_or(folder))
                 .and_then(|()| std::os::unix::fs::symlink(target, &link));
-            made.map_err(|error| format!("the link `{path}` cannot be made: {error}"))?;
+            link_result.map_err(|error| format!("the link `{path}` cannot be created: {error}"))?;
         }
         Ok(())
     }
@@ -229,7 +229,7 @@ fn is_metadata(path: &str) -> bool {
 /// Returns true if a symlink at `path` cannot escape the root directory. `..` is only allowed at
 /// the start of the target, where it traverses real parent directories; after another component it
 /// could be resolved relative to a different link's target.
-fn stays_inside(path: &str, target: &str) -> bool {
+fn link_stays_inside_root(path: &str, target: &str) -> bool {
     let depth = path.matches('/').count();
     let parts: Vec<Component<'_>> = Path::new(target).components().collect();
     let up = parts.iter().take_while(|part| matches!(part, Component::ParentDir)).count();
@@ -239,7 +239,7 @@ fn stays_inside(path: &str, target: &str) -> bool {
 }
 
 /// Returns true for Python bytecode and git metadata.
-fn is_leftover(path: &str) -> bool {
+fn is_bytecode_or_git_metadata(path: &str) -> bool {
     path.ends_with(".pyc") || path.split('/').any(|part| part == "__pycache__" || part == ".git")
 }
 
@@ -262,7 +262,8 @@ fn entry_error(path: &str, why: &str) -> io::Error {
 /// Calls `visit` for every file and link in an archive, with its normalised path. Fails on paths
 /// that escape the archive, on devices, and if a size limit is exceeded.
 fn walk(bytes: &[u8], visit: &mut dyn FnMut(&str, Member<'_>) -> io::Result<()>) -> io::Result<()> {
-    let mut archive = tar::Archive::new(Bounded { from: decompressed(bytes)?, left: UNPACKED });
+    let mut archive =
+        tar::Archive::new(SizeLimitedReader { from: decompressing_reader(bytes)?, left: UNPACKED });
     let mut links: HashSet<String> = HashSet::new();
     for (number, member) in archive.entries()?.enumerate() {
         let mut member = member.map_err(|error| match number {
@@ -276,17 +277,17 @@ fn walk(bytes: &[u8], visit: &mut dyn FnMut(&str, Member<'_>) -> io::Result<()>)
         if kind.is_pax_global_extensions() || kind.is_pax_local_extensions() {
             continue;
         }
-        let path = inner(&member.path_bytes())?;
-        if kind.is_dir() || path.is_empty() || is_leftover(&path) {
+        let path = normalize_member_path(&member.path_bytes())?;
+        if kind.is_dir() || path.is_empty() || is_bytecode_or_git_metadata(&path) {
             continue;
         }
         let mut above = path.match_indices('/').map(|(at, _)| &path[..at]).chain([path.as_str()]);
         if !links.is_empty() && above.any(|folder| links.contains(folder)) {
-            return Err(entry_error(&path, "lies behind a link"));
+            return Err(entry_error(&path, "is inside a symlinked directory"));
         }
         let target = match member.link_name_bytes() {
             Some(target) => String::from_utf8(target.into_owned())
-                .map_err(|_| entry_error(&path, "leads to a name that is not valid UTF-8"))?,
+                .map_err(|_| entry_error(&path, "links to a name that is not valid UTF-8"))?,
             None => String::new(),
         };
         if kind.is_file() || kind.is_contiguous() || kind.is_gnu_sparse() {
@@ -296,7 +297,7 @@ fn walk(bytes: &[u8], visit: &mut dyn FnMut(&str, Member<'_>) -> io::Result<()>)
             links.insert(path.clone());
             visit(&path, Member::Link(target))?;
         } else if kind.is_hard_link() {
-            visit(&path, Member::Same(inner(target.as_bytes())?))?;
+            visit(&path, Member::Same(normalize_member_path(target.as_bytes())?))?;
         } else {
             return Err(entry_error(
                 &path,
@@ -309,7 +310,7 @@ fn walk(bytes: &[u8], visit: &mut dyn FnMut(&str, Member<'_>) -> io::Result<()>)
 
 /// Returns the normalised path of an archive member. Fails if it is absolute, too long or not
 /// UTF-8, or contains `..`, a line break or NUL.
-fn inner(path: &[u8]) -> io::Result<String> {
+fn normalize_member_path(path: &[u8]) -> io::Result<String> {
     let text = std::str::from_utf8(path).map_err(|_| {
         entry_error(&String::from_utf8_lossy(path), "has a name that is not valid UTF-8")
     })?;
@@ -322,7 +323,10 @@ fn inner(path: &[u8]) -> io::Result<String> {
         }
     }
     if text.len() > MAX_PATH_BYTES {
-        return Err(entry_error(&text.chars().take(60).collect::<String>(), "has too long a name"));
+        return Err(entry_error(
+            &text.chars().take(60).collect::<String>(),
+            "has a name that is too long",
+        ));
     }
     if text.contains(['\n', '\0']) {
         return Err(entry_error(text, "has a name with a line break"));
@@ -332,23 +336,23 @@ fn inner(path: &[u8]) -> io::Result<String> {
 
 /// Returns a reader that decompresses gzip, xz, zstd or bzip2, by the magic bytes, and passes
 /// anything else through.
-fn decompressed(bytes: &[u8]) -> io::Result<Box<dyn Read + '_>> {
+fn decompressing_reader(bytes: &[u8]) -> io::Result<Box<dyn Read + '_>> {
     Ok(match bytes {
         [0x1f, 0x8b, ..] => Box::new(flate2::read::MultiGzDecoder::new(bytes)),
         [0xfd, b'7', b'z', b'X', b'Z', ..] => {
             Box::new(liblzma::read::XzDecoder::new_multi_decoder(bytes))
         }
         [0x28, 0xb5, 0x2f, 0xfd, ..] => Box::new(zstd::Decoder::new(bytes)?),
-        [b'B', b'Z', b'h', ..] => Box::new(Unpacker::bzip2(bytes)?),
+        [b'B', b'Z', b'h', ..] => Box::new(Bzip2Process::bzip2(bytes)?),
         _ => Box::new(bytes),
     })
 }
 
 /// A running `bzip2` decompression process.
-struct Unpacker(Child);
+struct Bzip2Process(Child);
 
-impl Unpacker {
-    fn bzip2(bytes: &[u8]) -> io::Result<Unpacker> {
+impl Bzip2Process {
+    fn bzip2(bytes: &[u8]) -> io::Result<Bzip2Process> {
         let mut packed = tempfile::tempfile()?;
         packed.write_all(bytes)?;
         io::Seek::rewind(&mut packed)?;
@@ -358,19 +362,21 @@ impl Unpacker {
             .stdout(Stdio::piped())
             .stderr(Stdio::null())
             .spawn();
-        child.map(Unpacker).map_err(|error| {
-            io::Error::other(format!("it is packed with bzip2, which cannot be started: {error}"))
+        child.map(Bzip2Process).map_err(|error| {
+            io::Error::other(format!(
+                "it is compressed with bzip2, but `bzip2` cannot be run: {error}"
+            ))
         })
     }
 }
 
-impl Read for Unpacker {
+impl Read for Bzip2Process {
     fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
         self.0.stdout.as_mut().map_or(Ok(0), |stdout| stdout.read(into))
     }
 }
 
-impl Drop for Unpacker {
+impl Drop for Bzip2Process {
     fn drop(&mut self) {
         // The process may have already exited.
         let _ = self.0.kill();
@@ -379,12 +385,12 @@ impl Drop for Unpacker {
 }
 
 /// A reader that fails once a size limit is exceeded.
-struct Bounded<R> {
+struct SizeLimitedReader<R> {
     from: R,
     left: u64,
 }
 
-impl<R: Read> Read for Bounded<R> {
+impl<R: Read> Read for SizeLimitedReader<R> {
     fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
         let length = self.from.read(into)?;
         let too_much =
@@ -408,7 +414,7 @@ pub fn files_below(
                 entry_error(&name.to_string_lossy(), "has a name that is not valid UTF-8")
             })?;
             let path = if below.is_empty() { name.clone() } else { format!("{below}/{name}") };
-            if is_leftover(&path) || ignored(&path) {
+            if is_bytecode_or_git_metadata(&path) || ignored(&path) {
                 continue;
             }
             let kind = entry.file_type()?;
@@ -453,7 +459,7 @@ pub fn pack(files: &BTreeMap<String, PathBuf>, texts: &[(&str, &[u8])]) -> Resul
             let target = std::fs::read_link(path)
                 .ok()
                 .and_then(|target| target.into_os_string().into_string().ok());
-            if let Some(target) = target.filter(|target| stays_inside(name, target)) {
+            if let Some(target) = target.filter(|target| link_stays_inside_root(name, target)) {
                 let mut header = header(0, 0o777);
                 header.set_entry_type(tar::EntryType::Symlink);
                 archive.append_link(&mut header, name, target)?;
@@ -475,7 +481,7 @@ pub fn pack(files: &BTreeMap<String, PathBuf>, texts: &[(&str, &[u8])]) -> Resul
         archive.into_inner()?.finish()
     };
     pack().map_err(|error| {
-        Box::new(Diagnostic::input(format!("the archive cannot be made: {error}")))
+        Box::new(Diagnostic::input(format!("the archive cannot be created: {error}")))
     })
 }
 
@@ -524,8 +530,8 @@ mod tests {
             (&[("../x", "")][..], "leads out of the archive"),
             (&[("/etc/x", "")], "leads out of the archive"),
             (&[("a/../../x", "")], "leads out of the archive"),
-            (&[("l", "-> /etc"), ("l/x", "")], "lies behind a link"),
-            (&[("l", "-> a"), ("l", "text")], "lies behind a link"),
+            (&[("l", "-> /etc"), ("l/x", "")], "is inside a symlinked directory"),
+            (&[("l", "-> a"), ("l", "text")], "is inside a symlinked directory"),
             (&[("l", "-> /etc/passwd")], "leads out of it"),
             (&[("l", "-> ../x")], "leads out of it"),
             (&[("a/b/l", "-> ../../../x")], "leads out of it"),
@@ -576,7 +582,7 @@ mod tests {
 
     #[test]
     fn much_out_of_little_is_refused() {
-        let mut bounded = Bounded { from: io::repeat(0), left: 10 };
+        let mut bounded = SizeLimitedReader { from: io::repeat(0), left: 10 };
         assert!(
             io::copy(&mut bounded, &mut io::sink())
                 .unwrap_err()

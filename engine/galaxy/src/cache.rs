@@ -64,7 +64,7 @@ impl Cache {
                 .try_for_each(|path| link_or_copy(first, path))
         };
         if let Err(error) = write() {
-            tracing::debug!("not kept in {}: {error}", folder.display());
+            tracing::debug!("not cached in {}: {error}", folder.display());
         }
     }
 

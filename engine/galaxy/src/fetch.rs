@@ -37,15 +37,15 @@ pub fn download(url: &str, server: &Server) -> Result<LargeContent> {
     match answer.status {
         Some(200) => Ok(answer.body),
         status => {
-            let said = format!(
+            let error_text = format!(
                 "{shown} cannot be downloaded: the server answered {} {}",
                 status.unwrap_or_default(),
                 answer.reason
             );
-            let error = Diagnostic::input(said);
+            let error = Diagnostic::input(error_text);
             Err(Box::new(match status {
                 Some(404) => {
-                    error.hint("is the version right? The tag, the release or the file may be gone")
+                    error.hint("check the version; the tag, release or file may have been removed")
                 }
                 Some(401 | 403) => error.hint("put credentials for the server in `~/.netrc`"),
                 _ => error,
@@ -141,7 +141,7 @@ pub fn git(url: &str, version: Option<&str>, folder: Option<&str>) -> Result<Che
     for word in [url, version.unwrap_or_default(), folder_below] {
         if word.starts_with('-') {
             return Err(Box::new(Diagnostic::input(format!(
-                "`{word}` begins with a dash: git would take it for an option"
+                "`{word}` begins with a dash: git would parse it as an option"
             ))));
         }
     }
@@ -152,12 +152,12 @@ pub fn git(url: &str, version: Option<&str>, folder: Option<&str>) -> Result<Che
         ))
     })?;
     let git = |words: &[&str]| run("git", words, place.path());
-    let refused = |said: String| {
+    let refused = |error_text: String| {
         let error = Diagnostic::input(format!(
             "git cannot get {}{shown}",
             version.map(|version| format!("`{version}` of ")).unwrap_or_default()
         ));
-        Box::new(error.note(said).hint("does `git ls-remote` with this address work? The version is a tag, a branch or a commit"))
+        Box::new(error.note(error_text).hint("check that `git ls-remote` works with this URL. The version must be a tag, branch or commit"))
     };
     git(&["init", "--quiet", "--bare", "."])?.map_err(refused)?;
     // Make a local path absolute, because git runs in a different directory.
@@ -172,10 +172,10 @@ pub fn git(url: &str, version: Option<&str>, folder: Option<&str>) -> Result<Che
     // fetching a single commit.
     let name = match git(&["fetch", "--quiet", "--depth=1", "--no-tags", "--", url, wanted])? {
         Ok(_) => "FETCH_HEAD",
-        Err(said) => {
+        Err(error_text) => {
             let all = ["+refs/heads/*:refs/heads/*", "+refs/tags/*:refs/tags/*"];
             git(&["fetch", "--quiet", "--", url, all[0], all[1]])?
-                .map_err(|_| refused(said.clone()))?;
+                .map_err(|_| refused(error_text.clone()))?;
             wanted
         }
     };
@@ -198,7 +198,7 @@ pub fn mercurial(url: &str, version: Option<&str>) -> Result<Checkout> {
     let version = version.unwrap_or("default");
     if url.starts_with('-') || version.starts_with('-') {
         return Err(Box::new(Diagnostic::input(format!(
-            "`{url}` or `{version}` begins with a dash: hg would take it for an option"
+            "`{url}` or `{version}` begins with a dash: hg would parse it as an option"
         ))));
     }
     let place = tempfile::tempdir().map_err(|error| {
@@ -213,10 +213,10 @@ pub fn mercurial(url: &str, version: Option<&str>) -> Result<Checkout> {
         std::path::absolute(url).unwrap_or_else(|_| url.into())
     };
     let url = whole.to_str().unwrap_or(url);
-    let refused = |said: String| {
+    let refused = |error_text: String| {
         Box::new(
             Diagnostic::input(format!("hg cannot get `{version}` of {}", without_password(url)))
-                .note(said),
+                .note(error_text),
         )
     };
     let hg = |words: &[&str]| run("hg", words, place.path());
@@ -250,12 +250,12 @@ fn run(program: &str, words: &[&str], folder: &Path) -> Result<Result<Vec<u8>, S
         let error = Diagnostic::new(Kind::System, format!("`{program}` cannot be run: {error}"));
         Box::new(
             error.hint(format!(
-                "install {program} on this machine: a requirement is in a repository"
+                "install {program} on this machine; it is needed to fetch a requirement from a repository"
             )),
         )
     })?;
-    let said = || String::from_utf8_lossy(&output.stderr).trim().to_owned();
-    Ok(if output.status.success() { Ok(output.stdout) } else { Err(said()) })
+    let error_text = || String::from_utf8_lossy(&output.stderr).trim().to_owned();
+    Ok(if output.status.success() { Ok(output.stdout) } else { Err(error_text()) })
 }
 
 /// Unpacks a repository archive and builds the collections in it.

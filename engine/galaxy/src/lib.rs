@@ -90,7 +90,7 @@ impl Installer<'_> {
 
     /// Reports to the progress callback that `name` is being fetched, unless its origin is a local
     /// file or directory.
-    fn fetching(&self, from: &Origin, name: &str) {
+    fn report_fetching(&self, from: &Origin, name: &str) {
         if !matches!(from, Origin::File(_) | Origin::Folder(_) | Origin::Subfolders(_)) {
             (self.progress)(name);
         }
@@ -152,7 +152,7 @@ impl Installer<'_> {
             .servers
             .first()
             .ok_or_else(|| Box::new(Diagnostic::input("no galaxy server is configured")))?;
-        let fetched = in_parallel(&elsewhere, |wanted| {
+        let fetched = parallel_map(&elsewhere, |wanted| {
             if let Some(mut locked) = self.locked_with_dependencies(wanted) {
                 // Keep only the packages from this source. Their dependencies are resolved below.
                 let (how, source) = lock::origin(wanted);
@@ -162,8 +162,8 @@ impl Installer<'_> {
                 });
                 return Ok(locked);
             }
-            self.fetching(&wanted.origin, &wanted.shown());
-            direct(wanted, None, first).map_err(|error| asked(*error, wanted))
+            self.report_fetching(&wanted.origin, &wanted.shown());
+            direct(wanted, None, first).map_err(|error| add_requirement_context(*error, wanted))
         });
         let mut packages: Vec<Package> =
             fetched.into_iter().collect::<Result<Vec<_>>>()?.into_iter().flatten().collect();
@@ -181,7 +181,7 @@ impl Installer<'_> {
             if let Some(why) = version::unsuited(package.requires_ansible().as_deref())
                 .filter(|_| !self.any_ansible)
             {
-                return Err(Box::new(solve::unsuited(&package.locked.name, &why)));
+                return Err(Box::new(solve::incompatible_core_error(&package.locked.name, &why)));
             }
             let version = package
                 .locked
@@ -225,7 +225,7 @@ impl Installer<'_> {
                 .filter(|wanted| wanted.name.as_ref() == Some(&name))
                 .flat_map(|wanted| wanted.signatures.clone());
             let signatures = signatures.collect();
-            packages.push(self.chosen(name, choice, &preferred, signatures)?);
+            packages.push(self.package_for_choice(name, choice, &preferred, signatures)?);
         }
         Ok(packages)
     }
@@ -257,7 +257,7 @@ impl Installer<'_> {
 
     /// Turns the solver's choice for a collection into a package: a Galaxy release, or else its
     /// entry in `preferred`.
-    fn chosen(
+    fn package_for_choice(
         &self,
         name: String,
         choice: Choice,
@@ -265,10 +265,14 @@ impl Installer<'_> {
         signatures: Vec<String>,
     ) -> Result<Package> {
         let Some((release, api)) = choice.release else {
-            let kept = preferred.iter().find(|kept| kept.name == name).cloned().unwrap_or_default();
+            let preferred_entry = preferred
+                .iter()
+                .find(|preferred_entry| preferred_entry.name == name)
+                .cloned()
+                .unwrap_or_default();
             return Ok(Package {
                 is_kept: self.lock.is_none(),
-                ..Package::locked(Kind::Collection, &kept)
+                ..Package::locked(Kind::Collection, &preferred_entry)
             });
         };
         let archive = format!("sha256:{}", release.sha256);
@@ -299,10 +303,10 @@ impl Installer<'_> {
     fn roles(&self, wanted: Vec<Requirement>) -> Result<Vec<Package>> {
         let mut packages: Vec<Package> = Vec::new();
         let mut seen: BTreeMap<String, Requirement> = BTreeMap::new();
-        let mut wave = wanted;
-        while !wave.is_empty() {
+        let mut current_level = wanted;
+        while !current_level.is_empty() {
             let mut fresh = Vec::new();
-            for wanted in wave {
+            for wanted in current_level {
                 let name = wanted.name.clone().unwrap_or_default();
                 match seen.get(&name) {
                     Some(first) if wanted.version.is_some() && first.version != wanted.version => {
@@ -310,7 +314,7 @@ impl Installer<'_> {
                             wanted.version.clone().unwrap_or_else(|| "any version".into())
                         };
                         let warning = Diagnostic::input(format!(
-                            "the role `{name}` is wanted in several versions: {} is installed",
+                            "the role `{name}` is required in several versions: {} is installed",
                             version(first)
                         ));
                         let warning =
@@ -319,7 +323,7 @@ impl Installer<'_> {
                             warning
                                 .note(format!("{} wants {}", wanted.asked_by, version(&wanted)))
                                 .hint(
-                                    "name the right one in `requirements.yml`: that file takes precedence",
+                                    "specify the version in `requirements.yml`, which takes precedence",
                                 ),
                         );
                     }
@@ -330,14 +334,14 @@ impl Installer<'_> {
                     }
                 }
             }
-            let fetched = in_parallel(&fresh, |wanted| {
-                self.role(wanted).map_err(|error| asked(*error, wanted))
+            let fetched = parallel_map(&fresh, |wanted| {
+                self.role(wanted).map_err(|error| add_requirement_context(*error, wanted))
             });
-            wave = Vec::new();
+            current_level = Vec::new();
             for found in fetched {
                 for mut package in found? {
                     if !self.no_dependencies {
-                        wave.append(&mut package.needs);
+                        current_level.append(&mut package.needs);
                     }
                     if !packages.iter().any(|other| other.locked.name == package.locked.name) {
                         packages.push(package);
@@ -371,7 +375,7 @@ impl Installer<'_> {
                 }]);
             }
         }
-        self.fetching(&wanted.origin, &name);
+        self.report_fetching(&wanted.origin, &name);
         let Origin::Galaxy(source, on_galaxy) = &wanted.origin else {
             let first = self
                 .servers
@@ -397,7 +401,7 @@ impl Installer<'_> {
         Err(Box::new(
             error
                 .note(format!("asked: {}", asked.join(", ")))
-                .hint("a role that is elsewhere needs its address: `src: https://…`"),
+                .hint("for a role from another source, specify its URL: `src: https://…`"),
         ))
     }
 
@@ -417,7 +421,7 @@ impl Installer<'_> {
                 missing.push(package);
             }
         }
-        let loaded = in_parallel(&missing, |package| self.content(package, wanted));
+        let loaded = parallel_map(&missing, |package| self.content(package, wanted));
         for (package, loaded) in missing.into_iter().zip(loaded) {
             let loaded = loaded?;
             if package.locked.content.is_some() && package.locked.content != loaded.locked.content {
@@ -431,7 +435,7 @@ impl Installer<'_> {
                     package.locked.url.as_ref().unwrap_or(&package.locked.source)
                 ));
                 return Err(Box::new(
-                    error.hint("somebody may have changed the release. Look at what is new, then take it with `engine install --upgrade`"),
+                    error.hint("the release may have been modified. Review the changes, then accept them with `engine install --upgrade`"),
                 ));
             }
             loaded.keep(&self.cache);
@@ -459,7 +463,7 @@ impl Installer<'_> {
             }
         }
         let again = again(package.kind, locked, wanted);
-        self.fetching(&again.origin, &locked.name);
+        self.report_fetching(&again.origin, &locked.name);
         if locked.how != "galaxy" {
             let found = direct(&again, locked.commit.as_deref(), &*self.first()?)?;
             let one = found.into_iter().find(|found| found.locked.name == locked.name);
@@ -485,7 +489,7 @@ impl Installer<'_> {
         }
         let (release, api) = match &package.release {
             Some(found) => found.clone(),
-            None => self.release_of(locked)?,
+            None => self.fetch_locked_release(locked)?,
         };
         self.archive(package, &release, &api)
     }
@@ -500,7 +504,7 @@ impl Installer<'_> {
 
     /// Fetches the release metadata of a locked collection, and returns it with the server that has
     /// it.
-    fn release_of(&self, locked: &Locked) -> Result<(Arc<Release>, Arc<Api>)> {
+    fn fetch_locked_release(&self, locked: &Locked) -> Result<(Arc<Release>, Arc<Api>)> {
         let version = locked.version.clone().unwrap_or_default();
         for api in self.servers_for(Some(&locked.source)) {
             if let Some(release) = api.release(&locked.name, &version)? {
@@ -518,9 +522,9 @@ impl Installer<'_> {
     /// from the server and the lock file.
     fn archive(&self, package: &Package, release: &Release, api: &Api) -> Result<Package> {
         let digest = format!("sha256:{}", release.sha256);
-        let differs = |who: &str| {
+        let differs = |checksum_source: &str| {
             let error = Diagnostic::input(format!(
-                "the archive of `{}` {} does not match the checksum from {who}",
+                "the archive of `{}` {} does not match the checksum from {checksum_source}",
                 package.locked.name, release.version
             ));
             Box::new(error.note(format!(
@@ -564,7 +568,7 @@ impl Installer<'_> {
     /// installed.
     pub fn put(&self, packages: Vec<Package>) -> Result<Vec<Done>, Vec<Diagnostic>> {
         let targets = |kind| self.places.target(kind);
-        let outcomes = in_parallel(&packages, |package| {
+        let outcomes = parallel_map(&packages, |package| {
             let target = targets(package.kind)?;
             let outcome = if package.is_kept {
                 Outcome::Kept
@@ -586,8 +590,8 @@ impl Installer<'_> {
 
 /// Adds the requirement's source position to an error or, if it has none, a note saying what
 /// requires it.
-fn asked(error: Diagnostic, wanted: &Requirement) -> Box<Diagnostic> {
-    let by = format!("{} asks for it", wanted.asked_by);
+fn add_requirement_context(error: Diagnostic, wanted: &Requirement) -> Box<Diagnostic> {
+    let by = format!("required by {}", wanted.asked_by);
     Box::new(if wanted.place.line > 0 { error.at(&wanted.place) } else { error.note(by) })
 }
 
@@ -618,7 +622,7 @@ pub(crate) fn in_parallel<T: Sync, R: Send>(items: &[T], work: impl Fn(&T) -> R 
 }
 
 /// Joins the first eight names with commas for a message, adding "and N more" for the rest.
-pub(crate) fn shown_list(names: impl Iterator<Item = String>) -> String {
+pub(crate) fn abbreviated_list(names: impl Iterator<Item = String>) -> String {
     let names: Vec<String> = names.collect();
     let more = names.len().saturating_sub(8);
     let shown = names.iter().take(8).cloned().collect::<Vec<_>>().join(", ");

@@ -88,7 +88,7 @@ pub fn origin(requirement: &Requirement) -> (&'static str, String) {
 impl Locked {
     /// Returns true if this entry satisfies a requirement: its type, source and version, and its
     /// name if the requirement has one.
-    fn answers(&self, wanted: &Requirement, previews: bool) -> bool {
+    fn satisfies(&self, wanted: &Requirement, previews: bool) -> bool {
         let (how, source) = origin(wanted);
         if self.how != how || wanted.name.as_ref().is_some_and(|name| *name != self.name) {
             return false;
@@ -213,7 +213,7 @@ impl Lock {
             let answers: Vec<&Locked> = self
                 .entries(requirement.kind)
                 .iter()
-                .filter(|entry| entry.answers(requirement, previews))
+                .filter(|entry| entry.satisfies(requirement, previews))
                 .collect();
             if answers.is_empty() {
                 let version = requirement
@@ -222,7 +222,7 @@ impl Lock {
                     .map(|version| format!(" {version}"))
                     .unwrap_or_default();
                 return Err(format!(
-                    "{} `{}`{version}, for which {} asks",
+                    "{} `{}`{version}, required by {}",
                     requirement.kind.word(),
                     requirement.shown(),
                     requirement.asked_by

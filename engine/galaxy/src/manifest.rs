@@ -187,7 +187,9 @@ pub fn source(folder: &Path) -> Result<Option<Collection>> {
             path.display(),
             info.full_name()
         ));
-        return Err(Box::new(error.hint("`namespace` and `name` are of letters, digits and `_`")));
+        return Err(Box::new(
+            error.hint("`namespace` and `name` may contain only letters, digits and `_`"),
+        ));
     }
     Ok(Some(info))
 }
@@ -222,7 +224,7 @@ pub fn build(folder: &Path, info: &Collection) -> Result<Vec<u8>> {
     files.retain(|_, path| {
         path.is_file() || path.read_link().is_ok_and(|target| target.is_relative() && path.is_dir())
     });
-    let listing = listing(&files).map_err(failed)?;
+    let listing = files_json_entries(&files).map_err(failed)?;
     let listing = format!("{:#}", json!({ "files": listing, "format": 1 }));
     let digest = HEXLOWER.encode(&Sha256::digest(&listing));
     let about = json!({ "name": "FILES.json", "ftype": "file", "chksum_type": "sha256", "chksum_sha256": digest, "format": 1 });
@@ -237,7 +239,7 @@ pub fn build(folder: &Path, info: &Collection) -> Result<Vec<u8>> {
 }
 
 /// Returns the entries of `FILES.json`: every directory, and every file with its digest.
-fn listing(files: &BTreeMap<String, PathBuf>) -> std::io::Result<Vec<Json>> {
+fn files_json_entries(files: &BTreeMap<String, PathBuf>) -> std::io::Result<Vec<Json>> {
     let entry = |name: &str, digest: Option<String>| {
         let kind = if digest.is_some() { "file" } else { "dir" };
         json!({ "name": name, "ftype": kind, "chksum_type": digest.as_ref().map(|_| "sha256"), "chksum_sha256": digest, "format": 1 })
@@ -299,7 +301,7 @@ impl SignaturePolicy {
             Box::new(
                 Diagnostic::new(Kind::Usage, format!("`{text}` is not a valid signature count"))
                     .hint(
-                        "it is a number above 0 or `all`, with `+` in front if there must be one",
+                        "use a number above 0 or `all`, prefixed with `+` to require at least one valid signature",
                     ),
             )
         };
@@ -311,17 +313,17 @@ impl SignaturePolicy {
     /// # Errors
     /// Fails if too few signatures are valid.
     pub fn check(&self, name: &str, manifest: &[u8], signatures: &[Vec<u8>]) -> Result<()> {
-        let mut faults = Vec::new();
+        let mut failures = Vec::new();
         let mut good = 0;
         for signature in signatures {
             match self.verify(manifest, signature)? {
                 None => good += 1,
-                Some(fault) => faults.push(fault),
+                Some(failure_reason) => failures.push(failure_reason),
             }
         }
         let is_enough = match self.required {
             _ if signatures.is_empty() => !self.strict,
-            Required::All => faults.is_empty(),
+            Required::All => failures.is_empty(),
             Required::Count(count) => good >= count,
         };
         if is_enough {
@@ -331,22 +333,23 @@ impl SignaturePolicy {
             "the collection `{name}` is not signed as it must be: {good} of its {} signatures are good",
             signatures.len()
         ));
-        let error = faults.into_iter().fold(error, Diagnostic::note);
+        let error = failures.into_iter().fold(error, Diagnostic::note);
         Err(Box::new(
-            error.hint(format!("are the keys of its authors in {}?", self.keyring.display())),
+            error.hint(format!("check that its authors' keys are in {}", self.keyring.display())),
         ))
     }
 
     /// Verifies one detached manifest signature with `gpg`. Returns the failure reason, or `None`
     /// if the signature is valid or its errors are ignored.
     fn verify(&self, manifest: &[u8], signature: &[u8]) -> Result<Option<String>> {
-        let failed = |error: std::io::Error| {
-            let error =
-                Diagnostic::new(Kind::System, format!("signatures cannot be checked: {error}"));
-            Box::new(
-                error.hint("install `gpg`, or leave signatures out with `--disable-gpg-verify`"),
-            )
-        };
+        let failed =
+            |error: std::io::Error| {
+                let error =
+                    Diagnostic::new(Kind::System, format!("signatures cannot be checked: {error}"));
+                Box::new(error.hint(
+                    "install `gpg`, or skip signature verification with `--disable-gpg-verify`",
+                ))
+            };
         let place = tempfile::tempdir().map_err(failed)?;
         let at = |name: &str| place.path().join(name);
         std::fs::write(at("manifest"), manifest)
@@ -367,7 +370,7 @@ impl SignaturePolicy {
             .lines()
             .filter_map(|line| line.strip_prefix("[GNUPG:] ")?.split(' ').next())
             .collect();
-        let faults = [
+        let failures = [
             "EXPSIG",
             "EXPKEYSIG",
             "REVKEYSIG",
@@ -382,7 +385,7 @@ impl SignaturePolicy {
             "KEYEXPIRED",
             "KEYREVOKED",
         ];
-        let mut found = status.iter().filter(|status| faults.contains(status)).peekable();
+        let mut found = status.iter().filter(|status| failures.contains(status)).peekable();
         if found.peek().is_none() {
             // The absence of errors is not enough: require an explicit `GOODSIG`.
             return Ok((!status.contains(&"GOODSIG"))

@@ -88,15 +88,18 @@ impl Places {
             existing.is_dir()
                 && rustix::fs::access(existing, Access::WRITE_OK | Access::EXEC_OK).is_ok()
         };
-        let target = folders.iter().find(can_write).ok_or_else(|| {
-            let error = Diagnostic::input(format!(
-                "none of the folders of {}s can be written: {}",
-                kind.word(),
-                language::files::listed(folders)
-            ));
-            let option = if kind == Kind::Role { "--roles-path" } else { "--collections-path" };
-            Box::new(error.hint(format!("name another with `{option}`, or in `ansible.cfg`")))
-        })?;
+        let target =
+            folders.iter().find(can_write).ok_or_else(|| {
+                let error = Diagnostic::input(format!(
+                    "none of the {} directories is writable: {}",
+                    kind.word(),
+                    language::files::listed(folders)
+                ));
+                let option = if kind == Kind::Role { "--roles-path" } else { "--collections-path" };
+                Box::new(error.hint(format!(
+                    "specify another directory with `{option}`, or in `ansible.cfg`"
+                )))
+            })?;
         Ok(if kind == Kind::Role || target.ends_with("ansible_collections") {
             target.clone()
         } else {
@@ -106,7 +109,7 @@ impl Places {
 }
 
 /// Returns the directory of a role or collection below the installation directory `target`.
-fn folder_of(kind: Kind, target: &Path, name: &str) -> PathBuf {
+fn install_dir_of(kind: Kind, target: &Path, name: &str) -> PathBuf {
     match name.split_once('.').filter(|_| kind == Kind::Collection) {
         Some((namespace, name)) => target.join(namespace).join(name),
         None => target.join(name),
@@ -125,7 +128,7 @@ fn info_file(kind: Kind, target: &Path, name: &str, version: &str) -> PathBuf {
 
 /// Returns the named role or collection if it is installed in a directory.
 pub fn installed(kind: Kind, target: &Path, name: &str) -> Option<Installed> {
-    let path = folder_of(kind, target, name);
+    let path = install_dir_of(kind, target, name);
     if !path.is_dir() {
         return None;
     }
@@ -200,9 +203,9 @@ impl Installed {
         let refuse = |what: String| {
             let error = Diagnostic::input(format!("the {} `{}` {what}", kind.word(), self.name))
                 .note(format!("it is in {}", self.path.display()));
-            Err(Box::new(
-                error.hint("`--force` replaces it; another folder can be named in `ansible.cfg`"),
-            ))
+            Err(Box::new(error.hint(
+                "`--force` replaces it; you can also set another directory in `ansible.cfg`",
+            )))
         };
         if self.path.is_symlink() {
             return refuse("is a link to another directory, not an installed copy".into());
@@ -214,7 +217,7 @@ impl Installed {
                 refuse("was edited since it was installed: its changes would be lost".into())
             }
             None if self.version.is_none() => {
-                refuse("is there already, and was not installed from anywhere".into())
+                refuse("already exists and has no installation record".into())
             }
             _ => Ok(()),
         }
@@ -241,7 +244,7 @@ pub fn put(package: &Package, target: &Path, force: bool) -> Result<Outcome> {
         )))
     };
     let Some(content) = &package.content else {
-        return Err(failed("its archive is not there".into()));
+        return Err(failed("its archive is missing".into()));
     };
     let digest = content.tree.digest();
     // Directory sources have no locked digest, so compare their current content.
@@ -251,13 +254,14 @@ pub fn put(package: &Package, target: &Path, force: bool) -> Result<Outcome> {
     if let Some(before) = before.as_ref().filter(|_| !force) {
         before.check_replaceable(kind)?;
     }
-    let folder = folder_of(kind, target, &locked.name);
-    let around = folder.parent().unwrap_or(target);
-    let io = |error: std::io::Error| failed(format!("{}: {error}", around.display()));
-    std::fs::create_dir_all(around).map_err(io)?;
+    let folder = install_dir_of(kind, target, &locked.name);
+    let parent_dir = folder.parent().unwrap_or(target);
+    let io = |error: std::io::Error| failed(format!("{}: {error}", parent_dir.display()));
+    std::fs::create_dir_all(parent_dir).map_err(io)?;
     // The leading dot hides the leftovers of an interrupted run.
-    let beside = tempfile::Builder::new().prefix(".install-").tempdir_in(around).map_err(io)?;
-    let fresh = beside.path().join("new");
+    let staging_dir =
+        tempfile::Builder::new().prefix(".install-").tempdir_in(parent_dir).map_err(io)?;
+    let fresh = staging_dir.path().join("new");
     std::fs::create_dir(&fresh).map_err(io)?;
     content.tree.unpack(&content.bytes, &fresh).map_err(failed)?;
     let version = locked.version.clone().or_else(|| locked.commit.clone()).unwrap_or_default();
@@ -270,13 +274,13 @@ pub fn put(package: &Package, target: &Path, force: bool) -> Result<Outcome> {
     };
     let info = serde_yaml::to_string(&info).unwrap_or_default();
     let write = |path: &Path| {
-        std::fs::create_dir_all(path.parent().unwrap_or(around))
+        std::fs::create_dir_all(path.parent().unwrap_or(parent_dir))
             .and_then(|()| std::fs::write(path, &info))
     };
     if kind == Kind::Role {
         write(&fresh.join(ROLE_INFO)).map_err(io)?;
     }
-    swap(&fresh, &folder, &beside.path().join("old")).map_err(io)?;
+    replace_directory(&fresh, &folder, &staging_dir.path().join("old")).map_err(io)?;
     if is_collection {
         let shown =
             installed(kind, target, &locked.name).and_then(|now| now.version).unwrap_or(version);
@@ -293,7 +297,7 @@ fn now() -> String {
 
 /// Moves the directory `fresh` to `folder`. An existing directory is replaced atomically if the
 /// file system supports it, and is otherwise moved to `old` first.
-fn swap(fresh: &Path, folder: &Path, old: &Path) -> std::io::Result<()> {
+fn replace_directory(fresh: &Path, folder: &Path, old: &Path) -> std::io::Result<()> {
     match rustix::fs::renameat_with(CWD, fresh, CWD, folder, RenameFlags::NOREPLACE) {
         Ok(()) => return Ok(()),
         Err(rustix::io::Errno::EXIST) => {}

@@ -175,7 +175,7 @@ fn parse(
         return file.roles(list);
     }
     let Some(pairs) = node.as_map() else {
-        return refuse(
+        return input_error(
             &node,
             "requirements are a list of roles, or a dictionary with `roles` and `collections`",
         );
@@ -184,7 +184,10 @@ fn parse(
     for (key, value) in pairs {
         let list = value.as_list().unwrap_or_default();
         if !value.is_null() && value.as_list().is_none() {
-            return refuse(value, format!("`{}` must be a list", key.as_str().unwrap_or_default()));
+            return input_error(
+                value,
+                format!("`{}` must be a list", key.as_str().unwrap_or_default()),
+            );
         }
         match key.as_str() {
             Some("roles") => all.extend(file.roles(list)?),
@@ -239,12 +242,9 @@ pub fn of_role(role: &str, file: &str, bytes: &[u8]) -> Result<Vec<Requirement>>
         let needed = reader.role(entry)?;
         if let Origin::File(path) | Origin::Folder(path) = &needed.origin {
             // A role's author must not be able to make the installer read local files.
-            return refuse(
+            return input_error(
                 entry,
-                format!(
-                    "the role `{role}` depends on a file of this machine: `{}`",
-                    path.display()
-                ),
+                format!("the role `{role}` depends on a local file: `{}`", path.display()),
             );
         }
         entries.push(needed);
@@ -288,7 +288,7 @@ impl File<'_> {
             let name = include.as_str().unwrap_or_default();
             let path = self.path.parent().unwrap_or(Path::new("")).join(name);
             if self.depth >= MAX_INCLUDE_DEPTH {
-                return refuse(include, "requirements files include each other");
+                return input_error(include, "requirements files include each other");
             }
             let bytes = std::fs::read(&path)
                 .map_err(|error| Box::new(unreadable(&path, &error).at(include.place())))?;
@@ -357,11 +357,11 @@ impl File<'_> {
                 name = None;
             }
         } else {
-            return refuse(entry, "a role is a name, or a dictionary with `src`");
+            return input_error(entry, "a role is a name, or a dictionary with `src`");
         }
         version = version.filter(|version| !version.is_empty());
         let Some(given) = src.take().filter(|src| !src.is_empty()) else {
-            return refuse(entry, "a role needs `src` or `name`");
+            return input_error(entry, "a role needs `src` or `name`");
         };
         let origin = role_origin(&given, scm.as_deref()).ok_or_else(|| {
             let error = Diagnostic::input(format!(
@@ -377,14 +377,14 @@ impl File<'_> {
                 "`{given}` is not a Galaxy role name, which has the form `namespace.name`"
             ))
             .at(entry.place());
-            return Err(Box::new(error.hint("for another source, give its address: `src: https://…`, with `scm: git` for a repository")));
+            return Err(Box::new(error.hint("for another source, specify its URL: `src: https://…`, with `scm: git` for a repository")));
         }
         let name = name
             .filter(|name| !name.is_empty())
             .unwrap_or_else(|| if on_galaxy { given.clone() } else { name_from_source(&given) });
         if !is_folder_name(&name) {
             let error = Diagnostic::input(format!(
-                "`{name}` cannot be the name of a role, which is that of its folder"
+                "`{name}` is not a valid role name, because it cannot be used as a directory name"
             ))
             .at(entry.place());
             return Err(Box::new(
@@ -403,14 +403,14 @@ impl File<'_> {
         } else if entry.as_map().is_some() {
             self.warn_unknown_keys(entry, &COLLECTION_KEYS, "a collection");
             let Some(named) = text(entry, "name").or_else(|| text(entry, "source")) else {
-                return refuse(entry, "a collection needs a `name`");
+                return input_error(entry, "a collection needs a `name`");
             };
             name = named;
             (version, source, kind) =
                 (text(entry, "version"), text(entry, "source"), text(entry, "type"));
-            signatures = entry.get("signatures").map(texts).unwrap_or_default();
+            signatures = entry.get("signatures").map(string_list).unwrap_or_default();
         } else {
-            return refuse(entry, "a collection is a name, or a dictionary with `name`");
+            return input_error(entry, "a collection is a name, or a dictionary with `name`");
         }
         // For a non-Galaxy type, `name` may be the collection's name and `source` its location.
         let is_elsewhere =
@@ -455,9 +455,9 @@ impl File<'_> {
             }
             "git" => git(&name),
             "url" => Origin::Url(name),
-            "file" => Origin::File(home(&name)),
-            "dir" => Origin::Folder(home(&name)),
-            "subdirs" => Origin::Subfolders(home(&name)),
+            "file" => Origin::File(expand_home(&name)),
+            "dir" => Origin::Folder(expand_home(&name)),
+            "subdirs" => Origin::Subfolders(expand_home(&name)),
             other => {
                 let error = Diagnostic::input(format!("`{other}` is not a valid collection type"))
                     .at(entry.place());
@@ -506,15 +506,15 @@ fn role_origin(src: &str, scm: Option<&str>) -> Option<Origin> {
             Origin::File(src.trim_start_matches("file://").into())
         }
         None if src.contains("://") => Origin::Url(src.to_owned()),
-        None if is_archive || home(src).is_file() => Origin::File(home(src)),
-        None if src.contains('/') && home(src).is_dir() => Origin::Folder(home(src)),
+        None if is_archive || expand_home(src).is_file() => Origin::File(expand_home(src)),
+        None if src.contains('/') && expand_home(src).is_dir() => Origin::Folder(expand_home(src)),
         None => Origin::Galaxy(None, src.to_owned()),
     })
 }
 
 /// Guesses the `type` of a collection entry from its name: `git`, `url`, `file`, `dir` or `galaxy`.
 fn guess_type(name: &str) -> &'static str {
-    let path = home(name);
+    let path = expand_home(name);
     match name {
         _ if name.starts_with("git+") || name.starts_with("git@") => "git",
         _ if name.starts_with("http://")
@@ -554,7 +554,7 @@ pub fn is_folder_name(name: &str) -> bool {
 }
 
 /// Expands a leading `~/` to `$HOME`.
-fn home(path: &str) -> PathBuf {
+fn expand_home(path: &str) -> PathBuf {
     match (path.strip_prefix("~/"), std::env::var_os("HOME")) {
         (Some(rest), Some(home)) => PathBuf::from(home).join(rest),
         _ => path.into(),
@@ -587,7 +587,7 @@ fn number_as_written(node: &Node) -> Option<String> {
 }
 
 /// Returns the strings of a value that is one string or a list.
-fn texts(node: &Node) -> Vec<String> {
+fn string_list(node: &Node) -> Vec<String> {
     let one = node.as_str().map(str::to_owned);
     one.into_iter()
         .chain(

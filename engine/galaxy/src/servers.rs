@@ -97,7 +97,7 @@ pub fn configured(setting: Setting<'_>, options: &Options) -> Result<Vec<Server>
             let error = Diagnostic::input(format!("the galaxy server `{name}` has no address"));
             return Err(Box::new(
                 error
-                    .note("`server_list` names it")
+                    .note("it is listed in `server_list`")
                     .hint(format!("write `url = https://…` below `[{section}]` in `ansible.cfg`")),
             ));
         };
@@ -134,7 +134,7 @@ pub fn configured(setting: Setting<'_>, options: &Options) -> Result<Vec<Server>
                 let error =
                     error.nearest(wanted, servers.iter().map(|server| server.name.as_str()));
                 Err(Box::new(error.hint(
-                    "name one of `server_list` in `ansible.cfg`, or give an address: `https://…`",
+                    "use a server from `server_list` in `ansible.cfg`, or specify a URL: `https://…`",
                 )))
             }
         },
@@ -154,9 +154,10 @@ fn stored_token(setting: Setting<'_>) -> Option<String> {
         .unwrap_or_else(|| "~/.ansible/galaxy_token".into());
     let home = std::env::var("HOME").unwrap_or_default();
     let text = std::fs::read_to_string(path.replacen('~', &home, 1)).ok()?;
-    let kept: std::collections::BTreeMap<String, serde_yaml::Value> =
+    let token_file: std::collections::BTreeMap<String, serde_yaml::Value> =
         serde_yaml::from_str(&text).ok()?;
-    kept.get("token")
+    token_file
+        .get("token")
         .and_then(serde_yaml::Value::as_str)
         .filter(|token| !token.is_empty())
         .map(str::to_owned)
@@ -213,7 +214,7 @@ impl Server {
                 ))),
             },
             Some(404) => Ok(JsonResponse::NotFound),
-            _ => Err(Box::new(self.refusal(url, &answer))),
+            _ => Err(Box::new(self.http_error(url, &answer))),
         }
     }
 
@@ -240,7 +241,7 @@ impl Server {
                 Login::Exchanged(at, client, token) => Some(format!(
                     "Bearer {}",
                     self.exchanged_token
-                        .get_or_init(|| self.exchange(at, client, token))
+                        .get_or_init(|| self.exchange_refresh_token(at, client, token))
                         .clone()?
                 )),
             };
@@ -251,7 +252,7 @@ impl Server {
 
     /// Exchanges the refresh token `token` for a short-lived access token at the OAuth endpoint
     /// `at`.
-    fn exchange(&self, at: &str, client: &str, token: &str) -> Result<String> {
+    fn exchange_refresh_token(&self, at: &str, client: &str, token: &str) -> Result<String> {
         let form =
             [("grant_type", "refresh_token"), ("client_id", client), ("refresh_token", token)];
         let body = form.map(|(name, value)| format!("{name}={}", escaped(value))).join("&");
@@ -273,8 +274,8 @@ impl Server {
         match json["access_token"].as_str().filter(|_| answer.status == Some(200)) {
             Some(token) => Ok(token.to_owned()),
             None => Err(Box::new(
-                self.refusal(at, &answer)
-                    .hint("the `token` may be too old: get a new one where you got it"),
+                self.http_error(at, &answer)
+                    .hint("the `token` may have expired: request a new one from its issuer"),
             )),
         }
     }
@@ -310,28 +311,27 @@ impl Server {
 
     /// Returns the error for an HTTP error response, with the server's own explanation and, for 401
     /// and 403, a hint about tokens.
-    pub(super) fn refusal(&self, url: &str, answer: &Response) -> Diagnostic {
+    pub(super) fn http_error(&self, url: &str, answer: &Response) -> Diagnostic {
         let error = self.server_error(
             url,
             &format!("it answered {} {}", answer.status.unwrap_or_default(), answer.reason),
         );
         // Galaxy returns the details in an `errors` list.
         let json: Json = serde_json::from_slice(&answer.body).unwrap_or_default();
-        let said = json["errors"]
+        let server_message = json["errors"]
             .as_array()
             .and_then(|errors| errors.first())
             .and_then(|e| e["detail"].as_str().or(e["title"].as_str()));
-        let error = match said.or(json["detail"].as_str()) {
-            Some(said) => {
-                error.note(format!("it says: {}", said.chars().take(300).collect::<String>()))
-            }
+        let error = match server_message.or(json["detail"].as_str()) {
+            Some(server_message) => error
+                .note(format!("it says: {}", server_message.chars().take(300).collect::<String>())),
             None => error,
         };
         match (answer.status, &self.login) {
             (Some(401 | 403), Login::None) => {
                 error.hint(format!("give it a `token` below `[galaxy_server.…]` in `ansible.cfg`, or `--token`: {}", self.name))
             }
-            (Some(401 | 403), _) => error.hint("its `token` in `ansible.cfg` is not accepted: it may be too old, or for another server"),
+            (Some(401 | 403), _) => error.hint("its `token` in `ansible.cfg` is not accepted: it may have expired or belong to another server"),
             _ => error,
         }
     }
@@ -375,6 +375,6 @@ pub fn read_anywhere(address: &str, like: &Server) -> Result<Vec<u8>> {
     if answer.status == Some(200) {
         Ok(answer.body.into_vec())
     } else {
-        Err(Box::new(like.refusal(address, &answer)))
+        Err(Box::new(like.http_error(address, &answer)))
     }
 }

@@ -3,7 +3,7 @@
 use super::api::{Api, Release};
 use super::lock::Locked;
 use super::version::{self, Range};
-use super::{in_parallel, shown_list};
+use super::{abbreviated_list, parallel_map};
 use language::diagnostic::{Diagnostic, Result};
 use language::locks::lock;
 use semver::Version;
@@ -36,9 +36,9 @@ pub struct Choice {
 }
 
 /// A server, and the versions of a collection that it has.
-type Listed = (Arc<Api>, Arc<Vec<Version>>);
-type Lists = HashMap<String, Result<Option<Listed>>>;
-type Releases = HashMap<(String, Version), Result<Option<(Arc<Release>, Arc<Api>)>>>;
+type ServerVersions = (Arc<Api>, Arc<Vec<Version>>);
+type VersionListCache = HashMap<String, Result<Option<ServerVersions>>>;
+type ReleaseCache = HashMap<(String, Version), Result<Option<(Arc<Release>, Arc<Api>)>>>;
 
 /// A backtracking version solver that caches server responses.
 pub struct Solver<'a> {
@@ -52,8 +52,8 @@ pub struct Solver<'a> {
     pub alone: bool,
     /// Whether to accept collections that require a different ansible-core version.
     pub any_ansible: bool,
-    lists: Mutex<Lists>,
-    releases: Mutex<Releases>,
+    lists: Mutex<VersionListCache>,
+    releases: Mutex<ReleaseCache>,
     /// The first conflict found. It involves the newest versions, so it is the most useful one to
     /// report.
     conflict: Mutex<Option<Box<Diagnostic>>>,
@@ -104,12 +104,14 @@ impl<'a> Solver<'a> {
                 ));
             }
         }
-        if self.step(&mut wants, &mut chosen)? {
+        if self.solve_remaining(&mut wants, &mut chosen)? {
             return Ok(chosen);
         }
         let conflict = lock(&self.conflict).take();
         Err(conflict.unwrap_or_else(|| {
-            Box::new(Diagnostic::input("no versions of the collections fit together"))
+            Box::new(Diagnostic::input(
+                "no compatible combination of collection versions was found",
+            ))
         }))
     }
 
@@ -117,10 +119,10 @@ impl<'a> Solver<'a> {
     /// that the search itself rarely waits.
     fn prefetch(&self, wants: &[Want], fixed: &BTreeMap<String, Choice>) {
         let mut seen: BTreeSet<String> = fixed.keys().cloned().collect();
-        let mut wave: Vec<Want> = wants.to_vec();
-        while !wave.is_empty() {
-            wave.retain(|want| seen.insert(want.name.clone()));
-            let found = in_parallel(&wave, |want| {
+        let mut current_level: Vec<Want> = wants.to_vec();
+        while !current_level.is_empty() {
+            current_level.retain(|want| seen.insert(want.name.clone()));
+            let found = parallel_map(&current_level, |want| {
                 let ranges = [want.range.clone()];
                 let best = |listed: bool| {
                     self.candidates(&want.name, &ranges, listed).ok()?.into_iter().next()
@@ -129,7 +131,7 @@ impl<'a> Solver<'a> {
                 self.choice(&want.name, &version).ok()?.map(|choice| choice.dependencies)
             });
             let needs = found.into_iter().flatten().flatten().filter(|_| !self.alone);
-            wave = needs
+            current_level = needs
                 .filter_map(|(name, range)| {
                     Some(Want { range: Range::parse(&range).ok()?, name, by: String::new() })
                 })
@@ -139,7 +141,11 @@ impl<'a> Solver<'a> {
 
     /// Chooses versions for the remaining collections, with backtracking. Returns false if no
     /// combination works.
-    fn step(&self, wants: &mut Vec<Want>, chosen: &mut BTreeMap<String, Choice>) -> Result<bool> {
+    fn solve_remaining(
+        &self,
+        wants: &mut Vec<Want>,
+        chosen: &mut BTreeMap<String, Choice>,
+    ) -> Result<bool> {
         let Some(name) =
             wants.iter().map(|want| &want.name).find(|name| !chosen.contains_key(*name)).cloned()
         else {
@@ -185,7 +191,8 @@ impl<'a> Solver<'a> {
         let required =
             choice.release.as_ref().and_then(|(release, _)| release.requires_ansible.as_deref());
         if let Some(why) = version::unsuited(required).filter(|_| !self.any_ansible) {
-            lock(&self.conflict).get_or_insert_with(|| Box::new(unsuited(&by, &why)));
+            lock(&self.conflict)
+                .get_or_insert_with(|| Box::new(incompatible_core_error(&by, &why)));
             return Ok(false);
         }
         let length = wants.len();
@@ -207,7 +214,7 @@ impl<'a> Solver<'a> {
             lock(&self.conflict).get_or_insert(why);
         } else {
             chosen.insert(name.to_owned(), choice);
-            if self.step(wants, chosen)? {
+            if self.solve_remaining(wants, chosen)? {
                 return Ok(true);
             }
             chosen.remove(name);
@@ -234,9 +241,9 @@ impl<'a> Solver<'a> {
             )),
         };
         let error = by.into_iter().fold(error, Diagnostic::note);
-        let shown = shown_list(known.iter().map(ToString::to_string));
+        let shown = abbreviated_list(known.iter().map(ToString::to_string));
         Box::new(match known {
-            [] => error.hint("is the name right? Another server can be named by `source`, or in `server_list` of `ansible.cfg`"),
+            [] => error.hint("check the name. To use another server, set `source`, or `server_list` in `ansible.cfg`"),
             [_] => error.note(format!("selected: {shown}")),
             _ => error.note(format!("there are {shown}")),
         })
@@ -251,14 +258,17 @@ impl<'a> Solver<'a> {
         let previews = self.previews || ranges.iter().any(names_preview);
         let fits = |version: &Version| ranges.iter().all(|range| range.allows(version, previews));
         if let Some(exact) = ranges.iter().find_map(Range::exact) {
-            let is_there = fits(exact) && self.choice(name, exact)?.is_some();
-            return Ok(if is_there { vec![exact.clone()] } else { Vec::new() });
+            let is_available = fits(exact) && self.choice(name, exact)?.is_some();
+            return Ok(if is_available { vec![exact.clone()] } else { Vec::new() });
         }
         if !listed {
-            let kept =
-                self.preferred(name).and_then(|kept| version::parse(kept.version.as_deref()?));
-            return Ok(kept
-                .filter(|kept| ranges.iter().all(|range| range.allows(kept, true)))
+            let preferred_entry = self
+                .preferred(name)
+                .and_then(|preferred_entry| version::parse(preferred_entry.version.as_deref()?));
+            return Ok(preferred_entry
+                .filter(|preferred_entry| {
+                    ranges.iter().all(|range| range.allows(preferred_entry, true))
+                })
                 .into_iter()
                 .collect());
         }
@@ -274,13 +284,13 @@ impl<'a> Solver<'a> {
     /// Returns one version of a collection with its dependencies, from its preferred entry or else
     /// from a server. Returns `None` if that version does not exist.
     fn choice(&self, name: &str, version: &Version) -> Result<Option<Choice>> {
-        let kept = self.preferred(name).filter(|kept| {
-            kept.version.as_deref().and_then(version::parse).as_ref() == Some(version)
+        let preferred_entry = self.preferred(name).filter(|preferred_entry| {
+            preferred_entry.version.as_deref().and_then(version::parse).as_ref() == Some(version)
         });
-        if let Some(kept) = kept {
+        if let Some(preferred_entry) = preferred_entry {
             return Ok(Some(Choice {
                 version: version.clone(),
-                dependencies: kept.dependencies.clone(),
+                dependencies: preferred_entry.dependencies.clone(),
                 release: None,
             }));
         }
@@ -295,7 +305,7 @@ impl<'a> Solver<'a> {
     /// Returns the versions on the first server that has the collection, newest first. Later
     /// servers are ignored to prevent dependency confusion, in which someone publishes a private
     /// name elsewhere with a higher version.
-    fn list(&self, name: &str) -> Result<Option<Listed>> {
+    fn list(&self, name: &str) -> Result<Option<ServerVersions>> {
         if let Some(known) = lock(&self.lists).get(name) {
             return known.clone();
         }
@@ -348,7 +358,7 @@ impl<'a> Solver<'a> {
 }
 
 /// Returns the error for a collection that requires a different ansible-core version.
-pub(super) fn unsuited(name: &str, why: &str) -> Diagnostic {
+pub(super) fn incompatible_core_error(name: &str, why: &str) -> Diagnostic {
     let error = Diagnostic::input(format!("the collection `{name}` is not installed: {why}"));
     error.hint(
         "`collections_on_ansible_version_mismatch = ignore` in `ansible.cfg` installs it anyway",

@@ -51,7 +51,7 @@ impl Range {
             parts.push((
                 comparison,
                 parse(version.trim())
-                    .ok_or_else(|| format!("`{part}` is no comparison with a version"))?,
+                    .ok_or_else(|| format!("`{part}` is not a version comparison"))?,
             ));
         }
         Ok(Range { text: text.trim().to_owned(), parts })
@@ -112,8 +112,9 @@ pub fn parse(text: &str) -> Option<Version> {
 pub fn unsuited(requires_ansible: Option<&str>) -> Option<String> {
     let wanted = requires_ansible?;
     let (range, own) = (Range::parse(wanted).ok()?, parse(language::ANSIBLE_CORE_VERSION)?);
-    (!range.allows(&own, true))
-        .then(|| format!("it is for ansible-core {wanted}, and this program follows {own}"))
+    (!range.allows(&own, true)).then(|| {
+        format!("it requires ansible-core {wanted}, but this program is compatible with {own}")
+    })
 }
 
 /// Returns a sort key for role tags, which need not be valid versions. Numbers sort by value and

@@ -1,13 +1,16 @@
 //! Builds an inventory as its sources are read. The parsers of all formats write to the builder.
 
-use super::{Group, GroupNames, Host, Inventory, Reading, Var, Vars, host_names, place_of, whole};
+use super::{
+    Group, GroupNames, Host, Inventory, Reading, Var, Vars, as_integer, host_names,
+    variable_location,
+};
 use language::diagnostic::Diagnostic;
 use language::source::Place;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 /// Sets a variable. With `merge`, dictionaries are merged.
-fn put(vars: &mut Vars, name: &str, var: Var, merge: bool) {
+fn set_variable(vars: &mut Vars, name: &str, var: Var, merge: bool) {
     match merge {
         true => super::merge::insert(vars, name.to_owned(), var),
         false => {
@@ -17,10 +20,10 @@ fn put(vars: &mut Vars, name: &str, var: Var, merge: bool) {
 }
 
 /// Sets all variables of `more` in `vars`. With `merge`, dictionaries are merged.
-fn add(vars: &mut Arc<Vars>, more: Vars, merge: bool) {
+fn set_variables(vars: &mut Arc<Vars>, more: Vars, merge: bool) {
     if !more.is_empty() {
         let vars = Arc::make_mut(vars);
-        more.into_iter().for_each(|(name, var)| put(vars, &name, var, merge));
+        more.into_iter().for_each(|(name, var)| set_variable(vars, &name, var, merge));
     }
 }
 
@@ -41,7 +44,7 @@ pub(super) struct InventoryBuilder {
 
 impl InventoryBuilder {
     /// Records an input error at `place` without stopping.
-    pub(super) fn refuse(&mut self, place: &Place, summary: impl Into<String>) {
+    pub(super) fn record_error(&mut self, place: &Place, summary: impl Into<String>) {
         self.errors.push(Diagnostic::input(summary).at(place));
     }
 
@@ -75,7 +78,7 @@ impl InventoryBuilder {
             && !self.inventory.groups.contains_key(&name)
         {
             self.warn(Diagnostic::input(format!(
-                "the group `{written}` is called `{name}`, as `force_valid_group_names` asks for"
+                "the group `{written}` is renamed to `{name}` because of `force_valid_group_names`"
             )));
         }
         name
@@ -83,13 +86,17 @@ impl InventoryBuilder {
 
     /// Fails if `enable_plugins` does not allow a script or plugin. `names` are the names under
     /// which it may be listed.
-    pub(super) fn may_run(&self, names: &[&str], path: &Path) -> language::diagnostic::Result<()> {
+    pub(super) fn check_plugin_enabled(
+        &self,
+        names: &[&str],
+        path: &Path,
+    ) -> language::diagnostic::Result<()> {
         let enabled = &self.reading.enabled;
         if enabled.is_empty() || enabled.iter().any(|name| names.contains(&name.as_str())) {
             return Ok(());
         }
         let error = Diagnostic::input(format!(
-            "`{}` is not read: `enable_plugins` names no `{}`",
+            "`{}` is not read: `enable_plugins` does not list `{}`",
             path.display(),
             names.join("` or `")
         ));
@@ -159,7 +166,7 @@ impl InventoryBuilder {
         self.check(name, &var);
         let merge = self.reading.merge;
         if let Some(host) = self.inventory.hosts.get_mut(host) {
-            put(Arc::make_mut(&mut host.vars), name, var, merge);
+            set_variable(Arc::make_mut(&mut host.vars), name, var, merge);
         }
     }
 
@@ -169,14 +176,14 @@ impl InventoryBuilder {
         self.check(name, &var);
         if name != "ansible_group_priority" {
             let merge = self.reading.merge;
-            put(Arc::make_mut(&mut self.group(group).vars), name, var, merge);
+            set_variable(Arc::make_mut(&mut self.group(group).vars), name, var, merge);
             return;
         }
-        match whole(&var) {
+        match as_integer(&var) {
             Some(priority) => self.group(group).priority = priority,
             None => {
                 let error = Diagnostic::input("`ansible_group_priority` must be a whole number");
-                self.errors.push(match place_of(&var) {
+                self.errors.push(match variable_location(&var) {
                     Some(place) => error.at(place),
                     None => error.note(format!("group `{group}`")),
                 });
@@ -192,14 +199,14 @@ impl InventoryBuilder {
         let value = var.raw();
         if let Some(text) = value.as_str().filter(|t| t.starts_with('-')) {
             let error = Diagnostic::input(format!("`{name}` cannot start with `-`"))
-                .label(format!("ssh would take `{text}` for an option"));
-            self.errors.push(place_of(var).map_or(error.clone(), |place| error.at(place)));
+                .label(format!("ssh would parse `{text}` as an option"));
+            self.errors.push(variable_location(var).map_or(error.clone(), |place| error.at(place)));
         }
     }
 
     /// Finalises the inventory after all sources are read: every group descends from `all`, and
     /// `ungrouped` contains the hosts without a group.
-    pub(super) fn settle(&mut self) {
+    pub(super) fn finalize(&mut self) {
         let within: std::collections::HashSet<String> =
             self.inventory.groups.values().flat_map(|g| g.children.iter().cloned()).collect();
         let roots: Vec<String> = self
@@ -236,15 +243,15 @@ impl InventoryBuilder {
         for name in both {
             self.warn(
                 Diagnostic::input(format!("`{name}` names both a host and a group"))
-                    .hint("rename one; patterns take it for the group"),
+                    .hint("rename one of them; host patterns match the group"),
             );
         }
     }
 
     /// Reads the `group_vars/` and `host_vars/` next to the sources read so far.
-    pub(super) fn read_folders(&mut self) {
+    pub(super) fn read_vars_dirs(&mut self) {
         let folders: Vec<PathBuf> =
-            self.inventory.sources.iter().map(|path| super::sources::folder_of(path)).collect();
+            self.inventory.sources.iter().map(|path| super::sources::vars_dir_of(path)).collect();
         folders.iter().for_each(|folder| self.folder(folder));
         // The caller builds groups from the variables of every host.
         self.errors.extend(
@@ -257,7 +264,7 @@ impl InventoryBuilder {
 
     /// Reads the `group_vars/` and `host_vars/` in a directory.
     pub(super) fn folder(&mut self, folder: &Path) {
-        let folders = match super::files::Folders::beside(folder, &self.reading.vault) {
+        let folders = match super::files::VarsDirs::beside(folder, &self.reading.vault) {
             Ok(folders) => folders,
             Err(error) => return self.errors.push(*error),
         };
@@ -265,13 +272,13 @@ impl InventoryBuilder {
         let Inventory { hosts, groups, warnings, unreadable, .. } = &mut self.inventory;
         for (name, group) in groups.iter_mut() {
             match folders.group(name, warnings) {
-                Ok(vars) => add(&mut group.files, vars, merge),
+                Ok(vars) => set_variables(&mut group.files, vars, merge),
                 Err(error) => _ = unreadable.groups.entry(name.clone()).or_insert(*error),
             }
         }
         for (name, host) in hosts.iter_mut() {
             match folders.host(name, warnings) {
-                Ok(vars) => add(&mut host.files, vars, merge),
+                Ok(vars) => set_variables(&mut host.files, vars, merge),
                 Err(error) => _ = unreadable.hosts.entry(name.clone()).or_insert(*error),
             }
         }

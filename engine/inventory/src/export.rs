@@ -1,7 +1,7 @@
 //! Exports an inventory's hosts for other tools.
 
 use super::Inventory;
-use super::formats::constructed::scope_of;
+use super::formats::constructed::host_scope;
 use language::diagnostic::{Diagnostic, Result};
 use language::template::{Scope, Templates};
 use language::yaml::{Data, Node};
@@ -53,16 +53,16 @@ impl Inventory {
         }
         let text = match format {
             Format::SshConfig => ssh_config(&targets, &mut warnings),
-            Format::Terraform => {
-                pretty(&json!({ "hosts": targets.iter().map(of_terraform).collect::<Map<_, _>>() }))
-            }
-            Format::Prometheus => pretty(&targets.iter().map(of_prometheus).collect()),
+            Format::Terraform => pretty_json(
+                &json!({ "hosts": targets.iter().map(terraform_entry).collect::<Map<_, _>>() }),
+            ),
+            Format::Prometheus => pretty_json(&targets.iter().map(prometheus_entry).collect()),
         };
         (text, warnings)
     }
 }
 
-fn pretty(json: &Json) -> String {
+fn pretty_json(json: &Json) -> String {
     format!("{json:#}\n")
 }
 
@@ -70,7 +70,7 @@ impl Target {
     /// Reads a host's address, user, port and key from its variables. Returns `None` for a host
     /// with a local or Docker connection.
     fn of(name: &str, inventory: &Arc<Inventory>, templates: &Templates) -> Result<Option<Target>> {
-        let scope = scope_of(inventory, name);
+        let scope = host_scope(inventory, name);
         let first = |variables: &[&str]| {
             variables
                 .iter()
@@ -155,7 +155,7 @@ fn ssh_config(targets: &[Target], warnings: &mut Vec<Diagnostic>) -> String {
             continue;
         }
         // Writing to a `String` cannot fail.
-        let _ = writeln!(out, "Host {}", quoted(&target.name));
+        let _ = writeln!(out, "Host {}", quote_ssh_value(&target.name));
         for (keyword, value) in
             lines.iter().filter_map(|(keyword, value)| Some((keyword, (*value)?)))
         {
@@ -165,26 +165,26 @@ fn ssh_config(targets: &[Target], warnings: &mut Vec<Diagnostic>) -> String {
             } else {
                 value.clone()
             };
-            let _ = writeln!(out, "  {keyword} {}", quoted(&value));
+            let _ = writeln!(out, "  {keyword} {}", quote_ssh_value(&value));
         }
     }
     out
 }
 
 /// Quotes an SSH configuration value if it contains a space, `#` or `=`.
-fn quoted(word: &str) -> String {
+fn quote_ssh_value(word: &str) -> String {
     if word.contains([' ', '#', '=']) { format!("\"{word}\"") } else { word.to_owned() }
 }
 
 /// Returns a target's name and JSON object for the Terraform variable `hosts`.
-fn of_terraform(target: &Target) -> (String, Json) {
+fn terraform_entry(target: &Target) -> (String, Json) {
     let about = json!({"address": target.address, "user": target.user, "port": target.port, "groups": target.groups});
     (target.name.clone(), about)
 }
 
 /// Returns a target as an entry for Prometheus's `file_sd_configs`. Source:
 /// <https://prometheus.io/docs/prometheus/latest/configuration/configuration/#file_sd_config>.
-fn of_prometheus(target: &Target) -> Json {
+fn prometheus_entry(target: &Target) -> Json {
     let address = if target.address.contains(':') {
         format!("[{}]", target.address)
     } else {

@@ -19,16 +19,16 @@ const SOPS_EXTENSIONS: [&str; 3] = [".sops.yaml", ".sops.yml", ".sops.json"];
 
 /// The files of one `group_vars/` and one `host_vars/`, by group and host.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Folders {
+pub(super) struct VarsDirs {
     groups: IndexMap<String, Vec<PathBuf>>,
     hosts: IndexMap<String, Vec<PathBuf>>,
     vault: Arc<Vault>,
 }
 
-impl Folders {
+impl VarsDirs {
     /// Lists the files in a directory's `group_vars/` and `host_vars/`, without reading them.
-    pub(super) fn beside(folder: &Path, vault: &Arc<Vault>) -> Result<Folders> {
-        Ok(Folders {
+    pub(super) fn beside(folder: &Path, vault: &Arc<Vault>) -> Result<VarsDirs> {
+        Ok(VarsDirs {
             groups: files_by_name(&folder.join("group_vars"))?,
             hosts: files_by_name(&folder.join("host_vars"))?,
             vault: vault.clone(),
@@ -168,12 +168,13 @@ fn read_file(path: &Path, vault: &Vault, warnings: &mut Vec<Diagnostic>) -> Resu
     };
     if let Some(second) = documents.nodes.get(1) {
         return Err(Box::new(
-            Diagnostic::input("a file of variables has one document only").at(second.place()),
+            Diagnostic::input("a variables file must contain only one YAML document")
+                .at(second.place()),
         ));
     }
     let Some(pairs) = root.as_map() else {
         return Err(Box::new(
-            Diagnostic::input("a file of variables must be a dictionary")
+            Diagnostic::input("a variables file must be a dictionary")
                 .at(root.place())
                 .label(format!("this is {}", language::diagnostic::with_article(root.type_name()))),
         ));

@@ -12,26 +12,26 @@ const RANGE_LIMIT: usize = 100_000;
 /// Returns a description of the problem, to which the caller adds the location.
 pub(super) fn expand(written: &str) -> Result<(Vec<String>, Option<u16>), String> {
     if written.matches('[').count() != written.matches(']').count() {
-        return Err("a `[` or `]` is missing its partner".into());
+        return Err("a `[` or `]` is unmatched".into());
     }
     let (name, port) = split_port(written)?;
     let names = expand_ranges(name)?;
-    match names.iter().find_map(|n| refusal(n)) {
+    match names.iter().find_map(|n| invalid_name_reason(n)) {
         Some(why) => Err(why),
         None => Ok((names, port)),
     }
 }
 
 /// Returns the reason if a host name is invalid.
-pub(super) fn refusal(name: &str) -> Option<String> {
+pub(super) fn invalid_name_reason(name: &str) -> Option<String> {
     if name.trim().is_empty() {
         Some("a host needs a name".into())
     } else if name.starts_with('-') {
         Some(format!(
-            "a host name cannot start with `-`: programs would take `{name}` for an option"
+            "a host name cannot start with `-`: programs would parse `{name}` as an option"
         ))
     } else if name.chars().any(char::is_control) {
-        Some("a host name cannot hold control characters".into())
+        Some("a host name cannot contain control characters".into())
     } else {
         None
     }
@@ -73,9 +73,9 @@ fn expand_ranges(name: &str) -> Result<Vec<String>, String> {
     let mut names = vec![String::new()];
     let mut rest = name;
     while let Some((head, range, tail)) = next_range(rest) {
-        let items = items(range)?;
+        let items = expand_range(range)?;
         if names.len().saturating_mul(items.len()) > RANGE_LIMIT {
-            return Err(format!("`{name}` stands for more than {RANGE_LIMIT} hosts"));
+            return Err(format!("`{name}` expands to more than {RANGE_LIMIT} hosts"));
         }
         names = names
             .iter()
@@ -96,7 +96,7 @@ fn next_range(text: &str) -> Option<(&str, &str, &str)> {
 }
 
 /// Expands the inside of one range, such as `01:10:2` or `a:f`, into its values.
-fn items(range: &str) -> Result<Vec<String>, String> {
+fn expand_range(range: &str) -> Result<Vec<String>, String> {
     let parts: Vec<&str> = range.split(':').collect();
     let (first, last, step) = match parts[..] {
         [first, last] => (first, last, 1),
@@ -149,7 +149,7 @@ fn checked_range(range: &str, from: u32, to: u32) -> Result<std::ops::RangeInclu
         return Err(format!("`[{range}]` ends before it begins"));
     }
     if (to - from) as usize >= RANGE_LIMIT {
-        return Err(format!("`[{range}]` stands for more than {RANGE_LIMIT} hosts"));
+        return Err(format!("`[{range}]` expands to more than {RANGE_LIMIT} hosts"));
     }
     Ok(from..=to)
 }

@@ -19,7 +19,7 @@ mod sources;
 mod unreadable;
 
 pub use export::Format;
-use files::Folders;
+use files::VarsDirs;
 pub use formats::python_literal;
 use indexmap::{IndexMap, IndexSet};
 use language::diagnostic::{Diagnostic, Result};
@@ -96,7 +96,7 @@ pub struct Inventory {
     pub reading: Reading,
     /// The `group_vars/` and `host_vars/` next to the sources, for groups and hosts that tasks add
     /// later.
-    folders: Vec<Folders>,
+    folders: Vec<VarsDirs>,
     /// The variables next to the playbook, used when the inventory is only displayed.
     beside: Arc<PlaybookVars>,
     /// The variable files that could not be read.
@@ -367,7 +367,9 @@ impl Inventory {
         }
         match self.hosts.get(host) {
             Some(host) => layers.extend([host.vars.clone(), host.files.clone()]),
-            None if LOCAL_NAMES.contains(&host) => layers.extend(self.implicit_local(host)),
+            None if LOCAL_NAMES.contains(&host) => {
+                layers.extend(self.implicit_localhost_layers(host))
+            }
             None => {}
         }
         layers.extend(beside(|p| &p.hosts, host));
@@ -377,7 +379,7 @@ impl Inventory {
 
     /// Returns the variable layers of the implicit localhost: the local connection and Python
     /// interpreter, then its `host_vars/`.
-    fn implicit_local(&self, name: &str) -> Vec<Arc<Vars>> {
+    fn implicit_localhost_layers(&self, name: &str) -> Vec<Arc<Vars>> {
         let mut own =
             Vars::from_iter([("ansible_connection".to_owned(), Var::Data(Value::str("local")))]);
         own.extend(
@@ -397,7 +399,7 @@ impl Inventory {
     pub fn add_host(&mut self, name: &str, groups: &[String], vars: Vars) -> bool {
         let mut new = !self.hosts.contains_key(name);
         if new {
-            let files = self.read_later(|folders, warnings| folders.host(name, warnings));
+            let files = self.read_vars_of_added(|folders, warnings| folders.host(name, warnings));
             let files = files
                 .map_err(|error| self.unreadable.hosts.insert(name.to_owned(), *error))
                 .unwrap_or_default();
@@ -447,7 +449,7 @@ impl Inventory {
 
     fn ensure_group(&mut self, name: &str) {
         if !self.groups.contains_key(name) {
-            let files = self.read_later(|folders, warnings| folders.group(name, warnings));
+            let files = self.read_vars_of_added(|folders, warnings| folders.group(name, warnings));
             let files = files
                 .map_err(|error| self.unreadable.groups.insert(name.to_owned(), *error))
                 .unwrap_or_default();
@@ -483,9 +485,9 @@ impl Inventory {
     }
 
     /// Reads the variables of a host or group that a task adds.
-    fn read_later(
+    fn read_vars_of_added(
         &mut self,
-        read: impl Fn(&Folders, &mut Vec<Diagnostic>) -> Result<Vars>,
+        read: impl Fn(&VarsDirs, &mut Vec<Diagnostic>) -> Result<Vars>,
     ) -> Result<Vars> {
         let mut vars = Vars::default();
         for folders in &self.folders {
@@ -515,7 +517,7 @@ impl PlaybookVars {
 }
 
 /// Returns the source location of a user-written variable.
-fn place_of(var: &Var) -> Option<&Place> {
+fn variable_location(var: &Var) -> Option<&Place> {
     match var {
         Var::Source(node) => Some(node.place()),
         Var::Data(_) => None,
@@ -523,7 +525,7 @@ fn place_of(var: &Var) -> Option<&Place> {
 }
 
 /// Returns the value of a variable as an integer, also if it is quoted.
-fn whole(var: &Var) -> Option<i64> {
+fn as_integer(var: &Var) -> Option<i64> {
     match var {
         Var::Source(node) => match node.data() {
             Data::Int(i) => Some(*i),

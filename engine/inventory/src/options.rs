@@ -16,15 +16,15 @@ pub(super) struct Options<'a> {
     pub(super) file: &'a Node,
     pub(super) reading: &'a Reading,
     /// The process environment.
-    pub(super) around: Environment,
+    pub(super) environment: Environment,
     pub(super) templates: Templates,
     scope: Arc<dyn Scope>,
 }
 
 /// A template scope that contains only these variables.
-pub(super) struct Pairs(pub(super) Arc<Map>);
+pub(super) struct FixedScope(pub(super) Arc<Map>);
 
-impl Scope for Pairs {
+impl Scope for FixedScope {
     fn lookup(&self, name: &str) -> Option<Binding> {
         self.0.get(name).cloned().map(Binding::Value)
     }
@@ -38,11 +38,11 @@ impl Scope for Pairs {
 
 impl<'a> Options<'a> {
     pub(super) fn new(file: &'a Node, reading: &'a Reading) -> Options<'a> {
-        let scope = Arc::new(Pairs(reading.extra.clone()));
+        let scope = Arc::new(FixedScope(reading.extra.clone()));
         Options {
             file,
             reading,
-            around: Environment::of_process(),
+            environment: Environment::of_process(),
             templates: Templates::decrypting(reading.vault.clone()),
             scope,
         }
@@ -67,24 +67,26 @@ impl<'a> Options<'a> {
 
     /// Returns an option as a string, or else the first of the environment variables `variables`
     /// that is set.
-    pub(super) fn text_or(&self, names: &[&str], variables: &[&str]) -> Result<Option<String>> {
-        Ok(self.text(names)?.or_else(|| self.around.first(variables).map(str::to_owned)))
+    pub(super) fn text_or_env(&self, names: &[&str], variables: &[&str]) -> Result<Option<String>> {
+        Ok(self.text(names)?.or_else(|| self.environment.first(variables).map(str::to_owned)))
     }
 
     /// Returns a required option, such as a credential, from the file or else from the environment
     /// variables `variables`. Fails with a hint if it is unset.
-    pub(super) fn needed(
+    pub(super) fn required_text(
         &self,
         service: &str,
         names: &[&str],
         variables: &[&str],
     ) -> Result<String> {
-        self.text_or(names, variables)?.ok_or_else(|| {
+        self.text_or_env(names, variables)?.ok_or_else(|| {
             let name = names.first().copied().unwrap_or_default();
             let places = std::iter::once(format!("`{name}`"))
                 .chain(variables.first().map(|name| (*name).to_owned()));
             let failure = Failure::new(format!("{service} cannot be queried without `{name}`"));
-            self.failed(failure.hint(format!("set {}", places.collect::<Vec<_>>().join(" or "))))
+            self.service_error(
+                failure.hint(format!("set {}", places.collect::<Vec<_>>().join(" or "))),
+            )
         })
     }
 
@@ -94,24 +96,30 @@ impl<'a> Options<'a> {
         Ok(self.value(&[name])?.or_else(|| self.reading.plugin_options.get(name).cloned()))
     }
 
-    /// Returns a boolean option, or the default `usual` if it is unset.
-    pub(super) fn flag(&self, name: &str, usual: bool) -> Result<bool> {
-        let Some(value) = self.setting(name)? else { return Ok(usual) };
-        bool::from_value(&value).map_err(|_| self.wrong(name, "is yes or no", &value))
+    /// Returns a boolean option, or the default `default` if it is unset.
+    pub(super) fn flag(&self, name: &str, default: bool) -> Result<bool> {
+        let Some(value) = self.setting(name)? else { return Ok(default) };
+        bool::from_value(&value)
+            .map_err(|_| self.invalid_option_error(name, "must be a boolean", &value))
     }
 
-    /// Returns the boolean `name` of the nested dictionary `part`, or the default `usual` if it is
+    /// Returns the boolean `name` of the nested dictionary `part`, or the default `default` if it is
     /// unset.
-    pub(super) fn flag_of(&self, part: &Node, name: &str, usual: bool) -> Result<bool> {
-        let Some(node) = part.get(name).filter(|node| !node.is_null()) else { return Ok(usual) };
+    pub(super) fn nested_flag(&self, part: &Node, name: &str, default: bool) -> Result<bool> {
+        let Some(node) = part.get(name).filter(|node| !node.is_null()) else { return Ok(default) };
         let value = self.templates.value(node, &self.scope)?;
-        bool::from_value(&value).map_err(|_| self.wrong(name, "is yes or no", &value))
+        bool::from_value(&value)
+            .map_err(|_| self.invalid_option_error(name, "must be a boolean", &value))
     }
 
-    /// Returns a non-negative integer option, or the default `usual` if it is unset.
-    pub(super) fn number(&self, name: &str, usual: u64) -> Result<u64> {
-        let Some(value) = self.value(&[name])? else { return Ok(usual) };
-        value.to_string().trim().parse().map_err(|_| self.wrong(name, "is a number", &value))
+    /// Returns a non-negative integer option, or the default `default` if it is unset.
+    pub(super) fn number(&self, name: &str, default: u64) -> Result<u64> {
+        let Some(value) = self.value(&[name])? else { return Ok(default) };
+        value
+            .to_string()
+            .trim()
+            .parse()
+            .map_err(|_| self.invalid_option_error(name, "must be a number", &value))
     }
 
     /// Returns an option as a list. A string is split at commas, any other single value becomes a
@@ -133,8 +141,13 @@ impl<'a> Options<'a> {
     }
 
     /// Returns the error for an invalid `value` of the option `name`; `what` completes the message,
-    /// as in "is a number".
-    pub(super) fn wrong(&self, name: &str, what: &str, value: &Value) -> Box<Diagnostic> {
+    /// as in "must be a number".
+    pub(super) fn invalid_option_error(
+        &self,
+        name: &str,
+        what: &str,
+        value: &Value,
+    ) -> Box<Diagnostic> {
         let place = self.file.get(name).map_or_else(|| self.file.place(), Node::place);
         Box::new(
             Diagnostic::input(format!("`{name}` {what}"))
@@ -145,27 +158,31 @@ impl<'a> Options<'a> {
 
     /// Passes a string through Jinja filters such as `upper | replace('-', '')`. The string is
     /// passed as data and never becomes part of the template.
-    pub(super) fn filtered(&self, text: &str, filters: &str) -> Result<Value> {
+    pub(super) fn apply_filters(&self, text: &str, filters: &str) -> Result<Value> {
         let names = Map::from_iter([(Value::str("found"), Value::str(text))]);
-        let scope: Arc<dyn Scope> = Arc::new(Pairs(Arc::new(names)));
+        let scope: Arc<dyn Scope> = Arc::new(FixedScope(Arc::new(names)));
         self.templates.text(&format!("{{{{ found | {filters} }}}}"), self.file.place(), &scope)
     }
 
     /// Renders a template from the file with only these variables.
     pub(super) fn rendered(&self, template: &Node, variables: &Map) -> Result<Value> {
-        let scope: Arc<dyn Scope> = Arc::new(Pairs(Arc::new(variables.clone())));
+        let scope: Arc<dyn Scope> = Arc::new(FixedScope(Arc::new(variables.clone())));
         self.templates.value(template, &scope)
     }
 
     /// Evaluates a Jinja expression from the file, written without braces, in `scope`.
-    pub(super) fn evaluated(&self, expression: &Node, scope: &Arc<dyn Scope>) -> Result<Value> {
+    pub(super) fn evaluate_expression(
+        &self,
+        expression: &Node,
+        scope: &Arc<dyn Scope>,
+    ) -> Result<Value> {
         let text = format!("{{{{ {} }}}}", expression.raw());
         self.templates.value(&Node::new(expression.place().clone(), Data::Str(text.into())), scope)
     }
 
     /// Returns true if a Jinja condition holds with `facts` as its variables.
-    pub(super) fn holds(&self, condition: &Node, facts: &Map) -> Result<bool> {
-        let scope: Arc<dyn Scope> = Arc::new(Pairs(Arc::new(facts.clone())));
+    pub(super) fn condition_holds(&self, condition: &Node, facts: &Map) -> Result<bool> {
+        let scope: Arc<dyn Scope> = Arc::new(FixedScope(Arc::new(facts.clone())));
         Ok(matches!(self.templates.condition(condition, &scope)?, Condition::True))
     }
 
@@ -177,9 +194,9 @@ impl<'a> Options<'a> {
 
     /// Returns true if all conditions in the option `name` hold with `facts` as variables. A
     /// condition that fails to evaluate is false, or an error with `strict`.
-    pub(super) fn holds_all(&self, name: &str, facts: &Map) -> Result<bool> {
+    pub(super) fn all_conditions_hold(&self, name: &str, facts: &Map) -> Result<bool> {
         for condition in self.conditions(name) {
-            match self.holds(condition, facts) {
+            match self.condition_holds(condition, facts) {
                 Ok(true) => {}
                 Err(error) if self.flag("strict", false)? => return Err(error),
                 _ => return Ok(false),
@@ -188,11 +205,11 @@ impl<'a> Options<'a> {
         Ok(true)
     }
 
-    /// Picks the fields listed in the `attributes` option, or else in `usual`, from the API object
+    /// Picks the fields listed in the `attributes` option, or else in `default`, from the API object
     /// `known`, and prefixes their names.
-    pub(super) fn attributes(&self, known: &Value, usual: &[&str], prefix: &str) -> Result<Map> {
+    pub(super) fn attributes(&self, known: &Value, default: &[&str], prefix: &str) -> Result<Map> {
         let names = match self.texts("attributes")? {
-            names if names.is_empty() => usual.iter().map(|name| (*name).to_owned()).collect(),
+            names if names.is_empty() => default.iter().map(|name| (*name).to_owned()).collect(),
             names => names,
         };
         let named = |name: String| {
@@ -202,7 +219,7 @@ impl<'a> Options<'a> {
     }
 
     /// Converts a service failure to a diagnostic that points at the file's `plugin:` line.
-    pub(super) fn failed(&self, failure: Failure) -> Box<Diagnostic> {
+    pub(super) fn service_error(&self, failure: Failure) -> Box<Diagnostic> {
         let error = Diagnostic::input(failure.summary)
             .at(self.file.get("plugin").map_or_else(|| self.file.place(), Node::place));
         let error = failure.notes.into_iter().fold(error, Diagnostic::note);

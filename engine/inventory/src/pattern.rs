@@ -9,7 +9,7 @@ use std::collections::HashSet;
 
 /// One part of a pattern.
 struct Part {
-    how: Operator,
+    operator: Operator,
     /// The expression without its operator and slice.
     expression: String,
     slice: Option<Slice>,
@@ -39,17 +39,20 @@ impl Inventory {
     /// Fails if the pattern is malformed. A pattern that matches nothing returns an empty list; see
     /// [`Inventory::warnings_for`].
     pub fn select(&self, pattern: &str) -> Result<Vec<String>> {
-        let mut parts = parts(pattern)?;
+        let mut parts = parse_parts(pattern)?;
         // As in Ansible, unions are applied first, then intersections, then exclusions, regardless
         // of their order in the pattern.
-        parts.sort_by(|a, b| a.how.partial_cmp(&b.how).unwrap_or(std::cmp::Ordering::Equal));
-        if parts.first().is_none_or(|p| p.how != Operator::Add) {
-            parts.insert(0, Part { how: Operator::Add, expression: "all".into(), slice: None });
+        parts.sort_by(|a, b| {
+            a.operator.partial_cmp(&b.operator).unwrap_or(std::cmp::Ordering::Equal)
+        });
+        if parts.first().is_none_or(|p| p.operator != Operator::Add) {
+            parts
+                .insert(0, Part { operator: Operator::Add, expression: "all".into(), slice: None });
         }
         let mut selected: IndexSet<String> = IndexSet::new();
         for part in &parts {
             let hosts = self.matches(part)?;
-            match part.how {
+            match part.operator {
                 Operator::Add => selected.extend(hosts),
                 Operator::Intersect => {
                     let hosts: HashSet<String> = hosts.into_iter().collect();
@@ -70,10 +73,11 @@ impl Inventory {
         let names = || self.groups.keys().chain(self.hosts.keys()).map(String::as_str);
         let unmatched = |part: &Part| {
             let known = self.groups.contains_key(&part.expression);
-            let whole = Part { how: part.how, expression: part.expression.clone(), slice: None };
+            let whole =
+                Part { operator: part.operator, expression: part.expression.clone(), slice: None };
             !known && self.matches(&whole).is_ok_and(|hosts| hosts.is_empty())
         };
-        let parts = parts(pattern).unwrap_or_default();
+        let parts = parse_parts(pattern).unwrap_or_default();
         let warn = |part: &Part| {
             let warning =
                 Diagnostic::input(format!("no host or group matches `{}`", part.expression));
@@ -135,7 +139,7 @@ impl Slice {
 fn matcher(expression: &str) -> Result<Option<Pattern>> {
     let source = match expression.strip_prefix('~') {
         Some(regex) => regex.to_owned(),
-        None if expression.contains(['?', '*', '[']) => glob(expression),
+        None if expression.contains(['?', '*', '[']) => glob_to_regex(expression),
         None => return Ok(None),
     };
     match Pattern::at_start(&source, Flags::default()) {
@@ -149,11 +153,12 @@ fn matcher(expression: &str) -> Result<Option<Pattern>> {
 
 /// Returns true if `text` matches a glob.
 pub fn is_like(text: &str, pattern: &str) -> bool {
-    Pattern::at_start(&glob(pattern), Flags::default()).is_ok_and(|pattern| pattern.found(text))
+    Pattern::at_start(&glob_to_regex(pattern), Flags::default())
+        .is_ok_and(|pattern| pattern.found(text))
 }
 
 /// Translates a glob into a regular expression that matches the whole name.
-fn glob(expression: &str) -> String {
+fn glob_to_regex(expression: &str) -> String {
     let mut out = String::from("(?s:");
     let mut rest = expression;
     while let Some(c) = rest.chars().next() {
@@ -181,7 +186,7 @@ fn glob(expression: &str) -> String {
 }
 
 /// Parses a host pattern into its parts, reading `@file` parts from their files.
-fn parts(pattern: &str) -> Result<Vec<Part>> {
+fn parse_parts(pattern: &str) -> Result<Vec<Part>> {
     let mut out = Vec::new();
     for piece in split(pattern).into_iter().map(str::trim).filter(|p| !p.is_empty()) {
         match piece.strip_prefix('@') {
@@ -198,11 +203,11 @@ fn parts(pattern: &str) -> Result<Vec<Part>> {
                     .filter(|l| !l.is_empty() && !l.starts_with('#'))
                 {
                     for piece in split(line).into_iter().map(str::trim).filter(|p| !p.is_empty()) {
-                        out.push(part(piece)?);
+                        out.push(parse_part(piece)?);
                     }
                 }
             }
-            None => out.push(part(piece)?),
+            None => out.push(parse_part(piece)?),
         }
     }
     Ok(out)
@@ -245,31 +250,31 @@ fn split_outside_brackets(piece: &str, is_separator: impl Fn(char) -> bool) -> V
 }
 
 /// Parses one part of a host pattern: its operator `!` or `&`, its expression and its slice.
-fn part(piece: &str) -> Result<Part> {
-    let (how, rest) = match piece.chars().next() {
+fn parse_part(piece: &str) -> Result<Part> {
+    let (operator, rest) = match piece.chars().next() {
         Some('!') => (Operator::Exclude, &piece[1..]),
         Some('&') => (Operator::Intersect, &piece[1..]),
         _ => (Operator::Add, piece),
     };
     let rest = rest.trim();
-    if let Some((name, from, to)) = old_range(rest).filter(|_| !rest.starts_with('~')) {
+    if let Some((name, from, to)) = split_obsolete_range(rest).filter(|_| !rest.starts_with('~')) {
         let error =
             Diagnostic::input(format!("`[{from}-{to}]` in a host pattern is not a range any more"));
         return Err(Box::new(
             error.hint(format!("write `{name}[{from}:{to}]`; both ends are included")),
         ));
     }
-    Ok(match slice(rest).filter(|_| !rest.starts_with('~')) {
+    Ok(match split_slice(rest).filter(|_| !rest.starts_with('~')) {
         Some((expression, slice)) => {
-            Part { how, expression: expression.to_owned(), slice: Some(slice) }
+            Part { operator, expression: expression.to_owned(), slice: Some(slice) }
         }
-        None => Part { how, expression: rest.to_owned(), slice: None },
+        None => Part { operator, expression: rest.to_owned(), slice: None },
     })
 }
 
 /// Splits the obsolete range syntax `name[1-2]`, which Ansible also rejects, into name, start and
 /// end.
-fn old_range(text: &str) -> Option<(&str, &str, &str)> {
+fn split_obsolete_range(text: &str) -> Option<(&str, &str, &str)> {
     let (name, inside) = text.strip_suffix(']')?.rsplit_once('[')?;
     let (from, to) = inside.split_once('-')?;
     let digits = |t: &str| !t.is_empty() && t.bytes().all(|b| b.is_ascii_digit());
@@ -277,7 +282,7 @@ fn old_range(text: &str) -> Option<(&str, &str, &str)> {
 }
 
 /// Splits `name[1]`, `name[-1]`, `name[0:2]` or `name[1:]` into the name and the slice.
-fn slice(text: &str) -> Option<(&str, Slice)> {
+fn split_slice(text: &str) -> Option<(&str, Slice)> {
     let (expression, inside) = text.strip_suffix(']')?.rsplit_once('[')?;
     let digits = |t: &str| {
         if t.is_empty() || !t.bytes().all(|b| b.is_ascii_digit()) {

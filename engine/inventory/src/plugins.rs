@@ -62,25 +62,25 @@ struct Plugin {
     /// Its fully qualified name.
     name: &'static str,
     /// Its former fully qualified names.
-    earlier: &'static [&'static str],
+    former_names: &'static [&'static str],
     /// The required suffixes of its file names, before `.yml` or `.yaml`. If empty, any name is
     /// accepted.
-    endings: &'static [&'static str],
+    file_suffixes: &'static [&'static str],
     /// Options that only Ansible's own plugin supports. Using one requires an installed
     /// ansible-core.
     unsupported_options: &'static [&'static str],
     /// The group to which all of its hosts are added.
     group: Option<&'static str>,
     /// Queries the service. The response is what gets cached.
-    ask: fn(&Options<'_>) -> Result<Value>,
+    query_service: fn(&Options<'_>) -> Result<Value>,
     /// Extracts the hosts and groups from a response.
-    hosts: fn(&Value, &Options<'_>) -> Result<Findings>,
+    hosts: fn(&Value, &Options<'_>) -> Result<DiscoveredInventory>,
 }
 
 /// The hosts, groups and warnings extracted from a response.
 #[derive(Debug, Default)]
-struct Findings {
-    hosts: Vec<Found>,
+struct DiscoveredInventory {
+    hosts: Vec<FoundHost>,
     groups: Vec<FoundGroup>,
     warnings: Vec<Diagnostic>,
 }
@@ -95,7 +95,7 @@ struct FoundGroup {
 
 /// A host reported by a service.
 #[derive(Debug, Default)]
-struct Found {
+struct FoundHost {
     /// Its inventory names, usually just one.
     names: Vec<String>,
     /// Its variables.
@@ -117,13 +117,14 @@ impl Blobs for NoContent {
 
 /// Returns a module host for the controller, without file content, for module code that only
 /// queries services.
-fn asking_host() -> Host {
+fn controller_module_host() -> Host {
     Host::new(Box::new(NoContent))
 }
 
 /// Returns the value at a dotted path such as `metadata.name`, or `None` if it is missing or null.
-fn at(value: &Value, way: &str) -> Option<Value> {
-    way.split('.')
+fn at(value: &Value, field_path: &str) -> Option<Value> {
+    field_path
+        .split('.')
         .try_fold(value.clone(), |at, name| at.get(name).cloned())
         .filter(|value| !matches!(value, Value::Null))
 }
@@ -132,14 +133,14 @@ fn at(value: &Value, way: &str) -> Option<Value> {
 /// such plugin, or if the file uses an option that an installed ansible-core must handle.
 pub(super) fn read(config: &Node, named: &str, draft: &mut InventoryBuilder) -> Option<Result<()>> {
     let plugin = ALL.into_iter().find(|p| {
-        p.name == named || p.earlier.contains(&named) || playbook::short_name(p.name) == named
+        p.name == named || p.former_names.contains(&named) || playbook::short_name(p.name) == named
     })?;
-    let asks = |name: &&&str| {
+    let is_requested = |name: &&&str| {
         config
             .get(name)
             .is_some_and(|value| value.raw().truthy() && value.as_str() != Some("false"))
     };
-    match plugin.unsupported_options.iter().find(asks) {
+    match plugin.unsupported_options.iter().find(is_requested) {
         None => Some(run_plugin(plugin, config, draft)),
         Some(_) if playbook::library::installed().is_some() => None,
         Some(name) => {
@@ -148,7 +149,7 @@ pub(super) fn read(config: &Node, named: &str, draft: &mut InventoryBuilder) -> 
                 Diagnostic::input(format!("`{name}` needs the original plugin `{}`", plugin.name))
                     .at(place);
             Some(Err(Box::new(error.hint(
-                "leave it out, or install ansible-core with that collection beside this program",
+                "remove the option, or install ansible-core and that collection on this machine",
             ))))
         }
     }
@@ -159,9 +160,11 @@ pub(super) fn read(config: &Node, named: &str, draft: &mut InventoryBuilder) -> 
 fn run_plugin(plugin: &Plugin, config: &Node, draft: &mut InventoryBuilder) -> Result<()> {
     let file = config.place().source.path();
     let stem = file.file_stem().map(|name| name.to_string_lossy().into_owned()).unwrap_or_default();
-    if !plugin.endings.is_empty() && !plugin.endings.iter().any(|ending| stem.ends_with(ending)) {
+    if !plugin.file_suffixes.is_empty()
+        && !plugin.file_suffixes.iter().any(|ending| stem.ends_with(ending))
+    {
         let names: Vec<String> = plugin
-            .endings
+            .file_suffixes
             .iter()
             .flat_map(|end| [format!("`{end}.yml`"), format!("`{end}.yaml`")])
             .collect();
@@ -176,8 +179,9 @@ fn run_plugin(plugin: &Plugin, config: &Node, draft: &mut InventoryBuilder) -> R
     }
     let reading = draft.reading.clone();
     let options = Options::new(config, &reading);
-    let answer = cache::kept(plugin.name, &options, || (plugin.ask)(&options))?;
-    let Findings { hosts: found, groups, warnings } = (plugin.hosts)(&answer, &options)?;
+    let answer =
+        cache::cached_or_fetch(plugin.name, &options, || (plugin.query_service)(&options))?;
+    let DiscoveredInventory { hosts: found, groups, warnings } = (plugin.hosts)(&answer, &options)?;
     warnings.into_iter().for_each(|warning| draft.warn(warning));
     for FoundGroup { name, children, vars } in groups {
         draft.group(&name);
@@ -190,10 +194,10 @@ fn run_plugin(plugin: &Plugin, config: &Node, draft: &mut InventoryBuilder) -> R
     if let Some(group) = plugin.group {
         draft.group(group);
     }
-    for Found { names, vars, facts, groups } in found {
+    for FoundHost { names, vars, facts, groups } in found {
         let facts = Arc::new(facts);
         for name in names {
-            if let Some(why) = host_names::refusal(&name) {
+            if let Some(why) = host_names::invalid_name_reason(&name) {
                 draft.warn(
                     Diagnostic::input(format!("`{}` is left out: {why}", name.escape_debug()))
                         .at(config.place()),
@@ -208,5 +212,5 @@ fn run_plugin(plugin: &Plugin, config: &Node, draft: &mut InventoryBuilder) -> R
             hosts.insert(name, facts.clone());
         }
     }
-    constructed::of_hosts(&options, &hosts.into_iter().collect::<Vec<_>>(), draft)
+    constructed::construct_for_hosts(&options, &hosts.into_iter().collect::<Vec<_>>(), draft)
 }

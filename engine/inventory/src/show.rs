@@ -25,26 +25,26 @@ impl View {
 
 /// Returns an unrendered variable for display. Vault values use Ansible's JSON format, and values
 /// from encrypted files are marked as secret.
-fn shown(var: &Var) -> Value {
+fn display_variable(var: &Var) -> Value {
     match var {
-        Var::Source(node) => written(node),
+        Var::Source(node) => display_node(node),
         Var::Data(value) => value.clone(),
     }
 }
 
 /// Converts a node into a value for display, unrendered: with `__ansible_vault` and
 /// `__ansible_unsafe` wrappers, and with values from encrypted files marked as secret.
-fn written(node: &Node) -> Value {
+fn display_node(node: &Node) -> Value {
     match node.data() {
         Data::Vault(text) => Value::map([("__ansible_vault", Value::Str(text.clone()))]),
         Data::Unsafe(inner) => match inner.data() {
             Data::Str(text) => Value::map([("__ansible_unsafe", Value::Str(text.clone()))]),
-            _ => written(inner),
+            _ => display_node(inner),
         },
-        Data::List(items) => Value::list(items.iter().map(written)),
+        Data::List(items) => Value::list(items.iter().map(display_node)),
         Data::Map(pairs) => pairs
             .iter()
-            .map(|(key, value)| (key.raw(), written(value)))
+            .map(|(key, value)| (key.raw(), display_node(value)))
             .collect::<protocol::value::Map>()
             .into(),
         Data::Null | Data::Bool(_) => node.raw(),
@@ -63,8 +63,8 @@ impl Inventory {
 
     /// Returns a group's own variables for display, merged from the inventory and all
     /// `group_vars/`.
-    fn shown_of_group(&self, name: &str, group: &Group) -> Value {
-        merged(
+    fn group_display_vars(&self, name: &str, group: &Group) -> Value {
+        merge_layers(
             [&*group.vars, &*group.files]
                 .into_iter()
                 .chain(self.beside.groups.get(name).map(AsRef::as_ref)),
@@ -84,7 +84,7 @@ impl Inventory {
         let mut hosts: Vec<&String> = self.hosts.keys().filter(|h| view.shows(h)).collect();
         hosts.sort();
         for host in hosts {
-            let variables = self.shown_of_host(host, view);
+            let variables = self.host_display_vars(host, view);
             if variables.truthy() {
                 hostvars.insert(host.clone(), variables.to_json());
             }
@@ -101,7 +101,7 @@ impl Inventory {
             if !hosts.is_empty() && name != "all" {
                 body.insert("hosts".into(), json!(hosts));
             }
-            let vars = self.shown_of_group(name, group);
+            let vars = self.group_display_vars(name, group);
             if view.export && vars.truthy() {
                 body.insert("vars".into(), vars.to_json());
             }
@@ -115,17 +115,17 @@ impl Inventory {
     /// Returns the hosts in `view` as nested groups, in the format of a YAML inventory. A host's
     /// variables appear at its first mention.
     pub fn to_nested_view(&self, view: &View) -> Value {
-        Value::map([("all", self.nested("all", view, &mut HashSet::new()))])
+        Value::map([("all", self.group_as_yaml("all", view, &mut HashSet::new()))])
     }
 
     /// Returns one group in the format of a YAML inventory. Hosts already in `seen` are listed
     /// without their variables; the others are added to `seen`.
-    fn nested(&self, name: &str, view: &View, seen: &mut HashSet<String>) -> Value {
+    fn group_as_yaml(&self, name: &str, view: &View, seen: &mut HashSet<String>) -> Value {
         let Some(group) = self.groups.get(name) else { return Value::Null };
         let mut body = BTreeMap::new();
         let mut children = BTreeMap::new();
         for child in group.children.iter().collect::<std::collections::BTreeSet<_>>() {
-            let inner = self.nested(child, view, seen);
+            let inner = self.group_as_yaml(child, view, seen);
             if inner.truthy() {
                 children.insert(child.clone(), inner);
             }
@@ -141,7 +141,7 @@ impl Inventory {
             .collect::<std::collections::BTreeSet<_>>()
         {
             let vars = if seen.insert(host.clone()) {
-                self.shown_of_host(host, view)
+                self.host_display_vars(host, view)
             } else {
                 protocol::value::Map::default().into()
             };
@@ -150,7 +150,7 @@ impl Inventory {
         if !hosts.is_empty() {
             body.insert("hosts", Value::map(hosts));
         }
-        let vars = self.shown_of_group(name, group);
+        let vars = self.group_display_vars(name, group);
         if view.export && vars.truthy() {
             body.insert("vars", vars);
         }
@@ -159,9 +159,9 @@ impl Inventory {
 
     /// Returns a host's variables for display: only its own with `view.export`, and otherwise
     /// merged with those of its groups.
-    fn shown_of_host(&self, host: &str, view: &View) -> Value {
+    fn host_display_vars(&self, host: &str, view: &View) -> Value {
         match self.hosts.get(host) {
-            Some(own) if view.export => merged(
+            Some(own) if view.export => merge_layers(
                 [&*own.vars, &*own.files]
                     .into_iter()
                     .chain(self.beside.hosts.get(host).map(AsRef::as_ref)),
@@ -179,9 +179,9 @@ impl Inventory {
                 for (name, var) in layers.iter().flat_map(|l| l.iter()) {
                     super::merge::insert(&mut all, name.clone(), var.clone());
                 }
-                merged([&all])
+                merge_layers([&all])
             }
-            false => merged(layers.iter().map(AsRef::as_ref)),
+            false => merge_layers(layers.iter().map(AsRef::as_ref)),
         }
     }
 
@@ -196,31 +196,31 @@ impl Inventory {
     }
 
     fn draw(&self, name: &str, depth: usize, vars: bool, view: &View, out: &mut String) {
-        out.push_str(&format!("{}@{name}:\n", branch(depth)));
+        out.push_str(&format!("{}@{name}:\n", tree_prefix(depth)));
         let Some(group) = self.groups.get(name) else { return };
         for child in &group.children {
             self.draw(child, depth + 1, vars, view, out);
         }
         for host in group.hosts.iter().filter(|host| name != "all" && view.shows(host)) {
-            out.push_str(&format!("{}{host}\n", branch(depth + 1)));
+            out.push_str(&format!("{}{host}\n", tree_prefix(depth + 1)));
             if vars {
                 draw_vars(&self.raw_variables(host, None), depth + 2, out);
             }
         }
         if vars {
-            draw_vars(&self.shown_of_group(name, group), depth + 1, out);
+            draw_vars(&self.group_display_vars(name, group), depth + 1, out);
         }
     }
 }
 
 /// Returns the prefix of a line at this depth in the `--graph` tree.
-fn branch(depth: usize) -> String {
+fn tree_prefix(depth: usize) -> String {
     if depth == 0 { String::new() } else { format!("{}  |--", "  |".repeat(depth - 1)) }
 }
 
 fn draw_vars(vars: &Value, depth: usize, out: &mut String) {
     for (name, value) in vars.as_map().into_iter().flatten() {
-        out.push_str(&format!("{}{{{name} = {value}}}\n", branch(depth)));
+        out.push_str(&format!("{}{{{name} = {value}}}\n", tree_prefix(depth)));
     }
 }
 
@@ -231,5 +231,5 @@ fn merged<'a>(layers: impl IntoIterator<Item = &'a Vars>) -> Value {
     for layer in layers {
         names.extend(layer.iter().map(|(name, var)| (name.as_str(), var)));
     }
-    Value::map(names.into_iter().map(|(name, var)| (name, shown(var))))
+    Value::map(names.into_iter().map(|(name, var)| (name, display_variable(var))))
 }

@@ -49,9 +49,9 @@ pub(super) fn read(sources: &[String], reading: &Reading) -> Result<Inventory, V
             "No inventory was parsed, only implicit localhost is available",
         ));
     }
-    draft.settle();
+    draft.finalize();
     for written in sources.iter().filter(|s| !is_list(s)) {
-        draft.folder(&folder_of(Path::new(written)));
+        draft.folder(&vars_dir_of(Path::new(written)));
     }
     if draft.errors.is_empty() { Ok(draft.inventory) } else { Err(draft.errors) }
 }
@@ -72,7 +72,7 @@ fn skip_source(written: &str, before: Inventory, draft: &mut InventoryBuilder) {
 }
 
 /// Returns the directory that contains a source's `group_vars/` and `host_vars/`.
-pub(super) fn folder_of(path: &Path) -> PathBuf {
+pub(super) fn vars_dir_of(path: &Path) -> PathBuf {
     let parent = || {
         path.parent().filter(|p| !p.as_os_str().is_empty()).unwrap_or(Path::new(".")).to_path_buf()
     };
@@ -103,7 +103,7 @@ fn source(written: &str, draft: &mut InventoryBuilder) {
     } else if let Err(error) = file(&path, draft) {
         let listed = !path.exists()
             && !written.contains('/')
-            && !matches!(ending(&path).as_str(), "yml" | "yaml" | "json" | "ini");
+            && !matches!(lowercase_extension(&path).as_str(), "yml" | "yaml" | "json" | "ini");
         draft.errors.push(if listed {
             error.hint(format!("for a list of hosts, end it with a comma: `-i {written},`"))
         } else {
@@ -126,9 +126,10 @@ fn folder(path: &Path, draft: &mut InventoryBuilder, depth: usize) {
     let names = match files::entries(path) {
         Ok(names) if depth < DEPTH_LIMIT => names,
         Ok(_) => {
-            return draft
-                .errors
-                .push(Diagnostic::input(format!("folders nest too deep at `{}`", path.display())));
+            return draft.errors.push(Diagnostic::input(format!(
+                "directories are nested too deeply at `{}`",
+                path.display()
+            )));
         }
         Err(error) => return draft.errors.push(*error),
     };
@@ -143,17 +144,19 @@ fn folder(path: &Path, draft: &mut InventoryBuilder, depth: usize) {
             continue;
         }
         let errors = draft.errors.len();
-        let around = draft.source.replace(inner.clone());
+        let outer_source = draft.source.replace(inner.clone());
         if let Err(error) = file(&inner, draft) {
             draft.errors.push(*error);
         }
-        draft.source = around;
+        draft.source = outer_source;
         // Keys, certificates and notes may be stored next to inventories, so errors are fatal only
         // for files that look like inventories.
-        if !matches!(ending(&inner).as_str(), "" | "yml" | "yaml" | "json" | "ini") {
-            let excused = draft.errors.split_off(errors);
+        if !matches!(lowercase_extension(&inner).as_str(), "" | "yml" | "yaml" | "json" | "ini") {
+            let skipped_errors = draft.errors.split_off(errors);
             draft.inventory.warnings.extend(
-                excused.into_iter().map(|e| e.note(format!("`{}` is skipped", inner.display()))),
+                skipped_errors
+                    .into_iter()
+                    .map(|e| e.note(format!("`{}` is skipped", inner.display()))),
             );
         }
     }
@@ -172,7 +175,7 @@ fn is_ignored(name: &str, reading: &Reading) -> bool {
 }
 
 /// Returns a file's lowercased extension, or an empty string if it has none.
-fn ending(path: &Path) -> String {
+fn lowercase_extension(path: &Path) -> String {
     path.extension().map(|e| e.to_string_lossy().to_lowercase()).unwrap_or_default()
 }
 
@@ -183,11 +186,11 @@ fn file(path: &Path, draft: &mut InventoryBuilder) -> Result<()> {
     }
     match file_kind(path) {
         FileKind::Script => {
-            draft.may_run(&["script", "ansible.builtin.script"], path)?;
+            draft.check_plugin_enabled(&["script", "ansible.builtin.script"], path)?;
             return script::read(path, draft);
         }
         FileKind::Unstarted
-            if !matches!(ending(path).as_str(), "yml" | "yaml" | "json" | "ini") =>
+            if !matches!(lowercase_extension(path).as_str(), "yml" | "yaml" | "json" | "ini") =>
         {
             return Err(Box::new(
                 Diagnostic::input(format!(
@@ -200,11 +203,11 @@ fn file(path: &Path, draft: &mut InventoryBuilder) -> Result<()> {
         _ => {}
     }
     let source = draft.reading.vault.source(path)?;
-    if ending(path) == "toml" {
+    if lowercase_extension(path) == "toml" {
         yaml::read(&toml::parse(&source)?, draft);
         return Ok(());
     }
-    if !matches!(ending(path).as_str(), "" | "yml" | "yaml" | "json") {
+    if !matches!(lowercase_extension(path).as_str(), "" | "yml" | "yaml" | "json") {
         ini::read(&source, draft);
         return Ok(());
     }
@@ -236,10 +239,11 @@ fn text(source: &Source, draft: &mut InventoryBuilder) -> Result<()> {
         },
         Err(error) => error,
     };
-    let claims = matches!(ending(source.path()).as_str(), "yml" | "yaml" | "json");
+    let claims = matches!(lowercase_extension(source.path()).as_str(), "yml" | "yaml" | "json");
     let groups = ["all:", "---", "ungrouped:", "{"];
-    let seems = source.text().lines().any(|line| groups.iter().any(|g| line.starts_with(g)));
-    if !claims && !seems {
+    let looks_like_yaml =
+        source.text().lines().any(|line| groups.iter().any(|g| line.starts_with(g)));
+    if !claims && !looks_like_yaml {
         ini::read(source, draft);
         return Ok(());
     }

@@ -3,7 +3,7 @@
 //! A run on staging must work without production's vault password. A host whose variables are
 //! incomplete must never be used, because a value of lower precedence would silently apply.
 
-use super::files::Folders;
+use super::files::VarsDirs;
 use super::{Inventory, PlaybookVars, Reading, sources};
 use indexmap::IndexMap;
 use language::diagnostic::{Diagnostic, Result};
@@ -46,7 +46,7 @@ impl PlaybookVars {
         playbook_dir: &Path,
         vault: &Arc<Vault>,
     ) -> Result<(PlaybookVars, UnreadableVars)> {
-        let (vars, mut unreadable) = Folders::beside(playbook_dir, vault)?.all();
+        let (vars, mut unreadable) = VarsDirs::beside(playbook_dir, vault)?.all();
         unreadable
             .groups
             .shift_remove("all")

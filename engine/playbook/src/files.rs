@@ -75,7 +75,7 @@ impl Files {
     }
 
     /// Parses `text` and caches it as the content of `path`, without touching the disk.
-    pub(super) fn provide(&self, path: &Path, text: &str) -> Result<()> {
+    pub(super) fn insert_text(&self, path: &Path, text: &str) -> Result<()> {
         let document = self.parse_document(path, text.as_bytes().to_vec());
         self.state().read.insert(path.to_path_buf(), (String::new(), document.clone()));
         document.map(|_| ())
@@ -105,7 +105,7 @@ impl Files {
     }
 
     /// Returns true if `text` occurs in any file read so far.
-    pub(super) fn hold(&self, text: &str) -> bool {
+    pub(super) fn any_file_contains(&self, text: &str) -> bool {
         self.state().read.values().any(|(_, document)| {
             document.as_ref().is_ok_and(|node| node.iter().any(|node| node.holds(text)))
         })
@@ -116,7 +116,7 @@ impl Files {
         let Some(node) = self.document(path)? else { return Ok(Vars::new()) };
         let Some(pairs) = node.as_map() else {
             let error = Diagnostic::input(format!(
-                "a file of variables must be a dictionary, not {}",
+                "a variables file must be a dictionary, not {}",
                 kind(&node)
             ));
             return Err(Box::new(error.at(node.place())));
@@ -126,7 +126,7 @@ impl Files {
             match key.as_str() {
                 Some(name) => vars.push((name.to_string(), value.clone())),
                 None => self.warn(
-                    Diagnostic::input("the name of a variable must be text; this one is left out")
+                    Diagnostic::input("a variable name must be a string; this variable is ignored")
                         .at(key.place()),
                 ),
             }
@@ -135,7 +135,7 @@ impl Files {
     }
 
     /// Merges the variables of several files. For duplicate names, the last one wins.
-    pub(super) fn merged(&self, paths: &[PathBuf]) -> Result<Vars> {
+    pub(super) fn merge_variable_files(&self, paths: &[PathBuf]) -> Result<Vars> {
         let mut merged = IndexMap::new();
         for path in paths {
             merged.extend(self.variables(path)?);
@@ -144,7 +144,7 @@ impl Files {
     }
 
     /// Records the `collections` keyword of a play, role, block or task, for use by `may_have`.
-    pub(super) fn note_collections(&self, owner: &Node) {
+    pub(super) fn record_collections(&self, owner: &Node) {
         if let Some(keyword) = owner.get("collections") {
             let mut state = self.state();
             for name in library::searched_collections(Some(keyword)) {
@@ -158,7 +158,7 @@ impl Files {
     /// Returns true if an external module or action with this name may exist. Searches the
     /// collections of everything read so far, because the task's own are known only when its play
     /// is expanded.
-    pub(super) fn may_have(&self, name: &str, near: &Path) -> bool {
+    pub(super) fn may_have_external_module(&self, name: &str, near: &Path) -> bool {
         let collections = self.state().collections.clone();
         library::has_among(name, near, &collections)
     }
@@ -183,18 +183,18 @@ impl Files {
     }
 
     /// Returns the cached role for this directory, if any.
-    pub(super) fn known_role(&self, folder: &Path) -> Option<Arc<Role>> {
+    pub(super) fn cached_role(&self, folder: &Path) -> Option<Arc<Role>> {
         self.state().roles.get(folder).cloned()
     }
 
     /// Caches a role by its directory.
-    pub(super) fn keep_role(&self, role: Arc<Role>) {
+    pub(super) fn cache_role(&self, role: Arc<Role>) {
         self.state().roles.insert(role.path.clone(), role);
     }
 }
 
 /// Returns the sorted names in a directory, or an empty list if it cannot be read.
-pub(super) fn names_in(folder: &Path) -> Vec<String> {
+pub(super) fn sorted_entry_names(folder: &Path) -> Vec<String> {
     let entries = std::fs::read_dir(folder).into_iter().flatten().flatten();
     let mut names: Vec<String> =
         entries.filter_map(|entry| entry.file_name().into_string().ok()).collect();

@@ -1,7 +1,7 @@
 //! Parses lists of tasks and blocks.
 
 use super::actions::{controller_action, known_module, known_names};
-use super::keywords::{self, Owner, given, is_template, is_variable_name, kind};
+use super::keywords::{self, Owner, is_template, is_variable_name, kind, non_null_value};
 use super::reader::Reader;
 use super::{Action, Block, Item, Loop, Task, Vars};
 use language::diagnostic::Diagnostic;
@@ -54,7 +54,7 @@ fn is_loop(key: &Node) -> bool {
 }
 
 /// Returns true if a value can be the arguments of a module.
-fn is_call(value: &Node) -> bool {
+fn can_be_module_arguments(value: &Node) -> bool {
     matches!(value.data(), Data::Null | Data::Str(_) | Data::Map(_))
 }
 
@@ -65,13 +65,13 @@ impl Reader<'_> {
         let list = list.and_then(Node::as_list).unwrap_or_default();
         list.iter()
             .filter(|node| !node.is_null())
-            .filter_map(|node| self.item(node, owner))
+            .filter_map(|node| self.parse_item(node, owner))
             .collect()
     }
 
     /// Parses one entry of a task list as a block or a task; `None`, with an error recorded, if it
     /// is neither.
-    fn item(&mut self, node: &Node, owner: Owner) -> Option<Item> {
+    fn parse_item(&mut self, node: &Node, owner: Owner) -> Option<Item> {
         if node.as_map().is_none() {
             let mut error =
                 Diagnostic::input(format!("a task must be a dictionary, not {}", kind(node)))
@@ -83,42 +83,42 @@ impl Reader<'_> {
             return None;
         }
         if ["block", "rescue", "always"].iter().any(|key| node.get(key).is_some()) {
-            return Some(Item::Block(Arc::new(self.block(node, owner))));
+            return Some(Item::Block(Arc::new(self.parse_block(node, owner))));
         }
-        self.task(node, owner).map(|task| Item::Task(Arc::new(task)))
+        self.parse_task(node, owner).map(|task| Item::Task(Arc::new(task)))
     }
 
-    fn block(&mut self, node: &Node, owner: Owner) -> Block {
-        self.files.note_collections(node);
+    fn parse_block(&mut self, node: &Node, owner: Owner) -> Block {
+        self.files.record_collections(node);
         self.check_keywords(node, Owner::Block);
         if node.get("block").is_none_or(Node::is_null) {
             self.error(Diagnostic::input("a block needs tasks under `block`").at(node.place()));
         }
         Block {
             place: node.place().clone(),
-            name: given(node, "name"),
+            name: non_null_value(node, "name"),
             keywords: Arc::new(self.keywords(node)),
-            notify: given(node, "notify"),
+            notify: non_null_value(node, "notify"),
             body: self.items(node.get("block"), owner),
             rescue: self.items(node.get("rescue"), owner),
             always: self.items(node.get("always"), owner),
         }
     }
 
-    fn task(&mut self, node: &Node, owner: Owner) -> Option<Task> {
-        self.files.note_collections(node);
-        let (key, value) = self.call(node, owner)?;
+    fn parse_task(&mut self, node: &Node, owner: Owner) -> Option<Task> {
+        self.files.record_collections(node);
+        let (key, value) = self.find_module_call(node, owner)?;
         let action = self.action(&key, &value, node.get("args"))?;
         match controller_action(&action.module) {
             Some("include_tasks" | "include_role") => self.check_include(node, &action.module),
-            Some("include") => self.outdated_include(&key, "include_tasks` or `import_tasks"),
+            Some("include") => self.warn_removed_include(&key, "include_tasks` or `import_tasks"),
             _ => {}
         }
         match controller_action(&action.module) {
             Some(import @ ("import_tasks" | "import_role")) => {
                 self.check_import(node, &action, import)
             }
-            Some("include_role") => self.check_files(&action),
+            Some("include_role") => self.check_role_file_arguments(&action),
             _ => {}
         }
         // An unnamed task is displayed with the module name as written, even if that name is
@@ -128,59 +128,62 @@ impl Reader<'_> {
                 .is_some_and(|name| name != action.module && !name.ends_with("action"))
                 .then(|| key.clone())
         };
-        let (register, projections) = self.register(node);
+        let (register, projections) = self.parse_register(node);
         Some(Task {
             place: node.place().clone(),
             path: self.path.to_path_buf(),
-            name: given(node, "name").or_else(called),
+            name: non_null_value(node, "name").or_else(called),
             keywords: Arc::new(self.keywords(node)),
             action,
-            looped: self.looped(node),
-            loop_control: self.loop_control(node),
+            looped: self.parse_loop(node),
+            loop_control: self.parse_loop_control(node),
             reads_own_results: !projections.is_empty() || reads_own_results(node),
             register,
             projections: Arc::new(projections),
-            until: given(node, "until"),
-            retries: given(node, "retries"),
-            delay: given(node, "delay"),
-            changed_when: given(node, "changed_when"),
-            failed_when: given(node, "failed_when"),
-            notify: given(node, "notify"),
-            listen: given(node, "listen"),
-            background: given(node, "async"),
-            poll: given(node, "poll"),
+            until: non_null_value(node, "until"),
+            retries: non_null_value(node, "retries"),
+            delay: non_null_value(node, "delay"),
+            changed_when: non_null_value(node, "changed_when"),
+            failed_when: non_null_value(node, "failed_when"),
+            notify: non_null_value(node, "notify"),
+            listen: non_null_value(node, "listen"),
+            background: non_null_value(node, "async"),
+            poll: non_null_value(node, "poll"),
             own: false,
         })
     }
 
     /// Returns the key and value of a task's module call, and validates its other entries. Records
     /// an error and returns `None` unless there is exactly one call.
-    fn call(&mut self, node: &Node, owner: Owner) -> Option<(Node, Node)> {
+    fn find_module_call(&mut self, node: &Node, owner: Owner) -> Option<(Node, Node)> {
         let mut others = Vec::new();
         let mut calls: Vec<&(Node, Node)> = Vec::new();
         for entry in node.as_map().unwrap_or_default() {
             match entry.0.as_str() {
-                None => self
-                    .error(Diagnostic::input("a key of a task must be text").at(entry.0.place())),
+                None => {
+                    self.error(Diagnostic::input("a task key must be a string").at(entry.0.place()))
+                }
                 Some("action" | "local_action") => calls.push(entry),
                 // An invalid boolean fails its task only at runtime, which a condition or `rescue`
                 // may prevent.
                 Some(name)
-                    if keywords::is_late(name, &entry.1)
+                    if keywords::has_deferred_boolean(name, &entry.1)
                         && FAILURE_SUPPRESSING_KEYWORDS.iter().any(|k| node.get(k).is_some()) => {}
                 Some(name) if keywords::find(name, owner).is_some() => {
-                    self.check_shape(name, &entry.1, owner)
+                    self.check_value_type(name, &entry.1, owner)
                 }
                 Some(name) if name.starts_with("with_") => {}
                 Some(name) if known_module(name) => calls.push(entry),
-                Some(name) if self.files.may_have(name, self.path) => calls.push(entry),
+                Some(name) if self.files.may_have_external_module(name, self.path) => {
+                    calls.push(entry)
+                }
                 Some(_) => others.push(entry),
             }
         }
         if let [call] = calls[..] {
             let module = call.0.as_str().unwrap_or_default();
             for (key, _) in others {
-                self.report_stray_key(key, module, owner);
+                self.report_unknown_key(key, module, owner);
             }
             return Some(call.clone());
         }
@@ -193,7 +196,7 @@ impl Reader<'_> {
             );
             let error = Diagnostic::input(what)
                 .at(second.place())
-                .hint("make two tasks of it; `- ` starts a task");
+                .hint("split it into two tasks, each starting with `- `");
             self.error(error.said(format!(
                 "conflicting action statements: {}, {}",
                 first.as_str()?,
@@ -204,13 +207,13 @@ impl Reader<'_> {
         self.report_missing_module(node, &others);
         // The arguments and keywords of an unknown module are still worth checking.
         match others[..] {
-            [call] if is_call(&call.1) => Some(call.clone()),
+            [call] if can_be_module_arguments(&call.1) => Some(call.clone()),
             _ => None,
         }
     }
 
     /// Records the error for a key of a task that is neither a keyword nor a module.
-    fn report_stray_key(&mut self, key: &Node, module: &str, owner: Owner) {
+    fn report_unknown_key(&mut self, key: &Node, module: &str, owner: Owner) {
         let name = key.as_str().unwrap_or_default();
         let mut error =
             Diagnostic::input(format!("a task has no keyword `{name}`")).at(key.place());
@@ -239,7 +242,7 @@ impl Reader<'_> {
             let error =
                 Diagnostic::input("this is a play, but tasks are expected here").at(node.place());
             return self.error(
-                error.hint("plays of another file are run with `import_playbook` in a playbook"),
+                error.hint("to run the plays in another file, use `import_playbook` in a playbook"),
             );
         }
         if others.is_empty() {
@@ -255,21 +258,27 @@ impl Reader<'_> {
         for (key, value) in others {
             let name = key.as_str().unwrap_or_default();
             // Prefer a keyword over an equally close module name, because there are fewer keywords.
-            let meant = protocol::arguments::nearest(
+            let suggestion = protocol::arguments::nearest(
                 name,
                 keywords::names(Owner::Task).chain(known_names()),
             );
             // A key with arguments must be a module.
             let called =
                 value.as_map().is_some() || value.as_str().is_some_and(|text| text.contains('='));
-            match meant.filter(|meant| !called && keywords::find(meant, Owner::Task).is_some()) {
+            match suggestion
+                .filter(|suggestion| !called && keywords::find(suggestion, Owner::Task).is_some())
+            {
                 Some(keyword) => {
                     let error =
                         Diagnostic::input(format!("`{name}` is neither a keyword nor a module"))
                             .at(key.place());
                     self.error(error.hint(format!("did you mean `{keyword}`?")));
                 }
-                None => self.unknown_module(name, key.place(), others.len() == 1 && is_call(value)),
+                None => self.unknown_module(
+                    name,
+                    key.place(),
+                    others.len() == 1 && can_be_module_arguments(value),
+                ),
             }
         }
     }
@@ -283,10 +292,9 @@ impl Reader<'_> {
                 let error =
                     Diagnostic::input(format!("`{module}` does not take the keyword `{name}`"))
                         .at(key.place());
-                self.error(
-                    error
-                        .hint(format!("put it under `apply` of `{module}` for the tasks included")),
-                );
+                self.error(error.hint(format!(
+                    "put it under `apply` of `{module}` to apply it to the included tasks"
+                )));
             }
         }
     }
@@ -313,16 +321,16 @@ impl Reader<'_> {
             let error =
                 Diagnostic::input(format!("`{import}` does not take `apply`")).at(value.place());
             let error = error.hint(format!(
-                "write its keywords beside `{import}`: they apply to every imported task"
+                "put the keywords at the same level as `{import}`: they apply to every imported task"
             ));
             self.error(error.said(format!("Invalid options for {import}: apply")));
         }
-        self.check_files(action);
+        self.check_role_file_arguments(action);
     }
 
     /// Records an error for each `…_from` argument of a role that is a list or a dictionary instead
     /// of one file name.
-    fn check_files(&mut self, action: &Action) {
+    fn check_role_file_arguments(&mut self, action: &Action) {
         for (name, value) in action.args.iter().filter(|(name, _)| name.ends_with("_from")) {
             if value.as_list().is_some() || value.as_map().is_some() {
                 let error = Diagnostic::input(format!(
@@ -339,7 +347,7 @@ impl Reader<'_> {
     }
 
     /// Parses a task's `loop` or `with_…` keyword, and records an error if it has several.
-    fn looped(&mut self, node: &Node) -> Option<Loop> {
+    fn parse_loop(&mut self, node: &Node) -> Option<Loop> {
         let mut found: Option<(&Node, Loop)> = None;
         for (key, value) in node.as_map()?.iter().filter(|(_, value)| !value.is_null()) {
             let lookup = match key.as_str() {
@@ -377,7 +385,7 @@ impl Reader<'_> {
             return;
         }
         let error = Diagnostic::input(format!(
-            "`loop` must be a list or a template that gives one, not {}",
+            "`loop` must be a list or a template that evaluates to one, not {}",
             kind(value)
         ));
         let error = error.at(value.place());
@@ -392,8 +400,8 @@ impl Reader<'_> {
         });
     }
 
-    fn loop_control(&mut self, node: &Node) -> Option<Node> {
-        let control = given(node, "loop_control")?;
+    fn parse_loop_control(&mut self, node: &Node) -> Option<Node> {
+        let control = non_null_value(node, "loop_control")?;
         for (key, _) in control.as_map().unwrap_or_default() {
             let name = key.as_str().unwrap_or_default();
             if !LOOP_CONTROL.contains(&name) {
@@ -407,15 +415,15 @@ impl Reader<'_> {
 
     /// Parses `register`. Returns the variable's name or, for the dictionary form, each variable
     /// with the template of its expression.
-    fn register(&mut self, node: &Node) -> (Option<String>, Vars) {
-        let Some(register) = given(node, "register") else { return (None, Vars::new()) };
+    fn parse_register(&mut self, node: &Node) -> (Option<String>, Vars) {
+        let Some(register) = non_null_value(node, "register") else { return (None, Vars::new()) };
         let Some(pairs) = register.as_map() else {
-            self.check_variable("register", &register);
+            self.check_variable_name("register", &register);
             return (Some(register.as_str().unwrap_or_default().to_string()), Vars::new());
         };
         let mut projections = Vars::new();
         for (name, expression) in pairs {
-            self.check_variable("register", name);
+            self.check_variable_name("register", name);
             if let Some(text) = expression.as_str().filter(|text| is_template(text)) {
                 let error = Diagnostic::input(
                     "`register` takes expressions, which are written without `{{ }}`",
@@ -440,7 +448,7 @@ impl Reader<'_> {
     }
 
     /// Records an error if the value of `keyword` is not a valid variable name.
-    fn check_variable(&mut self, keyword: &str, name: &Node) {
+    fn check_variable_name(&mut self, keyword: &str, name: &Node) {
         if name.as_str().is_some_and(is_variable_name) {
             return;
         }

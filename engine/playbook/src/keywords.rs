@@ -36,7 +36,7 @@ impl Owner {
 
 /// The type of a keyword's value. A template is allowed wherever a string is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Shape {
+pub(super) enum ValueType {
     Any,
     Text,
     Flag,
@@ -75,92 +75,92 @@ pub(super) fn is_reserved(name: &str) -> bool {
     FUNCTIONS.contains(&name) || (!matches!(name, "vars" | "user") && keyword())
 }
 
-const EVERYWHERE: u8 = 63;
+const ALL_OWNERS: u8 = 63;
 const TASKS: u8 = 8 + 32;
 const BLOCKS: u8 = 4 + TASKS;
 const ROLES: u8 = 2 + BLOCKS;
 
 /// Every keyword, with its name, its type, and the owners that accept it (a bit mask of [`Owner`]).
-const KEYWORDS: &[(&str, Shape, u8)] = &[
-    ("any_errors_fatal", Shape::Flag, EVERYWHERE),
-    ("become", Shape::Flag, EVERYWHERE),
-    ("become_exe", Shape::Text, EVERYWHERE),
-    ("become_flags", Shape::Text, EVERYWHERE),
-    ("become_method", Shape::Text, EVERYWHERE),
-    ("become_user", Shape::Text, EVERYWHERE),
-    ("check_mode", Shape::Flag, EVERYWHERE),
-    ("collections", Shape::Texts, EVERYWHERE),
-    ("connection", Shape::Text, EVERYWHERE),
-    ("debugger", Shape::Text, EVERYWHERE),
-    ("diff", Shape::Flag, EVERYWHERE),
-    ("environment", Shape::Tables, EVERYWHERE),
-    ("ignore_errors", Shape::Flag, EVERYWHERE),
-    ("ignore_unreachable", Shape::Flag, EVERYWHERE),
-    ("module_defaults", Shape::Tables, EVERYWHERE),
-    ("no_log", Shape::Flag, EVERYWHERE),
-    ("port", Shape::Number, EVERYWHERE),
-    ("remote_user", Shape::Text, EVERYWHERE),
-    ("run_once", Shape::Flag, EVERYWHERE),
-    ("throttle", Shape::Number, EVERYWHERE),
-    ("timeout", Shape::Number, EVERYWHERE),
-    ("delegate_facts", Shape::Flag, ROLES),
-    ("delegate_to", Shape::Text, ROLES),
+const KEYWORDS: &[(&str, ValueType, u8)] = &[
+    ("any_errors_fatal", ValueType::Flag, ALL_OWNERS),
+    ("become", ValueType::Flag, ALL_OWNERS),
+    ("become_exe", ValueType::Text, ALL_OWNERS),
+    ("become_flags", ValueType::Text, ALL_OWNERS),
+    ("become_method", ValueType::Text, ALL_OWNERS),
+    ("become_user", ValueType::Text, ALL_OWNERS),
+    ("check_mode", ValueType::Flag, ALL_OWNERS),
+    ("collections", ValueType::Texts, ALL_OWNERS),
+    ("connection", ValueType::Text, ALL_OWNERS),
+    ("debugger", ValueType::Text, ALL_OWNERS),
+    ("diff", ValueType::Flag, ALL_OWNERS),
+    ("environment", ValueType::Tables, ALL_OWNERS),
+    ("ignore_errors", ValueType::Flag, ALL_OWNERS),
+    ("ignore_unreachable", ValueType::Flag, ALL_OWNERS),
+    ("module_defaults", ValueType::Tables, ALL_OWNERS),
+    ("no_log", ValueType::Flag, ALL_OWNERS),
+    ("port", ValueType::Number, ALL_OWNERS),
+    ("remote_user", ValueType::Text, ALL_OWNERS),
+    ("run_once", ValueType::Flag, ALL_OWNERS),
+    ("throttle", ValueType::Number, ALL_OWNERS),
+    ("timeout", ValueType::Number, ALL_OWNERS),
+    ("delegate_facts", ValueType::Flag, ROLES),
+    ("delegate_to", ValueType::Text, ROLES),
     // Not an Ansible keyword.
-    ("revert_after", Shape::Text, BLOCKS),
+    ("revert_after", ValueType::Text, BLOCKS),
     // The shared keywords end here: see `SHARED_KEYWORD_COUNT`.
-    ("name", Shape::Text, EVERYWHERE),
-    ("tags", Shape::Texts, EVERYWHERE),
-    ("vars", Shape::Table, EVERYWHERE),
-    ("when", Shape::Any, ROLES + 16),
-    ("role", Shape::Text, Owner::Role as u8),
-    ("import_playbook", Shape::Text, Owner::Import as u8),
-    ("include", Shape::Text, Owner::Import as u8),
-    ("ansible.builtin.import_playbook", Shape::Text, Owner::Import as u8),
-    ("ansible.legacy.import_playbook", Shape::Text, Owner::Import as u8),
-    ("fact_path", Shape::Text, Owner::Play as u8),
-    ("force_handlers", Shape::Flag, Owner::Play as u8),
-    ("gather_facts", Shape::Flag, Owner::Play as u8),
-    ("gather_subset", Shape::Texts, Owner::Play as u8),
-    ("gather_timeout", Shape::Number, Owner::Play as u8),
-    ("handlers", Shape::List, Owner::Play as u8),
-    ("hosts", Shape::Any, Owner::Play as u8),
-    ("max_fail_percentage", Shape::Number, Owner::Play as u8),
-    ("order", Shape::Text, Owner::Play as u8),
-    ("post_tasks", Shape::List, Owner::Play as u8),
-    ("pre_tasks", Shape::List, Owner::Play as u8),
-    ("roles", Shape::List, Owner::Play as u8),
-    ("serial", Shape::Any, Owner::Play as u8),
-    ("strategy", Shape::Text, Owner::Play as u8),
-    ("tasks", Shape::List, Owner::Play as u8),
-    ("user", Shape::Text, Owner::Play as u8),
-    ("validate_argspec", Shape::Any, Owner::Play as u8),
-    ("vars_files", Shape::Texts, Owner::Play as u8),
-    ("vars_prompt", Shape::Tables, Owner::Play as u8),
-    ("block", Shape::List, Owner::Block as u8),
-    ("rescue", Shape::List, Owner::Block as u8),
-    ("always", Shape::List, Owner::Block as u8),
-    ("notify", Shape::Texts, BLOCKS),
-    ("action", Shape::Any, TASKS),
-    ("local_action", Shape::Any, TASKS),
-    ("args", Shape::Any, TASKS),
-    ("async", Shape::Number, TASKS),
-    ("poll", Shape::Number, TASKS),
-    ("changed_when", Shape::Any, TASKS),
-    ("failed_when", Shape::Any, TASKS),
-    ("delay", Shape::Number, TASKS),
-    ("retries", Shape::Number, TASKS),
-    ("until", Shape::Any, TASKS),
-    ("register", Shape::Named, TASKS),
-    ("loop", Shape::Any, TASKS),
-    ("loop_control", Shape::Table, TASKS),
-    ("listen", Shape::Texts, Owner::Handler as u8),
+    ("name", ValueType::Text, ALL_OWNERS),
+    ("tags", ValueType::Texts, ALL_OWNERS),
+    ("vars", ValueType::Table, ALL_OWNERS),
+    ("when", ValueType::Any, ROLES + 16),
+    ("role", ValueType::Text, Owner::Role as u8),
+    ("import_playbook", ValueType::Text, Owner::Import as u8),
+    ("include", ValueType::Text, Owner::Import as u8),
+    ("ansible.builtin.import_playbook", ValueType::Text, Owner::Import as u8),
+    ("ansible.legacy.import_playbook", ValueType::Text, Owner::Import as u8),
+    ("fact_path", ValueType::Text, Owner::Play as u8),
+    ("force_handlers", ValueType::Flag, Owner::Play as u8),
+    ("gather_facts", ValueType::Flag, Owner::Play as u8),
+    ("gather_subset", ValueType::Texts, Owner::Play as u8),
+    ("gather_timeout", ValueType::Number, Owner::Play as u8),
+    ("handlers", ValueType::List, Owner::Play as u8),
+    ("hosts", ValueType::Any, Owner::Play as u8),
+    ("max_fail_percentage", ValueType::Number, Owner::Play as u8),
+    ("order", ValueType::Text, Owner::Play as u8),
+    ("post_tasks", ValueType::List, Owner::Play as u8),
+    ("pre_tasks", ValueType::List, Owner::Play as u8),
+    ("roles", ValueType::List, Owner::Play as u8),
+    ("serial", ValueType::Any, Owner::Play as u8),
+    ("strategy", ValueType::Text, Owner::Play as u8),
+    ("tasks", ValueType::List, Owner::Play as u8),
+    ("user", ValueType::Text, Owner::Play as u8),
+    ("validate_argspec", ValueType::Any, Owner::Play as u8),
+    ("vars_files", ValueType::Texts, Owner::Play as u8),
+    ("vars_prompt", ValueType::Tables, Owner::Play as u8),
+    ("block", ValueType::List, Owner::Block as u8),
+    ("rescue", ValueType::List, Owner::Block as u8),
+    ("always", ValueType::List, Owner::Block as u8),
+    ("notify", ValueType::Texts, BLOCKS),
+    ("action", ValueType::Any, TASKS),
+    ("local_action", ValueType::Any, TASKS),
+    ("args", ValueType::Any, TASKS),
+    ("async", ValueType::Number, TASKS),
+    ("poll", ValueType::Number, TASKS),
+    ("changed_when", ValueType::Any, TASKS),
+    ("failed_when", ValueType::Any, TASKS),
+    ("delay", ValueType::Number, TASKS),
+    ("retries", ValueType::Number, TASKS),
+    ("until", ValueType::Any, TASKS),
+    ("register", ValueType::Named, TASKS),
+    ("loop", ValueType::Any, TASKS),
+    ("loop_control", ValueType::Table, TASKS),
+    ("listen", ValueType::Texts, Owner::Handler as u8),
 ];
 
 /// The number of leading entries of [`KEYWORDS`] that are stored in [`Keywords::others`].
 const SHARED_KEYWORD_COUNT: usize = 24;
 
 /// Returns the expected type of the keyword `name`, or `None` if `owner` does not accept it.
-pub(super) fn find(name: &str, owner: Owner) -> Option<Shape> {
+pub(super) fn find(name: &str, owner: Owner) -> Option<ValueType> {
     KEYWORDS
         .iter()
         .find(|(n, _, owners)| *n == name && owners & owner as u8 != 0)
@@ -168,7 +168,7 @@ pub(super) fn find(name: &str, owner: Owner) -> Option<Shape> {
 }
 
 /// Returns the keywords that `owner` accepts, with their types.
-pub(super) fn shapes(owner: Owner) -> impl Iterator<Item = (&'static str, Shape)> {
+pub(super) fn keyword_types(owner: Owner) -> impl Iterator<Item = (&'static str, ValueType)> {
     KEYWORDS
         .iter()
         .filter(move |(_, _, owners)| owners & owner as u8 != 0)
@@ -190,13 +190,15 @@ pub fn is_task_keyword(name: &str) -> bool {
 
 /// Returns true if a boolean task keyword has a string value. An invalid string fails the task only
 /// at runtime.
-pub(super) fn is_late(name: &str, value: &Node) -> bool {
-    find(name, Owner::Task) == Some(Shape::Flag) && value.as_str().is_some()
+pub(super) fn has_deferred_boolean(name: &str, value: &Node) -> bool {
+    find(name, Owner::Task) == Some(ValueType::Flag) && value.as_str().is_some()
 }
 
 /// Returns true if `name` is a boolean task keyword and `text` is neither a boolean nor a template.
 pub fn is_no_flag(name: &str, text: &str) -> bool {
-    find(name, Owner::Task) == Some(Shape::Flag) && !is_template(text) && !is_flag(text)
+    find(name, Owner::Task) == Some(ValueType::Flag)
+        && !is_template(text)
+        && !is_boolean_literal(text)
 }
 
 /// Returns true if a string contains a template.
@@ -213,42 +215,44 @@ pub(super) fn is_variable_name(name: &str) -> bool {
 
 /// Returns a description of the expected type if `node` does not match `shape`, and `None`
 /// otherwise. Templates match everything except task containers.
-fn mismatch(shape: Shape, node: &Node) -> Option<&'static str> {
+fn describe_type_mismatch(shape: ValueType, node: &Node) -> Option<&'static str> {
     let data = match node.data() {
         Data::Unsafe(inner) => inner.data(),
         data => data,
     };
     let fits = match (shape, data) {
-        (_, Data::Null) | (Shape::Any, _) | (Shape::Flag | Shape::Number, Data::Vault(_)) => true,
-        (Shape::Text | Shape::Texts, Data::List(_)) => shape == Shape::Texts,
-        (Shape::Text | Shape::Texts, data) => !matches!(data, Data::Map(_)),
-        (Shape::Named, data) => !matches!(data, Data::List(_)),
-        (Shape::Flag, Data::Str(s)) => is_template(s) || is_flag(s),
-        (Shape::Flag, data) => matches!(data, Data::Bool(_) | Data::Int(0 | 1)),
-        (Shape::Number, Data::Str(s)) => {
+        (_, Data::Null)
+        | (ValueType::Any, _)
+        | (ValueType::Flag | ValueType::Number, Data::Vault(_)) => true,
+        (ValueType::Text | ValueType::Texts, Data::List(_)) => shape == ValueType::Texts,
+        (ValueType::Text | ValueType::Texts, data) => !matches!(data, Data::Map(_)),
+        (ValueType::Named, data) => !matches!(data, Data::List(_)),
+        (ValueType::Flag, Data::Str(s)) => is_template(s) || is_boolean_literal(s),
+        (ValueType::Flag, data) => matches!(data, Data::Bool(_) | Data::Int(0 | 1)),
+        (ValueType::Number, Data::Str(s)) => {
             is_template(s) || s.trim().trim_end_matches('%').parse::<f64>().is_ok()
         }
-        (Shape::Number, data) => matches!(data, Data::Int(_) | Data::Float(_)),
-        (Shape::Tables, Data::Str(s)) => is_template(s),
-        (Shape::Tables, data) => matches!(data, Data::Map(_) | Data::List(_)),
-        (Shape::Table, data) => matches!(data, Data::Map(_)),
-        (Shape::List, data) => matches!(data, Data::List(_)),
+        (ValueType::Number, data) => matches!(data, Data::Int(_) | Data::Float(_)),
+        (ValueType::Tables, Data::Str(s)) => is_template(s),
+        (ValueType::Tables, data) => matches!(data, Data::Map(_) | Data::List(_)),
+        (ValueType::Table, data) => matches!(data, Data::Map(_)),
+        (ValueType::List, data) => matches!(data, Data::List(_)),
     };
     let wanted = match shape {
-        Shape::Any => "set",
-        Shape::Text => "text",
-        Shape::Flag => "a boolean",
-        Shape::Number => "a number",
-        Shape::Table | Shape::Tables => "a dictionary",
-        Shape::List => "a list",
-        Shape::Texts => "text or a list",
-        Shape::Named => "a name, or a dictionary of names and expressions",
+        ValueType::Any => "set",
+        ValueType::Text => "text",
+        ValueType::Flag => "a boolean",
+        ValueType::Number => "a number",
+        ValueType::Table | ValueType::Tables => "a dictionary",
+        ValueType::List => "a list",
+        ValueType::Texts => "text or a list",
+        ValueType::Named => "a name, or a dictionary of names and expressions",
     };
     (!fits).then_some(wanted)
 }
 
 /// Returns true if a string is a boolean literal, such as `yes`, `off` or `1`.
-fn is_flag(text: &str) -> bool {
+fn is_boolean_literal(text: &str) -> bool {
     let text = text.trim().to_ascii_lowercase();
     ["y", "yes", "on", "1", "true", "t", "1.0", "n", "no", "off", "0", "false", "f", "0.0"]
         .contains(&text.as_str())
@@ -262,12 +266,12 @@ pub(super) fn kind(node: &Node) -> String {
 }
 
 /// Returns the value for a key, unless it is null.
-pub(super) fn given(map: &Node, key: &str) -> Option<Node> {
+pub(super) fn non_null_value(map: &Node, key: &str) -> Option<Node> {
     map.get(key).filter(|node| !node.is_null()).cloned()
 }
 
 /// Returns a list's items, or any other value as a single item. `None` yields an empty list.
-pub(super) fn listed(node: Option<Node>) -> Vec<Node> {
+pub(super) fn as_items(node: Option<Node>) -> Vec<Node> {
     match node {
         Some(node) => match node.as_list() {
             Some(items) => items.to_vec(),
@@ -286,18 +290,21 @@ impl Reader<'_> {
                     Diagnostic::input(format!("a key of {} must be text", owner.noun()))
                         .at(key.place()),
                 ),
-                Some(name) if find(name, owner).is_some() => self.check_shape(name, value, owner),
-                Some(name) => self.unknown_keyword(name, key, owner),
+                Some(name) if find(name, owner).is_some() => {
+                    self.check_value_type(name, value, owner)
+                }
+                Some(name) => self.report_unknown_keyword(name, key, owner),
             }
         }
     }
 
     /// Reports a keyword value of the wrong type.
-    pub(super) fn check_shape(&mut self, name: &str, value: &Node, owner: Owner) {
+    pub(super) fn check_value_type(&mut self, name: &str, value: &Node, owner: Owner) {
         if name == "debugger" {
             return self.check_debugger(value);
         }
-        let Some(wanted) = find(name, owner).and_then(|shape| mismatch(shape, value)) else {
+        let Some(wanted) = find(name, owner).and_then(|shape| describe_type_mismatch(shape, value))
+        else {
             return;
         };
         let found = match value.as_str() {
@@ -309,8 +316,8 @@ impl Reader<'_> {
         self.error(match (owner, name) {
             (Owner::Play, "roles") => error.said("A malformed role declaration was encountered."),
             (Owner::Play, "tasks" | "pre_tasks" | "post_tasks" | "handlers") => {
-                let said = format!("A malformed block was encountered while loading {name}: {} should be a list or None", value.raw());
-                error.said(format!("{said} but is {}", found.trim_start_matches("a ").trim_start_matches("an ")))
+                let ansible_message = format!("A malformed block was encountered while loading {name}: {} should be a list or None", value.raw());
+                error.said(format!("{ansible_message} but is {}", found.trim_start_matches("a ").trim_start_matches("an ")))
             }
             _ => error,
         });
@@ -324,13 +331,13 @@ impl Reader<'_> {
         }
         let error = Diagnostic::input("this program has no task debugger").at(value.place());
         self.error(error.hint(
-            "leave `debugger` out; `-vv` shows results, and `engine plan` what a task would do",
+            "remove `debugger`; use `-vv` to see results, or `engine plan` to see what a task would do",
         ));
     }
 
     /// Reports that `owner` has no keyword `name`, with a hint about where it belongs or the
     /// closest spelling.
-    fn unknown_keyword(&mut self, name: &str, key: &Node, owner: Owner) {
+    fn report_unknown_keyword(&mut self, name: &str, key: &Node, owner: Owner) {
         let mut error =
             Diagnostic::input(format!("{} has no keyword `{name}`", owner.noun())).at(key.place());
         let elsewhere = [Owner::Play, Owner::Block, Owner::Task, Owner::Handler]
@@ -375,12 +382,13 @@ impl Reader<'_> {
                 _ => {}
             }
         }
-        let vars = given(map, "vars").map(|node| self.named(&node)).unwrap_or_default();
-        let tags = tags(given(map, "tags"));
+        let vars =
+            non_null_value(map, "vars").map(|node| self.parse_vars(&node)).unwrap_or_default();
+        let tags = parse_tags(non_null_value(map, "tags"));
         for tag in &tags {
             if let Some(word @ ("all" | "tagged" | "untagged")) = tag.as_str() {
                 let warning = Diagnostic::input(format!(
-                    "the tag `{word}` has a meaning of its own for `--tags`"
+                    "the tag `{word}` has a special meaning for `--tags`"
                 ))
                 .at(tag.place());
                 let advice = "we do not recommend doing this as it might give unexpected results";
@@ -391,11 +399,11 @@ impl Reader<'_> {
                 );
             }
         }
-        Keywords { when: listed(given(map, "when")), tags, vars, others }
+        Keywords { when: as_items(non_null_value(map, "when")), tags, vars, others }
     }
 
     /// Parses the variables of a `vars` keyword.
-    fn named(&mut self, node: &Node) -> Vars {
+    fn parse_vars(&mut self, node: &Node) -> Vars {
         let mut vars = Vars::new();
         for (key, value) in node.as_map().unwrap_or_default() {
             match key.as_str() {
@@ -416,9 +424,9 @@ impl Reader<'_> {
 
 /// Returns one node per tag of a `tags` value, splitting strings at commas unless they are
 /// templates.
-fn tags(node: Option<Node>) -> Vec<Node> {
+fn parse_tags(node: Option<Node>) -> Vec<Node> {
     let mut tags = Vec::new();
-    for node in listed(node) {
+    for node in as_items(node) {
         match node.as_str() {
             Some(text) if text.contains(',') && !is_template(text) => {
                 let parts = text.split(',').map(str::trim).filter(|part| !part.is_empty());

@@ -41,15 +41,15 @@ pub fn find_among(
     if name.is_empty() || name.starts_with('.') || !name.chars().all(plain) {
         return None;
     }
-    if let Some(short) = name.strip_prefix(REPLACED) {
-        return used_folders().iter().find_map(|folder| find_module_file(folder, short));
+    if let Some(short) = name.strip_prefix(LIBRARY_OVERRIDE_PREFIX) {
+        return loaded_module_dirs().iter().find_map(|folder| find_module_file(folder, short));
     }
     let builtin =
         name.strip_prefix("ansible.builtin.").or_else(|| name.strip_prefix("ansible.legacy."));
     if builtin.is_none() && name.split('.').count() > 2 {
-        return routed_in_collection(name, near).or_else(|| {
+        return find_via_collection_redirects(name, near).or_else(|| {
             let inside = installed()?.package.parent()?.join("ansible_collections/site.yml");
-            in_collection(
+            find_in_collection(
                 &redirects::follow(&redirects::MODULES, name, std::slice::from_ref(&inside))
                     .ok()?
                     .name,
@@ -59,11 +59,11 @@ pub fn find_among(
     }
     let name = builtin.unwrap_or(name);
     let in_used = || {
-        collections
-            .iter()
-            .find_map(|collection| routed_in_collection(&format!("{collection}.{name}"), near))
+        collections.iter().find_map(|collection| {
+            find_via_collection_redirects(&format!("{collection}.{name}"), near)
+        })
     };
-    folders(first, near)
+    module_dirs(first, near)
         .iter()
         .find_map(|folder| find_module_file(folder, name))
         .or_else(in_used)
@@ -82,16 +82,20 @@ pub fn find_among(
 pub(super) fn how_to_install_collection(name: &str, near: &Path) -> Option<String> {
     let (end, _) = name.match_indices('.').nth(1)?;
     let collection = &name[..end];
-    let is_there = collection.starts_with("ansible.builtin")
+    let is_installed = collection.starts_with("ansible.builtin")
         || collection.starts_with("ansible.legacy")
         || { collection_folders(collection, near).iter().any(|folder| folder.is_dir()) };
-    if is_there { None } else { requirements::how_to_install(Kind::Collection, collection, near) }
+    if is_installed {
+        None
+    } else {
+        requirements::how_to_install(Kind::Collection, collection, near)
+    }
 }
 
 /// The name prefix for a built-in module that is overridden by a file in `library`.
-const REPLACED: &str = "library.";
+const LIBRARY_OVERRIDE_PREFIX: &str = "library.";
 /// The name prefix for a built-in module that is overridden by a Python action plugin.
-pub(super) const REPLACED_BY_ACTION: &str = "action.";
+pub(super) const ACTION_OVERRIDE_PREFIX: &str = "action.";
 /// Actions that determine a play's tasks and cannot be overridden.
 const NON_OVERRIDABLE_ACTIONS: [&str; 7] =
     ["import_role", "import_tasks", "include", "include_role", "include_tasks", "meta", "set_fact"];
@@ -107,35 +111,35 @@ pub fn meant(task: &Arc<Task>) -> Arc<Task> {
     meant_among(task, &global_collections())
 }
 
-/// Resolves a task's module name as `meant` does, searching these collections for short names.
+/// Resolves a task's module name as `resolved_task` does, searching these collections for short names.
 pub fn meant_among(task: &Arc<Task>, collections: &[String]) -> Arc<Task> {
     let module = &task.action.module;
     let elsewhere = || {
-        let full = sent(module, &task.path, collections)
+        let full = find_redirected_name(module, &task.path, collections)
             .filter(|_| !known_module(module) && find(module, &[], &task.path).is_none())?;
-        Some(routes::meaning(&full, &task.path).ok()?.module.name)
+        Some(routes::resolve_name(&full, &task.path).ok()?.module.name)
     };
-    let Some(module) = replacement(module, collections).or_else(elsewhere) else {
+    let Some(module) = override_name(module, collections).or_else(elsewhere) else {
         return task.clone();
     };
-    let mut meant = Task::clone(task);
-    meant.name.get_or_insert_with(|| {
+    let mut resolved_task = Task::clone(task);
+    resolved_task.name.get_or_insert_with(|| {
         Node::new(task.action.place.clone(), Data::Str(task.action.module.as_str().into()))
     });
-    meant.action.module = module;
-    Arc::new(meant)
+    resolved_task.action.module = module;
+    Arc::new(resolved_task)
 }
 
 /// Returns `action.NAME` or `library.NAME` if a user's action plugin or module overrides the
 /// built-in module `name`.
-fn replacement(name: &str, collections: &[String]) -> Option<String> {
+fn override_name(name: &str, collections: &[String]) -> Option<String> {
     let short = name.strip_prefix("ansible.legacy.").unwrap_or(name);
     if !short.contains('.')
         && !NON_OVERRIDABLE_ACTIONS.contains(&short)
         && known_module(name)
         && action_among(short, collections).is_some()
     {
-        return Some(format!("{REPLACED_BY_ACTION}{short}"));
+        return Some(format!("{ACTION_OVERRIDE_PREFIX}{short}"));
     }
     if short.contains('.')
         || modules::registry::traits(short).runs_partly_on_controller
@@ -147,7 +151,7 @@ fn replacement(name: &str, collections: &[String]) -> Option<String> {
     let key = plugins::bases().len();
     let known = MODULE_FILE_NAMES.lock().unwrap_or_else(PoisonError::into_inner).get(&key).cloned();
     let names = known.unwrap_or_else(|| {
-        let files = used_folders()
+        let files = loaded_module_dirs()
             .into_iter()
             .flat_map(|folder| std::fs::read_dir(folder).into_iter().flatten().flatten());
         let stems =
@@ -157,13 +161,15 @@ fn replacement(name: &str, collections: &[String]) -> Option<String> {
         names
     });
     (names.contains(short)
-        && used_folders().iter().any(|folder| find_module_file(folder, short).is_some()))
-    .then(|| format!("{REPLACED}{short}"))
+        && loaded_module_dirs().iter().any(|folder| find_module_file(folder, short).is_some()))
+    .then(|| format!("{LIBRARY_OVERRIDE_PREFIX}{short}"))
 }
 
 /// Returns a module's name without the `library.` or `action.` prefix that marks an override.
 pub fn plain_name(name: &str) -> &str {
-    name.strip_prefix(REPLACED).or_else(|| name.strip_prefix(REPLACED_BY_ACTION)).unwrap_or(name)
+    name.strip_prefix(LIBRARY_OVERRIDE_PREFIX)
+        .or_else(|| name.strip_prefix(ACTION_OVERRIDE_PREFIX))
+        .unwrap_or(name)
 }
 
 /// Collections that every play in the process searches.
@@ -177,7 +183,7 @@ fn global_collections() -> Vec<String> {
 /// Lets every play in the process call these collections' modules by short name, as if it listed
 /// them in `collections`.
 pub fn use_collections(names: Option<&Node>) {
-    named_collections(names).into_iter().for_each(use_collection);
+    valid_collection_names(names).into_iter().for_each(use_collection);
 }
 
 /// Adds a collection to those that every play in the process searches.
@@ -211,13 +217,13 @@ pub fn collection_of(file: &Path) -> Option<(String, String)> {
 /// order: those of the nearest `collections` keyword, then those of the whole process.
 /// `ansible.builtin` needs no entry.
 pub fn searched_collections(keyword: Option<&Node>) -> Vec<String> {
-    let mut all = named_collections(keyword);
+    let mut all = valid_collection_names(keyword);
     all.extend(global_collections());
     all
 }
 
 /// Returns the valid names in a `collections` keyword, except those in the `ansible` namespace.
-fn named_collections(keyword: Option<&Node>) -> Vec<String> {
+fn valid_collection_names(keyword: Option<&Node>) -> Vec<String> {
     let one = keyword.filter(|node| node.as_str().is_some());
     let names = keyword
         .and_then(Node::as_list)
@@ -240,7 +246,7 @@ pub fn also(folders: impl IntoIterator<Item = PathBuf>) {
 }
 
 /// Returns the module directories visible from a task file, nearest first.
-fn folders(first: &[PathBuf], near: &Path) -> Vec<PathBuf> {
+fn module_dirs(first: &[PathBuf], near: &Path) -> Vec<PathBuf> {
     let near = std::path::absolute(near).unwrap_or_else(|_| near.to_path_buf());
     let mut folders = first.to_vec();
     for above in near.ancestors().skip(1).take(MAX_ANCESTOR_DIRS) {
@@ -253,13 +259,13 @@ fn folders(first: &[PathBuf], near: &Path) -> Vec<PathBuf> {
         let roles = std::fs::read_dir(above.join("roles")).into_iter().flatten().flatten();
         folders.extend(roles.map(|role| role.path().join("library")));
     }
-    folders.extend(used_folders());
+    folders.extend(loaded_module_dirs());
     folders
 }
 
 /// Returns the module directories of the loaded playbooks and roles in load order, followed by the
 /// configured ones.
-fn used_folders() -> Vec<PathBuf> {
+fn loaded_module_dirs() -> Vec<PathBuf> {
     let mut folders: Vec<PathBuf> =
         plugins::bases().into_iter().map(|base| base.join("library")).collect();
     folders
@@ -288,24 +294,24 @@ fn find_module_file(folder: &Path, name: &str) -> Option<PathBuf> {
 }
 
 /// Finds the file of a module by its fully qualified name, following the redirects of collections.
-fn routed_in_collection(name: &str, near: &Path) -> Option<PathBuf> {
+fn find_via_collection_redirects(name: &str, near: &Path) -> Option<PathBuf> {
     let near_files = [near.to_path_buf()];
     [&["modules"][..], &redirects::MODULES].iter().find_map(|keys| {
-        in_collection(&redirects::follow(keys, name, &near_files).ok()?.name, near)
+        find_in_collection(&redirects::follow(keys, name, &near_files).ok()?.name, near)
     })
 }
 
 /// Finds the file of a module by its fully qualified name in its collection's `plugins/modules`,
 /// without following redirects.
-fn in_collection(name: &str, near: &Path) -> Option<PathBuf> {
+fn find_in_collection(name: &str, near: &Path) -> Option<PathBuf> {
     let mut parts: Vec<&str> = name.split('.').collect();
     let module = parts.pop()?;
-    let beneath: PathBuf = ["plugins", "modules"].iter().chain(&parts[2..]).collect();
+    let relative_path: PathBuf = ["plugins", "modules"].iter().chain(&parts[2..]).collect();
     let collection = parts[..2].join(".");
     let known = collection_folders(&collection, near);
     let folder = |root: PathBuf| root.join("ansible_collections").join(parts[0]).join(parts[1]);
     let mut all = known.into_iter().chain(collections(near).into_iter().map(folder));
-    all.find_map(|root| find_module_file(&root.join(&beneath), module))
+    all.find_map(|root| find_module_file(&root.join(&relative_path), module))
 }
 
 /// Finds the Python action plugin for a task's module name, in an `action_plugins` directory or a
@@ -317,7 +323,7 @@ pub fn action(name: &str) -> Option<Plugin> {
 /// Finds the Python action plugin for a task's module name as `action` does, also searching
 /// `collections` for a short name.
 pub fn action_among(name: &str, collections: &[String]) -> Option<Plugin> {
-    let name = name.strip_prefix(REPLACED_BY_ACTION).unwrap_or(name);
+    let name = name.strip_prefix(ACTION_OVERRIDE_PREFIX).unwrap_or(name);
     // An installed Ansible never overrides a built-in action.
     let native = known_module(name);
     let find = |name: &str| match !native && name.split('.').count() > 2 {
@@ -351,12 +357,12 @@ pub fn has_among(name: &str, near: &Path, collections: &[String]) -> bool {
     find_among(name, &[], near, collections).is_some()
         || action_among(name, collections).is_some()
         || redirects::is_routed(&redirects::MODULES, name, &[near.to_path_buf()])
-        || sent(name, near, collections).is_some()
+        || find_redirected_name(name, near, collections).is_some()
 }
 
 /// Returns `collection.name` for the first of these collections that has a redirect for the short
 /// module name.
-fn sent(name: &str, near: &Path, collections: &[String]) -> Option<String> {
+fn find_redirected_name(name: &str, near: &Path, collections: &[String]) -> Option<String> {
     let full = collections
         .iter()
         .filter(|_| !name.contains('.'))

@@ -138,7 +138,7 @@ impl Loader {
 
     /// Returns true if `text` occurs verbatim in any file read so far.
     pub fn has_read(&self, text: &str) -> bool {
-        self.files.hold(text)
+        self.files.any_file_contains(text)
     }
 
     /// Warns about a variable that shadows a keyword or function.
@@ -160,7 +160,7 @@ impl Loader {
     /// # Errors
     /// If `text` is not valid YAML.
     pub fn provide(&self, path: &Path, text: &str) -> Result<()> {
-        self.files.provide(path, text)
+        self.files.insert_text(path, text)
     }
 
     /// Returns the warnings since the last call. Each is returned only once.

@@ -1,16 +1,17 @@
 //! Parses playbooks and plays.
 
 use super::actions::known_module;
-use super::keywords::{Owner, given, is_template, kind, listed};
+use super::keywords::{Owner, as_items, is_template, kind, non_null_value};
 use super::reader::Reader;
 use super::{Keywords, Play, PlayItem, PlaybookImport, RoleUse};
 use language::diagnostic::Diagnostic;
 use language::yaml::{Data, Node};
 use std::sync::Arc;
 
-const ORDERS: &[&str] = &["inventory", "reverse_inventory", "sorted", "reverse_sorted", "shuffle"];
+const HOST_ORDERS: &[&str] =
+    &["inventory", "reverse_inventory", "sorted", "reverse_sorted", "shuffle"];
 
-const PROMPT: &[&str] =
+const VARS_PROMPT_KEYS: &[&str] =
     &["name", "prompt", "default", "private", "confirm", "encrypt", "salt_size", "salt", "unsafe"];
 
 impl Reader<'_> {
@@ -31,10 +32,10 @@ impl Reader<'_> {
             let error = Diagnostic::input("the playbook has no plays").at(document.place());
             self.error(error.said("A playbook must contain at least one play"));
         }
-        list.iter().filter_map(|node| self.play_item(node)).collect()
+        list.iter().filter_map(|node| self.parse_playbook_entry(node)).collect()
     }
 
-    fn play_item(&mut self, node: &Node) -> Option<PlayItem> {
+    fn parse_playbook_entry(&mut self, node: &Node) -> Option<PlayItem> {
         if node.as_map().is_none() {
             self.error(
                 Diagnostic::input(format!("a play must be a dictionary, not {}", kind(node)))
@@ -52,7 +53,7 @@ impl Reader<'_> {
         let older = node.get("include").filter(|_| node.get("hosts").is_none());
         if let Some(file) = names.iter().find_map(|name| node.get(name)).or(older) {
             if older.is_some() {
-                self.outdated_include(file, "import_playbook");
+                self.warn_removed_include(file, "import_playbook");
             }
             self.check_keywords(node, Owner::Import);
             if file.is_null() {
@@ -65,42 +66,46 @@ impl Reader<'_> {
                 keywords,
             }));
         }
-        self.play(node).map(|play| PlayItem::Play(Arc::new(play)))
+        self.parse_play(node).map(|play| PlayItem::Play(Arc::new(play)))
     }
 
-    fn play(&mut self, node: &Node) -> Option<Play> {
+    fn parse_play(&mut self, node: &Node) -> Option<Play> {
         self.check_keywords(node, Owner::Play);
         self.check_order(node);
-        self.files.note_collections(node);
+        self.files.record_collections(node);
         if let (Some(user), Some(_)) = (node.get("user"), node.get("remote_user")) {
             let error =
                 Diagnostic::input("a play has `user` or `remote_user`, not both").at(user.place());
-            let said = "both 'user' and 'remote_user' are set for this play. The use of 'user' is deprecated, and should be removed";
-            self.error(error.hint("`user` is the older name: keep `remote_user`").said(said));
+            let ansible_message = "both 'user' and 'remote_user' are set for this play. The use of 'user' is deprecated, and should be removed";
+            self.error(
+                error.hint("`user` is the older name: keep `remote_user`").said(ansible_message),
+            );
         }
-        let hosts = self.hosts(node);
-        let roles = given(node, "roles");
+        let hosts = self.parse_hosts(node);
+        let roles = non_null_value(node, "roles");
         let mut keywords = self.keywords(node);
         // `user` is the old name of `remote_user`. In a task it is a module name.
-        keywords.others.extend(given(node, "user").map(|user| ("remote_user".to_string(), user)));
+        keywords
+            .others
+            .extend(non_null_value(node, "user").map(|user| ("remote_user".to_string(), user)));
         Some(Play {
             place: node.place().clone(),
             path: self.path.to_path_buf(),
-            name: given(node, "name"),
+            name: non_null_value(node, "name"),
             keywords: Arc::new(keywords),
-            vars_files: listed(given(node, "vars_files")),
-            vars_prompt: self.prompts(node),
-            gather_facts: given(node, "gather_facts"),
-            gather_subset: given(node, "gather_subset"),
-            gather_timeout: given(node, "gather_timeout"),
-            fact_path: given(node, "fact_path"),
-            serial: given(node, "serial"),
-            strategy: given(node, "strategy"),
-            order: given(node, "order"),
-            max_fail_percentage: given(node, "max_fail_percentage"),
-            force_handlers: given(node, "force_handlers"),
-            validate_argspec: given(node, "validate_argspec"),
-            roles: self.role_uses(roles.as_ref()),
+            vars_files: as_items(non_null_value(node, "vars_files")),
+            vars_prompt: self.parse_vars_prompt(node),
+            gather_facts: non_null_value(node, "gather_facts"),
+            gather_subset: non_null_value(node, "gather_subset"),
+            gather_timeout: non_null_value(node, "gather_timeout"),
+            fact_path: non_null_value(node, "fact_path"),
+            serial: non_null_value(node, "serial"),
+            strategy: non_null_value(node, "strategy"),
+            order: non_null_value(node, "order"),
+            max_fail_percentage: non_null_value(node, "max_fail_percentage"),
+            force_handlers: non_null_value(node, "force_handlers"),
+            validate_argspec: non_null_value(node, "validate_argspec"),
+            roles: self.parse_role_uses(roles.as_ref()),
             pre_tasks: self.items(node.get("pre_tasks"), Owner::Task),
             tasks: self.items(node.get("tasks"), Owner::Task),
             post_tasks: self.items(node.get("post_tasks"), Owner::Task),
@@ -111,7 +116,7 @@ impl Reader<'_> {
 
     /// Returns a play's `hosts` value. Records an error if it is missing, or is not a pattern or
     /// list of patterns.
-    fn hosts(&mut self, node: &Node) -> Option<Node> {
+    fn parse_hosts(&mut self, node: &Node) -> Option<Node> {
         let Some(hosts) = node.get("hosts") else {
             let mut error = Diagnostic::input("the play has no `hosts`").at(node.place());
             let module = node
@@ -146,8 +151,8 @@ impl Reader<'_> {
             let empty = hosts.is_null()
                 || hosts.as_list().is_some_and(<[Node]>::is_empty)
                 || hosts.as_str() == Some("");
-            let said = "Hosts list cannot be empty. Please check your playbook";
-            self.error(if empty { error.said(said) } else { error });
+            let ansible_message = "Hosts list cannot be empty. Please check your playbook";
+            self.error(if empty { error.said(ansible_message) } else { error });
         }
         Some(hosts.clone())
     }
@@ -156,21 +161,21 @@ impl Reader<'_> {
     fn check_order(&mut self, node: &Node) {
         let Some(order) = node.get("order") else { return };
         if let Some(text) =
-            order.as_str().filter(|text| !is_template(text) && !ORDERS.contains(text))
+            order.as_str().filter(|text| !is_template(text) && !HOST_ORDERS.contains(text))
         {
             let error = Diagnostic::input(format!(
                 "`order` must be one of {}, not `{text}`",
-                ORDERS.join(", ")
+                HOST_ORDERS.join(", ")
             ))
             .at(order.place());
-            self.error(error.nearest(text, ORDERS.iter().copied()));
+            self.error(error.nearest(text, HOST_ORDERS.iter().copied()));
         }
     }
 
     /// Returns the entries of a play's `vars_prompt`, and records errors for missing names and
     /// unknown keys.
-    fn prompts(&mut self, node: &Node) -> Vec<Node> {
-        let prompts = listed(given(node, "vars_prompt"));
+    fn parse_vars_prompt(&mut self, node: &Node) -> Vec<Node> {
+        let prompts = as_items(non_null_value(node, "vars_prompt"));
         for prompt in &prompts {
             if prompt.get("name").is_none_or(Node::is_null) {
                 let error = Diagnostic::input("an entry of `vars_prompt` needs the key `name`")
@@ -179,12 +184,12 @@ impl Reader<'_> {
             }
             for (key, _) in prompt.as_map().unwrap_or_default() {
                 let name = key.as_str().unwrap_or_default();
-                if !PROMPT.contains(&name) {
+                if !VARS_PROMPT_KEYS.contains(&name) {
                     let error = Diagnostic::input(format!(
                         "Invalid vars_prompt data structure, found unsupported key '{name}'"
                     ))
                     .at(key.place());
-                    self.error(error.nearest(name, PROMPT.iter().copied()));
+                    self.error(error.nearest(name, VARS_PROMPT_KEYS.iter().copied()));
                 }
             }
         }
@@ -192,14 +197,14 @@ impl Reader<'_> {
     }
 
     /// Parses a play's `roles` or a role's `dependencies`.
-    pub(super) fn role_uses(&mut self, list: Option<&Node>) -> Vec<RoleUse> {
+    pub(super) fn parse_role_uses(&mut self, list: Option<&Node>) -> Vec<RoleUse> {
         let list = list.and_then(Node::as_list).unwrap_or_default();
-        list.iter().filter_map(|node| self.role_use(node)).collect()
+        list.iter().filter_map(|node| self.parse_role_use(node)).collect()
     }
 
     /// Parses one entry of `roles` or `dependencies`: a name, or a dictionary with keywords and
     /// parameters.
-    fn role_use(&mut self, node: &Node) -> Option<RoleUse> {
+    fn parse_role_use(&mut self, node: &Node) -> Option<RoleUse> {
         let place = node.place().clone();
         if let Some(old) = node.as_str().filter(|text| text.contains(',') && !is_template(text)) {
             let error = Diagnostic::input(format!("`{old}` is not a valid role name")).at(&place);
@@ -228,7 +233,8 @@ impl Reader<'_> {
             );
             return None;
         };
-        let Some(name) = given(node, "role").or_else(|| given(node, "name")) else {
+        let Some(name) = non_null_value(node, "role").or_else(|| non_null_value(node, "name"))
+        else {
             self.error(
                 Diagnostic::input("the role has no name").at(&place).hint("name it with `role:`"),
             );
@@ -238,11 +244,11 @@ impl Reader<'_> {
         for (key, value) in pairs {
             match key.as_str() {
                 Some(keyword) if super::keywords::find(keyword, Owner::Role).is_some() => {
-                    self.check_shape(keyword, value, Owner::Role)
+                    self.check_value_type(keyword, value, Owner::Role)
                 }
                 Some(param) => params.push((param.to_string(), value.clone())),
                 None => {
-                    self.error(Diagnostic::input("a key of a role must be text").at(key.place()))
+                    self.error(Diagnostic::input("a role key must be a string").at(key.place()))
                 }
             }
         }

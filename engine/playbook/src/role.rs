@@ -1,6 +1,6 @@
 //! Finds roles and reads their directories.
 
-use super::files::{Files, names_in};
+use super::files::{Files, sorted_entry_names};
 use super::keywords::{Owner, kind};
 use super::reader::Reader;
 use super::{Item, RoleUse, Table, Vars, library};
@@ -68,7 +68,7 @@ impl Role {
     /// # Errors
     /// If the file does not exist or is invalid.
     pub fn variables(&self, kind: &str, from: &str) -> Result<Vars> {
-        self.files.merged(&self.variable_files(kind, from)?)
+        self.files.merge_variable_files(&self.variable_files(kind, from)?)
     }
 
     /// Parses the task file `from` in the role's `kind` directory. Returns an empty list if `main`
@@ -92,10 +92,10 @@ impl Role {
                 if may_escape_directory(from)
                     && !path
                         .canonicalize()
-                        .is_ok_and(|path| path.starts_with(whole(&self.path))) =>
+                        .is_ok_and(|path| path.starts_with(canonical_or_original(&self.path))) =>
             {
                 let error = Diagnostic::input(format!(
-                    "role `{}` has no `{kind}/{from}`: that leads out of the role",
+                    "role `{}` has no `{kind}/{from}`: the path is outside the role",
                     self.name
                 ));
                 let folder = self.path.join(kind);
@@ -115,7 +115,7 @@ impl Role {
         match existing_paths(&self.path.join(kind), from).into_iter().next() {
             None if from != "main" => Err(self.missing_file_error(kind, from)),
             None => Ok(Vec::new()),
-            Some(folder) if folder.is_dir() => Ok(files_below(&folder)),
+            Some(folder) if folder.is_dir() => Ok(variable_files_under(&folder)),
             Some(file) => Ok(vec![file]),
         }
     }
@@ -123,7 +123,7 @@ impl Role {
     /// Returns the error for a file `kind/from` that the role lacks, suggesting the closest name.
     fn missing_file_error(&self, kind: &str, from: &str) -> Box<Diagnostic> {
         let folder = self.path.join(kind);
-        let names = names_in(&folder);
+        let names = sorted_entry_names(&folder);
         let stems = names.iter().map(|name| name.split('.').next().unwrap_or(name));
         let error = Diagnostic::input(format!("role `{}` has no `{kind}/{from}.yml`", self.name));
         Box::new(error.note(format!("searched in {}", folder.display())).nearest(from, stems))
@@ -156,7 +156,7 @@ impl Role {
             let mut reader = Reader::new(&path, &self.files);
             self.allow_duplicates = reader.allow_duplicates(&meta);
             self.dependencies = reader.dependencies(&meta);
-            self.files.note_collections(&meta);
+            self.files.record_collections(&meta);
             self.collections = meta.get("collections").cloned();
             self.argument_specs = meta.get("argument_specs").cloned();
             reader.finish_with_first(())?;
@@ -203,7 +203,7 @@ impl Reader<'_> {
                     .at(other.place()),
             );
         }
-        self.role_uses(list)
+        self.parse_role_uses(list)
     }
 
     fn allow_duplicates(&mut self, meta: &Node) -> bool {
@@ -231,7 +231,7 @@ impl Reader<'_> {
 pub(super) fn task_file(files: &Files, path: &Path, owner: Owner) -> Result<Vec<Item>> {
     let Some(document) = files.document(path)? else { return Ok(Vec::new()) };
     if document.as_list().is_none() {
-        let what = format!("a file of tasks must be a list, not {}", kind(&document));
+        let what = format!("a task file must be a list, not {}", kind(&document));
         let error = Diagnostic::input(what).at(document.place());
         return Err(Box::new(if document.as_map().is_some() {
             error.hint("start each task with `- `")
@@ -251,7 +251,7 @@ fn may_escape_directory(name: &str) -> bool {
 }
 
 /// Returns the canonical path, or the path itself if it cannot be resolved.
-fn whole(path: &Path) -> PathBuf {
+fn canonical_or_original(path: &Path) -> PathBuf {
     path.canonicalize().unwrap_or_else(|_| path.to_path_buf())
 }
 
@@ -266,14 +266,15 @@ fn existing_paths(folder: &Path, name: &str) -> Vec<PathBuf> {
 
 /// Returns the variable files under a directory, sorted by path. Hidden files and backups are
 /// skipped.
-fn files_below(folder: &Path) -> Vec<PathBuf> {
+fn variable_files_under(folder: &Path) -> Vec<PathBuf> {
     let mut files = Vec::new();
-    for name in
-        names_in(folder).into_iter().filter(|name| !name.starts_with('.') && !name.ends_with('~'))
+    for name in sorted_entry_names(folder)
+        .into_iter()
+        .filter(|name| !name.starts_with('.') && !name.ends_with('~'))
     {
         let path = folder.join(&name);
         if path.is_dir() {
-            files.extend(files_below(&path));
+            files.extend(variable_files_under(&path));
         } else if !name.contains('.') || EXTENSIONS[..3].iter().any(|ending| name.ends_with(ending))
         {
             files.push(path);
@@ -290,18 +291,18 @@ pub(super) fn find(
     playbook_dir: &Path,
     near: Option<&Path>,
 ) -> Result<Arc<Role>> {
-    let folders = search_folders(roles_path, playbook_dir, near);
-    let in_collection = collection_role(name, playbook_dir, near);
-    let plain = folders.iter().map(|folder| folder.join(home(name)));
-    let candidates = in_collection.iter().cloned().chain(plain).chain([home(name)]);
+    let folders = role_search_dirs(roles_path, playbook_dir, near);
+    let in_collection = collection_role_paths(name, playbook_dir, near);
+    let plain = folders.iter().map(|folder| folder.join(expand_home(name)));
+    let candidates = in_collection.iter().cloned().chain(plain).chain([expand_home(name)]);
     let Some(path) = candidates.into_iter().find(|path| path.is_dir()) else {
-        let error = not_found(name, &folders);
+        let error = role_not_found_error(name, &folders);
         let playbook = playbook_dir.join("playbook");
-        let how = library::how_to_install_collection(name, &playbook)
+        let install_hint = library::how_to_install_collection(name, &playbook)
             .or_else(|| how_to_install(Kind::Role, name, &playbook));
-        return Err(Box::new(how.into_iter().fold(error, Diagnostic::hint)));
+        return Err(Box::new(install_hint.into_iter().fold(error, Diagnostic::hint)));
     };
-    if let Some(role) = files.known_role(&path) {
+    if let Some(role) = files.cached_role(&path) {
         return Ok(role);
     }
     let folder_name = path.file_name().map(|name| name.to_string_lossy().into_owned());
@@ -311,19 +312,19 @@ pub(super) fn find(
         folder_name.unwrap_or_else(|| name.to_string())
     };
     let role = Arc::new(Role::read(shown, path, files)?);
-    files.keep_role(Arc::clone(&role));
+    files.cache_role(Arc::clone(&role));
     Ok(role)
 }
 
 /// Returns the directories searched for a role name, in ansible-core's order.
-fn search_folders(
+fn role_search_dirs(
     roles_path: &[PathBuf],
     playbook_dir: &Path,
     near: Option<&Path>,
 ) -> Vec<PathBuf> {
     let mut folders = vec![playbook_dir.join("roles")];
     if roles_path.is_empty() {
-        folders.extend(ROLES_PATH.iter().map(|path| home(path)));
+        folders.extend(ROLES_PATH.iter().map(|path| expand_home(path)));
     } else {
         folders.extend(roles_path.iter().cloned());
     }
@@ -350,7 +351,7 @@ fn search_folders(
 }
 
 /// Returns the candidate paths for a collection's role (`namespace.collection.role`).
-fn collection_role(name: &str, playbook_dir: &Path, near: Option<&Path>) -> Vec<PathBuf> {
+fn collection_role_paths(name: &str, playbook_dir: &Path, near: Option<&Path>) -> Vec<PathBuf> {
     let mut parts = name.splitn(3, '.');
     let (Some(namespace), Some(collection), Some(role)) =
         (parts.next(), parts.next(), parts.next())
@@ -367,16 +368,16 @@ fn collection_role(name: &str, playbook_dir: &Path, near: Option<&Path>) -> Vec<
 }
 
 /// Expands a leading `~/` in a path.
-fn home(path: &str) -> PathBuf {
+fn expand_home(path: &str) -> PathBuf {
     match (path.strip_prefix("~/"), std::env::var_os("HOME")) {
         (Some(rest), Some(home)) => PathBuf::from(home).join(rest),
         _ => PathBuf::from(path),
     }
 }
 
-fn not_found(name: &str, folders: &[PathBuf]) -> Diagnostic {
+fn role_not_found_error(name: &str, folders: &[PathBuf]) -> Diagnostic {
     let known: Vec<String> =
-        folders.iter().rev().skip(1).rev().flat_map(|folder| names_in(folder)).collect();
+        folders.iter().rev().skip(1).rev().flat_map(|folder| sorted_entry_names(folder)).collect();
     // The directory is empty if the playbook was given as a bare file name.
     let here = std::env::current_dir().unwrap_or_default();
     let whole =

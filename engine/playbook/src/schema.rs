@@ -2,7 +2,7 @@
 //! and module definitions.
 
 use super::controller_actions::{FREE, documented};
-use super::keywords::{Owner, Shape, shapes};
+use super::keywords::{Owner, ValueType, keyword_types};
 use modules::registry::MODULES;
 use protocol::arguments::Argument;
 use serde_json::{Map, Value, json};
@@ -43,11 +43,11 @@ pub fn inventory() -> Value {
 /// roles, blocks and tasks.
 fn root_schema(title: &str, top: Value) -> Value {
     let mut defs = shared_definitions();
-    defs.insert("play".into(), object(Owner::Play, &["hosts"]));
-    defs.insert("import".into(), import());
-    defs.insert("role".into(), role());
-    defs.insert("block".into(), object(Owner::Block, &["block"]));
-    defs.insert("task".into(), task());
+    defs.insert("play".into(), keywords_object_schema(Owner::Play, &["hosts"]));
+    defs.insert("import".into(), import_playbook_schema());
+    defs.insert("role".into(), role_entry_schema());
+    defs.insert("block".into(), keywords_object_schema(Owner::Block, &["block"]));
+    defs.insert("task".into(), task_entry_schema());
     let item = json!({"if": {"required": ["block"]}, "then": {"$ref": "#/$defs/block"}, "else": {"$ref": "#/$defs/task"}});
     defs.insert("item".into(), item);
     let mut schema = json!({"$schema": DIALECT, "title": title, "$defs": defs});
@@ -85,7 +85,7 @@ fn shared_definitions() -> Map<String, Value> {
 }
 
 /// Returns the JSON Schema of a keyword's value.
-fn shape_of(name: &str, shape: Shape) -> Value {
+fn keyword_value_schema(name: &str, shape: ValueType) -> Value {
     let named = |name: &str| json!({"$ref": format!("#/$defs/{name}")});
     match (name, shape) {
         ("tasks" | "pre_tasks" | "post_tasks" | "handlers" | "block" | "rescue" | "always", _) => {
@@ -95,50 +95,52 @@ fn shape_of(name: &str, shape: Shape) -> Value {
         ("roles", _) => {
             json!({"type": ["array", "null"], "items": {"anyOf": [{"type": "string"}, named("role")]}})
         }
-        (_, Shape::Any) => json!(true),
-        (_, Shape::Text) => named("text"),
-        (_, Shape::Flag) => named("flag"),
-        (_, Shape::Number) => named("number"),
-        (_, Shape::Table) => named("table"),
-        (_, Shape::Tables) => named("tables"),
-        (_, Shape::List) => json!({"type": ["array", "null"]}),
-        (_, Shape::Texts) => named("texts"),
-        (_, Shape::Named) => {
+        (_, ValueType::Any) => json!(true),
+        (_, ValueType::Text) => named("text"),
+        (_, ValueType::Flag) => named("flag"),
+        (_, ValueType::Number) => named("number"),
+        (_, ValueType::Table) => named("table"),
+        (_, ValueType::Tables) => named("tables"),
+        (_, ValueType::List) => json!({"type": ["array", "null"]}),
+        (_, ValueType::Texts) => named("texts"),
+        (_, ValueType::Named) => {
             json!({"anyOf": [named("text"), {"type": "object", "additionalProperties": named("text")}]})
         }
     }
 }
 
 /// Returns the JSON Schema of each keyword that `owner` accepts, by name.
-fn properties(owner: Owner) -> Map<String, Value> {
-    shapes(owner).map(|(name, shape)| (name.to_owned(), shape_of(name, shape))).collect()
+fn keyword_schemas(owner: Owner) -> Map<String, Value> {
+    keyword_types(owner)
+        .map(|(name, shape)| (name.to_owned(), keyword_value_schema(name, shape)))
+        .collect()
 }
 
 /// Returns the JSON Schema of a dictionary with only the keywords of `owner`.
-fn object(owner: Owner, required: &[&str]) -> Value {
-    json!({"type": "object", "properties": properties(owner), "required": required, "additionalProperties": false})
+fn keywords_object_schema(owner: Owner, required: &[&str]) -> Value {
+    json!({"type": "object", "properties": keyword_schemas(owner), "required": required, "additionalProperties": false})
 }
 
 /// Returns the JSON Schema of an `import_playbook` entry.
-fn import() -> Value {
+fn import_playbook_schema() -> Value {
     let either = ["import_playbook", "ansible.builtin.import_playbook"]
         .map(|name| json!({"required": [name]}));
-    json!({"type": "object", "properties": properties(Owner::Import), "anyOf": either, "additionalProperties": false})
+    json!({"type": "object", "properties": keyword_schemas(Owner::Import), "anyOf": either, "additionalProperties": false})
 }
 
 /// Returns the JSON Schema of a role entry. Any key that is not a keyword is a parameter.
-fn role() -> Value {
+fn role_entry_schema() -> Value {
     let either = ["role", "name"].map(|name| json!({"required": [name]}));
-    json!({"type": "object", "properties": properties(Owner::Role), "anyOf": either})
+    json!({"type": "object", "properties": keyword_schemas(Owner::Role), "anyOf": either})
 }
 
 /// Returns the JSON Schema of a task: keywords and one module. Modules that are not built in are
 /// allowed by fully qualified name.
-fn task() -> Value {
-    let mut all = properties(Owner::Handler);
-    all.extend(properties(Owner::Task));
+fn task_entry_schema() -> Value {
+    let mut all = keyword_schemas(Owner::Handler);
+    all.extend(keyword_schemas(Owner::Task));
     for module in MODULES {
-        let arguments = of_module((module.arguments)());
+        let arguments = module_argument_schemas((module.arguments)());
         let full = format!("{}.{}", module.collection, module.name);
         for name in std::iter::once(module.name)
             .chain(module.aliases.iter().copied())
@@ -168,19 +170,19 @@ fn task() -> Value {
 }
 
 /// Returns the `anyOf` alternatives for a module's arguments: a dictionary, or one string.
-fn of_module(declared: &[Argument]) -> Value {
-    json!([dictionary(declared), {"type": ["string", "null"]}])
+fn module_argument_schemas(declared: &[Argument]) -> Value {
+    json!([arguments_object_schema(declared), {"type": ["string", "null"]}])
 }
 
 /// Returns the JSON Schema of a dictionary with only these arguments and their aliases.
-fn dictionary(declared: &[Argument]) -> Value {
+fn arguments_object_schema(declared: &[Argument]) -> Value {
     let mut known = Map::new();
     for argument in declared.iter().filter(|argument| !argument.name.starts_with('_')) {
         let mut shape = match argument.kind.options() {
-            [] => of_kind(&argument.kind.to_string(), argument.choices),
+            [] => argument_type_schema(&argument.kind.to_string(), argument.choices),
             // Besides a dictionary or a list of dictionaries, a template or a name is allowed.
             options => {
-                json!({"anyOf": [dictionary(options), {"type": "array", "items": {"anyOf": [dictionary(options), {"type": "string"}]}}, {"type": ["string", "null"]}]})
+                json!({"anyOf": [arguments_object_schema(options), {"type": "array", "items": {"anyOf": [arguments_object_schema(options), {"type": "string"}]}}, {"type": ["string", "null"]}]})
             }
         };
         if let Some(shape) = shape.as_object_mut() {
@@ -194,7 +196,7 @@ fn dictionary(declared: &[Argument]) -> Value {
 }
 
 /// Returns the JSON Schema of an argument of this type name, or with these choices.
-fn of_kind(kind: &str, choices: &[&str]) -> Value {
+fn argument_type_schema(kind: &str, choices: &[&str]) -> Value {
     if !choices.is_empty()
         && !choices.iter().any(|choice| matches!(*choice, "true" | "false" | "yes" | "no"))
     {

@@ -215,7 +215,7 @@ fn parsed(text: &str, is_option: impl Fn(&str) -> bool) -> String {
     };
     let named: Vec<String> =
         words.iter().filter_map(option).map(|(k, v)| format!("{k}={v}")).collect();
-    let free = key_value::joined(lead, &words, |word| option(word).is_some())
+    let free = key_value::join_free_form(lead, &words, |word| option(word).is_some())
         .map(|free| format!(" {free}"))
         .unwrap_or_default();
     format!("{}|{free}", named.join(" "))
@@ -287,7 +287,7 @@ fn mistakes_in_tasks() {
     for (text, expected) in [
         (
             "- debug: msg=a\n  assert: that=b",
-            "2:3 a task calls one module, not both `debug` and `assert` | make two tasks of it; `- ` starts a task",
+            "2:3 a task calls one module, not both `debug` and `assert` | split it into two tasks, each starting with `- `",
         ),
         (
             "- name: x",
@@ -298,7 +298,7 @@ fn mistakes_in_tasks() {
         ("- action: debgu msg=a", "1:11 unknown module `debgu` | did you mean `debug`?"),
         (
             "- debug: msg=a\n  debugger: on_failed",
-            "2:13 this program has no task debugger | leave `debugger` out; `-vv` shows results, and `engine plan` what a task would do",
+            "2:13 this program has no task debugger | remove `debugger`; use `-vv` to see results, or `engine plan` to see what a task would do",
         ),
         ("- nam: x", "1:3 `nam` is neither a keyword nor a module | did you mean `name`?"),
         (
@@ -321,9 +321,12 @@ fn mistakes_in_tasks() {
         ),
         (
             "- debug: msg=it's",
-            "1:10 `'` is never closed in the arguments of `debug` | write the arguments as a dictionary, or put text with an apostrophe into quotes",
+            "1:10 `'` is never closed in the arguments of `debug` | write the arguments as a dictionary, or quote text that contains an apostrophe",
         ),
-        ("- debug:\n  args: msg=x", "2:9 `args` must be a dictionary or a template that gives one"),
+        (
+            "- debug:\n  args: msg=x",
+            "2:9 `args` must be a dictionary or a template that evaluates to one",
+        ),
         (
             "- block: []\n  loop: [1]",
             "2:3 a block has no keyword `loop` | `loop` is a keyword of a task",
@@ -331,7 +334,7 @@ fn mistakes_in_tasks() {
         ("- rescue: []", "1:3 a block needs tasks under `block`"),
         (
             "- debug:\n  loop: xs",
-            "2:9 `loop` must be a list or a template that gives one, not a string | write `\"{{ xs }}\"` for the variable",
+            "2:9 `loop` must be a list or a template that evaluates to one, not a string | write `\"{{ xs }}\"` for the variable",
         ),
         (
             "- debug:\n  loop: [1]\n  with_items: [2]",
@@ -349,20 +352,20 @@ fn mistakes_in_tasks() {
         ("- debug:\n  vars: [a]", "2:9 `vars` must be a dictionary, not a list"),
         (
             "- include_tasks: x.yml\n  become: yes",
-            "2:3 `include_tasks` does not take the keyword `become` | put it under `apply` of `include_tasks` for the tasks included",
+            "2:3 `include_tasks` does not take the keyword `become` | put it under `apply` of `include_tasks` to apply it to the included tasks",
         ),
         (
             "- hosts: all",
-            "1:3 this is a play, but tasks are expected here | plays of another file are run with `import_playbook` in a playbook",
+            "1:3 this is a play, but tasks are expected here | to run the plays in another file, use `import_playbook` in a playbook",
         ),
         (
             "debug: msg=x",
-            "1:1 a file of tasks must be a list, not a dictionary | start each task with `- `",
+            "1:1 a task file must be a list, not a dictionary | start each task with `- `",
         ),
         (
             "- debug:\n  retries: x\n- foo_bar: 1",
-            "2:12 `retries` must be a number, not `x` | also t.yml:3:3: unknown module `foo_bar` (`engine modules` lists all there are) (others \
-             are found in `library` beside the playbook or role, in collections, and in an ansible-core installed here)",
+            "2:12 `retries` must be a number, not `x` | also t.yml:3:3: unknown module `foo_bar` (run `engine modules` to list the available modules) (other modules \
+             are looked up in `library` next to the playbook or role, in collections, and in a locally installed ansible-core)",
         ),
     ] {
         assert_eq!(tasks(text).map(|items| items.len()), Err(expected.to_string()), "{text}");
@@ -575,7 +578,7 @@ fn files_that_cannot_be_read() {
     );
     assert_eq!(
         summary(loader.variables(&path("vars.yml")).unwrap_err()),
-        "a file of variables must be a dictionary, not a list []"
+        "a variables file must be a dictionary, not a list []"
     );
     assert_eq!(
         summary(loader.variables(&path("two.yml")).unwrap_err()),

@@ -24,7 +24,7 @@ use protocol::messages::{
     self, FromAgent, LockAnswer, PackageFiles, PendingHandler, PlanUse, Request, Response,
     RunIdentity, Step, ToAgent,
 };
-use reader::{Reader, ended};
+use reader::{Reader, exit_error};
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -77,7 +77,7 @@ pub(crate) struct Agent {
     pub(crate) notices: Vec<String>,
     link: Arc<Link>,
     frames: mpsc::Sender<Vec<u8>>,
-    waiting: Arc<Mutex<Waiting>>,
+    waiting: Arc<Mutex<PendingRequests>>,
     ended: watch::Receiver<bool>,
     /// The prefetched names in the agent's ledger, until they are taken.
     names: Mutex<Option<Reply>>,
@@ -88,12 +88,12 @@ struct Reply(oneshot::Receiver<Result<FromAgent>>);
 
 impl Reply {
     async fn awaited(self) -> Result<FromAgent> {
-        self.0.await.unwrap_or_else(|_| Err(gone()))
+        self.0.await.unwrap_or_else(|_| Err(agent_exited_error()))
     }
 }
 
 /// A request that is awaiting its response.
-struct Running {
+struct PendingRequest {
     /// The ID assigned by the caller.
     id: u64,
     reply: oneshot::Sender<Result<Response>>,
@@ -103,8 +103,8 @@ struct Running {
 
 /// The requests that are awaiting a response.
 #[derive(Default)]
-struct Waiting {
-    runs: HashMap<u64, Running>,
+struct PendingRequests {
+    runs: HashMap<u64, PendingRequest>,
     /// Queries that the agent answers in order.
     asked: VecDeque<oneshot::Sender<Result<FromAgent>>>,
     /// Queries that the agent answers immediately, even while it is busy.
@@ -116,21 +116,26 @@ struct Waiting {
 
 impl Agent {
     /// Waits until a started agent is ready.
-    pub(crate) async fn greet(
+    pub(crate) async fn wait_until_ready(
         host: &str,
         started: Started,
         contents: Arc<Contents>,
         packages: Arc<PackageLists>,
         callbacks: Callbacks,
     ) -> Result<Agent> {
-        let Started { stdin, stdout, said, ending, full } = started;
+        let Started { stdin, stdout, stderr_tail, ending, full } = started;
         let mut stdout = BufReader::with_capacity(READ_BUFFER_BYTES, stdout);
         let hello = tokio::time::timeout(START_TIMEOUT, frame(&mut stdout)).await;
-        let (user, owed, tree, claimed, notices) = match hello {
-            Ok(Ok(Some(FromAgent::Hello { version, user, owed, tree, claimed, notices })))
-                if version == messages::VERSION =>
-            {
-                (user, owed, tree, claimed, notices)
+        let (user, pending_handlers, tree, claimed, notices) = match hello {
+            Ok(Ok(Some(FromAgent::Hello {
+                version,
+                user,
+                owed: pending_handlers,
+                tree,
+                claimed,
+                notices,
+            }))) if version == messages::VERSION => {
+                (user, pending_handlers, tree, claimed, notices)
             }
             Ok(Ok(Some(FromAgent::Hello { version, .. }))) => {
                 let error = Diagnostic::new(
@@ -145,8 +150,12 @@ impl Agent {
                     format!("the agent on {host} did not start with a handshake"),
                 )));
             }
-            Ok(Ok(None)) => return Err(Box::new(ended(host, &said, ending, None).await)),
-            Ok(Err(e)) => return Err(Box::new(ended(host, &said, ending, Some(&e)).await)),
+            Ok(Ok(None)) => {
+                return Err(Box::new(exit_error(host, &stderr_tail, ending, None).await));
+            }
+            Ok(Err(e)) => {
+                return Err(Box::new(exit_error(host, &stderr_tail, ending, Some(&e)).await));
+            }
             Err(_) => {
                 let error = Diagnostic::new(
                     Kind::Unreachable,
@@ -155,14 +164,16 @@ impl Agent {
                         START_TIMEOUT.as_secs()
                     ),
                 );
-                return Err(Box::new(said.last_lines().into_iter().fold(error, Diagnostic::note)));
+                return Err(Box::new(
+                    stderr_tail.last_lines().into_iter().fold(error, Diagnostic::note),
+                ));
             }
         };
         tracing::debug!(host, user, "the agent is ready");
         let (frames, outgoing) = mpsc::channel(8);
-        let waiting = Arc::new(Mutex::new(Waiting::default()));
+        let waiting = Arc::new(Mutex::new(PendingRequests::default()));
         let (end, ended) = watch::channel(false);
-        let link = Arc::new(Link::new(is_here(&tree)));
+        let link = Arc::new(Link::new(is_local(&tree)));
         tokio::spawn(write(stdin, outgoing, link.clone()));
         let (weak, host) = (frames.downgrade(), host.to_owned());
         let reader = Reader {
@@ -176,14 +187,14 @@ impl Agent {
             full,
         };
         tokio::spawn(async move {
-            reader.read(stdout, said, ending).await;
+            reader.read(stdout, stderr_tail, ending).await;
             let _ = end.send(true);
         });
         Ok(Agent {
             host,
             user,
             tree,
-            owed,
+            owed: pending_handlers,
             claimed,
             notices,
             link,
@@ -196,7 +207,7 @@ impl Agent {
 
     /// Returns true if the agent sees the same file system as this process, that is, runs on the
     /// controller.
-    pub(crate) fn is_here(&self) -> bool {
+    pub(crate) fn is_local(&self) -> bool {
         self.link.here
     }
 
@@ -220,7 +231,7 @@ impl Agent {
             let number = waiting.last;
             waiting.runs.insert(
                 number,
-                Running {
+                PendingRequest {
                     id: std::mem::replace(&mut request.id, number),
                     reply,
                     early: Vec::new(),
@@ -259,26 +270,26 @@ impl Agent {
     /// Fetches the agent's overlay, serialised: the changes that a plan has simulated in its
     /// memory.
     pub(crate) async fn take_overlay(&self) -> Result<Vec<u8>> {
-        match self.question(&ToAgent::TakeOverlay).await? {
+        match self.query_agent(&ToAgent::TakeOverlay).await? {
             FromAgent::Overlay(overlay) => Ok(overlay),
-            _ => Err(gone()),
+            _ => Err(agent_exited_error()),
         }
     }
 
-    /// Records the end of a run in the agent's ledger; `well` means that it succeeded on all hosts.
+    /// Records the end of a run in the agent's ledger; `succeeded` means that it succeeded on all hosts.
     /// Returns an error message if it could not be recorded.
-    pub(crate) async fn close(&self, run: Run, well: bool) -> Result<Option<String>> {
-        match self.question(&ToAgent::Close { run, well }).await? {
-            FromAgent::Closed(trouble) => Ok(trouble),
-            _ => Err(gone()),
+    pub(crate) async fn close(&self, run: Run, succeeded: bool) -> Result<Option<String>> {
+        match self.query_agent(&ToAgent::Close { run, well: succeeded }).await? {
+            FromAgent::Closed(close_error) => Ok(close_error),
+            _ => Err(agent_exited_error()),
         }
     }
 
     /// Returns the ids of a project's runs that were interrupted on this host.
-    pub(crate) async fn broken(&self, project: &str) -> Result<Vec<String>> {
-        match self.question(&ToAgent::FindBroken(project.to_owned())).await? {
+    pub(crate) async fn interrupted_runs(&self, project: &str) -> Result<Vec<String>> {
+        match self.query_agent(&ToAgent::FindBroken(project.to_owned())).await? {
             FromAgent::Broken(runs) => Ok(runs),
-            _ => Err(gone()),
+            _ => Err(agent_exited_error()),
         }
     }
 
@@ -291,57 +302,57 @@ impl Agent {
         when: String,
         by: String,
     ) -> Result<Option<String>> {
-        match self.question(&ToAgent::UsePlan { plan, run, when, by }).await? {
+        match self.query_agent(&ToAgent::UsePlan { plan, run, when, by }).await? {
             FromAgent::PlanUsed(Ok(earlier)) => Ok(earlier),
             FromAgent::PlanUsed(Err(why)) => Err(Box::new(Diagnostic::new(
                 Kind::Failed,
-                format!("whether the plan was applied before is not known: {why}"),
+                format!("cannot determine whether the plan was already applied: {why}"),
             ))),
-            _ => Err(gone()),
+            _ => Err(agent_exited_error()),
         }
     }
 
     /// Returns the host's record of applying a saved plan; `None` if it was not applied there.
     pub(crate) async fn find_plan(&self, plan: String) -> Result<Option<PlanUse>> {
-        match self.question(&ToAgent::FindPlan(plan)).await? {
+        match self.query_agent(&ToAgent::FindPlan(plan)).await? {
             FromAgent::PlanFound(found) => {
                 found.map_err(|why| Box::new(Diagnostic::new(Kind::Failed, why)))
             }
-            _ => Err(gone()),
+            _ => Err(agent_exited_error()),
         }
     }
 
     /// Returns the state of the timed rollback `id` on the host. `disarm` cancels it, so that the
     /// changes stay.
-    pub(crate) async fn look_at_guard(&self, id: &str, disarm: bool) -> Result<RollbackState> {
-        match self.question(&ToAgent::LookAtGuard { id: id.to_owned(), disarm }).await? {
+    pub(crate) async fn rollback_state(&self, id: &str, disarm: bool) -> Result<RollbackState> {
+        match self.query_agent(&ToAgent::LookAtGuard { id: id.to_owned(), disarm }).await? {
             FromAgent::Guard(guarded) => Ok(guarded),
-            _ => Err(gone()),
+            _ => Err(agent_exited_error()),
         }
     }
 
     /// Opens the SSH port in a firewall that the run `run` has enabled. Returns the port and the
     /// firewall if it opened one.
-    pub(crate) async fn let_in(&self, run: &str) -> Result<Option<String>> {
-        match self.question(&ToAgent::LetIn(run.to_owned())).await? {
+    pub(crate) async fn open_ssh_port(&self, run: &str) -> Result<Option<String>> {
+        match self.query_agent(&ToAgent::LetIn(run.to_owned())).await? {
             FromAgent::LetIn(open) => Ok(open),
-            _ => Err(gone()),
+            _ => Err(agent_exited_error()),
         }
     }
 
     /// Returns why the firewall would refuse new logins after the plan, if it would.
-    pub(crate) async fn would_shut(&self) -> Result<Option<String>> {
-        match self.question(&ToAgent::WouldShut).await? {
+    pub(crate) async fn firewall_lockout_reason(&self) -> Result<Option<String>> {
+        match self.query_agent(&ToAgent::WouldShut).await? {
             FromAgent::WouldShut(what) => Ok(what),
-            _ => Err(gone()),
+            _ => Err(agent_exited_error()),
         }
     }
 
     /// Rolls back a run's changes to login access.
-    pub(crate) async fn put_back(&self, run: &str) -> Result<RollbackState> {
-        match self.question(&ToAgent::PutBack(run.to_owned())).await? {
+    pub(crate) async fn roll_back_access(&self, run: &str) -> Result<RollbackState> {
+        match self.query_agent(&ToAgent::PutBack(run.to_owned())).await? {
             FromAgent::Guard(guarded) => Ok(guarded),
-            _ => Err(gone()),
+            _ => Err(agent_exited_error()),
         }
     }
 
@@ -352,7 +363,7 @@ impl Agent {
     }
 
     /// Marks a failed step's result as final, so that a resumed run does not repeat the step.
-    pub(crate) async fn stand(&self, step: Box<Step>) {
+    pub(crate) async fn mark_failure_final(&self, step: Box<Step>) {
         // If this message is lost, a resumed run repeats the step.
         let _ = self.send(&ToAgent::Stand(step)).await;
     }
@@ -364,38 +375,38 @@ impl Agent {
         project: String,
         to: Option<String>,
     ) -> Result<usize> {
-        match self.question(&ToAgent::RenameProject { project, to }).await? {
+        match self.query_agent(&ToAgent::RenameProject { project, to }).await? {
             FromAgent::ProjectRenamed(Ok(count)) => Ok(count),
             FromAgent::ProjectRenamed(Err(why)) => Err(Box::new(Diagnostic::new(
                 Kind::Failed,
                 format!("the ledger cannot be changed: {why}"),
             ))),
-            _ => Err(gone()),
+            _ => Err(agent_exited_error()),
         }
     }
 
     /// Reads the ledger of the agent's user.
     pub(crate) async fn ledger(&self, host: &str) -> Result<HostLedger> {
-        match self.question(&ToAgent::ReadLedger).await? {
+        match self.query_agent(&ToAgent::ReadLedger).await? {
             FromAgent::Ledger { damaged: Some(why), .. } => Err(unreadable_ledger(host, &why)),
             FromAgent::Ledger { ledger, roots, .. } => {
                 Ok(HostLedger { user: self.user.clone(), ledger, roots })
             }
-            _ => Err(gone()),
+            _ => Err(agent_exited_error()),
         }
     }
 
     /// Locks the host against other runs.
     pub(crate) async fn lock(&self, claim: RunIdentity) -> Result<LockAnswer> {
-        match self.question(&ToAgent::Lock(claim)).await? {
+        match self.query_agent(&ToAgent::Lock(claim)).await? {
             FromAgent::Locked(claimed) => Ok(claimed),
-            _ => Err(gone()),
+            _ => Err(agent_exited_error()),
         }
     }
 
     /// Starts sending heartbeats. The agent needs them to detect a lost connection, which cannot be
     /// reported to it.
-    pub(crate) fn beat(&self) {
+    pub(crate) fn start_heartbeats(&self) {
         let frames = self.frames.downgrade();
         tokio::spawn(async move {
             loop {
@@ -413,23 +424,23 @@ impl Agent {
 
     /// Returns the file lists of those of these packages that are installed on the host.
     pub(crate) async fn package_files(&self, names: Vec<String>) -> Result<Vec<PackageFiles>> {
-        match self.question(&ToAgent::FindPackageFiles(names)).await? {
+        match self.query_agent(&ToAgent::FindPackageFiles(names)).await? {
             FromAgent::PackageFiles(found) => Ok(found),
-            _ => Err(gone()),
+            _ => Err(agent_exited_error()),
         }
     }
 
     /// Sends a message other than a module request, and waits for the agent's reply.
-    async fn question(&self, message: &ToAgent) -> Result<FromAgent> {
-        self.send_question(message).await?.awaited().await
+    async fn query_agent(&self, message: &ToAgent) -> Result<FromAgent> {
+        self.send_query(message).await?.awaited().await
     }
 
     /// Sends a message other than a module request. Replies are matched to queries by order.
-    async fn send_question(&self, message: &ToAgent) -> Result<Reply> {
+    async fn send_query(&self, message: &ToAgent) -> Result<Reply> {
         let (reply, answer) = oneshot::channel();
         let frame = encode_frame(message)?;
         // Queries must be queued in the same order as their frames.
-        let permit = self.frames.reserve().await.map_err(|_| gone())?;
+        let permit = self.frames.reserve().await.map_err(|_| agent_exited_error())?;
         {
             let mut waiting = lock(&self.waiting);
             if let Some(end) = &waiting.end {
@@ -479,7 +490,7 @@ impl Agent {
     /// saves a round trip.
     pub(crate) async fn leave(&self) {
         let done = lock(&self.waiting).runs.is_empty();
-        self.end(if done && !self.is_here() { SSH_FLUSH_TIMEOUT } else { EXIT_TIMEOUT }).await;
+        self.end(if done && !self.is_local() { SSH_FLUSH_TIMEOUT } else { EXIT_TIMEOUT }).await;
     }
 
     /// Sends `Stop`, or closes the agent's stdin if requests are still running, and waits up to
@@ -497,19 +508,17 @@ impl Agent {
 pub fn unreadable_ledger(host: &str, why: &str) -> Box<Diagnostic> {
     let error =
         Diagnostic::new(Kind::Failed, format!("what was applied to {host} is not known: {why}"));
-    Box::new(
-        error.hint("the next apply keeps that file under another name and begins a new ledger"),
-    )
+    Box::new(error.hint("the next apply renames that file and starts a new ledger"))
 }
 
 /// Waits for the response to a request.
 pub(crate) async fn answered(answer: oneshot::Receiver<Result<Response>>) -> Result<Response> {
-    answer.await.unwrap_or_else(|_| Err(gone()))
+    answer.await.unwrap_or_else(|_| Err(agent_exited_error()))
 }
 
 /// Returns true if an agent sees the same file system as this process. In debug builds, tests can
 /// override this with `ENGINE_ASSUME_FAR`.
-fn is_here(tree: &str) -> bool {
+fn is_local(tree: &str) -> bool {
     tree == host::tree()
         && !(cfg!(debug_assertions) && std::env::var_os("ENGINE_ASSUME_FAR").is_some())
 }
@@ -525,7 +534,7 @@ fn encode_frame(message: &ToAgent) -> Result<Vec<u8>> {
 }
 
 /// Returns the error for an agent that has exited.
-fn gone() -> Box<Diagnostic> {
+fn agent_exited_error() -> Box<Diagnostic> {
     Box::new(Diagnostic::new(Kind::Unreachable, "the agent has ended"))
 }
 

@@ -64,24 +64,24 @@ pub(super) async fn frame(from: &mut (impl AsyncRead + Unpin)) -> io::Result<Opt
     messages::decode(&bytes).map(Some)
 }
 
-/// Streams content in chunks. If it exceeds `most` bytes, only its size is sent.
+/// Streams content in chunks. If it exceeds `max_bytes` bytes, only its size is sent.
 pub(super) fn send_content(
     contents: &Contents,
     hash: String,
-    most: u64,
+    max_bytes: u64,
     frames: &mpsc::Sender<Vec<u8>>,
     mut compression: Compression,
 ) {
     let send =
         |frame: io::Result<Vec<u8>>| frame.is_ok_and(|frame| frames.blocking_send(frame).is_ok());
     let failed = contents.reader(&hash).and_then(|(size, reader)| {
-        if size > most {
+        if size > max_bytes {
             send(messages::encode(&ToAgent::LargeBlob { hash: hash.clone(), size }));
             return Ok(());
         }
         let mut reader = BufReader::new(reader);
         loop {
-            let piece = compression.piece() as u64;
+            let piece = compression.chunk_size() as u64;
             let mut data = Vec::with_capacity(size.min(piece) as usize);
             let read =
                 reader.by_ref().take(piece).read_to_end(&mut data).and_then(|_| reader.fill_buf());

@@ -33,10 +33,10 @@ pub(crate) struct Host {
 }
 
 impl Host {
-    /// Creates a host that is not connected yet. `beside` is the same host over another connection,
+    /// Creates a host that is not connected yet. `same_host` is the same host over another connection,
     /// with which it shares the plan's overlay.
-    pub(crate) fn new(connection: Connection, beside: Option<&Host>) -> Host {
-        let planners = beside.map(|host| host.planners.clone()).unwrap_or_default();
+    pub(crate) fn new(connection: Connection, same_host: Option<&Host>) -> Host {
+        let planners = same_host.map(|host| host.planners.clone()).unwrap_or_default();
         Host {
             connection,
             transport: SharedOnce::default(),
@@ -66,33 +66,33 @@ impl Host {
                 format!("{}{REFUSED}", self.connection.host),
             )))
         } else {
-            self.agent(shared, self.other(user)).await
+            self.agent(shared, self.become_user(user)).await
         };
         let agent = match (agent, user) {
             (Err(error), Some(user)) if error.kind == Kind::NoUser && !request.live => {
-                let response = Box::pin(self.plan_for_user_to_come(&user.user, request))
+                let response = Box::pin(self.plan_for_future_user(&user.user, request))
                     .await
                     .unwrap_or(Err(error));
-                return Ok(PendingResponse::answered(response));
+                return Ok(PendingResponse::ready_response(response));
             }
             (Err(error), user)
                 if error.kind == Kind::Unreachable
                     && !request.live
                     && self.transport.present().is_none() =>
             {
-                return Box::pin(self.plan_for_login_to_come(shared, user, request, &error))
+                return Box::pin(self.plan_for_future_login(shared, user, request, &error))
                     .await
                     .unwrap_or(Err(error));
             }
             (agent, _) => agent?,
         };
-        shared.owed.note(&agent, &request.owes, false);
+        shared.pending_handlers.note(&agent, &request.owes, false);
         let answer = if request.live {
             agent.ask(request).await?
         } else {
             self.plan(&agent, request).await?
         };
-        Ok(PendingResponse { answer, here: agent.is_here() })
+        Ok(PendingResponse { answer, here: agent.is_local() })
     }
 
     /// Sends a request to every agent that still responds.
@@ -106,8 +106,8 @@ impl Host {
                 self.plan(&agent, request).await
             };
             pending.push(asked.map_or_else(
-                |error| PendingResponse::answered(Err(error)),
-                |answer| PendingResponse { answer, here: agent.is_here() },
+                |error| PendingResponse::ready_response(Err(error)),
+                |answer| PendingResponse { answer, here: agent.is_local() },
             ));
         }
         pending
@@ -115,28 +115,31 @@ impl Host {
 
     /// Stops a user's agents, because an account with running processes cannot be removed.
     async fn stop_agents_of_user(&self, name: &str) {
-        let is_theirs = |user: &Option<Become>| user.as_ref().is_some_and(|user| user.user == name);
-        let gone: Vec<Arc<SharedOnce<Arc<Agent>>>> = {
+        let is_this_user =
+            |user: &Option<Become>| user.as_ref().is_some_and(|user| user.user == name);
+        let removed_agents: Vec<Arc<SharedOnce<Arc<Agent>>>> = {
             let mut agents = self.agents();
             let users: Vec<Option<Become>> =
-                agents.keys().filter(|user| is_theirs(user)).cloned().collect();
+                agents.keys().filter(|user| is_this_user(user)).cloned().collect();
             users.iter().filter_map(|user| agents.remove(user)).collect()
         };
-        let agents: Vec<Arc<Agent>> = gone.iter().filter_map(|slot| slot.present()).collect();
+        let agents: Vec<Arc<Agent>> =
+            removed_agents.iter().filter_map(|slot| slot.present()).collect();
         futures::future::join_all(agents.iter().map(|agent| agent.stop())).await;
     }
 
-    /// Records the end of a run on all live agents; `well` means that it succeeded on all hosts.
+    /// Records the end of a run on all live agents; `succeeded` means that it succeeded on all hosts.
     /// Returns an error message for each agent that could not record it.
-    pub(crate) async fn close(&self, run: ledger::Run, well: bool) -> Vec<String> {
+    pub(crate) async fn close(&self, run: ledger::Run, succeeded: bool) -> Vec<String> {
         let agents = self.live_agents();
-        let closed =
-            futures::future::join_all(agents.iter().map(|agent| agent.close(run.clone(), well)))
-                .await;
-        let trouble = closed
+        let closed = futures::future::join_all(
+            agents.iter().map(|agent| agent.close(run.clone(), succeeded)),
+        )
+        .await;
+        let close_error = closed
             .into_iter()
             .filter_map(|closed| closed.unwrap_or_else(|error| Some(error.summary.clone())));
-        trouble.map(|why| format!("{}: {why}", self.connection.host)).collect()
+        close_error.map(|why| format!("{}: {why}", self.connection.host)).collect()
     }
 
     /// Makes the agents delete their resume data, because no host has anything to resume.
@@ -168,18 +171,21 @@ impl Host {
         user: Option<&Become>,
         run: ledger::Run,
     ) -> Result<Undeclared> {
-        self.agent(shared, self.other(user)).await?.undeclared(&self.connection.host, run).await
+        self.agent(shared, self.become_user(user))
+            .await?
+            .undeclared(&self.connection.host, run)
+            .await
     }
 
     /// Returns the ids of a project's runs that were interrupted on this host, as the agent of
     /// `user` sees them.
-    pub(crate) async fn broken(
+    pub(crate) async fn interrupted_runs(
         self: &Arc<Self>,
         shared: &Arc<Shared>,
         user: Option<&Become>,
         project: &str,
     ) -> Result<Vec<String>> {
-        self.agent(shared, self.other(user)).await?.broken(project).await
+        self.agent(shared, self.become_user(user)).await?.interrupted_runs(project).await
     }
 
     /// Returns the file lists of those of these packages that are installed, from any agent that
@@ -229,52 +235,57 @@ impl Host {
 
     /// Returns the state of the timed rollback `id` on the host. `disarm` cancels it, so that the
     /// changes stay.
-    pub(crate) async fn look_at_guard(
+    pub(crate) async fn rollback_state(
         self: &Arc<Self>,
         shared: &Arc<Shared>,
         user: Option<&Become>,
         id: &str,
         disarm: bool,
     ) -> Result<RollbackState> {
-        self.agent(shared, self.other(user)).await?.look_at_guard(id, disarm).await
+        self.agent(shared, self.become_user(user)).await?.rollback_state(id, disarm).await
     }
 
     /// Opens the SSH port in a firewall that the run `run` has enabled. Returns the port and the
     /// firewall if it opened one.
-    pub(crate) async fn let_in(
+    pub(crate) async fn open_ssh_port(
         self: &Arc<Self>,
         shared: &Arc<Shared>,
         user: Option<&Become>,
         run: &str,
     ) -> Result<Option<String>> {
-        self.agent(shared, self.other(user)).await?.let_in(run).await
+        self.agent(shared, self.become_user(user)).await?.open_ssh_port(run).await
     }
 
     /// Returns why the firewall would refuse new logins after the plan is applied, if it would.
-    pub(crate) async fn would_shut(
+    pub(crate) async fn firewall_lockout_reason(
         self: &Arc<Self>,
         shared: &Arc<Shared>,
         user: Option<&Become>,
     ) -> Result<Option<String>> {
-        self.agent(shared, self.other(user)).await?.would_shut().await
+        self.agent(shared, self.become_user(user)).await?.firewall_lockout_reason().await
     }
 
     /// Rolls back a run's changes to login access.
-    pub(crate) async fn put_back(
+    pub(crate) async fn roll_back_access(
         self: &Arc<Self>,
         shared: &Arc<Shared>,
         user: Option<&Become>,
         run: &str,
     ) -> Result<RollbackState> {
-        self.agent(shared, self.other(user)).await?.put_back(run).await
+        self.agent(shared, self.become_user(user)).await?.roll_back_access(run).await
     }
 
     /// Marks a failed step's result as final on the user's agent, if it is running, so that a
     /// resumed run does not repeat the step.
-    pub(crate) async fn stand(&self, user: Option<&Become>, step: Box<messages::Step>) {
-        let agent = self.agents().get(&self.other(user).cloned()).and_then(|slot| slot.present());
+    pub(crate) async fn mark_failure_final(
+        &self,
+        user: Option<&Become>,
+        step: Box<messages::Step>,
+    ) {
+        let agent =
+            self.agents().get(&self.become_user(user).cloned()).and_then(|slot| slot.present());
         if let Some(agent) = agent.filter(|agent| agent.alive()) {
-            agent.stand(step).await;
+            agent.mark_failure_final(step).await;
         }
     }
 
@@ -296,7 +307,7 @@ impl Host {
         project: &str,
         to: Option<&str>,
     ) -> Result<usize> {
-        self.agent(shared, self.other(user))
+        self.agent(shared, self.become_user(user))
             .await?
             .rename_project(project.into(), to.map(str::to_owned))
             .await
@@ -308,7 +319,7 @@ impl Host {
         shared: &Arc<Shared>,
         user: Option<&Become>,
     ) -> Result<HostLedger> {
-        self.agent(shared, self.other(user)).await?.ledger(&self.connection.host).await
+        self.agent(shared, self.become_user(user)).await?.ledger(&self.connection.host).await
     }
 
     /// Runs a command line without an agent.
@@ -319,10 +330,10 @@ impl Host {
         line: &str,
     ) -> Result<Output> {
         let transport = {
-            let _turn = shared.connecting.acquire().await.map_err(closed)?;
+            let _turn = shared.connecting.acquire().await.map_err(semaphore_closed_error)?;
             self.transport(shared).await?
         };
-        raw::run(&self.connection.host, &transport, self.other(user), line).await
+        raw::run(&self.connection.host, &transport, self.become_user(user), line).await
     }
 
     /// Prevents all agents from starting requests that were pipelined ahead of their turn.
@@ -343,10 +354,10 @@ impl Host {
     }
 
     async fn take_agents(&self) -> Vec<Arc<Agent>> {
-        let gone: Vec<Arc<Agent>> =
+        let removed_agents: Vec<Arc<Agent>> =
             self.agents().drain().filter_map(|(_, slot)| slot.present()).collect();
-        self.planners.forget(&gone).await;
-        gone
+        self.planners.forget(&removed_agents).await;
+        removed_agents
     }
 
     /// Returns the agents that were started.
@@ -381,7 +392,7 @@ impl Host {
         agent: &Arc<Agent>,
         request: Box<Request>,
     ) -> Result<oneshot::Receiver<Result<Response>>> {
-        let _turn = self.planners.hand_over(agent).await?;
+        let _turn = self.planners.make_planner(agent).await?;
         agent.ask(request).await
     }
 
@@ -398,19 +409,19 @@ impl Host {
         {
             return Box::pin(live_alternative.send_to_planner(shared, user, message)).await;
         }
-        let agent = self.agent(shared, self.other(user)).await?;
-        let _turn = self.planners.hand_over(&agent).await?;
+        let agent = self.agent(shared, self.become_user(user)).await?;
+        let _turn = self.planners.make_planner(&agent).await?;
         agent.send(&message).await
     }
 
     /// Returns the `become` user, or `None` if it is the login user.
-    fn other<'a>(&self, user: Option<&'a Become>) -> Option<&'a Become> {
+    fn become_user<'a>(&self, user: Option<&'a Become>) -> Option<&'a Become> {
         let login = match &self.connection.kind {
             ConnectionKind::Ssh(ssh) | ConnectionKind::SshClient(_, ssh) => ssh.user.clone(),
             ConnectionKind::Inside(inside) => inside.user.clone(),
             ConnectionKind::Socket(listening) => Some(listening.user.clone()),
             ConnectionKind::Bus(outward) => Some(outward.user.clone()),
-            ConnectionKind::Local => own_name(),
+            ConnectionKind::Local => current_user_name(),
         };
         user.filter(|user| login.as_ref() != Some(&user.user))
     }
@@ -425,13 +436,13 @@ impl Host {
                 shared.timings.note(&host.connection.host, Step::Connection, opening).await
             }
         };
-        let transport = self.transport.obtain(|_| true, open).await?;
+        let transport = self.transport.get_or_create(|_| true, open).await?;
         if transport.alive().await {
             return Ok(transport);
         }
         tracing::debug!(host = self.name(), "the connection is dead; reconnecting");
         self.transport.clear();
-        self.transport.obtain(|_| true, open).await
+        self.transport.get_or_create(|_| true, open).await
     }
 
     /// Returns the live agent of a `become` user, or of the login user for `None`, and starts one
@@ -446,7 +457,7 @@ impl Host {
             let (host, shared, user) = (self.clone(), shared.clone(), user.cloned());
             async move { host.start(&shared, user.as_ref()).await }
         };
-        slot.obtain(|agent| agent.alive(), start).await
+        slot.get_or_create(|agent| agent.alive(), start).await
     }
 
     /// Starts an agent for a user, reconnecting if the transport turns out to be dead, and takes
@@ -459,7 +470,7 @@ impl Host {
     ) -> Result<Arc<Agent>> {
         // Hold one permit for both steps: ssh closes a connection that is idle for a minute, and
         // logging in to many hosts can take that long.
-        let _turn = shared.connecting.acquire().await.map_err(closed)?;
+        let _turn = shared.connecting.acquire().await.map_err(semaphore_closed_error)?;
         let transport = self.transport(shared).await?;
         let started = match self.start_via(&transport, shared, user).await {
             Err(StartError::NoChannel(error)) => {
@@ -476,7 +487,7 @@ impl Host {
                     &self.connection.host,
                     &transport,
                     &shared.program,
-                    self.other(Some(&root)),
+                    self.become_user(Some(&root)),
                 )
                 .await
                 .is_err()
@@ -485,7 +496,7 @@ impl Host {
                 }
                 self.start_via(&transport, shared, user).await?
             }
-            Err(_) if self.idle() && !transport.alive().await => {
+            Err(_) if self.has_no_agents() && !transport.alive().await => {
                 self.shut().await;
                 let transport = self.transport(shared).await?;
                 self.start_via(&transport, shared, user).await?
@@ -502,11 +513,11 @@ impl Host {
             return Ok(same);
         }
         let agent = Arc::new(started);
-        let owed = match shared.claimant() {
+        let pending_handlers = match shared.claimant() {
             Some(claimant) => {
-                let owed = claimant.take(&self.connection.host, &agent).await?;
-                agent.ask_names().await;
-                owed
+                let pending_handlers = claimant.take(&self.connection.host, &agent).await?;
+                agent.request_ledger_names().await;
+                pending_handlers
             }
             None => agent.owed.clone(),
         };
@@ -517,7 +528,7 @@ impl Host {
             .notices
             .iter()
             .for_each(|notice| shared.emit_warning(format!("{}: {notice}", self.connection.host)));
-        shared.owed.note(&agent, &owed, true);
+        shared.pending_handlers.note(&agent, &pending_handlers, true);
         Ok(agent)
     }
 
@@ -564,15 +575,15 @@ impl Host {
             let claim = claimant.as_deref().map(|claimant| &claimant.claim);
             let started = bootstrap::start(host, transport, &shared.program, user, claim).await?;
             tokio::select! {
-                greeted = Agent::greet(host, started, shared.contents.clone(), shared.packages.clone(), shared.callbacks.clone()) => Ok(greeted?),
-                () = transport.silence() => Err(StartError::Other(Box::new(lost(host).note("it answers no more")))),
+                greeted = Agent::wait_until_ready(host, started, shared.contents.clone(), shared.packages.clone(), shared.callbacks.clone()) => Ok(greeted?),
+                () = transport.silence() => Err(StartError::Other(Box::new(lost(host).note("the host stopped responding")))),
             }
         };
         shared.timings.note(host, Step::Agent, starting).await
     }
 
     /// Returns true if no agent runs.
-    fn idle(&self) -> bool {
+    fn has_no_agents(&self) -> bool {
         !self.agents().values().filter_map(|slot| slot.present()).any(|agent| agent.alive())
     }
 
@@ -590,7 +601,7 @@ pub struct PendingResponse {
 
 impl PendingResponse {
     /// Returns a pending response that already has its result.
-    fn answered(response: Result<Response>) -> PendingResponse {
+    fn ready_response(response: Result<Response>) -> PendingResponse {
         let (reply, answer) = oneshot::channel();
         // The receiver is still in scope, so this cannot fail.
         let _ = reply.send(response);
@@ -630,12 +641,12 @@ fn removed_user(request: &Request) -> Option<String> {
 }
 
 /// Returns the error for a closed semaphore of connections.
-fn closed(_: tokio::sync::AcquireError) -> Box<Diagnostic> {
+fn semaphore_closed_error(_: tokio::sync::AcquireError) -> Box<Diagnostic> {
     Box::new(Diagnostic::new(Kind::System, "connections are closed"))
 }
 
 /// Returns the name of the user that this process runs as.
-pub(crate) fn own_name() -> Option<String> {
+pub(crate) fn current_user_name() -> Option<String> {
     static NAME: OnceLock<Option<String>> = OnceLock::new();
     let find = || {
         let own = rustix::process::geteuid().as_raw().to_string();

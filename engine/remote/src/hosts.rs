@@ -11,7 +11,7 @@ pub(super) struct Hosts(HashMap<String, Vec<Arc<Host>>>);
 
 impl Hosts {
     /// Returns the host for a connection, creating it on first use.
-    pub(super) fn over(&mut self, connection: &Connection) -> Arc<Host> {
+    pub(super) fn get_or_create(&mut self, connection: &Connection) -> Arc<Host> {
         let named = self.named(&connection.host);
         if let Some(host) = named.iter().find(|host| host.connection() == connection) {
             return host.clone();

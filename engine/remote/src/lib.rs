@@ -40,8 +40,8 @@ use agent::later_packages::LaterPackages;
 use agent::{Agent, Callbacks};
 use host::Host;
 pub use host::PendingResponse;
+pub(crate) use host::current_user_name;
 pub use host::ends_agents;
-pub(crate) use host::own_name;
 use hosts::Hosts;
 use language::diagnostic::{Diagnostic, Result};
 use package_files::PackageLists;
@@ -74,7 +74,7 @@ pub(crate) struct Shared {
     contents: Arc<Contents>,
     program: Program,
     connecting: Semaphore,
-    owed: PendingHandlers,
+    pending_handlers: PendingHandlers,
     timings: Timings,
     /// The run that locks and changes hosts; `None` if hosts are only read.
     claimant: Mutex<Option<Arc<LockingRun>>>,
@@ -135,7 +135,7 @@ impl Remotes {
                 contents,
                 program,
                 connecting: Semaphore::new(MAX_CONCURRENT_CONNECTS),
-                owed: PendingHandlers::default(),
+                pending_handlers: PendingHandlers::default(),
                 timings: Timings::default(),
                 claimant: Mutex::default(),
                 resumed: Mutex::default(),
@@ -155,7 +155,7 @@ impl Remotes {
     /// `None` they take no lock. Also forgets pending handlers and the resumed run.
     pub fn claim(&self, claimant: Option<LockingRun>) {
         // Handlers that were pending during the plan may have run since.
-        self.shared.owed.forget();
+        self.shared.pending_handlers.forget();
         *self.shared.resumed.lock().unwrap_or_else(PoisonError::into_inner) = None;
         *self.shared.claimant.lock().unwrap_or_else(PoisonError::into_inner) =
             claimant.map(Arc::new);
@@ -248,45 +248,46 @@ impl Remotes {
     /// Takes the handlers that earlier runs notified but did not run for a play on a host, as the
     /// agents started so far report; each is returned once. Those of the run `but` stay pending.
     pub fn take_owed(&self, host: &str, play: &str, but: Option<&str>) -> Vec<PendingHandler> {
-        self.shared.owed.take(host, play, but)
+        self.shared.pending_handlers.take(host, play, but)
     }
     /// Clears on a host the pending handlers of a play that this run notified or took over, and
     /// those of the run `resumed`, except those named in `left`.
     pub async fn settle(&self, host: &str, play: &str, left: &[String], resumed: Option<&str>) {
-        for (agent, done) in self.shared.owed.settle(host, play, left, resumed) {
+        for (agent, done) in self.shared.pending_handlers.settle(host, play, left, resumed) {
             agent.settle(done).await;
         }
     }
     /// Clears on a host the pending handlers with these names that this run has recorded.
     pub async fn withdraw(&self, host: &str, play: &str, names: &[String]) {
-        for (agent, done) in self.shared.owed.withdraw(host, play, names) {
+        for (agent, done) in self.shared.pending_handlers.withdraw(host, play, names) {
             agent.settle(done).await;
         }
     }
     /// Records on a host that the handlers of these names have run, whichever run notified them.
     pub async fn handled(&self, host: &str, play: &str, names: &[String]) {
-        for (agent, done) in self.shared.owed.handled(host, play, names) {
+        for (agent, done) in self.shared.pending_handlers.handled(host, play, names) {
             agent.settle(done).await;
         }
     }
-    /// Records the end of a run on every agent; `well` means that it succeeded on all hosts.
+    /// Records the end of a run on every agent; `succeeded` means that it succeeded on all hosts.
     /// Returns an error message for each agent that could not record it. If everything succeeded,
     /// the resume data is deleted.
-    pub async fn write_down(&self, run: &ledger::Run, well: bool) -> Vec<String> {
+    pub async fn write_down(&self, run: &ledger::Run, succeeded: bool) -> Vec<String> {
         let hosts = self.hosts().all();
         let mut own: HashMap<&str, Vec<HostRun>> = HashMap::default();
         run.hosts.iter().for_each(|host| own.entry(&host.host).or_default().push(host.clone()));
         let close = |host: &Arc<Host>| {
             let (host, run) =
                 (host.clone(), with_hosts(run, own.get(host.name()).cloned().unwrap_or_default()));
-            async move { host.close(run, well).await }
+            async move { host.close(run, succeeded).await }
         };
         let closed = futures::future::join_all(hosts.iter().map(close)).await;
-        let troubles: Vec<String> = closed.into_iter().flatten().collect();
-        if well && troubles.is_empty() && hosts.iter().all(|host| host.all_agents_alive()) {
+        let close_errors: Vec<String> = closed.into_iter().flatten().collect();
+        if succeeded && close_errors.is_empty() && hosts.iter().all(|host| host.all_agents_alive())
+        {
             futures::future::join_all(hosts.iter().map(|host| host.forget())).await;
         }
-        troubles
+        close_errors
     }
     /// Returns the ids of a project's runs that were interrupted on a host, as the agent of `user`
     /// sees them.
@@ -299,7 +300,7 @@ impl Remotes {
         user: Option<&Become>,
         project: &str,
     ) -> Result<Vec<String>> {
-        self.host(connection).broken(&self.shared, user, project).await
+        self.host(connection).interrupted_runs(&self.shared, user, project).await
     }
     /// Records on a host that a run applies a saved plan. If another run has applied it already,
     /// returns when and by whom.
@@ -376,7 +377,7 @@ impl Remotes {
         id: &str,
         disarm: bool,
     ) -> Result<RollbackState> {
-        self.host(connection).look_at_guard(&self.shared, user, id, disarm).await
+        self.host(connection).rollback_state(&self.shared, user, id, disarm).await
     }
     /// Opens the SSH port in a firewall that the run `run` has enabled. Returns the port and the
     /// firewall if it opened one.
@@ -389,7 +390,7 @@ impl Remotes {
         user: Option<&Become>,
         run: &str,
     ) -> Result<Option<String>> {
-        self.host(connection).let_in(&self.shared, user, run).await
+        self.host(connection).open_ssh_port(&self.shared, user, run).await
     }
     /// Returns why a host's firewall would refuse new logins after the plan is applied, if it
     /// would.
@@ -401,7 +402,7 @@ impl Remotes {
         connection: &Connection,
         user: Option<&Become>,
     ) -> Result<Option<String>> {
-        self.host(connection).would_shut(&self.shared, user).await
+        self.host(connection).firewall_lockout_reason(&self.shared, user).await
     }
     /// Rolls back a run's changes to login access on a host.
     ///
@@ -413,7 +414,7 @@ impl Remotes {
         user: Option<&Become>,
         run: &str,
     ) -> Result<RollbackState> {
-        self.host(connection).put_back(&self.shared, user, run).await
+        self.host(connection).roll_back_access(&self.shared, user, run).await
     }
     /// Records on a host that the result of a failed step is final, so that a resumed run does not
     /// repeat it.
@@ -423,7 +424,7 @@ impl Remotes {
         user: Option<&Become>,
         step: Box<messages::Step>,
     ) {
-        self.host(connection).stand(user, step).await;
+        self.host(connection).mark_failure_final(user, step).await;
     }
     /// Returns each pair of connection and `become` user that has a live agent on a host; `None`
     /// stands for the login user.
@@ -462,7 +463,7 @@ impl Remotes {
     pub async fn take_ledger_names(&self, host: &str) -> Option<Vec<ledger::Name>> {
         let mut names = Vec::new();
         for agent in self.live_agents(host) {
-            names.extend(agent.take_names().await?);
+            names.extend(agent.take_ledger_names().await?);
         }
         Some(names)
     }
@@ -510,7 +511,7 @@ impl Remotes {
         hosts.iter().flat_map(|host| host.live_agents()).collect()
     }
     fn host(&self, connection: &Connection) -> Arc<Host> {
-        self.hosts().over(connection)
+        self.hosts().get_or_create(connection)
     }
     fn hosts(&self) -> MutexGuard<'_, Hosts> {
         self.shared.hosts()

@@ -40,9 +40,12 @@ impl PackageLists {
             .or_default()
             .clone();
         let shared = self.shared.clone();
-        slot.obtain(|_| true, || async move { Ok(Arc::new(ask_hosts(&shared, names).await)) })
-            .await
-            .unwrap_or_default()
+        slot.get_or_create(
+            |_| true,
+            || async move { Ok(Arc::new(ask_hosts(&shared, names).await)) },
+        )
+        .await
+        .unwrap_or_default()
     }
 }
 

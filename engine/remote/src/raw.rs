@@ -23,7 +23,7 @@ pub(crate) async fn run(
         |escalation| escalation.wrap(&format!("echo {MARK}; {line}")),
     );
     let Channel { stdin, mut stdout, stderr, ending } = transport.start(host, &script).await?;
-    let said = Tail::follow(stderr, usize::MAX);
+    let stderr_tail = Tail::follow(stderr, usize::MAX);
     // The command gets no input; stdin stays open only for a password.
     let mut stdin = escalation.as_ref().is_some_and(Escalation::has_password).then_some(stdin);
     let mut out = Vec::new();
@@ -32,10 +32,10 @@ pub(crate) async fn run(
         loop {
             tokio::select! {
                 _ = &mut reading => break,
-                prompted = escalation::prompted(escalation.as_mut(), &said) => {
+                prompted = escalation::wait_for_prompt(escalation.as_mut(), &stderr_tail) => {
                     let prompted = prompted?;
                     if let Some(mut stdin) = stdin.take() {
-                        prompted.give(&mut stdin).await;
+                        prompted.write_password(&mut stdin).await;
                         let _ = stdin.shutdown().await;
                     }
                 }
@@ -44,22 +44,24 @@ pub(crate) async fn run(
     }
     drop(stdin);
     let code = ending.await;
-    said.end().await;
+    stderr_tail.end().await;
     if code == 255 && !transport.alive().await {
-        return Err(Box::new(said.last_lines().into_iter().fold(lost(host), Diagnostic::note)));
+        return Err(Box::new(
+            stderr_tail.last_lines().into_iter().fold(lost(host), Diagnostic::note),
+        ));
     }
     let Some(escalation) = escalation else {
-        return Ok(Output { code, stdout: out, stderr: said.bytes(), ..Output::default() });
+        return Ok(Output { code, stdout: out, stderr: stderr_tail.bytes(), ..Output::default() });
     };
-    match after_mark(&out) {
+    match output_after_marker(&out) {
         Some(stdout) => Ok(Output {
             code,
             stdout,
-            stderr: escalation.without_prompt(said.bytes()),
+            stderr: escalation.without_prompt(stderr_tail.bytes()),
             ..Output::default()
         }),
-        None => Err(Box::new(escalation.refused(
-            &said.text(),
+        None => Err(Box::new(escalation.escalation_error(
+            &stderr_tail.text(),
             last_lines(&String::from_utf8_lossy(&out)),
             code,
         ))),
@@ -68,7 +70,7 @@ pub(crate) async fn run(
 
 /// Returns the output after the marker that shows that privilege escalation succeeded; `None` if
 /// there is no marker.
-fn after_mark(out: &[u8]) -> Option<Vec<u8>> {
+fn output_after_marker(out: &[u8]) -> Option<Vec<u8>> {
     let mark = format!("{}\n", MARK.trim_end());
     let at = out.windows(mark.len()).position(|part| part == mark.as_bytes())?;
     Some(out[at + mark.len()..].to_vec())

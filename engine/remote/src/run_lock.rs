@@ -41,7 +41,9 @@ impl ResumedRun {
     /// # Errors
     /// The run has finished in the meantime, so there is nothing to resume.
     pub(super) async fn recheck_interrupted(&self, host: &str, login: &Agent) -> Result<()> {
-        if !self.hosts.contains(host) || login.broken(&self.project).await?.contains(&self.run) {
+        if !self.hosts.contains(host)
+            || login.interrupted_runs(&self.project).await?.contains(&self.run)
+        {
             return Ok(());
         }
         let error = Diagnostic::new(
@@ -50,7 +52,7 @@ impl ResumedRun {
         );
         Err(Box::new(
             error
-                .note("nothing was changed for this one")
+                .note("this run changed nothing on the host")
                 .hint("omit `--resume` to run all tasks again"),
         ))
     }
@@ -63,7 +65,7 @@ pub fn somebody() -> String {
         .find_map(|name| std::env::var(name).ok())
         .filter(|user| !user.is_empty());
     let user = user
-        .or_else(super::own_name)
+        .or_else(super::current_user_name)
         .unwrap_or_else(|| rustix::process::geteuid().as_raw().to_string());
     format!("{user}@{}", rustix::system::uname().nodename().to_string_lossy())
 }
@@ -75,11 +77,17 @@ impl LockingRun {
         let began = Instant::now();
         let (mut last_reported, mut claimed) = (None, agent.claimed.clone());
         loop {
-            let LockAnswer { holder, trouble, doing, owed, notices } = match claimed.take() {
+            let LockAnswer {
+                holder,
+                trouble: lock_error,
+                doing: running_program,
+                owed: pending_handlers,
+                notices,
+            } = match claimed.take() {
                 Some(claimed) => claimed,
                 None => agent.lock(self.claim.clone()).await?,
             };
-            if let Some(why) = trouble {
+            if let Some(why) = lock_error {
                 (self.tell)(Diagnostic::input(format!(
                     "{host}: other runs will not wait for this one: {why}"
                 )));
@@ -88,35 +96,35 @@ impl LockingRun {
                 .into_iter()
                 .for_each(|notice| (self.tell)(Diagnostic::input(format!("{host}: {notice}"))));
             let Some(holder) = holder else {
-                agent.beat();
-                return Ok(owed);
+                agent.start_heartbeats();
+                return Ok(pending_handlers);
             };
             let RunIdentity { project, by, since, .. } = &holder;
             // A timeout of zero never waits, even for leftover processes.
-            let patience = self.patience.max(
-                doing
+            let timeout = self.patience.max(
+                running_program
                     .as_ref()
                     .filter(|_| !self.patience.is_zero())
                     .map_or(Duration::ZERO, |_| LEFTOVER_PROCESS_TIMEOUT),
             );
-            let left = patience.saturating_sub(began.elapsed());
-            let what = doing
+            let left = timeout.saturating_sub(began.elapsed());
+            let what = running_program
                 .map(|program| {
                     format!(": `{program}` is still running, although that run has ended")
                 })
                 .unwrap_or_default();
             if left.is_zero() {
-                let waited = if patience.is_zero() {
+                let waited = if timeout.is_zero() {
                     String::new()
                 } else {
-                    format!(" after {} s", patience.as_secs())
+                    format!(" after {} s", timeout.as_secs())
                 };
                 let error = Diagnostic::new(
                     Kind::Unreachable,
                     format!("{host} is still being changed by {by}, since {since}{waited}{what}"),
                 );
                 let error = error.note(format!(
-                    "by a run of the project {project}; nothing was changed for this one"
+                    "by a run of the project {project}; this run changed nothing on the host"
                 ));
                 return Err(Box::new(error.hint(
                     "`--lock-timeout SECONDS` waits longer; a killed run does not keep the lock",
@@ -125,7 +133,7 @@ impl LockingRun {
             let now = Some((holder.clone(), what.clone()));
             if last_reported != now {
                 (self.tell)(Diagnostic::input(format!(
-                    "waiting for {host}: {by} changes it since {since} (project {project}){what}"
+                    "waiting for {host}: {by} has been changing it since {since} (project {project}){what}"
                 )));
                 last_reported = now;
             }

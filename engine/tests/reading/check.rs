@@ -179,8 +179,8 @@ fn modules_of_others_are_no_findings_where_they_are_found() {
       --> roles/a/tasks/main.yml:8:3
        8 | - nowhere: {}
          |   ^^^^^^^
-    hint: `engine modules` lists all there are
-    hint: others are found in `library` beside the playbook or role, in collections, and in an ansible-core installed here
+    hint: run `engine modules` to list the available modules
+    hint: other modules are looked up in `library` next to the playbook or role, in collections, and in a locally installed ansible-core
 
     8 tasks in 2 files: 0 errors, 2 warnings
     ");

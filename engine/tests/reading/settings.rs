@@ -231,7 +231,7 @@ fn groups_and_scripts_of_inventories_are_as_the_configuration_says() {
     assert!(list(("ANSIBLE_TRANSFORM_INVALID_GROUP_CHARS", "silently")).contains("\"eu_west\""));
     assert!(list(("ANSIBLE_INVENTORY_ENABLED", "script,yaml")).contains("\"eu-west\""));
     let refused = list(("ANSIBLE_INVENTORY_ENABLED", "yaml"));
-    assert!(refused.contains("`enable_plugins` names no `script`"), "{refused}");
+    assert!(refused.contains("`enable_plugins` does not list `script`"), "{refused}");
 }
 
 #[test]

@@ -28,9 +28,9 @@ impl AskpassServer {
         let listener = UnixListener::bind(&socket)?;
         let own = rustix::process::getuid().as_raw();
         let serving = tokio::spawn(async move {
-            while let Ok((mut asking, _)) = listener.accept().await {
-                if asking.peer_cred().is_ok_and(|peer| peer.uid() == own) {
-                    let _ = asking.write_all(password.as_bytes()).await;
+            while let Ok((mut helper_stream, _)) = listener.accept().await {
+                if helper_stream.peer_cred().is_ok_and(|peer| peer.uid() == own) {
+                    let _ = helper_stream.write_all(password.as_bytes()).await;
                 }
             }
         });

@@ -20,19 +20,20 @@ static ORIGINAL_FILE_LIMIT: OnceLock<Rlimit> = OnceLock::new();
 /// Raises this process's limit of open files to what connections to `hosts` hosts need, as far as
 /// the hard limit allows.
 pub fn make_room(hosts: usize) {
-    let (usual, needed) =
+    let (original_limit, needed) =
         (getrlimit(Resource::Nofile), hosts as u64 * OPEN_FILE_BUDGET.0 + OPEN_FILE_BUDGET.1);
-    if usual.current.is_some_and(|current| current < needed) {
-        let current = Some(usual.maximum.map_or(needed, |most| most.min(needed)));
+    if original_limit.current.is_some_and(|current| current < needed) {
+        let current =
+            Some(original_limit.maximum.map_or(needed, |hard_limit| hard_limit.min(needed)));
         // If this fails, the connection that exceeds the limit reports the error.
-        let _ = setrlimit(Resource::Nofile, Rlimit { current, ..usual });
-        let _ = ORIGINAL_FILE_LIMIT.set(usual);
+        let _ = setrlimit(Resource::Nofile, Rlimit { current, ..original_limit });
+        let _ = ORIGINAL_FILE_LIMIT.set(original_limit);
     }
 }
 
 /// Sets another process's open file limit.
 #[cfg(target_os = "linux")]
-fn limit_files(process: u32, limit: Rlimit) {
+fn set_open_file_limit(process: u32, limit: Rlimit) {
     let pid = i32::try_from(process).ok().and_then(rustix::process::Pid::from_raw);
     // The process may have exited already.
     let _ = pid.map(|pid| rustix::process::prlimit(Some(pid), Resource::Nofile, limit));
@@ -41,7 +42,7 @@ fn limit_files(process: u32, limit: Rlimit) {
 /// Does nothing: outside Linux, a process cannot set another's limit of open files, so children
 /// inherit this one's.
 #[cfg(not(target_os = "linux"))]
-fn limit_files(_process: u32, _limit: Rlimit) {}
+fn set_open_file_limit(_process: u32, _limit: Rlimit) {}
 
 /// A process's exit code: 128 + the signal number if it was killed, or 255 if the connection was
 /// lost.
@@ -72,21 +73,21 @@ impl Channel {
             .stderr(Stdio::piped())
             .process_group(0);
         let mut child = command.spawn()?;
-        if let (Some(usual), Some(id)) = (ORIGINAL_FILE_LIMIT.get(), child.id()) {
-            limit_files(id, *usual);
+        if let (Some(original_limit), Some(id)) = (ORIGINAL_FILE_LIMIT.get(), child.id()) {
+            set_open_file_limit(id, *original_limit);
         }
         let missing = || std::io::Error::other("a pipe is missing");
         Ok(Channel {
             stdin: Box::new(child.stdin.take().ok_or_else(missing)?),
             stdout: Box::new(child.stdout.take().ok_or_else(missing)?),
             stderr: Box::new(child.stderr.take().ok_or_else(missing)?),
-            ending: Box::pin(async move { child.wait().await.map_or(255, code) }),
+            ending: Box::pin(async move { child.wait().await.map_or(255, shell_exit_code) }),
         })
     }
 }
 
 /// Converts an exit status to an exit code, as a shell does.
-fn code(status: std::process::ExitStatus) -> i32 {
+fn shell_exit_code(status: std::process::ExitStatus) -> i32 {
     use std::os::unix::process::ExitStatusExt;
     status.code().or_else(|| status.signal().map(|signal| 128 + signal)).unwrap_or(255)
 }

@@ -26,8 +26,8 @@ pub(super) async fn preferred(args: &[String]) -> Option<&'static str> {
         return None;
     }
     let find = async || {
-        if has_aes_instructions() && !is_configured(&files()) {
-            order(&known().await)
+        if has_aes_instructions() && !is_configured(&config_files()) {
+            ordered_ciphers(&supported_ciphers().await)
         } else {
             None
         }
@@ -46,14 +46,14 @@ fn has_aes_instructions() -> bool {
 }
 
 /// Returns the ciphers that the installed ssh supports.
-async fn known() -> String {
+async fn supported_ciphers() -> String {
     let asked = tokio::process::Command::new("ssh").args(["-Q", "cipher"]).output().await;
     asked.map(|output| String::from_utf8_lossy(&output.stdout).into_owned()).unwrap_or_default()
 }
 
 /// Returns the ciphers of `CIPHER_ORDER` that ssh lists in `known`, joined by commas, or `None` if
 /// it lacks the first one.
-fn order(known: &str) -> Option<String> {
+fn ordered_ciphers(known: &str) -> Option<String> {
     let usable: Vec<&str> = CIPHER_ORDER
         .into_iter()
         .filter(|cipher| known.lines().any(|line| line == *cipher))
@@ -62,26 +62,26 @@ fn order(known: &str) -> Option<String> {
 }
 
 /// Returns the configuration files that ssh reads by default.
-fn files() -> Vec<PathBuf> {
+fn config_files() -> Vec<PathBuf> {
     let own = std::env::home_dir().map(|home| home.join(".ssh/config"));
-    let beside = std::fs::read_dir(SYSTEM_CONFIG_DIR)
+    let drop_in_files = std::fs::read_dir(SYSTEM_CONFIG_DIR)
         .into_iter()
         .flatten()
         .flatten()
         .map(|entry| entry.path());
-    own.into_iter().chain([PathBuf::from("/etc/ssh/ssh_config")]).chain(beside).collect()
+    own.into_iter().chain([PathBuf::from("/etc/ssh/ssh_config")]).chain(drop_in_files).collect()
 }
 
 /// Returns true if one of these ssh configuration files sets `Ciphers`, or includes further files
 /// that may.
 fn is_configured(files: &[PathBuf]) -> bool {
-    let says = |line: &str| {
+    let is_match = |line: &str| {
         let line = line.trim_start().to_ascii_lowercase();
         line.starts_with("ciphers")
             || line.starts_with("include") && !line.contains(SYSTEM_CONFIG_DIR)
     };
     files.iter().any(|file| {
-        std::fs::read(file).is_ok_and(|text| String::from_utf8_lossy(&text).lines().any(says))
+        std::fs::read(file).is_ok_and(|text| String::from_utf8_lossy(&text).lines().any(is_match))
     })
 }
 
@@ -93,11 +93,11 @@ mod tests {
     fn aes_comes_first_where_ssh_has_it() {
         let all = "3des-cbc\naes128-ctr\naes256-ctr\naes128-gcm@openssh.com\nchacha20-poly1305@openssh.com\n";
         assert_eq!(
-            order(all).as_deref(),
+            ordered_ciphers(all).as_deref(),
             Some("aes128-gcm@openssh.com,chacha20-poly1305@openssh.com,aes128-ctr,aes256-ctr")
         );
-        assert_eq!(order("aes128-ctr\nchacha20-poly1305@openssh.com\n"), None);
-        assert_eq!(order(""), None);
+        assert_eq!(ordered_ciphers("aes128-ctr\nchacha20-poly1305@openssh.com\n"), None);
+        assert_eq!(ordered_ciphers(""), None);
     }
 
     #[test]

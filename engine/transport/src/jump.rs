@@ -68,7 +68,7 @@ impl Jump {
     }
 
     /// Returns the shell command that starts a control master to the jump host at `socket`.
-    fn opening(&self, socket: &Path) -> String {
+    fn master_command(&self, socket: &Path) -> String {
         let socket = quote(&socket.to_string_lossy());
         format!(
             "exec {} -M -N -f -S {socket} -o ControlPersist=60s -o BatchMode=yes{}",
@@ -78,7 +78,7 @@ impl Jump {
 
     /// Returns `args` with the jump option replaced by a `ProxyCommand` that uses the control
     /// master at `socket`.
-    fn shared(&self, args: &[String], socket: &Path) -> Vec<String> {
+    fn args_via_master(&self, args: &[String], socket: &Path) -> Vec<String> {
         let socket = quote(&socket.to_string_lossy()).replace('%', "%%");
         let command =
             format!("ProxyCommand={} -S {socket} -o ControlMaster=no{}", self.program, self.rest);
@@ -200,7 +200,7 @@ pub(super) async fn share(
         let _ = std::fs::remove_file(&socket);
         let mut command = tokio::process::Command::new("sh");
         command
-            .args(["-c", &jump.opening(&socket)])
+            .args(["-c", &jump.master_command(&socket)])
             .stdin(Stdio::null())
             .stdout(Stdio::null())
             .stderr(Stdio::null())
@@ -212,7 +212,7 @@ pub(super) async fn share(
             return None;
         }
     }
-    Some(jump.shared(&args, &socket))
+    Some(jump.args_via_master(&args, &socket))
 }
 
 /// Returns true if an ssh control master responds at `socket` within five seconds.
@@ -231,7 +231,10 @@ mod tests {
         let found = |line: &str| {
             let args = super::super::split_args(line).unwrap();
             Jump::find(&args, "ssh").map(|jump| {
-                (jump.opening(Path::new("/s")), jump.shared(&args, Path::new("/s")).join(" "))
+                (
+                    jump.master_command(Path::new("/s")),
+                    jump.args_via_master(&args, Path::new("/s")).join(" "),
+                )
             })
         };
         let opens = |words: &str| {

@@ -172,12 +172,13 @@ pub struct Become {
 /// Kind `Input` if the name is empty, starts with `-`, or contains whitespace, control characters
 /// or shell syntax.
 pub fn refuse_option_like(name: &str) -> Result<()> {
-    let odd = |c: char| c.is_whitespace() || c.is_control() || "'\"`$\\;&|<>(){}".contains(c);
+    let is_forbidden =
+        |c: char| c.is_whitespace() || c.is_control() || "'\"`$\\;&|<>(){}".contains(c);
     let why = if name.is_empty() {
         "it is empty".to_owned()
     } else if name.starts_with('-') {
         "ssh would read it as an option".to_owned()
-    } else if let Some(c) = name.chars().find(|c| odd(*c)) {
+    } else if let Some(c) = name.chars().find(|c| is_forbidden(*c)) {
         format!("it contains {c:?}")
     } else {
         return Ok(());
@@ -195,14 +196,14 @@ pub fn refuse_option_like(name: &str) -> Result<()> {
 /// Kind `Input` if the name is empty, starts with `-`, or contains characters that ssh itself
 /// rejects in names that it passes to a shell.
 pub fn refuse_user(name: &str) -> Result<()> {
-    let odd = |c: char| c.is_control() || "'\"`;&<>|(){}".contains(c);
+    let is_forbidden = |c: char| c.is_control() || "'\"`;&<>|(){}".contains(c);
     let why = if name.is_empty() {
         "it is empty".to_owned()
     } else if name.starts_with('-') {
         "it would be read as an option".to_owned()
     } else if name.ends_with('\\') {
         "it ends with a backslash".to_owned()
-    } else if let Some(c) = name.chars().find(|c| odd(*c)) {
+    } else if let Some(c) = name.chars().find(|c| is_forbidden(*c)) {
         format!("it contains {c:?}")
     } else {
         return Ok(());
@@ -242,11 +243,11 @@ impl Transport {
             }
             ConnectionKind::Bus(_) => {
                 let error = Diagnostic::input(format!(
-                    "{} is reached over a bus, and none was named",
+                    "{} is reached over a bus, but no bus is configured",
                     connection.host
                 ));
                 Err(Box::new(
-                    error.hint("`--bus nats://…` or the environment variable ENGINE_BUS names it"),
+                    error.hint("set `--bus nats://…` or the environment variable ENGINE_BUS"),
                 ))
             }
         }
@@ -273,9 +274,12 @@ impl Transport {
             Transport::Socket(path) => {
                 let error =
                     Diagnostic::new(Kind::Failed, format!("cannot run a raw command on {host}"));
-                let error = error.note(format!("an agent answers at {}, no shell", path.display()));
+                let error = error.note(format!(
+                    "the socket {} is served by an agent, not a shell",
+                    path.display()
+                ));
                 Err(Box::new(error.hint(
-                    "use modules such as `command` and `shell`, as the user whom the agent runs as",
+                    "use modules such as `command` and `shell`, which run as the agent's user",
                 ))
                 .into())
             }

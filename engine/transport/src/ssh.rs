@@ -60,7 +60,7 @@ impl Master {
         if let Some(user) = &ssh.user {
             refuse_user(user)?;
         }
-        let folder = folder()?;
+        let folder = control_socket_dir()?;
         let socket = folder.join(name(host, ssh, client));
         let lock = lock(socket.with_extension("lock")).await?;
         let mut master = Master {
@@ -123,7 +123,7 @@ impl Master {
         };
         // Use a file rather than a pipe, because the master keeps stderr open for its whole
         // lifetime.
-        let mut said = tempfile::tempfile().map_err(system)?;
+        let mut stderr_file = tempfile::tempfile().map_err(system)?;
         let mut command = tokio::process::Command::new(&*self.client);
         let ciphers = ciphers::preferred(&self.ssh.args).await;
         let folder = self.socket.parent().unwrap_or(Path::new("/"));
@@ -137,15 +137,15 @@ impl Master {
             .stdin(Stdio::null())
             .stdout(Stdio::null())
             .kill_on_drop(true);
-        command.stderr(Stdio::from(said.try_clone().map_err(system)?));
-        let desk = match &self.ssh.password {
+        command.stderr(Stdio::from(stderr_file.try_clone().map_err(system)?));
+        let askpass = match &self.ssh.password {
             Some(password) => Some(
                 AskpassServer::open(self.socket.with_extension("ask"), password.clone())
                     .map_err(system)?,
             ),
             None => None,
         };
-        command.envs(desk.iter().flat_map(|desk| desk.environment(program)));
+        command.envs(askpass.iter().flat_map(|askpass| askpass.environment(program)));
         tracing::debug!(
             host,
             address = self.ssh.address,
@@ -164,9 +164,9 @@ impl Master {
         let ended =
             tokio::time::timeout(self.ssh.timeout + AUTHENTICATION_TIMEOUT, child.wait()).await;
         let success = matches!(&ended, Ok(Ok(status)) if status.success());
-        let mut text = read_stderr(&mut said);
+        let mut text = read_stderr(&mut stderr_file);
         if success && text.trim().is_empty() {
-            text = format!("ssh has logged in, and does not answer at {}", self.socket.display());
+            text = format!("ssh logged in but does not respond at {}", self.socket.display());
         }
         match ended {
             _ if success && self.alive().await => Ok(()),
@@ -187,9 +187,10 @@ impl Master {
         if std::env::var_os("SSH_AUTH_SOCK").is_none() {
             return false;
         }
-        let asks = |text: &str| text.to_ascii_lowercase().contains("forwardagent");
-        self.ssh.args.iter().any(|word| word == "-A" || asks(word))
-            || *CONFIG_FORWARDS_AGENT.get_or_init(|| read_config_files().any(|text| asks(&text)))
+        let mentions_forwarding = |text: &str| text.to_ascii_lowercase().contains("forwardagent");
+        self.ssh.args.iter().any(|word| word == "-A" || mentions_forwarding(word))
+            || *CONFIG_FORWARDS_AGENT
+                .get_or_init(|| read_config_files().any(|text| mentions_forwarding(&text)))
     }
 
     /// Starts a command through the ssh program itself, so that it can forward the ssh-agent.
@@ -219,16 +220,16 @@ impl Master {
             .stderr(openssh::Stdio::piped());
         // The host behind a reused master may have gone down, so time out sooner and let a new
         // connection find out.
-        let doubtful = self.reused && !self.proven.load(Ordering::Relaxed);
+        let may_be_stale = self.reused && !self.proven.load(Ordering::Relaxed);
         let timeout =
-            if doubtful { self.ssh.timeout } else { self.ssh.timeout + AUTHENTICATION_TIMEOUT };
+            if may_be_stale { self.ssh.timeout } else { self.ssh.timeout + AUTHENTICATION_TIMEOUT };
         let mut child =
             match tokio::time::timeout(timeout, command.spawn()).await {
                 Ok(Ok(child)) => child,
-                Ok(Err(e)) => return Err(self.no_channel(host, &e).await),
+                Ok(Err(e)) => return Err(self.no_channel_error(host, &e).await),
                 Err(_) => {
-                    if doubtful {
-                        self.retire().await;
+                    if may_be_stale {
+                        self.stop_accepting_sessions().await;
                     }
                     return Err(Box::new(lost(host).note(format!(
                         "no channel was opened within {} seconds",
@@ -243,13 +244,13 @@ impl Master {
             stdin: Box::new(child.stdin().take().ok_or_else(missing)?),
             stdout: Box::new(child.stdout().take().ok_or_else(missing)?),
             stderr: Box::new(child.stderr().take().ok_or_else(missing)?),
-            ending: self.clone().ending(child),
+            ending: self.clone().exit_code_future(child),
         })
     }
 
     /// Returns a future of the remote command's exit code. ssh does not report signals, so a
     /// missing code becomes 137 (killed) while the master is alive, else 255.
-    fn ending(self, child: openssh::Child<Arc<openssh::Session>>) -> Ending {
+    fn exit_code_future(self, child: openssh::Child<Arc<openssh::Session>>) -> Ending {
         Box::pin(async move {
             let code = match child.wait().await {
                 Ok(status) => status.code(),
@@ -268,7 +269,7 @@ impl Master {
     }
 
     /// Returns the error that explains why the master could not open a channel.
-    async fn no_channel(&self, host: &str, error: &openssh::Error) -> StartError {
+    async fn no_channel_error(&self, host: &str, error: &openssh::Error) -> StartError {
         let is_alive = self.alive().await;
         let mut diagnostic = if is_alive {
             Diagnostic::new(Kind::Unreachable, format!("{host} {NO_CHANNEL}"))
@@ -299,14 +300,14 @@ impl Master {
                 .stdout(openssh::Stdio::null())
                 .stderr(openssh::Stdio::null());
             if tokio::time::timeout(self.ssh.timeout, command.spawn()).await.is_err() {
-                return self.retire().await;
+                return self.stop_accepting_sessions().await;
             }
         }
     }
 
     /// Stops the master from accepting new sessions (`ssh -O stop`) while running sessions
     /// continue. The next caller gets a new master.
-    async fn retire(&self) {
+    async fn stop_accepting_sessions(&self) {
         self.send_control("stop").await;
     }
 
@@ -404,7 +405,7 @@ pub fn remote_shell(host: &str, ssh: &Ssh, client: &str, shared: bool) -> Result
     refuse_option_like(&ssh.address)?;
     let mut words = vec![client.to_owned()];
     let socket = if shared {
-        folder()?.join(name(host, ssh, client)).display().to_string()
+        control_socket_dir()?.join(name(host, ssh, client)).display().to_string()
     } else {
         "none".into()
     };
@@ -448,7 +449,7 @@ fn name(host: &str, ssh: &Ssh, client: &str) -> String {
 }
 
 /// Returns the private directory for control sockets.
-fn folder() -> Result<PathBuf> {
+fn control_socket_dir() -> Result<PathBuf> {
     let own = rustix::process::getuid().as_raw();
     let variable =
         |name| std::env::var_os(name).filter(|value| !value.is_empty()).map(PathBuf::from);

@@ -11,12 +11,12 @@ pub const REFUSED: &str = " refused the login";
 
 /// Each entry is an ssh error message, its summary and hints. `HOST`, `NAME` and `ADDRESS` (with
 /// the port) are placeholders. The first match wins.
-const CAUSES: &[(&str, &str, &[&str])] = &[
+const KNOWN_ERRORS: &[(&str, &str, &[&str])] = &[
     (
         "REMOTE HOST IDENTIFICATION HAS CHANGED",
         "the host key of HOST has changed",
         &[
-            "if the host was rebuilt, forget its old key: `ssh-keygen -R ADDRESS`; otherwise someone may be listening",
+            "if the host was rebuilt, forget its old key: `ssh-keygen -R ADDRESS`; otherwise the connection may have been intercepted",
         ],
     ),
     (
@@ -24,7 +24,7 @@ const CAUSES: &[(&str, &str, &[&str])] = &[
         "the host key of HOST is not known",
         &[
             "log in once by `ssh`, which shows the fingerprint of the key, or accept the key unverified (insecure): `ssh-keyscan ADDRESS >> KNOWN`",
-            "or set `ansible_host_key_checking: false` for hosts that come and go",
+            "or set `ansible_host_key_checking: false` for short-lived hosts",
         ],
     ),
     (
@@ -40,7 +40,7 @@ const CAUSES: &[(&str, &str, &[&str])] = &[
     (
         "timed out",
         "HOST did not answer at ADDRESS",
-        &["is it up, and does a firewall let ssh through? `--timeout` gives it longer"],
+        &["is it up, and does a firewall let ssh through? `--timeout` increases the time limit"],
     ),
     (
         "No route to host",
@@ -100,18 +100,18 @@ const CAUSES: &[(&str, &str, &[&str])] = &[
             "too many connections at once, or failed logins before (PerSourcePenalties)? Check its sshd log; wait a minute and try again",
         ],
     ),
-    ("Connection closed by", "HOST closed the connection", &["look at the log of its sshd"]),
-    ("Connection reset by", "HOST closed the connection", &["look at the log of its sshd"]),
+    ("Connection closed by", "HOST closed the connection", &["check the host's sshd log"]),
+    ("Connection reset by", "HOST closed the connection", &["check the host's sshd log"]),
 ];
 
 /// Builds the error for a failed connection from ssh's stderr, with the recognised cause as its
 /// summary and hints on what to do.
-pub(crate) fn unreachable(host: &str, ssh: &Ssh, said: &str) -> Diagnostic {
+pub(crate) fn unreachable(host: &str, ssh: &Ssh, stderr_text: &str) -> Diagnostic {
     let address = match ssh.port {
         Some(port) => format!("{} port {port}", ssh.address),
         None => ssh.address.clone(),
     };
-    let found = CAUSES.iter().find(|(words, ..)| said.contains(words));
+    let found = KNOWN_ERRORS.iter().find(|(words, ..)| stderr_text.contains(words));
     let mut error = match found {
         Some((_, summary, _)) => {
             // Omit the address if it equals the host's name.
@@ -122,14 +122,17 @@ pub(crate) fn unreachable(host: &str, ssh: &Ssh, said: &str) -> Diagnostic {
             };
             Diagnostic::new(
                 Kind::Unreachable,
-                fill(&summary, &[("HOST", host), ("ADDRESS", &address), ("NAME", &ssh.address)]),
+                fill_placeholders(
+                    &summary,
+                    &[("HOST", host), ("ADDRESS", &address), ("NAME", &ssh.address)],
+                ),
             )
         }
         None => {
             Diagnostic::new(Kind::Unreachable, format!("cannot connect to {host} at {address}"))
         }
     };
-    for line in last_lines(said) {
+    for line in last_lines(stderr_text) {
         error = error.note(line);
     }
     let keyscan = match ssh.port {
@@ -143,14 +146,14 @@ pub(crate) fn unreachable(host: &str, ssh: &Ssh, said: &str) -> Diagnostic {
         let known = known_hosts(ssh);
         let hint = match hint.contains("KNOWN") && known == "/dev/null" {
             true => "ssh is configured with no known hosts: remove `UserKnownHostsFile=/dev/null` from `ansible_ssh_common_args`".to_owned(),
-            false => fill(hint, &[("keyscan ADDRESS", &scans), ("-R ADDRESS", &removes), ("KNOWN", &known), ("HOST", host)]),
+            false => fill_placeholders(hint, &[("keyscan ADDRESS", &scans), ("-R ADDRESS", &removes), ("KNOWN", &known), ("HOST", host)]),
         };
         error = error.hint(hint);
     }
     if found.is_some_and(|(words, ..)| {
         matches!(*words, "Permission denied" | "not accessible: No such file")
     }) && let Some((why, hint)) =
-        reported_key_problem(said).or_else(|| unreported_key_problem(ssh))
+        reported_key_problem(stderr_text).or_else(|| unreported_key_problem(ssh))
     {
         error.summary = format!("{host}{REFUSED}, as {why}");
         error.hints = vec![hint];
@@ -172,9 +175,12 @@ pub(crate) fn unreachable(host: &str, ssh: &Ssh, said: &str) -> Diagnostic {
 
 /// Replaces each placeholder in `text` with its value. Values are not rescanned, since a host may
 /// be named `NAMESERVER`.
-fn fill(text: &str, values: &[(&str, &str)]) -> String {
+fn fill_placeholders(text: &str, values: &[(&str, &str)]) -> String {
     let Some(((placeholder, value), others)) = values.split_first() else { return text.to_owned() };
-    text.split(placeholder).map(|part| fill(part, others)).collect::<Vec<_>>().join(value)
+    text.split(placeholder)
+        .map(|part| fill_placeholders(part, others))
+        .collect::<Vec<_>>()
+        .join(value)
 }
 
 /// Returns the path of ssh's known hosts file, quoted for a shell.
@@ -193,14 +199,14 @@ fn known_hosts(ssh: &Ssh) -> String {
     // The first value wins, as in ssh_config(5).
     let named = given.into_iter().next().filter(|file| !file.is_empty());
     named.map_or_else(
-        usual_known_hosts,
+        default_known_hosts,
         |file| if file.starts_with("~/") { file } else { quote(&file) },
     )
 }
 
 /// Returns the path of the default `known_hosts`, quoted for a shell. ssh uses the account's home
 /// directory, regardless of `HOME`.
-fn usual_known_hosts() -> String {
+fn default_known_hosts() -> String {
     let own = rustix::process::getuid().as_raw();
     let users = std::fs::read_to_string("/etc/passwd").unwrap_or_default();
     let account = parse_passwd(&users).into_iter().find(|user| user.uid == own);
@@ -214,8 +220,8 @@ fn usual_known_hosts() -> String {
 
 /// Returns why ssh could not use a private key, and a hint, from the warnings that it prints before
 /// the login is rejected.
-fn reported_key_problem(said: &str) -> Option<(String, String)> {
-    let open = said.lines().find_map(|line| {
+fn reported_key_problem(stderr_text: &str) -> Option<(String, String)> {
+    let open = stderr_text.lines().find_map(|line| {
         line.trim()
             .strip_prefix("Permissions ")?
             .strip_suffix(" are too open.")?
@@ -228,7 +234,7 @@ fn reported_key_problem(said: &str) -> Option<(String, String)> {
             format!("`chmod 600 {}`", quote(file)),
         ));
     }
-    let (file, why) = said
+    let (file, why) = stderr_text
         .lines()
         .find_map(|line| line.trim().strip_prefix("Load key \"")?.split_once("\": "))?;
     let shown = quote(file);
@@ -239,7 +245,7 @@ fn reported_key_problem(said: &str) -> Option<(String, String)> {
         ),
         why if why.contains("passphrase") => (
             format!(
-                "the private key {file} is protected by a passphrase, which nobody can type here"
+                "the private key {file} is protected by a passphrase, which cannot be entered here"
             ),
             format!("`ssh-add {shown}` adds it to the SSH agent"),
         ),
@@ -273,11 +279,11 @@ fn unreported_key_problem(ssh: &Ssh) -> Option<(String, String)> {
         ));
     }
     // An ssh-agent may hold the decrypted key.
-    let asks = std::env::var_os("SSH_AUTH_SOCK").is_none()
+    let needs_prompt = std::env::var_os("SSH_AUTH_SOCK").is_none()
         && is_encrypted(&std::fs::read_to_string(path).ok()?);
-    asks.then(|| {
+    needs_prompt.then(|| {
         let why = format!(
-            "the private key {file} is protected by a passphrase, which nobody can type here"
+            "the private key {file} is protected by a passphrase, which cannot be entered here"
         );
         (why, format!("`ssh-add {}` adds it to the SSH agent", quote(file)))
     })

@@ -251,7 +251,7 @@ fn a_vagrantfile_without_vagrant_is_explained() {
         .with("PATH", folder.path());
     let run = engine.run().expect(1);
     assert!(
-        run.err.contains("only where `vagrant` is installed")
+        run.err.contains("as an inventory requires `vagrant`")
             && run.err.contains("hint: install Vagrant"),
         "{}",
         run.err

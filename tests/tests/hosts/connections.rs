@@ -267,7 +267,7 @@ fn an_agent_answers_at_a_socket() {
     case.apply(&inventory, tasks, &[]).expect(0);
     assert_eq!(case.hosts.sh(0, "cat /srv/said"), "here");
     let run = case.apply(&inventory, "    - raw: id\n", &[]).expect(3);
-    assert!(run.err.contains("an agent answers at"), "{}", run.err);
+    assert!(run.err.contains("is served by an agent, not a shell"), "{}", run.err);
     case.hosts.sh(0, "systemctl stop agent.socket; rm -f /srv/agent.sock");
     let run = case.apply(&inventory, tasks, &[]).expect(4);
     assert!(run.err.contains("no agent answers for web1"), "{}", run.err);

@@ -123,7 +123,7 @@ impl Api {
         let body = (!fields.is_empty()).then(|| body.into_bytes());
         let answer = self.server.ask(Request { method: method.into(), body, ..request })?;
         if !matches!(answer.status, Some(200..300)) {
-            return Err(Box::new(self.server.refusal(url, &answer)));
+            return Err(Box::new(self.server.http_error(url, &answer)));
         }
         Ok(serde_json::from_slice(&answer.body).unwrap_or_default())
     }

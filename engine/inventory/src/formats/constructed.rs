@@ -1,7 +1,7 @@
 //! The `constructed` and `generator` plugins, which compute inventories from templates.
 
 use crate::builder::InventoryBuilder;
-use crate::options::{Options, Pairs};
+use crate::options::{FixedScope, Options};
 use crate::{Inventory, Var, host_names};
 use language::diagnostic::{Diagnostic, Result};
 use language::template::{Binding, Condition, Scope, Templates};
@@ -52,7 +52,7 @@ impl Scope for HostScope {
 }
 
 /// Returns the template scope of a host outside a run.
-pub(crate) fn scope_of(inventory: &Arc<Inventory>, host: &str) -> Arc<dyn Scope> {
+pub(crate) fn host_scope(inventory: &Arc<Inventory>, host: &str) -> Arc<dyn Scope> {
     Arc::new(HostScope {
         inventory: inventory.clone(),
         host: host.to_owned(),
@@ -63,7 +63,7 @@ pub(crate) fn scope_of(inventory: &Arc<Inventory>, host: &str) -> Arc<dyn Scope>
 
 /// Sanitises a group name as Ansible's inventory plugins do, replacing invalid characters with `_`.
 /// With `dashes`, keeps dashes and a leading digit, like the legacy `ec2.py` script.
-pub(crate) fn safe(name: &str, dashes: bool) -> String {
+pub(crate) fn sanitize_group_name(name: &str, dashes: bool) -> String {
     let mut out: String = name
         .chars()
         .map(|c| if c.is_alphanumeric() || c == '_' || dashes && c == '-' { c } else { '_' })
@@ -80,11 +80,11 @@ pub(crate) fn constructed(config: &Node, draft: &mut InventoryBuilder) -> Result
     let reading = draft.reading.clone();
     let options = Options::new(config, &reading);
     if options.flag("use_vars_plugins", false)? {
-        draft.read_folders();
+        draft.read_vars_dirs();
     }
     let hosts: Vec<KnownHost> =
         draft.inventory.hosts.keys().map(|host| (host.clone(), Arc::default())).collect();
-    of_hosts(&options, &hosts, draft)
+    construct_for_hosts(&options, &hosts, draft)
 }
 
 /// A host name, and the data that expressions can read in addition to its variables.
@@ -92,16 +92,16 @@ pub(crate) type KnownHost = (String, Arc<Map>);
 
 /// Applies `compose`, `groups` and `keyed_groups` to these hosts only, such as those that another
 /// plugin found.
-pub(crate) fn of_hosts(
+pub(crate) fn construct_for_hosts(
     options: &Options<'_>,
     hosts: &[KnownHost],
     draft: &mut InventoryBuilder,
 ) -> Result<()> {
-    let construction = Construction {
+    let construction = Constructor {
         options,
         strict: options.flag("strict", false)?,
         dashes: options.flag("use_contrib_script_compatible_sanitization", false)?,
-        leads: options.flag("leading_separator", true)?,
+        leading_separator: options.flag("leading_separator", true)?,
         extra: if options.flag("use_extra_vars", false)? {
             options.reading.extra.clone()
         } else {
@@ -110,7 +110,7 @@ pub(crate) fn of_hosts(
     };
     // Group membership is finalised later, but expressions can already see each host's current
     // groups.
-    let composed = construction.composed(hosts, draft)?;
+    let composed = construction.evaluate_compose(hosts, draft)?;
     for (host, name, value) in composed {
         draft.host_var(&host, &name, Var::Data(value));
     }
@@ -127,17 +127,17 @@ pub(crate) fn of_hosts(
 /// A host, a group to add it to, and that group's parent.
 type GroupAssignment = (String, String, Option<String>);
 
-struct Construction<'a> {
+struct Constructor<'a> {
     options: &'a Options<'a>,
     strict: bool,
     /// Whether group names may contain dashes.
     dashes: bool,
     /// Whether a group name without a prefix starts with the separator.
-    leads: bool,
+    leading_separator: bool,
     extra: Arc<Map>,
 }
 
-impl Construction<'_> {
+impl Constructor<'_> {
     /// Returns each host's name with the variables that expressions see for it.
     fn scopes(
         &self,
@@ -159,7 +159,7 @@ impl Construction<'_> {
 
     /// Evaluates an expression. Returns `None` if evaluation fails and `strict` is off.
     fn evaluate(&self, expression: &Node, scope: &Arc<dyn Scope>) -> Result<Option<Value>> {
-        match self.options.evaluated(expression, scope) {
+        match self.options.evaluate_expression(expression, scope) {
             Ok(value) => Ok(Some(value)),
             Err(error) if self.strict => Err(error),
             Err(_) => Ok(None),
@@ -167,7 +167,7 @@ impl Construction<'_> {
     }
 
     /// Evaluates `compose` for each host. Returns host, variable name and value.
-    fn composed(
+    fn evaluate_compose(
         &self,
         hosts: &[KnownHost],
         draft: &InventoryBuilder,
@@ -197,15 +197,17 @@ impl Construction<'_> {
         for (host, scope) in self.scopes(hosts, draft) {
             for (name, condition) in conditions {
                 match self.options.templates.condition(condition, &scope) {
-                    Ok(Condition::True) => {
-                        out.push((host.clone(), safe(&name.raw().to_string(), self.dashes), None))
-                    }
+                    Ok(Condition::True) => out.push((
+                        host.clone(),
+                        sanitize_group_name(&name.raw().to_string(), self.dashes),
+                        None,
+                    )),
                     Err(error) if self.strict => return Err(error),
                     _ => {}
                 }
             }
             for entry in keyed {
-                for (group, parent) in self.keyed(entry, &scope)? {
+                for (group, parent) in self.keyed_group_names(entry, &scope)? {
                     out.push((host.clone(), group, parent));
                 }
             }
@@ -214,7 +216,11 @@ impl Construction<'_> {
     }
 
     /// Returns the groups for one `keyed_groups` entry, with their parents.
-    fn keyed(&self, entry: &Node, scope: &Arc<dyn Scope>) -> Result<Vec<(String, Option<String>)>> {
+    fn keyed_group_names(
+        &self,
+        entry: &Node,
+        scope: &Arc<dyn Scope>,
+    ) -> Result<Vec<(String, Option<String>)>> {
         let Some(key) = entry.get("key") else {
             return Err(Box::new(
                 Diagnostic::input("an entry of `keyed_groups` needs the key `key`")
@@ -227,9 +233,9 @@ impl Construction<'_> {
         let prefix = text("prefix").unwrap_or_default();
         let separator =
             entry.get("separator").map_or_else(|| "_".to_owned(), |s| s.raw().to_string());
-        let usual = text("default_value");
-        let trailing = self.options.flag_of(entry, "trailing_separator", true)?;
-        let names = raw_names(&value, &separator, usual.as_deref(), trailing).ok_or_else(|| {
+        let default_value = text("default_value");
+        let trailing = self.options.nested_flag(entry, "trailing_separator", true)?;
+        let names = raw_names(&value, &separator, default_value.as_deref(), trailing).ok_or_else(|| {
             let summary =
                 format!("Invalid group name format, expected a string or a list of them or dictionary, got {}", value.type_name());
             Box::new(Diagnostic::input(summary).at(key.place()))
@@ -238,42 +244,44 @@ impl Construction<'_> {
             let summary = format!("No key or key resulted empty for key {} in host", key.raw());
             return Err(Box::new(Diagnostic::input(summary).at(key.place())));
         }
-        let leads = !prefix.is_empty() || self.leads;
-        let before = format!("{prefix}{}", if leads { separator.as_str() } else { "" });
+        let leading_separator = !prefix.is_empty() || self.leading_separator;
+        let before = format!("{prefix}{}", if leading_separator { separator.as_str() } else { "" });
         // `parent_group` is the only field that is a template.
         let parent = match entry.get("parent_group").filter(|node| !node.is_null()) {
             None => None,
             Some(node) => match self.options.templates.value(node, scope) {
-                Ok(name) => Some(safe(&name.to_string(), self.dashes)),
+                Ok(name) => Some(sanitize_group_name(&name.to_string(), self.dashes)),
                 Err(error) if self.strict => return Err(error),
                 Err(_) => return Ok(Vec::new()),
             },
         };
         Ok(names
             .into_iter()
-            .map(|name| (safe(&format!("{before}{name}"), self.dashes), parent.clone()))
+            .map(|name| {
+                (sanitize_group_name(&format!("{before}{name}"), self.dashes), parent.clone())
+            })
             .collect())
     }
 }
 
 /// Returns the unsanitised group names for the value of a `keyed_groups` key: a string, the items
-/// of a list, or a dictionary's keys with their values. `usual` replaces empty values. Returns
+/// of a list, or a dictionary's keys with their values. `default_value` replaces empty values. Returns
 /// `None` for other types.
 fn raw_names(
     value: &Value,
     separator: &str,
-    usual: Option<&str>,
+    default_value: Option<&str>,
     trailing: bool,
 ) -> Option<Vec<String>> {
-    let filled = |value: &Value| match usual {
-        Some(usual) if !value.truthy() => usual.to_owned(),
+    let filled = |value: &Value| match default_value {
+        Some(default_value) if !value.truthy() => default_value.to_owned(),
         _ => value.to_string(),
     };
     Some(match value.reveal() {
         Value::List(items) => items.iter().map(filled).collect(),
         Value::Map(pairs) => {
             let pair = |(key, value): (&Value, &Value)| match (
-                value.truthy() || usual.is_some(),
+                value.truthy() || default_value.is_some(),
                 trailing,
             ) {
                 (true, _) => format!("{key}{separator}{}", filled(value)),
@@ -282,7 +290,7 @@ fn raw_names(
             };
             pairs.iter().map(pair).collect()
         }
-        value if !value.truthy() => usual.map(str::to_owned).into_iter().collect(),
+        value if !value.truthy() => default_value.map(str::to_owned).into_iter().collect(),
         Value::Str(text) => vec![text.to_string()],
         _ => return None,
     })
@@ -309,9 +317,9 @@ pub(crate) fn generator(config: &Node, draft: &mut InventoryBuilder) -> Result<(
     let mut combinations = vec![extra];
     for (layer, values) in layers {
         let values = values.as_list().ok_or_else(|| wrong("lists in `layers`"))?;
-        let with = |so_far: &Map| -> Vec<Map> {
+        let with = |partial: &Map| -> Vec<Map> {
             let one = |value: &Node| {
-                let mut map = so_far.clone();
+                let mut map = partial.clone();
                 map.insert(layer.raw(), value.raw());
                 map
             };
@@ -321,16 +329,16 @@ pub(crate) fn generator(config: &Node, draft: &mut InventoryBuilder) -> Result<(
     }
     let templates = Templates::decrypting(draft.reading.vault.clone());
     for combination in combinations {
-        let scope: Arc<dyn Scope> = Arc::new(Pairs(Arc::new(combination)));
+        let scope: Arc<dyn Scope> = Arc::new(FixedScope(Arc::new(combination)));
         let host = templates.value(name, &scope)?.to_string();
-        if let Some(why) = host_names::refusal(&host) {
+        if let Some(why) = host_names::invalid_name_reason(&host) {
             return Err(Box::new(
                 Diagnostic::input(format!("`{}` is not a host", host.escape_debug()))
                     .at(name.place())
                     .label(why),
             ));
         }
-        let generation = Generation { templates: &templates, scope };
+        let generation = Generator { templates: &templates, scope };
         let groups = generation.parents(hosts, &host, draft)?;
         if groups.is_empty() {
             draft.host(&host, "ungrouped");
@@ -340,12 +348,12 @@ pub(crate) fn generator(config: &Node, draft: &mut InventoryBuilder) -> Result<(
     Ok(())
 }
 
-struct Generation<'a> {
+struct Generator<'a> {
     templates: &'a Templates,
     scope: Arc<dyn Scope>,
 }
 
-impl Generation<'_> {
+impl Generator<'_> {
     /// Creates an element's parent groups recursively, with their variables. Returns the direct
     /// parents.
     fn parents(
@@ -362,8 +370,8 @@ impl Generation<'_> {
             };
             let group = self.templates.value(written, &self.scope)?.to_string();
             draft.group(&group);
-            for around in self.parents(parent, &group, draft)? {
-                draft.child(&around, &group, written.place());
+            for ancestor in self.parents(parent, &group, draft)? {
+                draft.child(&ancestor, &group, written.place());
             }
             for (name, value) in parent.get("vars").and_then(Node::as_map).unwrap_or_default() {
                 // Nested templates are rendered when they are used.

@@ -15,7 +15,7 @@ enum Section {
 
 /// Tracks which groups the file declares and which it refers to.
 #[derive(Default)]
-struct Declared {
+struct GroupDeclarations {
     groups: HashSet<String>,
     used: Vec<(String, Place, &'static str)>,
 }
@@ -23,7 +23,7 @@ struct Declared {
 /// Parses an INI inventory into `draft`, where it also records errors.
 pub(crate) fn read(source: &Source, draft: &mut InventoryBuilder) {
     let mut section = Section::Hosts("ungrouped".into());
-    let mut declared = Declared::default();
+    let mut declared = GroupDeclarations::default();
     for (number, line) in (1..).zip(source.text().lines()) {
         let text = line.trim();
         if text.is_empty() || text.starts_with(['#', ';']) {
@@ -34,14 +34,14 @@ pub(crate) fn read(source: &Source, draft: &mut InventoryBuilder) {
         let length = u32::try_from(text.chars().count()).unwrap_or(u32::MAX);
         let place = Place { source: source.clone(), line: number, column, length };
         if text.starts_with('[')
-            && let Some(header) = header(text, &place, draft, &mut declared)
+            && let Some(header) = parse_header(text, &place, draft, &mut declared)
         {
             section = header;
             continue;
         }
         match &section {
             Section::Hosts(group) => host(text, group, &place, draft),
-            Section::Vars(group) => variable(text, group, &place, draft),
+            Section::Vars(group) => parse_variable_line(text, group, &place, draft),
             Section::Children(parent) => child(text, parent, &place, draft, &mut declared),
         }
     }
@@ -62,17 +62,17 @@ pub(crate) fn read(source: &Source, draft: &mut InventoryBuilder) {
 }
 
 /// Returns true for a group that this file mentions but does not declare.
-fn is_pending(name: &str, declared: &Declared) -> bool {
+fn is_pending(name: &str, declared: &GroupDeclarations) -> bool {
     !declared.groups.contains(name) && declared.used.iter().any(|(used, _, _)| used == name)
 }
 
 /// Parses a section header, `[name]` or `[name:kind]`, and declares its group. Returns `None` for a
 /// host line that starts with `[`: an IPv6 address or a range.
-fn header(
+fn parse_header(
     text: &str,
     place: &Place,
     draft: &mut InventoryBuilder,
-    declared: &mut Declared,
+    declared: &mut GroupDeclarations,
 ) -> Option<Section> {
     let (inside, after) = text[1..].split_once(']')?;
     let after = after.trim();
@@ -83,7 +83,7 @@ fn header(
     let (name, kind) = inside.split_once(':').map_or((inside, "hosts"), |(n, k)| (n, k));
     let name = name.to_owned();
     if name.is_empty() || name.contains(char::is_whitespace) {
-        draft.refuse(
+        draft.record_error(
             place,
             "a section is `[group]`, `[group:vars]` or `[group:children]`, without spaces",
         );
@@ -115,11 +115,12 @@ fn child(
     parent: &str,
     place: &Place,
     draft: &mut InventoryBuilder,
-    declared: &mut Declared,
+    declared: &mut GroupDeclarations,
 ) {
     let name = text.split('#').next().unwrap_or_default().trim();
     if name.contains(char::is_whitespace) {
-        return draft.refuse(place, "a line of `children` is the name of one group");
+        return draft
+            .record_error(place, "each line in a `children` section must be one group name");
     }
     if !draft.inventory.groups.contains_key(name) {
         declared.used.push((name.to_owned(), place.clone(), "children:"));
@@ -128,19 +129,19 @@ fn child(
 }
 
 /// Parses a `name=value` line of a `[group:vars]` section and sets the group's variable.
-fn variable(text: &str, group: &str, place: &Place, draft: &mut InventoryBuilder) {
+fn parse_variable_line(text: &str, group: &str, place: &Place, draft: &mut InventoryBuilder) {
     match text.split_once('=') {
         Some((name, value)) => {
             let value = python_literal::value(value.trim(), place);
             draft.group_var(group, name.trim(), Var::Source(value));
         }
-        None => draft.refuse(place, "expected `name=value`"),
+        None => draft.record_error(place, "expected `name=value`"),
     }
 }
 
 /// Parses a host line, and adds its hosts to `group` with their `name=value` variables.
 fn host(text: &str, group: &str, place: &Place, draft: &mut InventoryBuilder) {
-    let words = match words(text) {
+    let words = match split_shell_words(text) {
         Ok(words) => words,
         Err(why) => {
             return draft
@@ -154,7 +155,9 @@ fn host(text: &str, group: &str, place: &Place, draft: &mut InventoryBuilder) {
         let place = word.at(place);
         let Some((key, value)) = word.text.split_once('=') else {
             let error = Diagnostic::input("expected `name=value`").at(&place);
-            draft.errors.push(error.hint("one host a line; quote values that hold spaces"));
+            draft
+                .errors
+                .push(error.hint("write one host per line, and quote values that contain spaces"));
             continue;
         };
         let value = python_literal::value(value, &place);
@@ -184,7 +187,7 @@ impl Word {
 }
 
 /// Splits a line like a shell, honouring quotes, backslashes and `#` comments.
-fn words(line: &str) -> Result<Vec<Word>, String> {
+fn split_shell_words(line: &str) -> Result<Vec<Word>, String> {
     let mut words: Vec<Word> = Vec::new();
     let mut open: Option<Word> = None;
     let mut quote: Option<char> = None;

@@ -19,7 +19,7 @@ pub(crate) fn read(root: &Node, draft: &mut InventoryBuilder) -> Result<()> {
             other.store != cluster.store && other.machines.iter().any(|known| known.name == *name)
         };
         if draft.inventory.clusters.iter().any(has_name) {
-            draft.refuse(
+            draft.record_error(
                 root.place(),
                 format!("another inventory also declares the machine `{name}`"),
             );

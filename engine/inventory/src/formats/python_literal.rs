@@ -71,19 +71,19 @@ impl Reader<'_> {
             return None;
         }
         let node = match self.rest.chars().next()? {
-            '[' => self.sequence('[', ']').map(|(items, _)| self.node(Data::List(items))),
-            '(' => self.parenthesis(),
-            '{' => self.braces(),
-            _ if self.prefix().is_some() => self.texts(),
+            '[' => self.parse_sequence('[', ']').map(|(items, _)| self.node(Data::List(items))),
+            '(' => self.parse_parenthesized(),
+            '{' => self.parse_dict_or_set(),
+            _ if self.prefix().is_some() => self.parse_adjacent_strings(),
             '0'..='9' | '.' | '-' | '+' => self.number(),
-            _ => self.word(),
+            _ => self.parse_keyword(),
         };
         self.depth -= 1;
         node
     }
 
     /// Parses the items up to the closing bracket. Also returns whether there was a comma.
-    fn sequence(&mut self, open: char, close: char) -> Option<(Vec<Node>, bool)> {
+    fn parse_sequence(&mut self, open: char, close: char) -> Option<(Vec<Node>, bool)> {
         let (mut items, mut comma) = (Vec::new(), false);
         if !self.take(open) {
             return None;
@@ -103,13 +103,13 @@ impl Reader<'_> {
     }
 
     /// Parses a tuple or a parenthesised value.
-    fn parenthesis(&mut self) -> Option<Node> {
-        let (mut items, comma) = self.sequence('(', ')')?;
+    fn parse_parenthesized(&mut self) -> Option<Node> {
+        let (mut items, comma) = self.parse_sequence('(', ')')?;
         if items.len() == 1 && !comma { items.pop() } else { Some(self.node(Data::List(items))) }
     }
 
     /// Parses a dictionary or a set.
-    fn braces(&mut self) -> Option<Node> {
+    fn parse_dict_or_set(&mut self) -> Option<Node> {
         let mut pairs: Vec<(Node, Node)> = Vec::new();
         let mut items = Vec::new();
         self.take('{');
@@ -145,12 +145,12 @@ impl Reader<'_> {
     }
 
     /// Parses a string, concatenating adjacent literals.
-    fn texts(&mut self) -> Option<Node> {
+    fn parse_adjacent_strings(&mut self) -> Option<Node> {
         let mut text = String::new();
         while let Some(letters) = self.prefix() {
             let raw = self.rest[..letters].contains(['r', 'R']);
             self.rest = &self.rest[letters..];
-            text.push_str(&self.quoted(raw)?);
+            text.push_str(&self.parse_quoted_string(raw)?);
             self.skip_space();
         }
         Some(self.node(Data::Str(text.into())))
@@ -158,7 +158,7 @@ impl Reader<'_> {
 
     /// Consumes one quoted string and returns its content, with escapes resolved unless `raw` is
     /// true. Returns `None` if it is malformed.
-    fn quoted(&mut self, raw: bool) -> Option<String> {
+    fn parse_quoted_string(&mut self, raw: bool) -> Option<String> {
         let quote = self.rest.chars().next()?;
         let mut text = String::new();
         let mut chars = self.rest[1..].chars();
@@ -169,7 +169,7 @@ impl Reader<'_> {
                     return Some(text);
                 }
                 '\\' if raw => text.extend([c, chars.next()?]),
-                '\\' => escape(&mut chars, &mut text)?,
+                '\\' => decode_escape(&mut chars, &mut text)?,
                 c => text.push(c),
             }
         }
@@ -212,7 +212,7 @@ impl Reader<'_> {
     }
 
     /// Parses `True`, `False`, `None` or `set()`.
-    fn word(&mut self) -> Option<Node> {
+    fn parse_keyword(&mut self) -> Option<Node> {
         let end =
             self.rest.find(|c: char| !c.is_alphanumeric() && c != '_').unwrap_or(self.rest.len());
         let (word, rest) = self.rest.split_at(end);
@@ -232,7 +232,7 @@ impl Reader<'_> {
 }
 
 /// Decodes the escape sequence after a backslash. An unknown sequence is kept unchanged.
-fn escape(chars: &mut std::str::Chars<'_>, text: &mut String) -> Option<()> {
+fn decode_escape(chars: &mut std::str::Chars<'_>, text: &mut String) -> Option<()> {
     let code = |chars: &mut std::str::Chars<'_>, length: usize| {
         let digits = chars.as_str().get(..length)?;
         *chars = chars.as_str()[length..].chars();
@@ -253,7 +253,7 @@ fn escape(chars: &mut std::str::Chars<'_>, text: &mut String) -> Option<()> {
 }
 
 /// Removes underscores, which are only allowed between digits.
-fn plain_digits(digits: &str) -> Option<String> {
+fn strip_underscores(digits: &str) -> Option<String> {
     let misplaced = digits.starts_with('_') || digits.ends_with('_') || digits.contains("__");
     (!misplaced && !digits.is_empty()).then(|| digits.replace('_', ""))
 }
@@ -267,7 +267,7 @@ fn parse_integer(digits: &str, negative: bool) -> Option<i64> {
         Some("0b") => (2, &lower[2..]),
         _ => (10, lower.as_str()),
     };
-    let body = plain_digits(body)?;
+    let body = strip_underscores(body)?;
     // `0755` is not a valid Python integer, so it stays a string.
     if radix == 10 && body.len() > 1 && body.starts_with('0') && body.bytes().any(|b| b != b'0') {
         return None;
@@ -279,7 +279,7 @@ fn parse_integer(digits: &str, negative: bool) -> Option<i64> {
 
 /// Parses a Python float literal without its sign; it must have a point or an exponent.
 fn parse_float(digits: &str, negative: bool) -> Option<f64> {
-    let body = plain_digits(digits)?;
+    let body = strip_underscores(digits)?;
     let numeric = body.bytes().all(|b| matches!(b, b'0'..=b'9' | b'.' | b'e' | b'E' | b'+' | b'-'));
     let pointed = body.contains(['.', 'e', 'E']) && body.bytes().any(|b| b.is_ascii_digit());
     let number: f64 = body.parse().ok().filter(|_| numeric && pointed)?;

@@ -24,7 +24,7 @@ pub(crate) fn read(path: &Path, draft: &mut InventoryBuilder) -> Result<()> {
 
 /// Runs the inventory plugin named in a file, using an installed ansible-core. Returns `None` if
 /// ansible-core is not installed.
-pub(crate) fn of_plugin(path: &Path, draft: &mut InventoryBuilder) -> Option<Result<()>> {
+pub(crate) fn run_ansible_plugin(path: &Path, draft: &mut InventoryBuilder) -> Option<Result<()>> {
     let python = &library::installed()?.python;
     let ask = |args: &[&str]| {
         run(
@@ -62,14 +62,14 @@ fn listed(
         Some(hostvars) => {
             for (host, vars) in hostvars.as_map().into_iter().flatten() {
                 // Variables of a host that is in no group are ignored.
-                variables(&host.to_string(), vars, draft);
+                set_host_variables(&host.to_string(), vars, draft);
             }
         }
         // Query only the hosts that this script listed, because it may not recognise others.
         None => {
-            for host in hosts_of(groups) {
+            for host in distinct_hosts(groups) {
                 match ask(&["--host", &host]) {
-                    Ok(vars) => variables(&host, &vars, draft),
+                    Ok(vars) => set_host_variables(&host, &vars, draft),
                     // Only warn, so that the other hosts keep their variables.
                     Err(error) => draft
                         .warn(error.note(format!("`{host}` gets no variables from this script"))),
@@ -81,7 +81,7 @@ fn listed(
 }
 
 /// Returns the distinct hosts in the script's output.
-fn hosts_of(groups: &Map) -> IndexSet<String> {
+fn distinct_hosts(groups: &Map) -> IndexSet<String> {
     let listed = |body: &Value| {
         body.as_list().or_else(|| body.get("hosts")?.as_list()).unwrap_or_default().to_vec()
     };
@@ -94,7 +94,7 @@ fn hosts_of(groups: &Map) -> IndexSet<String> {
 }
 
 /// Sets the entries of the dictionary `vars` as host variables that are never rendered.
-fn variables(host: &str, vars: &Value, draft: &mut InventoryBuilder) {
+fn set_host_variables(host: &str, vars: &Value, draft: &mut InventoryBuilder) {
     for (key, value) in vars.as_map().into_iter().flatten() {
         draft.host_var(host, &key.to_string(), Var::Data(value.clone()));
     }
@@ -118,7 +118,7 @@ fn group(name: &str, body: &Value, place: &Place, draft: &mut InventoryBuilder) 
     if !map.is_empty() && !sections.iter().any(|s| map.contains_key(*s)) {
         // The legacy form: a single host with its variables.
         add_host(&Value::str(name), name, place, draft)?;
-        variables(name, body, draft);
+        set_host_variables(name, body, draft);
         return Ok(());
     }
     for host in list(map, "hosts").ok_or_else(|| malformed("`hosts` is not a list"))? {
@@ -144,7 +144,7 @@ fn list<'a>(map: &'a Map, key: &str) -> Option<&'a [Value]> {
 
 fn add_host(host: &Value, group: &str, place: &Place, draft: &mut InventoryBuilder) -> Result<()> {
     let name = host.to_string();
-    if let Some(why) = host_names::refusal(&name) {
+    if let Some(why) = host_names::invalid_name_reason(&name) {
         return Err(Box::new(
             Diagnostic::input(format!("`{}` is not a host", name.escape_debug()))
                 .at(place)
@@ -172,12 +172,12 @@ fn run(path: &Path, command: &mut Command) -> Result<Value> {
                 .hint("check the interpreter in its first line"),
         })
     })?;
-    let said = String::from_utf8_lossy(&output.stderr);
+    let stderr_text = String::from_utf8_lossy(&output.stderr);
     let with_words = |error: Diagnostic| {
-        if said.trim().is_empty() {
+        if stderr_text.trim().is_empty() {
             error
         } else {
-            error.note(format!("it said: {}", last_lines(&said)))
+            error.note(format!("it said: {}", last_lines(&stderr_text)))
         }
     };
     if !output.status.success() {

@@ -72,7 +72,7 @@ fn place(source: &Source, range: &Range<usize>) -> Place {
     let before = source.text().get(..range.start).unwrap_or_default();
     let line = before.bytes().filter(|byte| *byte == b'\n').count() + 1;
     let column = before.rsplit('\n').next().unwrap_or_default().chars().count() + 1;
-    let covered = source
+    let spanned_text = source
         .text()
         .get(range.clone())
         .unwrap_or_default()
@@ -86,6 +86,6 @@ fn place(source: &Source, range: &Range<usize>) -> Place {
         source: source.clone(),
         line: number(line),
         column: number(column),
-        length: number(covered),
+        length: number(spanned_text),
     }
 }

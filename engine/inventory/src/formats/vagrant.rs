@@ -1,7 +1,7 @@
 //! Vagrant inventories: a directory with a Vagrantfile is read through `vagrant ssh-config`.
 
 use crate::builder::InventoryBuilder;
-use crate::sources::folder_of;
+use crate::sources::vars_dir_of;
 use crate::{Var, host_names};
 use host::formats::shell::quoted;
 use language::commands::{last_lines, split_args};
@@ -15,7 +15,7 @@ use std::time::{Duration, Instant};
 
 /// A script that prints a machine's bridges, default route and addresses. It needs only a shell and
 /// `ip`.
-const NETWORKS: &str = "for b in /sys/class/net/*/bridge; do b=${b%/bridge}; echo \"bridge ${b##*/}\"; done; \
+const NETWORK_PROBE_SCRIPT: &str = "for b in /sys/class/net/*/bridge; do b=${b%/bridge}; echo \"bridge ${b##*/}\"; done; \
     ip -4 route show default; ip -4 -o address show scope global";
 
 /// SSH options that map to host variables.
@@ -42,7 +42,7 @@ const BUSY_TIMEOUT: Duration = Duration::from_secs(60);
 /// # Errors
 /// Fails if Vagrant is not installed, has no machines here, or some machines are not running.
 pub(crate) fn read(vagrantfile: &Path, draft: &mut InventoryBuilder) -> Result<()> {
-    let folder = folder_of(vagrantfile);
+    let folder = vars_dir_of(vagrantfile);
     let place = Place::nowhere(&vagrantfile.display().to_string());
     let ask = || vagrant(&folder, &["ssh-config"]).map_err(|error| Box::new(error.at(&place)));
     let (began, mut output) = (Instant::now(), ask()?);
@@ -56,18 +56,20 @@ pub(crate) fn read(vagrantfile: &Path, draft: &mut InventoryBuilder) -> Result<(
         return Err(Box::new(ssh_config_error(&folder, &output).at(&place)));
     }
     let config = String::from_utf8_lossy(&output.stdout);
-    let machines = machines(&config)?;
-    if let Some(why) = machines.iter().find_map(|machine| host_names::refusal(&machine.name)) {
+    let machines = parse_host_blocks(&config)?;
+    if let Some(why) =
+        machines.iter().find_map(|machine| host_names::invalid_name_reason(&machine.name))
+    {
         return Err(Box::new(
-            Diagnostic::input("Vagrant names a machine that cannot be a host")
+            Diagnostic::input("a Vagrant machine's name is not a valid host name")
                 .at(&place)
                 .label(why),
         ));
     }
     let addresses = private_addresses(&config, &machines);
     for (machine, address) in machines.iter().zip(addresses) {
-        let group =
-            family(&machine.name).filter(|group| machines.iter().all(|other| other.name != *group));
+        let group = name_without_number(&machine.name)
+            .filter(|group| machines.iter().all(|other| other.name != *group));
         draft.host(&machine.name, group.unwrap_or("ungrouped"));
         for (name, value) in variables(machine) {
             draft.host_var(&machine.name, name, Var::Data(value));
@@ -101,10 +103,10 @@ fn vagrant(folder: &Path, args: &[&str]) -> Result<Output> {
     language::files::output::of(&mut command, &format!("vagrant {}", args.join(" "))).map_err(
         |error| {
             Box::new(match error.kind() {
-                std::io::ErrorKind::NotFound => Diagnostic::input(
-                    "a Vagrantfile is an inventory only where `vagrant` is installed",
-                )
-                .hint("install Vagrant, or name an inventory file of the folder"),
+                std::io::ErrorKind::NotFound => {
+                    Diagnostic::input("using a Vagrantfile as an inventory requires `vagrant`")
+                        .hint("install Vagrant, or specify an inventory file in that directory")
+                }
                 _ => Diagnostic::input("cannot start `vagrant`").note(error.to_string()),
             })
         },
@@ -128,7 +130,7 @@ fn ssh_config_error(folder: &Path, output: &Output) -> Diagnostic {
         .map(|o| String::from_utf8_lossy(&o.stdout).into_owned());
     let down: Vec<String> = states
         .iter()
-        .flat_map(|text| stopped(text))
+        .flat_map(|text| stopped_machines(text))
         .map(|(name, state)| format!("`{name}` ({state})"))
         .collect();
     if down.is_empty() {
@@ -146,7 +148,7 @@ fn ssh_config_error(folder: &Path, output: &Output) -> Diagnostic {
 
 /// Returns the machines that are not running, with their states. Parses the
 /// `time,machine,state,VALUE` rows of `vagrant status --machine-readable`.
-fn stopped(text: &str) -> Vec<(&str, &str)> {
+fn stopped_machines(text: &str) -> Vec<(&str, &str)> {
     let rows = text.lines().map(|line| line.split(',').collect::<Vec<_>>());
     rows.filter_map(|row| match row[..] {
         [_, name, "state", state] if state != "running" => Some((name, state)),
@@ -156,7 +158,7 @@ fn stopped(text: &str) -> Vec<(&str, &str)> {
 }
 
 /// Parses the `Host` blocks of an SSH configuration. Values with spaces are quoted.
-fn machines(config: &str) -> Result<Vec<Machine>> {
+fn parse_host_blocks(config: &str) -> Result<Vec<Machine>> {
     let mut machines: Vec<Machine> = Vec::new();
     for line in
         config.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with('#'))
@@ -202,7 +204,7 @@ fn variables(machine: &Machine) -> Vec<(&'static str, Value)> {
 
 /// Returns a machine's name without its trailing number, such as `web` for `web-1` and `web2`.
 /// Returns `None` for a name without a number.
-fn family(name: &str) -> Option<&str> {
+fn name_without_number(name: &str) -> Option<&str> {
     let family = name.trim_end_matches(|c: char| c.is_ascii_digit());
     let bare = family.trim_end_matches(['-', '_', '.']);
     (family.len() < name.len() && !bare.is_empty()).then_some(bare)
@@ -225,7 +227,7 @@ fn private_addresses(
         ssh.args(["-o", "LogLevel=ERROR", "-o", "BatchMode=yes", "-o", "ConnectTimeout=10", "-F"])
             .arg(file.path());
         let output = ssh
-            .args(["--", &machine.name, NETWORKS])
+            .args(["--", &machine.name, NETWORK_PROBE_SCRIPT])
             .stdin(Stdio::null())
             .output()
             .map_err(|e| vec![e.to_string()])?;
@@ -247,7 +249,7 @@ fn after<'a>(row: &[&'a str], word: &str) -> Option<&'a str> {
     row.iter().position(|w| *w == word).and_then(|at| row.get(at + 1).copied())
 }
 
-/// Returns the first address in the output of [`NETWORKS`] that belongs to neither the default
+/// Returns the first address in the output of [`NETWORK_PROBE_SCRIPT`] that belongs to neither the default
 /// route's interface nor a bridge.
 fn private_address(answer: &str) -> Option<&str> {
     let rows: Vec<Vec<&str>> =
@@ -256,13 +258,13 @@ fn private_address(answer: &str) -> Option<&str> {
         .iter()
         .filter_map(|row| match row[..] {
             ["bridge", name] => Some(name),
-            ["default", ..] => after(row, "dev"),
+            ["default", ..] => word_after(row, "dev"),
             _ => None,
         })
         .collect();
     rows.iter()
         .filter(|row| row.get(1).is_some_and(|device| !others.contains(device)))
-        .find_map(|row| after(row, "inet")?.split('/').next())
+        .find_map(|row| word_after(row, "inet")?.split('/').next())
 }
 
 #[cfg(test)]
@@ -275,7 +277,7 @@ mod tests {
 
     #[test]
     fn ssh_configuration_becomes_variables() {
-        let machines = machines(CONFIG).unwrap();
+        let machines = parse_host_blocks(CONFIG).unwrap();
         assert_eq!(machines.iter().map(|m| m.name.as_str()).collect::<Vec<_>>(), ["web-1", "db"]);
         let shown = |machine| {
             variables(machine)
@@ -311,14 +313,14 @@ mod tests {
             ("db", None),
             ("7", None),
         ] {
-            assert_eq!(family(name), group, "{name}");
+            assert_eq!(name_without_number(name), group, "{name}");
         }
     }
 
     #[test]
     fn machines_that_do_not_run_are_named() {
         let text = "1,a,metadata,provider,libvirt\n1,a,state,running\n1,b,state,poweroff\n1,b,state-human-short,poweroff\n2,c,state,not_created\n";
-        assert_eq!(stopped(text), [("b", "poweroff"), ("c", "not_created")]);
+        assert_eq!(stopped_machines(text), [("b", "poweroff"), ("c", "not_created")]);
     }
 
     #[test]

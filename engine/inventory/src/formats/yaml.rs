@@ -15,9 +15,10 @@ pub(crate) fn read(root: &Node, draft: &mut InventoryBuilder) {
         let name = value.raw();
         let named = name.as_str().unwrap_or_default();
         let short = playbook::short_name(named);
-        if let Err(error) = draft
-            .may_run(&[named, short, "auto", "ansible.builtin.auto"], root.place().source.path())
-        {
+        if let Err(error) = draft.check_plugin_enabled(
+            &[named, short, "auto", "ansible.builtin.auto"],
+            root.place().source.path(),
+        ) {
             draft.errors.push(*error);
             return;
         }
@@ -26,7 +27,7 @@ pub(crate) fn read(root: &Node, draft: &mut InventoryBuilder) {
             "machines" if named == short => super::machines::read(root, draft),
             "generator" => super::constructed::generator(root, draft),
             _ => crate::plugins::read(root, named, draft)
-                .or_else(|| super::script::of_plugin(root.place().source.path(), draft))
+                .or_else(|| super::script::run_ansible_plugin(root.place().source.path(), draft))
                 .unwrap_or_else(|| Err(Box::new(unknown_plugin(&name, key.place())))),
         };
         draft.errors.extend(done.err().map(|error| *error));

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 /// The cache file for a response.
-struct Place {
+struct CacheFile {
     file: PathBuf,
     /// How long the entry is valid, or `None` if it never expires.
     time_to_live: Option<Duration>,
@@ -16,29 +16,29 @@ struct Place {
 
 /// Returns the cached response for this inventory file if it has not expired. Otherwise calls `ask`
 /// and, if caching is on, stores the response.
-pub(super) fn kept(
+pub(super) fn cached_or_fetch(
     plugin: &str,
     options: &Options<'_>,
-    ask: impl FnOnce() -> Result<Value>,
+    query_service: impl FnOnce() -> Result<Value>,
 ) -> Result<Value> {
-    let Some(place) = place(plugin, options)? else { return ask() };
+    let Some(place) = cache_file(plugin, options)? else { return query_service() };
     if let Some(known) = place.read().filter(|_| !options.reading.fresh) {
         return Ok(known);
     }
-    let answer = ask()?;
+    let answer = query_service()?;
     // Store the response unredacted: it is service data, and only the owner can read the file.
     let text = answer.revealed().to_json().to_string();
     place.write(&text).map_err(|e| {
         let error = Diagnostic::input(format!("cannot write the cache `{}`", place.file.display()))
             .note(e.to_string());
-        Box::new(error.hint("name another folder with `cache_connection`, or leave out `cache`"))
+        Box::new(error.hint("set `cache_connection` to another directory, or disable `cache`"))
     })?;
     Ok(answer)
 }
 
 /// Returns the cache file and timeout for this inventory file, or `None` unless `cache` is on and
 /// the cache plugin is `jsonfile`.
-fn place(plugin: &str, options: &Options<'_>) -> Result<Option<Place>> {
+fn cache_file(plugin: &str, options: &Options<'_>) -> Result<Option<CacheFile>> {
     use protocol::arguments::FromValue;
     let text = |name: &str| {
         Ok::<_, Box<Diagnostic>>(
@@ -55,7 +55,7 @@ fn place(plugin: &str, options: &Options<'_>) -> Result<Option<Place>> {
     let folder = text("cache_connection")?.ok_or_else(|| {
         let error = Diagnostic::input("the cache plugin `jsonfile` needs a folder")
             .at(options.file.place());
-        Box::new(error.hint("name it with `cache_connection`"))
+        Box::new(error.hint("set `cache_connection`"))
     })?;
     let seconds = text("cache_timeout")?.and_then(|text| text.parse().ok()).unwrap_or(3600);
     let prefix = text("cache_prefix")?.unwrap_or_else(|| "ansible_inventory_".into());
@@ -67,13 +67,13 @@ fn place(plugin: &str, options: &Options<'_>) -> Result<Option<Place>> {
         "{prefix}{plugin}_engine_{}",
         &host::formats::digest::content(asked.as_bytes())[..16]
     );
-    Ok(Some(Place {
-        file: options.around.path(&folder).join(name),
+    Ok(Some(CacheFile {
+        file: options.environment.path(&folder).join(name),
         time_to_live: (seconds > 0).then(|| Duration::from_secs(seconds)),
     }))
 }
 
-impl Place {
+impl CacheFile {
     /// Returns the cached response, or `None` if it is missing, expired or corrupt.
     fn read(&self) -> Option<Value> {
         let written = std::fs::metadata(&self.file).ok()?.modified().ok()?;

@@ -5,7 +5,7 @@
 //! <https://developer.hashicorp.com/consul/commands#environment-variables> for the environment
 //! variables.
 
-use super::{Findings, Found, Plugin};
+use super::{DiscoveredInventory, FoundHost, Plugin};
 use crate::options::Options;
 use language::diagnostic::Result;
 use protocol::value::{Map, Value};
@@ -14,30 +14,32 @@ use services::{Api, Failure, encoded};
 
 pub(super) const PLUGIN: Plugin = Plugin {
     name: "engine.consul",
-    earlier: &[],
-    endings: &[],
+    former_names: &[],
+    file_suffixes: &[],
     unsupported_options: &[],
     group: Some("consul"),
-    ask,
+    query_service,
     hosts,
 };
 
 /// Fetches the nodes of Consul's catalogue, each with its services.
-fn ask(options: &Options<'_>) -> Result<Value> {
-    let around = &options.around;
+fn query_service(options: &Options<'_>) -> Result<Value> {
+    let environment = &options.environment;
     let address = options
-        .text_or(&["url"], &["CONSUL_HTTP_ADDR"])?
+        .text_or_env(&["url"], &["CONSUL_HTTP_ADDR"])?
         .unwrap_or_else(|| "127.0.0.1:8500".into());
-    let scheme = if around.flag("CONSUL_HTTP_SSL") { "https" } else { "http" };
+    let scheme = if environment.flag("CONSUL_HTTP_SSL") { "https" } else { "http" };
     let root = if address.contains("://") { address } else { format!("{scheme}://{address}") };
-    let usual =
-        around.get("CONSUL_HTTP_SSL_VERIFY").is_none_or(|text| !matches!(text, "false" | "0"));
+    let verify_by_default =
+        environment.get("CONSUL_HTTP_SSL_VERIFY").is_none_or(|text| !matches!(text, "false" | "0"));
     let mut api = Api {
-        validate_certs: options.flag("validate_certs", usual)?,
-        ca_path: options.text_or(&["ca_path"], &["CONSUL_CACERT"])?.map(|path| around.path(&path)),
-        ..Api::new("Consul", format!("{}/v1", root.trim_end_matches('/')), around)
+        validate_certs: options.flag("validate_certs", verify_by_default)?,
+        ca_path: options
+            .text_or_env(&["ca_path"], &["CONSUL_CACERT"])?
+            .map(|path| environment.path(&path)),
+        ..Api::new("Consul", format!("{}/v1", root.trim_end_matches('/')), environment)
     };
-    if let Some(token) = options.text_or(&["token"], &["CONSUL_HTTP_TOKEN"])? {
+    if let Some(token) = options.text_or_env(&["token"], &["CONSUL_HTTP_TOKEN"])? {
         api.headers.push(("X-Consul-Token".into(), token));
     }
     let mut query = String::new();
@@ -46,12 +48,12 @@ fn ask(options: &Options<'_>) -> Result<Value> {
         ("ns", "namespace", "CONSUL_NAMESPACE"),
         ("filter", "filter", ""),
     ] {
-        if let Some(value) = options.text_or(&[option], &[variable])? {
+        if let Some(value) = options.text_or_env(&[option], &[variable])? {
             query += &format!("&{name}={}", encoded(&value));
         }
     }
     let query = query.trim_start_matches('&');
-    let failed = |failure: Box<Failure>| options.failed(*failure);
+    let failed = |failure: Box<Failure>| options.service_error(*failure);
     let nodes = api.get(&format!("/catalog/nodes?{query}")).map_err(failed)?;
     let names: Vec<String> = nodes
         .as_array()
@@ -70,7 +72,7 @@ fn ask(options: &Options<'_>) -> Result<Value> {
 }
 
 /// Turns the fetched nodes that pass `filters` into inventory hosts, with a group for each service.
-fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
+fn hosts(answer: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
     let mut found = Vec::new();
     for response in answer.as_list().unwrap_or_default() {
         let Some(node) = response.get("Node").filter(|node| node.truthy()) else { continue };
@@ -97,18 +99,21 @@ fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
             (Value::str("consul_addresses"), part(node, "TaggedAddresses")),
             (Value::str("consul_services"), Value::map(services.iter().map(one))),
         ]);
-        if options.holds_all("filters", &vars)? {
+        if options.all_conditions_hold("filters", &vars)? {
             // Add the node to a group for each of its services.
             let groups = services.iter().map(|service| {
-                crate::formats::constructed::safe(&part(service, "Service").to_string(), false)
+                crate::formats::constructed::sanitize_group_name(
+                    &part(service, "Service").to_string(),
+                    false,
+                )
             });
-            found.push(Found {
+            found.push(FoundHost {
                 names: vec![name],
                 vars,
                 groups: groups.collect(),
-                ..Found::default()
+                ..FoundHost::default()
             });
         }
     }
-    Ok(Findings { hosts: found, ..Findings::default() })
+    Ok(DiscoveredInventory { hosts: found, ..DiscoveredInventory::default() })
 }

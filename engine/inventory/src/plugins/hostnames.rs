@@ -85,7 +85,7 @@ const FILTER_PATHS: &[(&str, &str)] = &[
 
 /// Returns an EC2 instance's candidate host names for the entries of `hostnames`, in order.
 /// Defaults to its public and private DNS names.
-pub(super) fn of(
+pub(super) fn ec2_host_names(
     instance: &Value,
     entries: &[Value],
     options: &Options<'_>,
@@ -95,13 +95,13 @@ pub(super) fn of(
             .into_iter()
             .flat_map(|name| plain(instance, name))
             .collect()),
-        entries => chosen(entries, options, &|name| plain(instance, name)),
+        entries => resolve_host_names(entries, options, &|name| plain(instance, name)),
     }
 }
 
 /// Resolves the entries of `hostnames` into host names. An entry is a string or a dictionary with
 /// `name`, `prefix` and `separator`. `plain` looks up the values of one attribute.
-pub(super) fn chosen(
+pub(super) fn resolve_host_names(
     entries: &[Value],
     options: &Options<'_>,
     plain: &dyn Fn(&str) -> Vec<String>,
@@ -109,20 +109,24 @@ pub(super) fn chosen(
     let mut names = Vec::new();
     for entry in entries {
         let Some(parts) = entry.as_map() else {
-            names.extend(one(&entry.to_string(), options, plain)?);
+            names.extend(resolve_entry(&entry.to_string(), options, plain)?);
             continue;
         };
         let text = |name: &str| {
             parts.get(name).filter(|value| !matches!(value, Value::Null)).map(ToString::to_string)
         };
         let Some(name) = text("name") else {
-            return Err(options.wrong("hostnames", "needs a `name` in each dictionary", entry));
+            return Err(options.invalid_option_error(
+                "hostnames",
+                "needs a `name` in each dictionary",
+                entry,
+            ));
         };
         let prefix = match text("prefix") {
-            Some(prefix) => one(&prefix, options, plain)?.into_iter().next(),
+            Some(prefix) => resolve_entry(&prefix, options, plain)?.into_iter().next(),
             None => None,
         };
-        let Some(name) = one(&name, options, plain)?.into_iter().next() else { continue };
+        let Some(name) = resolve_entry(&name, options, plain)?.into_iter().next() else { continue };
         names.push(match prefix {
             Some(prefix) => {
                 format!("{prefix}{}{name}", text("separator").unwrap_or_else(|| "_".into()))
@@ -135,7 +139,7 @@ pub(super) fn chosen(
 
 /// Resolves one entry such as `tag:Name | lower`: looks up its values with `plain` and applies its
 /// Jinja filters.
-fn one(
+fn resolve_entry(
     written: &str,
     options: &Options<'_>,
     plain: &dyn Fn(&str) -> Vec<String>,
@@ -145,7 +149,7 @@ fn one(
     for value in plain(name.trim()) {
         // Anyone who can set tags controls this value, so it must never become part of the
         // expression.
-        let name = options.filtered(&value, filters)?.to_string();
+        let name = options.apply_filters(&value, filters)?.to_string();
         names.extend(Some(name).filter(|name| !name.is_empty()));
     }
     Ok(names)
@@ -155,7 +159,7 @@ fn one(
 /// unchanged.
 fn plain(instance: &Value, name: &str) -> Vec<String> {
     if let Some(wanted) = name.strip_prefix("tag:") {
-        return of_tags(&tags(instance), wanted);
+        return names_from_tags(&tags(instance), wanted);
     }
     let same = || {
         SAME_NAME_FILTERS
@@ -175,7 +179,7 @@ fn plain(instance: &Value, name: &str) -> Vec<String> {
 
 /// Returns the host names for a comma-separated list of tags: `Name` yields that tag's value, and
 /// `Name=web` yields `Name_web` if the tag has that value.
-pub(super) fn of_tags(tags: &Map, wanted: &str) -> Vec<String> {
+pub(super) fn names_from_tags(tags: &Map, wanted: &str) -> Vec<String> {
     let one = |part: &str| match part.split_once('=') {
         Some((name, value)) => {
             tags.get(name).filter(|has| has.to_string() == value).map(|_| format!("{name}_{value}"))

@@ -4,7 +4,7 @@
 //! <https://docs.ansible.com/ansible/latest/collections/netbox/netbox/nb_inventory_inventory.html>
 //! for the options, <https://netboxlabs.com/docs/netbox/integrations/rest-api/> for the API.
 
-use super::{Findings, Found, Plugin};
+use super::{DiscoveredInventory, FoundHost, Plugin};
 use crate::options::Options;
 use language::diagnostic::Result;
 use protocol::value::{Map, Value};
@@ -17,11 +17,11 @@ mod variables;
 
 pub(super) const PLUGIN: Plugin = Plugin {
     name: "netbox.netbox.nb_inventory",
-    earlier: &[],
-    endings: &[],
+    former_names: &[],
+    file_suffixes: &[],
     unsupported_options: &[],
     group: None,
-    ask,
+    query_service,
     hosts,
 };
 
@@ -35,28 +35,30 @@ const RELATED_LISTS: [(&str, &str); 5] = [
 ];
 
 fn api<'a>(options: &'a Options<'_>) -> Result<Api<'a>> {
-    let root = options.needed("NetBox", &["api_endpoint"], &["NETBOX_API"])?;
+    let root = options.required_text("NetBox", &["api_endpoint"], &["NETBOX_API"])?;
     let path = |name: &str| {
         Ok::<_, Box<language::diagnostic::Diagnostic>>(
             options
                 .text(&[name])?
                 .filter(|path| path != "False")
-                .map(|path| options.around.path(&path)),
+                .map(|path| options.environment.path(&path)),
         )
     };
     let mut api = Api {
         validate_certs: options.flag("validate_certs", true)?,
         ca_path: path("ca_path")?,
         timeout: Duration::from_secs(options.number("timeout", 60)?),
-        ..Api::new("NetBox", format!("{}/api", root.trim_end_matches('/')), &options.around)
+        ..Api::new("NetBox", format!("{}/api", root.trim_end_matches('/')), &options.environment)
     };
     if let Some(certificate) = path("cert")? {
         api.client_certificate = Some((certificate, path("key")?));
     }
     let mut headers = options.value(&["headers"])?.unwrap_or_default();
-    if let Some(text) = options.around.get("NETBOX_HEADERS").filter(|_| !headers.truthy()) {
+    if let Some(text) = options.environment.get("NETBOX_HEADERS").filter(|_| !headers.truthy()) {
         headers = Value::parse_json(text).map_err(|e| {
-            options.failed(Failure::new("NETBOX_HEADERS does not contain JSON").note(e.to_string()))
+            options.service_error(
+                Failure::new("NETBOX_HEADERS does not contain JSON").note(e.to_string()),
+            )
         })?;
     }
     api.headers.extend(
@@ -76,7 +78,7 @@ fn api<'a>(options: &'a Options<'_>) -> Result<Api<'a>> {
     let token = match part("value") {
         Some(value) => Some(format!("{} {value}", part("type").unwrap_or_else(|| "Token".into()))),
         None => options
-            .text_or(&["token"], &["NETBOX_TOKEN", "NETBOX_API_KEY"])?
+            .text_or_env(&["token"], &["NETBOX_TOKEN", "NETBOX_API_KEY"])?
             .map(|token| format!("Token {token}")),
     };
     api.headers.extend(token.map(|token| ("Authorization".to_owned(), token)));
@@ -84,7 +86,7 @@ fn api<'a>(options: &'a Options<'_>) -> Result<Api<'a>> {
 }
 
 /// Fetches all results of a paginated NetBox list.
-fn all(api: &Api<'_>, path: &str) -> services::Result<Vec<Json>> {
+fn fetch_all_pages(api: &Api<'_>, path: &str) -> services::Result<Vec<Json>> {
     api.pages(path, "results", |page| page_of(path, page.get("next")))
 }
 
@@ -93,9 +95,9 @@ fn all(api: &Api<'_>, path: &str) -> services::Result<Vec<Json>> {
 fn filters(options: &Options<'_>, name: &str) -> Result<String> {
     let mut query = String::new();
     for entry in options.list(name)? {
-        let pairs = entry
-            .as_map()
-            .ok_or_else(|| options.wrong(name, "lists names with their values", &entry))?;
+        let pairs = entry.as_map().ok_or_else(|| {
+            options.invalid_option_error(name, "must list names with their values", &entry)
+        })?;
         for (name, value) in pairs {
             let values = value.as_list().map_or_else(|| vec![value.clone()], <[Value]>::to_vec);
             values.iter().for_each(|value| {
@@ -108,10 +110,10 @@ fn filters(options: &Options<'_>, name: &str) -> Result<String> {
 
 /// Fetches NetBox's devices and virtual machines, with the sites, racks, interfaces and other
 /// related objects that the options need.
-fn ask(options: &Options<'_>) -> Result<Value> {
+fn query_service(options: &Options<'_>) -> Result<Value> {
     let api = api(options)?;
-    let failed = |failure: Box<Failure>| options.failed(*failure);
-    let flag = |name: &str, usual: bool| options.flag(name, usual);
+    let failed = |failure: Box<Failure>| options.service_error(*failure);
+    let flag = |name: &str, default: bool| options.flag(name, default);
     let both = filters(options, "query_filters")?;
     let context = if flag("config_context", false)? { "" } else { "&exclude=config_context" };
     let machines = [
@@ -124,7 +126,8 @@ fn ask(options: &Options<'_>) -> Result<Value> {
             filters(options, "vm_query_filters")?
         ),
     ];
-    let mut machines = services::side_by_side(&machines, |path| all(&api, path)).map_err(failed)?;
+    let mut machines =
+        services::side_by_side(&machines, |path| fetch_all_pages(&api, path)).map_err(failed)?;
     let (virtuals, devices) =
         (machines.pop().unwrap_or_default(), machines.pop().unwrap_or_default());
 
@@ -177,15 +180,16 @@ fn ask(options: &Options<'_>) -> Result<Value> {
                 .for_each(|query| add(name, path, query));
         }
     }
-    let answers = services::side_by_side(&wanted, |(name, path)| match all(&api, path) {
-        // Older NetBox versions have no site groups or locations.
-        Err(failure)
-            if failure.status == Some(404) && ["site_groups", "locations"].contains(name) =>
-        {
-            Ok(Vec::new())
-        }
-        answer => answer,
-    });
+    let answers =
+        services::side_by_side(&wanted, |(name, path)| match fetch_all_pages(&api, path) {
+            // Older NetBox versions have no site groups or locations.
+            Err(failure)
+                if failure.status == Some(404) && ["site_groups", "locations"].contains(name) =>
+            {
+                Ok(Vec::new())
+            }
+            answer => answer,
+        });
     let list = |items: Vec<Json>| Value::from_json(&Json::Array(items));
     let mut answer = Map::from_iter([
         (Value::str("devices"), list(devices)),
@@ -218,12 +222,12 @@ fn id_queries(machines: &[Json], key: &str, longest: usize) -> Vec<String> {
 }
 
 /// Returns the value at a dotted path as a string, or `None` if it is missing, null or empty.
-fn text(of: &Value, way: &str) -> Option<String> {
-    super::at(of, way).map(|value| value.to_string()).filter(|text| !text.is_empty())
+fn text(of: &Value, field_path: &str) -> Option<String> {
+    super::at(of, field_path).map(|value| value.to_string()).filter(|text| !text.is_empty())
 }
 
 /// Turns the fetched devices and virtual machines into inventory hosts, grouped by `group_by`.
-fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
+fn hosts(answer: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
     let list = |name: &str| answer.get(name).and_then(Value::as_list).unwrap_or_default();
     let (field, by_chassis) = (
         options.text(&["hostname_field"])?.filter(|name| name != "False"),
@@ -231,7 +235,10 @@ fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
     );
     let variable_builder = variables::VariableBuilder::new(answer, options)?;
     let grouping = groups::Grouping::new(options)?;
-    let mut findings = Findings { groups: grouping.around(answer), ..Findings::default() };
+    let mut findings = DiscoveredInventory {
+        groups: grouping.location_groups(answer),
+        ..DiscoveredInventory::default()
+    };
     for (machine, is_virtual) in list("devices")
         .iter()
         .map(|it| (it, false))
@@ -251,9 +258,9 @@ fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
         let known = variable_builder.of(machine, is_virtual)?;
         let groups = grouping.of(machine, &known);
         let facts = machine.as_map().cloned().unwrap_or_default();
-        findings.hosts.push(Found {
+        findings.hosts.push(FoundHost {
             names: vec![name],
-            vars: variable_builder.shown(known)?,
+            vars: variable_builder.rename_variables(known)?,
             facts,
             groups,
         });

@@ -3,7 +3,7 @@
 //!
 //! Source: <https://man.openbsd.org/ssh_config> for the file format.
 
-use super::{Findings, Found, Plugin};
+use super::{DiscoveredInventory, FoundHost, Plugin};
 use crate::options::Options;
 use host::formats::shell::quoted;
 use indexmap::IndexMap;
@@ -15,11 +15,11 @@ use std::path::{Path, PathBuf};
 
 pub(super) const PLUGIN: Plugin = Plugin {
     name: "engine.ssh_config",
-    earlier: &[],
-    endings: &[],
+    former_names: &[],
+    file_suffixes: &[],
     unsupported_options: &[],
     group: None,
-    ask,
+    query_service,
     hosts,
 };
 
@@ -34,12 +34,12 @@ const DEFAULT_PATH: &str = "~/.ssh/config";
 
 /// Reads the SSH configuration at the option `path`, by default `~/.ssh/config`, and returns each
 /// host's options by name.
-fn ask(options: &Options<'_>) -> Result<Value> {
+fn query_service(options: &Options<'_>) -> Result<Value> {
     let path =
-        options.around.path(&options.text(&["path"])?.unwrap_or_else(|| DEFAULT_PATH.into()));
+        options.environment.path(&options.text(&["path"])?.unwrap_or_else(|| DEFAULT_PATH.into()));
     let mut found = Hosts::new();
-    read(&path, &options.around, 0, &mut Vec::new(), &mut found)
-        .map_err(|failure| options.failed(*failure))?;
+    read(&path, &options.environment, 0, &mut Vec::new(), &mut found)
+        .map_err(|failure| options.service_error(*failure))?;
     Ok(Value::map(found.into_iter().map(|(name, known)| (name, Value::from(known)))))
 }
 
@@ -47,7 +47,7 @@ fn ask(options: &Options<'_>) -> Result<Value> {
 /// of the current `Host` block.
 fn read(
     path: &Path,
-    around: &Environment,
+    environment: &Environment,
     depth: usize,
     block: &mut Vec<String>,
     found: &mut Hosts,
@@ -77,8 +77,8 @@ fn read(
             "match" => block.clear(),
             "include" if depth < MAX_INCLUDE_DEPTH => {
                 for word in &words {
-                    for file in included(word, around) {
-                        read(&file, around, depth + 1, &mut block.clone(), found)?;
+                    for file in included_files(word, environment) {
+                        read(&file, environment, depth + 1, &mut block.clone(), found)?;
                     }
                 }
             }
@@ -99,9 +99,9 @@ fn read(
 
 /// Returns the files for an `Include` argument. Relative paths are resolved against `~/.ssh`, and
 /// the last component may contain a wildcard.
-fn included(written: &str, around: &Environment) -> Vec<PathBuf> {
-    let path = around.path(written);
-    let path = if path.is_absolute() { path } else { around.path("~/.ssh").join(path) };
+fn included_files(written: &str, environment: &Environment) -> Vec<PathBuf> {
+    let path = environment.path(written);
+    let path = if path.is_absolute() { path } else { environment.path("~/.ssh").join(path) };
     let pattern =
         path.file_name().map(|name| name.to_string_lossy().into_owned()).unwrap_or_default();
     let Some((before, after)) = pattern.split_once('*') else {
@@ -128,11 +128,11 @@ fn included(written: &str, around: &Environment) -> Vec<PathBuf> {
 }
 
 /// Turns the `Host` entries that pass `filters` into inventory hosts.
-fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
+fn hosts(answer: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
     let path = options
         .text(&["path"])?
-        .map(|path| options.around.path(&path))
-        .filter(|path| *path != options.around.path(DEFAULT_PATH));
+        .map(|path| options.environment.path(&path))
+        .filter(|path| *path != options.environment.path(DEFAULT_PATH));
     let mut found = Vec::new();
     for (name, known) in answer.as_map().into_iter().flatten() {
         // `ssh` looks up the address, user and port by host name, so only a non-default file needs
@@ -143,9 +143,9 @@ fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
             let words = format!("-F {}", quoted(&path.display().to_string()));
             vars.insert(Value::str("ansible_ssh_common_args"), words.into());
         }
-        if options.holds_all("filters", &vars)? {
-            found.push(Found { names: vec![name.to_string()], vars, ..Found::default() });
+        if options.all_conditions_hold("filters", &vars)? {
+            found.push(FoundHost { names: vec![name.to_string()], vars, ..FoundHost::default() });
         }
     }
-    Ok(Findings { hosts: found, ..Findings::default() })
+    Ok(DiscoveredInventory { hosts: found, ..DiscoveredInventory::default() })
 }

@@ -6,7 +6,7 @@
 
 use super::hostnames;
 use super::terraform_backend::{project, state};
-use super::{Findings, Found, FoundGroup, Plugin};
+use super::{DiscoveredInventory, FoundGroup, FoundHost, Plugin};
 use crate::options::Options;
 use indexmap::{IndexMap, IndexSet};
 use language::diagnostic::{Diagnostic, Result};
@@ -16,23 +16,23 @@ use protocol::value::{Map, Value};
 /// `provider_mapping`.
 pub(super) const STATE: Plugin = Plugin {
     name: "cloud.terraform.terraform_state",
-    earlier: &[],
-    endings: &["terraform_state"],
+    former_names: &[],
+    file_suffixes: &["terraform_state"],
     unsupported_options: &[],
     group: None,
-    ask: state,
+    query_service: state,
     hosts: machines,
 };
 
 /// Reads the `ansible_host` and `ansible_group` resources that a project declares.
 pub(super) const PROVIDER: Plugin = Plugin {
     name: "cloud.terraform.terraform_provider",
-    earlier: &[],
-    endings: &[],
+    former_names: &[],
+    file_suffixes: &[],
     unsupported_options: &[],
     group: None,
-    ask: project,
-    hosts: declared,
+    query_service: project,
+    hosts: declared_hosts,
 };
 
 /// The resource types that are machines, by provider name without the registry.
@@ -121,10 +121,13 @@ fn outputs(states: &[Value], options: &Options<'_>) -> Result<Vec<FoundGroup>> {
     let Some(given) = options.value(&["outputs"])? else { return Ok(Vec::new()) };
     let is_name =
         |text: &&str| !text.is_empty() && text.chars().all(|c| c.is_alphanumeric() || c == '_');
-    let name = given
-        .as_str()
-        .filter(is_name)
-        .ok_or_else(|| options.wrong("outputs", "names the variable that holds them", &given))?;
+    let name = given.as_str().filter(is_name).ok_or_else(|| {
+        options.invalid_option_error(
+            "outputs",
+            "must be the name of the variable that receives the outputs",
+            &given,
+        )
+    })?;
     let mut known = Map::default();
     for (output, definition) in
         states.iter().filter_map(|state| state.get("outputs")?.as_map()).flatten()
@@ -139,13 +142,13 @@ fn outputs(states: &[Value], options: &Options<'_>) -> Result<Vec<FoundGroup>> {
 
 /// Turns the machine resources of a Terraform state into inventory hosts, named by `hostnames` or
 /// else `type_name`.
-fn machines(state: &Value, options: &Options<'_>) -> Result<Findings> {
+fn machines(state: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
     let mut wanted: Vec<(String, Vec<String>)> = Vec::new();
     for entry in options.list("provider_mapping")? {
         let types = entry.get("types").and_then(Value::as_list).unwrap_or_default();
-        let name = entry
-            .get("provider_name")
-            .ok_or_else(|| options.wrong("provider_mapping", "needs a `provider_name`", &entry))?;
+        let name = entry.get("provider_name").ok_or_else(|| {
+            options.invalid_option_error("provider_mapping", "needs a `provider_name`", &entry)
+        })?;
         wanted.push((name.to_string(), types.iter().map(ToString::to_string).collect()));
     }
     let is_machine = |resource: &Resource| {
@@ -165,10 +168,10 @@ fn machines(state: &Value, options: &Options<'_>) -> Result<Findings> {
         .into_iter()
         .filter(is_machine)
     {
-        let plain = |name: &str| of_attribute(&resource.values, name);
+        let plain = |name: &str| names_from_attribute(&resource.values, name);
         let name = match names.as_slice() {
             [] => Some(format!("{}_{}", resource.kind, resource.name)),
-            entries => hostnames::chosen(entries, options, &plain)?.into_iter().next(),
+            entries => hostnames::resolve_host_names(entries, options, &plain)?.into_iter().next(),
         };
         // Resources with the same name merge into one host, and the last one's values win.
         let Some(name) = name else { continue };
@@ -190,17 +193,17 @@ fn machines(state: &Value, options: &Options<'_>) -> Result<Findings> {
     };
     let hosts = found
         .into_iter()
-        .map(|(name, vars)| Found { names: vec![name], vars, ..Found::default() })
+        .map(|(name, vars)| FoundHost { names: vec![name], vars, ..FoundHost::default() })
         .collect();
     let groups = outputs(std::slice::from_ref(state), options)?;
-    Ok(Findings { hosts, groups, warnings: twice.into_iter().map(warning).collect() })
+    Ok(DiscoveredInventory { hosts, groups, warnings: twice.into_iter().map(warning).collect() })
 }
 
 /// Returns the host names for one entry of `hostnames`: the value of that attribute or `tag:…`, or
 /// the entry itself if there is no such attribute.
-fn of_attribute(values: &Value, name: &str) -> Vec<String> {
+fn names_from_attribute(values: &Value, name: &str) -> Vec<String> {
     if let Some(wanted) = name.strip_prefix("tag:") {
-        return hostnames::of_tags(
+        return hostnames::names_from_tags(
             values.get("tags").and_then(Value::as_map).unwrap_or(&Map::default()),
             wanted,
         );
@@ -211,11 +214,11 @@ fn of_attribute(values: &Value, name: &str) -> Vec<String> {
 
 /// Turns the `ansible_host` and `ansible_group` resources of Terraform states into inventory hosts
 /// and groups.
-fn declared(states: &Value, options: &Options<'_>) -> Result<Findings> {
+fn declared_hosts(states: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
     let children = options.flag("search_child_modules", false)?;
-    let mut found = Findings {
+    let mut found = DiscoveredInventory {
         groups: outputs(states.as_list().unwrap_or_default(), options)?,
-        ..Findings::default()
+        ..DiscoveredInventory::default()
     };
     for resource in
         states.as_list().unwrap_or_default().iter().flat_map(|state| resources(state, children))
@@ -235,11 +238,11 @@ fn declared(states: &Value, options: &Options<'_>) -> Result<Findings> {
         };
         let Some(name) = resource.values.get("name").map(ToString::to_string) else { continue };
         match resource.kind.as_str() {
-            "ansible_host" => found.hosts.push(Found {
+            "ansible_host" => found.hosts.push(FoundHost {
                 names: vec![name],
                 vars: vars(),
                 groups: texts("groups"),
-                ..Found::default()
+                ..FoundHost::default()
             }),
             "ansible_group" => {
                 found.groups.push(FoundGroup { name, children: texts("children"), vars: vars() })

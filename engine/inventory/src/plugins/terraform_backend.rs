@@ -21,18 +21,20 @@ pub(super) fn state(options: &Options<'_>) -> Result<Value> {
     let kind = options.text(&["backend_type"])?.ok_or_else(|| {
         let error = Diagnostic::input("`backend_type` is required to locate the state")
             .at(options.file.place());
-        Box::new(error.hint("`local`, `http` and `s3` are read without any program"))
+        Box::new(
+            error.hint("`local`, `http` and `s3` are read directly, without Terraform or OpenTofu"),
+        )
     })?;
     let mut config = Config::new();
     for file in options.texts("backend_config_files")? {
-        let path = options.around.path(&file);
+        let path = options.environment.path(&file);
         let text = std::fs::read_to_string(&path).map_err(|e| {
-            options.failed(
+            options.service_error(
                 Failure::new(format!("cannot read the backend's configuration {}", path.display()))
                     .note(e.to_string()),
             )
         })?;
-        config.extend(text.lines().filter_map(assigned));
+        config.extend(text.lines().filter_map(parse_assignment));
     }
     let given = options.value(&["backend_config"])?.unwrap_or_default();
     flatten_into("", &given, &mut config);
@@ -42,7 +44,7 @@ pub(super) fn state(options: &Options<'_>) -> Result<Value> {
 
 /// Parses a `name = "value"` line of a backend configuration file. Returns `None` for comments and
 /// other lines.
-fn assigned(line: &str) -> Option<(String, String)> {
+fn parse_assignment(line: &str) -> Option<(String, String)> {
     let (name, value) =
         line.split_once('=').filter(|(name, _)| !name.trim_start().starts_with(['#', '/']))?;
     Some((name.trim().to_owned(), value.trim().trim_matches('"').to_owned()))
@@ -71,10 +73,10 @@ pub(super) fn project(options: &Options<'_>) -> Result<Value> {
     };
     let file = options.text(&["state_file"])?;
     let mut states = Vec::new();
-    for folder in folders.iter().map(|folder| options.around.path(folder)) {
-        let beside = |name: &str| folder.join(options.around.path(name));
+    for folder in folders.iter().map(|folder| options.environment.path(folder)) {
+        let in_project = |name: &str| folder.join(options.environment.path(name));
         if let Some(file) = &file {
-            states.push(read(&beside(file), options)?);
+            states.push(read(&in_project(file), options)?);
             continue;
         }
         // `terraform init` records the backend configuration in this file.
@@ -93,12 +95,12 @@ pub(super) fn project(options: &Options<'_>) -> Result<Value> {
                 if kind == "local" {
                     config.insert(
                         "path".into(),
-                        beside(&local_state(&config, options)).display().to_string(),
+                        in_project(&local_state(&config, options)).display().to_string(),
                     );
                 }
                 states.push(fetch_state(&kind, &config, program.as_deref(), options)?);
             }
-            None => states.push(read(&beside("terraform.tfstate"), options)?),
+            None => states.push(read(&in_project("terraform.tfstate"), options)?),
         }
     }
     Ok(Value::list(states))
@@ -109,7 +111,7 @@ fn read(path: &Path, options: &Options<'_>) -> Result<Value> {
     let text = std::fs::read(path).map_err(|e| {
         let failure =
             Failure::new(format!("cannot read the state {}", path.display())).note(e.to_string());
-        options.failed(failure.hint("apply the project first, or name its state"))
+        options.service_error(failure.hint("apply the project first, or name its state"))
     })?;
     parse_state(&text, &path.display().to_string(), options)
 }
@@ -118,8 +120,9 @@ fn read(path: &Path, options: &Options<'_>) -> Result<Value> {
 /// origin in errors.
 fn parse_state(text: &[u8], place: &str, options: &Options<'_>) -> Result<Value> {
     let failed = |why: String| {
-        options
-            .failed(Failure::new(format!("{place} is not a Terraform or OpenTofu state")).note(why))
+        options.service_error(
+            Failure::new(format!("{place} is not a Terraform or OpenTofu state")).note(why),
+        )
     };
     let state =
         Value::parse_json(&String::from_utf8_lossy(text)).map_err(|e| failed(e.to_string()))?;
@@ -145,7 +148,7 @@ fn fetch_state(
     options: &Options<'_>,
 ) -> Result<Value> {
     match kind {
-        "local" => read(&options.around.path(&local_state(config, options)), options),
+        "local" => read(&options.environment.path(&local_state(config, options)), options),
         "http" => fetch_from_http(config, options),
         "s3" => fetch_from_s3(config, workspace(options), options),
         _ => fetch_with_cli(kind, config, program, options),
@@ -154,7 +157,7 @@ fn fetch_state(
 
 /// Returns the workspace that the environment selects, unless it is the default one.
 fn workspace<'a>(options: &'a Options<'_>) -> Option<&'a str> {
-    options.around.get("TF_WORKSPACE").filter(|name| *name != "default")
+    options.environment.get("TF_WORKSPACE").filter(|name| *name != "default")
 }
 
 /// Returns the state path of a `local` backend, relative to the project directory.
@@ -175,22 +178,23 @@ fn option<'a>(
     config: &'a Config,
     name: &str,
     variable: &str,
-    around: &'a Environment,
+    environment: &'a Environment,
 ) -> Option<&'a str> {
     config
         .get(name)
         .map(String::as_str)
         .filter(|value| !value.is_empty())
-        .or_else(|| around.get(variable))
+        .or_else(|| environment.get(variable))
 }
 
 /// Downloads and parses the state from an `http` backend.
 fn fetch_from_http(config: &Config, options: &Options<'_>) -> Result<Value> {
     let get = |name: &str| {
-        option(config, name, &format!("TF_HTTP_{}", name.to_uppercase()), &options.around)
+        option(config, name, &format!("TF_HTTP_{}", name.to_uppercase()), &options.environment)
     };
-    let address = get("address")
-        .ok_or_else(|| options.failed(Failure::new("the backend `http` needs an `address`")))?;
+    let address = get("address").ok_or_else(|| {
+        options.service_error(Failure::new("the backend `http` needs an `address`"))
+    })?;
     let request = Request {
         login: get("username")
             .map(|user| (user.to_owned(), get("password").unwrap_or_default().to_owned())),
@@ -198,12 +202,12 @@ fn fetch_from_http(config: &Config, options: &Options<'_>) -> Result<Value> {
             .is_some_and(|flag| flag.eq_ignore_ascii_case("true")),
         ..Request::get(address)
     };
-    let answer = services::ask(&request, &options.around, |_| false)
-        .map_err(|failure| options.failed(*failure))?;
+    let answer = services::ask(&request, &options.environment, |_| false)
+        .map_err(|failure| options.service_error(*failure))?;
     let place = http::without_password(address);
     match answer.status.unwrap_or_default() {
         200 => parse_state(&answer.body, &place, options),
-        204 | 404 => Err(options.failed(
+        204 | 404 => Err(options.service_error(
             Failure::new(format!("there is no state at {place}")).hint("apply the project first"),
         )),
         status => {
@@ -211,7 +215,7 @@ fn fetch_from_http(config: &Config, options: &Options<'_>) -> Result<Value> {
                 "{place} did not return the state: {status} {}",
                 answer.reason
             ));
-            Err(options.failed(if matches!(status, 401 | 403) {
+            Err(options.service_error(if matches!(status, 401 | 403) {
                 failure.hint("check `username` and `password`")
             } else {
                 failure
@@ -225,16 +229,16 @@ fn fetch_from_s3(config: &Config, workspace: Option<&str>, options: &Options<'_>
     let get = |name: &str| config.get(name).map(String::as_str).filter(|value| !value.is_empty());
     let needed = |name: &str| {
         get(name).ok_or_else(|| {
-            options.failed(Failure::new(format!("the backend `s3` needs a `{name}`")))
+            options.service_error(Failure::new(format!("the backend `s3` needs a `{name}`")))
         })
     };
     let (bucket, key) = (needed("bucket")?, needed("key")?);
     let region = get("region")
-        .or_else(|| options.around.first(&["AWS_REGION", "AWS_DEFAULT_REGION"]))
+        .or_else(|| options.environment.first(&["AWS_REGION", "AWS_DEFAULT_REGION"]))
         .unwrap_or("us-east-1");
     let url = get("endpoints.s3")
         .or_else(|| get("endpoint"))
-        .or_else(|| options.around.first(&["AWS_ENDPOINT_URL_S3", "AWS_S3_ENDPOINT"]));
+        .or_else(|| options.environment.first(&["AWS_ENDPOINT_URL_S3", "AWS_S3_ENDPOINT"]));
     let named = |name: &str| get(name).map(str::to_owned);
     let chosen = services::aws::Chosen {
         key: named("access_key")
@@ -252,10 +256,11 @@ fn fetch_from_s3(config: &Config, workspace: Option<&str>, options: &Options<'_>
         Some(name) => format!("{}/{name}/{key}", get("workspace_key_prefix").unwrap_or("env:")),
         None => key.to_owned(),
     };
-    let found = client.object(bucket, &key, by_path).map_err(|failure| options.failed(*failure))?;
+    let found =
+        client.object(bucket, &key, by_path).map_err(|failure| options.service_error(*failure))?;
     let place = format!("s3://{bucket}/{key}");
     let found = found.ok_or_else(|| {
-        options.failed(
+        options.service_error(
             Failure::new(format!("there is no state at {place}"))
                 .hint("apply the project first, or check `key`"),
         )
@@ -274,7 +279,7 @@ fn fetch_with_cli(
     let failed = |why: String| {
         let failure =
             Failure::new(format!("the state of the backend `{kind}` cannot be fetched")).note(why);
-        options.failed(failure.hint("`local`, `http` and `s3` are read without any program; for others, name one with `binary_path`"))
+        options.service_error(failure.hint("`local`, `http` and `s3` are read directly; for other backends, set `binary_path` to Terraform or OpenTofu"))
     };
     if !kind.chars().all(|c| c.is_ascii_alphanumeric() || c == '_') {
         return Err(failed("that is not a valid name for a backend".into()));
@@ -296,7 +301,7 @@ fn fetch_with_cli(
     std::fs::write(&config_file, lines).map_err(|e| failed(e.to_string()))?;
     let names = program.map_or_else(|| vec!["terraform", "tofu"], |program| vec![program]);
     let found = names.into_iter().find_map(|name| {
-        Command::new(options.around.path(name))
+        Command::new(options.environment.path(name))
             .arg("version")
             .output()
             .ok()
@@ -305,7 +310,7 @@ fn fetch_with_cli(
     let program =
         found.ok_or_else(|| failed("neither `terraform` nor `tofu` is installed".into()))?;
     let run = |args: &[&str]| {
-        let output = Command::new(options.around.path(&program.to_string_lossy()))
+        let output = Command::new(options.environment.path(&program.to_string_lossy()))
             .args(args)
             .current_dir(folder.path())
             .output();

@@ -10,7 +10,7 @@ const ACTION: [&str; 1] = ["action"];
 const MODULE: [&str; 1] = ["modules"];
 
 /// The resolution of a fully qualified name in a task.
-pub(crate) struct Meaning {
+pub(crate) struct Resolution {
     /// The module to call, with any warnings from the collections.
     pub(crate) module: Route,
     /// The Python action plugin that the name is redirected to.
@@ -22,21 +22,21 @@ pub(crate) struct Meaning {
 ///
 /// # Errors
 /// Returns a message if a redirect cannot be followed.
-pub(crate) fn meaning(name: &str, near: &Path) -> Result<Meaning, String> {
+pub(crate) fn resolve_name(name: &str, near: &Path) -> Result<Resolution, String> {
     let near = [near.to_path_buf()];
     let sent = redirects::follow(&ACTION, name, &near)?;
     if sent.name != name && known_module(&sent.name) {
-        return Ok(Meaning { module: sent, action: None });
+        return Ok(Resolution { module: sent, action: None });
     }
     if sent.name != name && python_action(&sent.name).is_some() {
         // The action calls the module by the task's original name, which may be redirected
         // elsewhere.
-        return Ok(Meaning {
+        return Ok(Resolution {
             module: Route { name: name.to_owned(), ..sent.clone() },
             action: Some(sent.name),
         });
     }
-    Ok(Meaning { module: redirects::follow(&MODULE, name, &near)?, action: None })
+    Ok(Resolution { module: redirects::follow(&MODULE, name, &near)?, action: None })
 }
 
 /// Returns true if the `module_defaults` entry `name` applies to `module`: both resolve to the same
@@ -44,7 +44,7 @@ pub(crate) fn meaning(name: &str, near: &Path) -> Result<Meaning, String> {
 pub fn is_same(name: &str, module: &str, near: &Path) -> bool {
     let end = |name: &str| {
         let full = name.split('.').count() > 2 && !known_module(name);
-        let meaning = full.then(|| meaning(name, near).ok()).flatten();
+        let meaning = full.then(|| resolve_name(name, near).ok()).flatten();
         meaning.map_or_else(
             || name.to_owned(),
             |meaning| meaning.action.unwrap_or(meaning.module.name),

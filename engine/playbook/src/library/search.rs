@@ -11,8 +11,8 @@ pub fn folders<'a>(
     dirs: &'a [PathBuf],
     play: Option<&'a Path>,
 ) -> Vec<PathBuf> {
-    let around = roles.into_iter().chain(dirs.iter().rev().map(PathBuf::as_path)).chain(play);
-    distinct(around.flat_map(|dir| [dir.join(kind), dir.to_path_buf()]))
+    let search_dirs = roles.into_iter().chain(dirs.iter().rev().map(PathBuf::as_path)).chain(play);
+    distinct(search_dirs.flat_map(|dir| [dir.join(kind), dir.to_path_buf()]))
 }
 
 /// Returns the search path for task files. The directories of the enclosing files come first, so

@@ -4,10 +4,10 @@ use crate::actions::{
     is_command, is_command_option, known_module, known_names, short_name, takes_text,
 };
 use crate::controller_actions::{self, Trait};
-use crate::key_value::{Finder, Unbalanced};
+use crate::key_value::{Unbalanced, WordLocator};
 use crate::keywords::{is_template, kind};
 use crate::reader::Reader;
-use crate::task_action::file_mode::decimal_mode;
+use crate::task_action::file_mode::decimal_mode_warning;
 use crate::{Action, Vars, key_value, library};
 use language::diagnostic::{Diagnostic, Result};
 use language::source::{Place, Source};
@@ -18,7 +18,7 @@ const LOOKALIKE_MODULES: [&str; 2] = ["dnf5", "pip3"];
 
 /// Returns true if a module name is definitely a typo. Other similar names may belong to a
 /// collection (`snap` resembles `stat`).
-fn is_slip(name: &str) -> bool {
+fn is_definite_typo(name: &str) -> bool {
     let short = short_name(name);
     // A fully qualified collection name is not a typo.
     let foreign = name.split('.').count() > 2 && !name.starts_with("ansible.");
@@ -34,19 +34,19 @@ pub fn unknown_module(name: &str, place: &Place) -> Diagnostic {
         .nearest(short_name(name), known_names());
     let why = "This often indicates a misspelling, missing collection, or incorrect module path.";
     let error = error.said(format!("couldn't resolve module/action '{name}'. {why}"));
-    if is_slip(name) {
+    if is_definite_typo(name) {
         return error;
     }
     // Installation instructions make the generic hints unnecessary.
-    if let Some(how) = library::how_to_install_collection(name, place.source.path()) {
-        return error.hint(how);
+    if let Some(install_hint) = library::how_to_install_collection(name, place.source.path()) {
+        return error.hint(install_hint);
     }
     let error = if error.hints.is_empty() {
-        error.hint("`engine modules` lists all there are")
+        error.hint("run `engine modules` to list the available modules")
     } else {
         error
     };
-    error.hint("others are found in `library` beside the playbook or role, in collections, and in an ansible-core installed here")
+    error.hint("other modules are looked up in `library` next to the playbook or role, in collections, and in a locally installed ansible-core")
 }
 
 impl Reader<'_> {
@@ -61,10 +61,10 @@ impl Reader<'_> {
         let place = key.place().clone();
         let mut action = match key.as_str()? {
             word @ ("action" | "local_action") => {
-                let called = self.called(word, value)?;
+                let called = self.parse_action_keyword(word, value)?;
                 if !known_module(&called.module)
                     && !is_template(&called.module)
-                    && !self.files.may_have(&called.module, self.path)
+                    && !self.files.may_have_external_module(&called.module, self.path)
                 {
                     self.unknown_module(&called.module, &called.place, true);
                 }
@@ -73,7 +73,7 @@ impl Reader<'_> {
             module => {
                 let module = self.follow_redirects(module, &place);
                 let mut action = bare_action(place, module);
-                self.fill(&mut action, value);
+                self.parse_arguments(&mut action, value);
                 action
             }
         };
@@ -88,7 +88,7 @@ impl Reader<'_> {
         if known_module(name) || is_template(name) {
             return name.to_owned();
         }
-        match library::routes::meaning(name, self.path).map(|meaning| meaning.module) {
+        match library::routes::resolve_name(name, self.path).map(|meaning| meaning.module) {
             Ok(route) => {
                 route
                     .warnings
@@ -108,14 +108,14 @@ impl Reader<'_> {
     /// task is reached.
     pub(crate) fn unknown_module(&mut self, name: &str, place: &Place, may_wait: bool) {
         let error = unknown_module(name, place);
-        if !may_wait || is_slip(name) {
+        if !may_wait || is_definite_typo(name) {
             self.error(error);
         }
     }
 
     /// Parses the value of the keyword `word`, which is `action` or `local_action`: `module k=v`,
     /// `{module: name, …}` or `{module: name, args: …}`.
-    fn called(&mut self, word: &str, value: &Node) -> Option<Action> {
+    fn parse_action_keyword(&mut self, word: &str, value: &Node) -> Option<Action> {
         if value.as_map().is_none() {
             let Some(text) = value.as_str() else {
                 self.error(
@@ -144,10 +144,10 @@ impl Reader<'_> {
             .filter(|(key, _)| !matches!(key.as_str(), Some("module" | "args")));
         // Arguments after the module name override sibling keys, and `args` overrides both.
         let named = std::mem::take(&mut action.args);
-        self.fill_pairs(&mut action, own);
-        named.into_iter().for_each(|(name, value)| set(&mut action.args, &name, value));
+        self.add_dictionary_arguments(&mut action, own);
+        named.into_iter().for_each(|(name, value)| set_argument(&mut action.args, &name, value));
         if let Some(args) = value.get("args") {
-            self.fill(&mut action, args);
+            self.parse_arguments(&mut action, args);
         }
         Some(action)
     }
@@ -171,23 +171,23 @@ impl Reader<'_> {
             self.error(Diagnostic::input(format!("`{word}` names no module")).at(place));
             return None;
         };
-        let mut finder = Finder::new(place, text);
+        let mut finder = WordLocator::new(place, text);
         let place = finder.place(module);
         let mut action = bare_action(place.clone(), self.follow_redirects(module, &place));
         let rest = text.trim_start()[module.len()..].trim_start();
         if !rest.is_empty() {
             let at = finder.place(rest);
-            self.fill_text(&mut action, &Node::new(at, Data::Str(rest.into())), rest);
+            self.parse_string_arguments(&mut action, &Node::new(at, Data::Str(rest.into())), rest);
         }
         Some(action)
     }
 
     /// Parses the value of a module key into its arguments.
-    fn fill(&mut self, action: &mut Action, value: &Node) {
+    fn parse_arguments(&mut self, action: &mut Action, value: &Node) {
         match value.data() {
             Data::Null => {}
-            Data::Map(pairs) => self.fill_pairs(action, pairs.iter()),
-            Data::Str(text) => self.fill_text(action, value, text),
+            Data::Map(pairs) => self.add_dictionary_arguments(action, pairs.iter()),
+            Data::Str(text) => self.parse_string_arguments(action, value, text),
             Data::Unsafe(_) | Data::Vault(_) if takes_text(&action.module) => {
                 action.free_form = Some(value.clone())
             }
@@ -208,7 +208,7 @@ impl Reader<'_> {
 
     /// Adds dictionary entries to the arguments of a module call; `_raw_params` becomes its
     /// free-form part.
-    fn fill_pairs<'n>(
+    fn add_dictionary_arguments<'n>(
         &mut self,
         action: &mut Action,
         pairs: impl Iterator<Item = &'n (Node, Node)>,
@@ -217,10 +217,10 @@ impl Reader<'_> {
             match key.as_str() {
                 Some("_raw_params") => action.free_form = Some(value.clone()),
                 Some(name) => {
-                    decimal_mode(&action.module, name, value)
+                    decimal_mode_warning(&action.module, name, value)
                         .into_iter()
                         .for_each(|warning| self.files.warn(warning));
-                    set(&mut action.args, name, value.clone());
+                    set_argument(&mut action.args, name, value.clone());
                 }
                 None => self.error(
                     Diagnostic::input(format!(
@@ -235,8 +235,8 @@ impl Reader<'_> {
 
     /// Parses a string into the arguments of a module call: `key=value` words, templates for whole
     /// argument dictionaries, and free-form text.
-    fn fill_text(&mut self, action: &mut Action, value: &Node, text: &str) {
-        let (lead, words) = match key_value::split(text) {
+    fn parse_string_arguments(&mut self, action: &mut Action, value: &Node, text: &str) {
+        let (leading_space, words) = match key_value::split(text) {
             Ok(split) => split,
             Err(error) => return self.report_unbalanced(&error, &action.module, value.place()),
         };
@@ -265,22 +265,22 @@ impl Reader<'_> {
             && templated.is_none()
             && !takes_text(&action.module)
             && words.iter().any(is_stray);
-        let mut finder = Finder::new(value.place(), text);
+        let mut finder = WordLocator::new(value.place(), text);
         for word in &words {
             let place = finder.place(word.text);
             if let Some((key, given)) = option(word) {
-                set(&mut action.args, &key, Node::new(place, Data::Str(given.into())));
+                set_argument(&mut action.args, &key, Node::new(place, Data::Str(given.into())));
             } else if templated == Some(word.text) {
                 action.templates.push(Node::new(place, Data::Str(word.text.into())));
             }
         }
-        if let Some(free) = key_value::joined(lead, &words, |word| {
+        if let Some(free) = key_value::join_free_form(leading_space, &words, |word| {
             option(word).is_some() || templated == Some(word.text)
         }) {
             let place = if free == text {
                 value.place().clone()
             } else {
-                Finder::new(value.place(), text).place(&free)
+                WordLocator::new(value.place(), text).place(&free)
             };
             action.free_form = Some(Node::new(place, Data::Str(free.into())));
         }
@@ -294,18 +294,20 @@ impl Reader<'_> {
             Data::Map(pairs) => {
                 let own = std::mem::take(&mut action.args);
                 let free = action.free_form.take();
-                self.fill_pairs(action, pairs.iter());
+                self.add_dictionary_arguments(action, pairs.iter());
                 action.free_form = free.or(action.free_form.take());
                 for (name, value) in own {
-                    set(&mut action.args, &name, value);
+                    set_argument(&mut action.args, &name, value);
                 }
             }
             Data::Str(text) if is_lone_template(text) => {
                 action.templates.insert(0, args.clone());
             }
             _ => self.error(
-                Diagnostic::input("`args` must be a dictionary or a template that gives one")
-                    .at(args.place()),
+                Diagnostic::input(
+                    "`args` must be a dictionary or a template that evaluates to one",
+                )
+                .at(args.place()),
             ),
         }
     }
@@ -318,7 +320,7 @@ impl Reader<'_> {
         ))
         .at(place);
         self.error(error.hint(
-            "write the arguments as a dictionary, or put text with an apostrophe into quotes",
+            "write the arguments as a dictionary, or quote text that contains an apostrophe",
         ));
     }
 }
@@ -330,11 +332,9 @@ impl Reader<'_> {
 pub fn key_values(text: &str, source: &Source) -> Result<Vars> {
     let start = Place { source: source.clone(), line: 1, column: 1, length: 0 };
     let (_, words) = key_value::split(text).map_err(|open| {
-        Diagnostic::input(format!("`{}` is never closed", open.0))
-            .at(&start)
-            .hint("put the text into quotes")
+        Diagnostic::input(format!("`{}` is never closed", open.0)).at(&start).hint("quote the text")
     })?;
-    let mut finder = Finder::new(&start, text);
+    let mut finder = WordLocator::new(&start, text);
     let mut vars = Vars::new();
     for word in words {
         let place = finder.place(word.text);
@@ -343,7 +343,7 @@ pub fn key_values(text: &str, source: &Source) -> Result<Vars> {
                 Diagnostic::input(format!("`{}` is not `name=value`", word.text)).at(&place),
             ));
         };
-        set(&mut vars, &key, Node::new(place, Data::Str(value.into())));
+        set_argument(&mut vars, &key, Node::new(place, Data::Str(value.into())));
     }
     Ok(vars)
 }
@@ -370,7 +370,7 @@ fn is_lone_template(text: &str) -> bool {
 }
 
 /// Sets an argument. The last value wins.
-fn set(args: &mut Vars, name: &str, value: Node) {
+fn set_argument(args: &mut Vars, name: &str, value: Node) {
     match args.iter_mut().find(|(known, _)| known == name) {
         Some((_, old)) => *old = value,
         None => args.push((name.to_string(), value)),

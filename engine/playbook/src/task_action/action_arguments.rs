@@ -5,9 +5,9 @@ use modules::registry;
 use protocol::arguments::{Argument, Kind};
 
 /// An argument's name, type, default and description.
-type Described = (&'static str, &'static str, &'static str, &'static str);
+type ArgumentDoc = (&'static str, &'static str, &'static str, &'static str);
 
-const ROLE: &[Described] = &[
+const ROLE: &[ArgumentDoc] = &[
     ("name", "string", "", "Name of the role."),
     ("role", "string", "", "Alias for `name`."),
     ("tasks_from", "string", "main", "File to load from the role's `tasks` directory."),
@@ -37,7 +37,7 @@ const ROLE: &[Described] = &[
 ];
 
 /// The arguments of each action, by action name.
-const ARGUMENTS: &[(&str, &[Described])] = &[
+const ARGUMENTS: &[(&str, &[ArgumentDoc])] = &[
     (
         "assert",
         &[

@@ -38,8 +38,8 @@ pub fn short_name(name: &str) -> &str {
     // module of the same name.
     let collection = |name: &str| registry::find(name).map(|module| module.collection);
     let own = collection(short);
-    let other =
-        own.is_some() && own != collection(name) || name.starts_with(library::REPLACED_BY_ACTION);
+    let other = own.is_some() && own != collection(name)
+        || name.starts_with(library::ACTION_OVERRIDE_PREFIX);
     if other { name } else { short }
 }
 

@@ -8,7 +8,7 @@ use protocol::arguments::Kind;
 
 /// Returns a warning for a file mode such as `644`. YAML parses it as a decimal number, so the file
 /// gets different permissions than intended.
-pub(super) fn decimal_mode(module: &str, name: &str, value: &Node) -> Option<Diagnostic> {
+pub(super) fn decimal_mode_warning(module: &str, name: &str, value: &Node) -> Option<Diagnostic> {
     let Data::Int(number) = value.data() else { return None };
     let place = value.place();
     let line = place.source.line(place.line)?;
@@ -17,12 +17,13 @@ pub(super) fn decimal_mode(module: &str, name: &str, value: &Node) -> Option<Dia
         .skip((place.column as usize).saturating_sub(1))
         .take_while(char::is_ascii_digit)
         .collect();
-    let meant = u32::from_str_radix(&written, 8)
+    let intended_mode = u32::from_str_radix(&written, 8)
         .ok()
         .filter(|_| !written.starts_with('0') && (3..5).contains(&written.len()))?;
     // In an intended octal mode, the group has no more permissions than the owner, and others have
     // no more than the group.
-    let (owner, group, others) = (meant >> 6 & 7, meant >> 3 & 7, meant & 7);
+    let (owner, group, others) =
+        (intended_mode >> 6 & 7, intended_mode >> 3 & 7, intended_mode & 7);
     let is_usual = group & !owner == 0 && others & !group == 0;
     let is_mode = match registry::find(short_name(module)) {
         Some(module) => (module.arguments)()
@@ -41,14 +42,14 @@ pub(super) fn decimal_mode(module: &str, name: &str, value: &Node) -> Option<Dia
 
 #[cfg(test)]
 mod tests {
-    use super::decimal_mode;
+    use super::decimal_mode_warning;
     use language::source::Source;
     use language::yaml;
 
     fn warning(module: &str, name: &str, written: &str) -> Option<String> {
         let source = Source::new("site.yaml", format!("{name}: {written}\n"));
         let node = yaml::parse(&source).unwrap().nodes.remove(0);
-        decimal_mode(module, name, node.get(name).unwrap())
+        decimal_mode_warning(module, name, node.get(name).unwrap())
             .map(|warning| format!("{} {}", warning.summary, warning.hints.join(" ")))
     }
 

@@ -22,7 +22,7 @@ pub(crate) fn split(text: &str) -> Result<(&str, Vec<Word<'_>>), Unbalanced> {
     // Ansible only counts delimiters, so it accepts some strings whose words are not well-formed
     // templates, such as a raw `{`.
     split_with(text, word_length)
-        .or_else(|error| split_with(text, |text| counted_word_length(text).ok_or(error)))
+        .or_else(|error| split_with(text, |text| ansible_word_length(text).ok_or(error)))
 }
 
 fn split_with(
@@ -47,7 +47,7 @@ fn word_length(text: &str) -> Result<usize, Unbalanced> {
     let mut previous = ' ';
     let mut at = 0;
     while let Some(c) = text[at..].chars().next() {
-        if let Some(close) = opened_template(&text[at..]) {
+        if let Some(close) = closing_delimiter(&text[at..]) {
             at += template_length(&text[at..], close)?;
             previous = '}';
             continue;
@@ -71,7 +71,7 @@ fn word_length(text: &str) -> Result<usize, Unbalanced> {
 /// Returns the length of the first word by Ansible's rule: it ends at the first whitespace outside
 /// quotes at which all template delimiters are balanced. Returns `None` if there is no such
 /// position.
-fn counted_word_length(text: &str) -> Option<usize> {
+fn ansible_word_length(text: &str) -> Option<usize> {
     let (mut depths, mut quote, mut start) = ([0usize; 3], None, 0);
     for piece in text.split([' ', '\n']) {
         for (_, c) in piece
@@ -93,7 +93,7 @@ fn counted_word_length(text: &str) -> Option<usize> {
 }
 
 /// Returns the closing delimiter if `text` begins with `{{`, `{%` or `{#`.
-fn opened_template(text: &str) -> Option<&'static str> {
+fn closing_delimiter(text: &str) -> Option<&'static str> {
     DELIMITERS.iter().find(|(open, _)| text.starts_with(open)).map(|(_, close)| *close)
 }
 
@@ -148,9 +148,9 @@ pub(crate) fn key_value(word: &str) -> Option<(String, String)> {
 }
 
 /// Rejoins the non-option words into free-form text, keeping their spacing. Returns `None` if
-/// nothing is left. `lead` is the whitespace before the first word.
-pub(crate) fn joined(
-    lead: &str,
+/// nothing is left. `leading_space` is the whitespace before the first word.
+pub(crate) fn join_free_form(
+    leading_space: &str,
     words: &[Word<'_>],
     is_option: impl Fn(&Word<'_>) -> bool,
 ) -> Option<String> {
@@ -161,7 +161,7 @@ pub(crate) fn joined(
         if is_option(word) || word.text == "\\" {
             continue;
         }
-        text.push_str(if i == 0 { lead } else { separator });
+        text.push_str(if i == 0 { leading_space } else { separator });
         let plain = key_value(word.text).is_none();
         text.push_str(&if plain { word.text.replace("\\=", "=") } else { word.text.to_string() });
         let last = i + 1 == words.len();
@@ -196,7 +196,7 @@ fn unescape(text: &str) -> String {
     while let Some(at) = rest.find('\\') {
         out.push_str(&rest[..at]);
         rest = &rest[at..];
-        let (c, used) = escape(rest).unwrap_or(('\\', 1));
+        let (c, used) = decode_escape(rest).unwrap_or(('\\', 1));
         out.push(c);
         rest = &rest[used..];
     }
@@ -205,7 +205,7 @@ fn unescape(text: &str) -> String {
 }
 
 /// Returns the character for the escape at the start of `text`, and the escape's length in bytes.
-fn escape(text: &str) -> Option<(char, usize)> {
+fn decode_escape(text: &str) -> Option<(char, usize)> {
     let code = |digits: usize| {
         let hex = text.get(2..2 + digits)?;
         // `from_str_radix` would accept a sign.
@@ -230,20 +230,20 @@ fn escape(text: &str) -> Option<(char, usize)> {
 }
 
 /// Finds the source locations of successive words in a YAML scalar.
-pub(crate) struct Finder {
+pub(crate) struct WordLocator {
     scalar: Place,
     line: u32,
     column: usize,
     last: u32,
 }
 
-impl Finder {
+impl WordLocator {
     /// Creates a finder for the scalar at `place`, whose parsed value is `text`.
-    pub(crate) fn new(place: &Place, text: &str) -> Finder {
+    pub(crate) fn new(place: &Place, text: &str) -> WordLocator {
         // A folded scalar has more source lines than its value, so estimate them from its length.
         let lines = text.matches('\n').count() + 1 + text.len() / 60;
         let column = (place.column as usize).saturating_sub(1);
-        Finder {
+        WordLocator {
             scalar: place.clone(),
             line: place.line,
             column,

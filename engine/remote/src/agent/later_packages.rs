@@ -5,11 +5,11 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 /// Computes the package names. It is called only on request, and a host that already has all its
 /// packages never asks.
-type Guess = Arc<dyn Fn() -> Vec<String> + Send + Sync>;
+type PackageNamesFn = Arc<dyn Fn() -> Vec<String> + Send + Sync>;
 
 /// The registered callbacks, by the ID of the request that the agent is running.
 #[derive(Default)]
-pub struct LaterPackages(Mutex<HashMap<u64, Guess>>);
+pub struct LaterPackages(Mutex<HashMap<u64, PackageNamesFn>>);
 
 /// A guard that unregisters its callback when dropped.
 pub struct Offered(Arc<LaterPackages>, u64);
@@ -32,7 +32,7 @@ impl LaterPackages {
         guess.map(|guess| guess()).unwrap_or_default()
     }
 
-    fn all(&self) -> MutexGuard<'_, HashMap<u64, Guess>> {
+    fn all(&self) -> MutexGuard<'_, HashMap<u64, PackageNamesFn>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

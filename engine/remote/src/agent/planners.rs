@@ -18,7 +18,7 @@ pub(crate) struct Planners(Mutex<ByTree>);
 impl Planners {
     /// Makes `agent` the one that plans for its machine, moving the overlay to it from the previous
     /// one. No other can take over while the returned lock guard is held.
-    pub(crate) async fn hand_over(&self, agent: &Arc<Agent>) -> Result<MutexGuard<'_, ByTree>> {
+    pub(crate) async fn make_planner(&self, agent: &Arc<Agent>) -> Result<MutexGuard<'_, ByTree>> {
         let mut planners = self.0.lock().await;
         if let Some(before) = planners.get(&agent.tree).filter(|before| !Arc::ptr_eq(before, agent))
         {
@@ -41,19 +41,19 @@ impl Planners {
 
     /// Returns the live agent that holds the overlay for the machine of any of `own`, or else one
     /// for any machine but the controller.
-    pub(crate) async fn beside(&self, own: &[Arc<Agent>]) -> Option<Arc<Agent>> {
+    pub(crate) async fn overlay_holder_for(&self, own: &[Arc<Agent>]) -> Option<Arc<Agent>> {
         let planners = self.0.lock().await;
         let mut alive = planners.values().filter(|planner| planner.alive());
         let found =
             alive.clone().find(|planner| own.iter().any(|agent| agent.tree == planner.tree));
-        found.or_else(|| alive.find(|planner| !planner.is_here())).cloned()
+        found.or_else(|| alive.find(|planner| !planner.is_local())).cloned()
     }
 
     /// Removes agents that are about to be stopped.
-    pub(crate) async fn forget(&self, gone: &[Arc<Agent>]) {
+    pub(crate) async fn forget(&self, stopping: &[Arc<Agent>]) {
         self.0
             .lock()
             .await
-            .retain(|_, planner| !gone.iter().any(|agent| Arc::ptr_eq(agent, planner)));
+            .retain(|_, planner| !stopping.iter().any(|agent| Arc::ptr_eq(agent, planner)));
     }
 }

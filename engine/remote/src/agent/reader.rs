@@ -1,6 +1,6 @@
 //! Reads an agent's messages: routes responses to their callers and serves content requests.
 
-use super::{Callbacks, Running, Waiting, gone};
+use super::{Callbacks, PendingRequest, PendingRequests, agent_exited_error};
 use crate::compression::{Compression, Link};
 use crate::contents::Contents;
 use crate::frames::{frame, send_content, send_full_agent};
@@ -23,7 +23,7 @@ pub(super) struct Reader {
     pub(super) link: Arc<Link>,
     // Weak, so that the agent exits when the last `Agent` is dropped.
     pub(super) frames: mpsc::WeakSender<Vec<u8>>,
-    pub(super) waiting: Arc<Mutex<Waiting>>,
+    pub(super) waiting: Arc<Mutex<PendingRequests>>,
     pub(super) contents: Arc<Contents>,
     pub(super) packages: Arc<PackageLists>,
     pub(super) callbacks: Callbacks,
@@ -34,20 +34,25 @@ pub(super) struct Reader {
 impl Reader {
     /// Dispatches the agent's messages until its stdout ends, then fails or refuses all requests
     /// that still wait.
-    pub(super) async fn read(self, mut stdout: impl AsyncRead + Unpin, said: Tail, ending: Ending) {
+    pub(super) async fn read(
+        self,
+        mut stdout: impl AsyncRead + Unpin,
+        stderr_tail: Tail,
+        ending: Ending,
+    ) {
         let error = loop {
             match frame(&mut stdout).await {
-                Ok(Some(message)) => self.take(message),
+                Ok(Some(message)) => self.handle_message(message),
                 Ok(None) => break None,
                 Err(e) => break Some(e),
             }
         };
-        let error = Box::new(ended(&self.host, &said, ending, error.as_ref()).await);
+        let error = Box::new(exit_error(&self.host, &stderr_tail, ending, error.as_ref()).await);
         let waiting = &mut *lock(&self.waiting);
         // If the agent announced its exit, it has not started any of these requests.
         let not_begun = waiting.end.is_some();
         waiting.end = Some(error.clone());
-        for (_, Running { id, reply, .. }) in waiting.runs.drain() {
+        for (_, PendingRequest { id, reply, .. }) in waiting.runs.drain() {
             let refused = || Response { id, status: Status::Refused, ..Response::default() };
             let _ = reply.send(if not_begun { Ok(refused()) } else { Err(error.clone()) });
         }
@@ -58,7 +63,7 @@ impl Reader {
 
     /// Handles one message from the agent: routes a reply to its caller, or serves a request for
     /// content or package information.
-    fn take(&self, message: FromAgent) {
+    fn handle_message(&self, message: FromAgent) {
         match message {
             FromAgent::Done(mut response) => {
                 tracing::debug!(
@@ -68,7 +73,7 @@ impl Reader {
                     "received a response"
                 );
                 let run = lock(&self.waiting).runs.remove(&response.id);
-                if let Some(Running { id, reply, mut early }) = run {
+                if let Some(PendingRequest { id, reply, mut early }) = run {
                     response.id = id;
                     if !early.is_empty() {
                         early.append(&mut response.changes);
@@ -83,7 +88,7 @@ impl Reader {
                     run.early.extend(changes);
                 }
             }
-            FromAgent::BreaksOff => lock(&self.waiting).end = Some(gone()),
+            FromAgent::BreaksOff => lock(&self.waiting).end = Some(agent_exited_error()),
             answer @ (FromAgent::Overlay(_)
             | FromAgent::Closed(_)
             | FromAgent::Broken(_)
@@ -185,7 +190,9 @@ impl Reader {
                         (self.contents.clone(), Compression::new(self.link.clone()));
                     tokio::task::spawn_blocking(move || {
                         // The agent never requests more than fits in one message.
-                        let small = messages::encode(&ToAgent::SmallBlobs(contents.small(hashes)));
+                        let small = messages::encode(&ToAgent::SmallBlobs(
+                            contents.read_small_contents(hashes),
+                        ));
                         let _ = small.map(|frame| frames.blocking_send(compression.frame(frame)));
                     });
                 }
@@ -208,13 +215,13 @@ fn status_name(status: &Status) -> &'static str {
 
 /// Waits for an agent's exit, and returns the error that explains it from its exit code and last
 /// lines of stderr.
-pub(super) async fn ended(
+pub(super) async fn exit_error(
     host: &str,
-    said: &Tail,
+    stderr_tail: &Tail,
     ending: Ending,
     error: Option<&io::Error>,
 ) -> Diagnostic {
-    said.end().await;
+    stderr_tail.end().await;
     let code = tokio::time::timeout(Duration::from_secs(2), ending).await.unwrap_or(255);
     tracing::debug!(host, code, "the agent exited");
     let diagnostic = match code {
@@ -229,6 +236,6 @@ pub(super) async fn ended(
             format!("the agent on {host} exited unexpectedly with exit code {code}"),
         ),
     };
-    let diagnostic = said.last_lines().into_iter().fold(diagnostic, Diagnostic::note);
+    let diagnostic = stderr_tail.last_lines().into_iter().fold(diagnostic, Diagnostic::note);
     error.map_or(diagnostic.clone(), |error| diagnostic.note(error.to_string()))
 }

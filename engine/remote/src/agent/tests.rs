@@ -59,12 +59,16 @@ async fn connect_with_version(
     let started = Started {
         stdin: Box::new(stdin),
         stdout: Box::new(stdout),
-        said: Tail::follow(stderr, 1024),
+        stderr_tail: Tail::follow(stderr, 1024),
         ending: Box::pin(async move { code }),
         full: None,
     };
     let packages = Arc::new(PackageLists::new(std::sync::Weak::new()));
-    (Agent::greet("web", started, Arc::new(contents), packages, Callbacks::default()).await, far)
+    (
+        Agent::wait_until_ready("web", started, Arc::new(contents), packages, Callbacks::default())
+            .await,
+        far,
+    )
 }
 
 #[tokio::test]

@@ -1,6 +1,6 @@
 //! The `FindUndeclared` message. A ledger's names are prefetched to avoid an extra round trip.
 
-use super::{Agent, gone, unreadable_ledger};
+use super::{Agent, agent_exited_error, unreadable_ledger};
 use language::diagnostic::Result;
 use language::locks::lock;
 use protocol::ledger::{Name, Run};
@@ -9,26 +9,28 @@ use protocol::messages::{FromAgent, ToAgent, Undeclared};
 impl Agent {
     /// Returns the resources in the ledger that would be left undeclared if the run ended now.
     pub(crate) async fn undeclared(&self, host: &str, run: Run) -> Result<Undeclared> {
-        match self.question(&ToAgent::FindUndeclared(run)).await? {
+        match self.query_agent(&ToAgent::FindUndeclared(run)).await? {
             FromAgent::Undeclared(Undeclared { damaged: Some(why), .. }) => {
                 Err(unreadable_ledger(host, &why))
             }
             FromAgent::Undeclared(undeclared) => Ok(undeclared),
-            _ => Err(gone()),
+            _ => Err(agent_exited_error()),
         }
     }
 
     /// Requests the names under which the ledger has tasks. The host must be locked, so that the
     /// reply stays valid until the run ends.
-    pub(crate) async fn ask_names(&self) {
-        let reply = self.send_question(&ToAgent::FindUndeclared(Run::default())).await;
+    pub(crate) async fn request_ledger_names(&self) {
+        let reply = self.send_query(&ToAgent::FindUndeclared(Run::default())).await;
         *lock(&self.names) = reply.ok();
     }
 
     /// Takes the reply to `ask_names`; `None` if there is none.
-    pub(crate) async fn take_names(&self) -> Option<Vec<Name>> {
+    pub(crate) async fn take_ledger_names(&self) -> Option<Vec<Name>> {
         let reply = lock(&self.names).take()?;
-        let FromAgent::Undeclared(said) = reply.awaited().await.ok()? else { return None };
-        Some(said.names.into_iter().map(|known| known.name).collect())
+        let FromAgent::Undeclared(undeclared_reply) = reply.awaited().await.ok()? else {
+            return None;
+        };
+        Some(undeclared_reply.names.into_iter().map(|known| known.name).collect())
     }
 }

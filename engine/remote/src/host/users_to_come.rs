@@ -15,12 +15,12 @@ use transport::Become;
 impl Host {
     /// Plans a task for a `become` user that the plan itself may create, on another user's agent,
     /// so that later tasks see its changes. `None` if nothing planned so far can create the user.
-    pub(super) async fn plan_for_user_to_come(
+    pub(super) async fn plan_for_future_user(
         &self,
         user: &str,
         request: Box<Request>,
     ) -> Option<Result<Response>> {
-        let planner = self.planners.beside(&self.present()).await?;
+        let planner = self.planners.overlay_holder_for(&self.present()).await?;
         let overlay = match planner.take_overlay().await {
             Ok(bytes) => Overlay::parse(&bytes).ok()?,
             Err(error) => return Some(Err(error)),
@@ -30,7 +30,7 @@ impl Host {
         }
         // Another user's agent would expand `~` to the wrong directory.
         let home = overlay.home_of(user).map(str::to_owned);
-        let knows_home =
+        let is_home_known =
             home.is_some() || !request.args.values().any(|arg| arg.to_string().contains('~'));
         let mut request = request;
         request.environment.extend(home.clone().map(|home| ("HOME".to_owned(), home)));
@@ -42,14 +42,14 @@ impl Host {
             if let Some(Value::Map(facts)) = response.returns.get_mut("ansible_facts") {
                 rewrite_user_facts(user, home.as_deref(), Arc::make_mut(facts));
             }
-            adjust_for_planned_user(user, response, knows_home)
+            adjust_for_planned_user(user, response, is_home_known)
         }))
     }
 
     /// Plans a task whose SSH login fails now but may work after earlier planned changes, over
     /// another open connection to the host. `None` if there is none, or nothing planned so far
     /// affects logins.
-    pub(super) async fn plan_for_login_to_come(
+    pub(super) async fn plan_for_future_login(
         &self,
         shared: &Arc<Shared>,
         user: Option<&Become>,
@@ -58,7 +58,7 @@ impl Host {
     ) -> Option<Result<PendingResponse>> {
         let login = self.connection.kind.ssh()?.user.clone();
         let live_alternative = self.live_alternative(shared)?;
-        let planner = self.planners.beside(&[]).await?;
+        let planner = self.planners.overlay_holder_for(&[]).await?;
         if !self.awaits_login.load(Ordering::Relaxed) {
             let overlay =
                 planner.take_overlay().await.ok().and_then(|bytes| Overlay::parse(&bytes).ok())?;
@@ -84,27 +84,27 @@ impl Host {
 
     /// Returns the same host over another SSH connection that has a live agent.
     pub(super) fn live_alternative(&self, shared: &Shared) -> Option<Arc<Host>> {
-        let stands = |host: &&Arc<Host>| {
+        let is_live_alternative = |host: &&Arc<Host>| {
             host.connection.kind.ssh().is_some()
                 && !std::ptr::eq(&raw const ***host, self)
-                && !host.idle()
+                && !host.has_no_agents()
         };
-        shared.hosts().named(self.name()).iter().find(stands).cloned()
+        shared.hosts().named(self.name()).iter().find(is_live_alternative).cloned()
     }
 }
 
 /// Adjusts a response that another user's agent planned for a user who does not exist yet: new
-/// files get that owner and an unknown group. The status is unknown without `knows_home`, or if the
+/// files get that owner and an unknown group. The status is unknown without `is_home_known`, or if the
 /// task did not succeed.
-fn adjust_for_planned_user(user: &str, mut response: Response, knows_home: bool) -> Response {
-    if !knows_home || !matches!(response.status, Status::Done | Status::Skipped) {
+fn adjust_for_planned_user(user: &str, mut response: Response, is_home_known: bool) -> Response {
+    if !is_home_known || !matches!(response.status, Status::Done | Status::Skipped) {
         return Response {
             status: Status::Unknown(format!("runs as the user {user}, to be made first")),
             ..response
         };
     }
-    let made = response.changes.iter_mut().filter(|change| change.action == Action::Create);
-    for field in made
+    let creations = response.changes.iter_mut().filter(|change| change.action == Action::Create);
+    for field in creations
         .filter(|change| matches!(change.kind.as_str(), "file" | "directory" | "link"))
         .flat_map(|change| &mut change.fields)
     {

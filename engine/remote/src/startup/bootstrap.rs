@@ -28,7 +28,7 @@ const START_TIMEOUT: Duration = Duration::from_secs(120);
 /// for input.
 const LOGIN_SHELL_TIMEOUT: Duration = Duration::from_secs(20);
 /// The script's first message.
-const BEGUN: &str = "begun";
+const STARTED_MESSAGE: &str = "begun";
 /// The agent is uploaded in chunks of this size.
 const UPLOAD_CHUNK_BYTES: usize = 1 << 20;
 
@@ -36,7 +36,7 @@ const UPLOAD_CHUNK_BYTES: usize = 1 << 20;
 pub(crate) struct Started {
     pub(crate) stdin: Box<dyn AsyncWrite + Send + Unpin>,
     pub(crate) stdout: Box<dyn AsyncRead + Send + Unpin>,
-    pub(crate) said: Tail,
+    pub(crate) stderr_tail: Tail,
     pub(crate) ending: Ending,
     /// The full agent, to send if a core agent requests it.
     pub(crate) full: Option<Arc<Executable>>,
@@ -59,7 +59,7 @@ pub(crate) async fn start(
         return Ok(Started {
             stdin,
             stdout,
-            said: agent_log::follow(host, stderr),
+            stderr_tail: agent_log::follow(host, stderr),
             ending,
             full: None,
         });
@@ -105,15 +105,16 @@ async fn start_from(
             &forms,
             claim.as_deref(),
             place,
-            program.place_on(host).as_deref(),
+            program.fallback_dir_of(host).as_deref(),
         );
         let escalation = user.map(|user| Escalation::new(host, user)).transpose()?;
         let escalation = escalation
             .map(|escalation| if terminal { escalation.with_terminal() } else { escalation });
-        let line = escalation
-            .as_ref()
-            .map_or_else(|| boot.clone(), |escalation| escalation.wrap_known(&boot, MARK));
-        let line = format!("echo; echo \"{MARK}{BEGUN}\"; {line}");
+        let line = escalation.as_ref().map_or_else(
+            || boot.clone(),
+            |escalation| escalation.wrap_with_user_check(&boot, MARK),
+        );
+        let line = format!("echo; echo \"{MARK}{STARTED_MESSAGE}\"; {line}");
         let wants_terminal = |error: &Diagnostic| {
             escalation.as_ref().is_some_and(|escalation| escalation.wants_terminal(error))
         };
@@ -135,12 +136,12 @@ async fn start_from(
         {
             Err(error) if wants_terminal(&error) => terminal = true,
             // Retry once with the agent that was found for this platform.
-            Ok(Received::Foreign(uname)) if !foreign => {
+            Ok(StartOutcome::Foreign(uname)) if !foreign => {
                 program.find(host, &uname)?;
                 foreign = true;
             }
-            Ok(Received::NoDirectory(error)) => return Err(StartError::NoDirectory(error)),
-            received => match received?.started_or_drop_form(&mut forms) {
+            Ok(StartOutcome::NoDirectory(error)) => return Err(StartError::NoDirectory(error)),
+            received => match received?.started_or_drop_compression(&mut forms) {
                 Ok(Some(started)) => return Ok(started),
                 Ok(None) => {}
                 // The user may have no room in the home directory, even if the disk has free space.
@@ -152,7 +153,7 @@ async fn start_from(
 }
 
 /// The outcome of one attempt to start the agent.
-enum Received {
+enum StartOutcome {
     Started(Started),
     /// The agent arrived corrupted in this compression format.
     Broken(Form, Box<Diagnostic>),
@@ -162,20 +163,20 @@ enum Received {
     NoDirectory(Box<Diagnostic>),
 }
 
-impl Received {
+impl StartOutcome {
     /// Returns the running agent, or `None` to retry after removing the failed compression format
     /// from `forms`: the host's decompressor may be an unrelated program with the same name.
-    fn started_or_drop_form(self, forms: &mut Vec<Form>) -> Result<Option<Started>> {
+    fn started_or_drop_compression(self, forms: &mut Vec<Form>) -> Result<Option<Started>> {
         match self {
-            Received::Started(started) => Ok(Some(started)),
-            Received::Broken(form, _) if forms.contains(&form) => {
+            StartOutcome::Started(started) => Ok(Some(started)),
+            StartOutcome::Broken(form, _) if forms.contains(&form) => {
                 forms.retain(|other| *other != form);
                 Ok(None)
             }
-            Received::Broken(_, error) | Received::NoDirectory(error) => Err(error),
-            Received::Foreign(uname) => Err(Box::new(Diagnostic::new(
+            StartOutcome::Broken(_, error) | StartOutcome::NoDirectory(error) => Err(error),
+            StartOutcome::Foreign(uname) => Err(Box::new(Diagnostic::new(
                 Kind::Unreachable,
-                format!("no agent fits the machine `{uname}`"),
+                format!("no agent supports the platform `{uname}`"),
             ))),
         }
     }
@@ -195,11 +196,11 @@ async fn connect_to_socket(host: &str, path: &Path) -> Result<Started> {
         )
     })?;
     let (stdout, stdin) = stream.into_split();
-    let said = Tail::follow(tokio::io::empty(), TAIL);
+    let stderr_tail = Tail::follow(tokio::io::empty(), TAIL);
     Ok(Started {
         stdin: Box::new(stdin),
         stdout: Box::new(BufReader::new(stdout)),
-        said,
+        stderr_tail,
         ending: Box::pin(async { 0 }),
         full: None,
     })
@@ -213,13 +214,13 @@ async fn receive(
     program: &Program,
     escalation: Option<Escalation>,
     silence: impl Future<Output = ()>,
-) -> Result<Received> {
+) -> Result<StartOutcome> {
     let Channel { mut stdin, stdout, stderr, ending } = channel;
-    let (stdout, said) = (BufReader::new(stdout), agent_log::follow(host, stderr));
-    let mut start = Start {
+    let (stdout, stderr_tail) = (BufReader::new(stdout), agent_log::follow(host, stderr));
+    let mut start = BootstrapSession {
         host,
         stdout,
-        said,
+        stderr_tail,
         noise: Vec::new(),
         escalation,
         ending: Some(ending),
@@ -227,7 +228,7 @@ async fn receive(
     };
     let first = tokio::select! {
         first = start.answer(&mut stdin) => first?,
-        () = silence => return Err(Box::new(lost(host).note("it answers no more"))),
+        () = silence => return Err(Box::new(lost(host).note("the host stopped responding"))),
     };
     let (mut answer, mut sent) = (first, None);
     let agents = program.agents().await?;
@@ -244,38 +245,38 @@ async fn receive(
         sent = Some(form);
     }
     if let Some(uname) = answer.strip_prefix("machine ") {
-        return Ok(Received::Foreign(uname.to_owned()));
+        return Ok(StartOutcome::Foreign(uname.to_owned()));
     }
     if answer == escalation::NO_SUCH_USER
         && let Some(escalation) = &start.escalation
     {
-        return Err(Box::new(escalation.no_user()));
+        return Err(Box::new(escalation.unknown_user_error()));
     }
     let Some(machine) = answer.strip_prefix("have ") else {
-        start.said.end().await;
-        let error = Box::new(script_error(host, &answer, &start.said));
+        start.stderr_tail.end().await;
+        let error = Box::new(script_error(host, &answer, &start.stderr_tail));
         return match sent {
-            Some(form) if answer == "broken" => Ok(Received::Broken(form, error)),
-            _ if answer == "nowhere" => Ok(Received::NoDirectory(error)),
+            Some(form) if answer == "broken" => Ok(StartOutcome::Broken(form, error)),
+            _ if answer == "nowhere" => Ok(StartOutcome::NoDirectory(error)),
             _ => Err(error),
         };
     };
     let full = agent_for(machine).cloned();
     let ending = start.ending.take().unwrap_or_else(|| Box::pin(async { 255 }));
-    Ok(Received::Started(Started {
+    Ok(StartOutcome::Started(Started {
         stdin,
         stdout: Box::new(start.stdout),
-        said: start.said,
+        stderr_tail: start.stderr_tail,
         ending,
         full,
     }))
 }
 
 /// A bootstrap script that is running on a host.
-struct Start<'a> {
+struct BootstrapSession<'a> {
     host: &'a str,
     stdout: BufReader<Box<dyn AsyncRead + Send + Unpin>>,
-    said: Tail,
+    stderr_tail: Tail,
     noise: Vec<String>,
     escalation: Option<Escalation>,
     ending: Option<Ending>,
@@ -283,7 +284,7 @@ struct Start<'a> {
     begun: bool,
 }
 
-impl Start<'_> {
+impl BootstrapSession<'_> {
     /// Uploads the agent and returns the script's next message. The script requests each chunk;
     /// otherwise sshd would buffer the data not yet decompressed, and copy that buffer for every
     /// packet.
@@ -303,13 +304,13 @@ impl Start<'_> {
     }
 
     /// Returns the error for a login shell that never started running the script.
-    fn not_begun(&mut self) -> Diagnostic {
+    fn shell_not_started_error(&mut self) -> Diagnostic {
         let error = Diagnostic::new(
             Kind::Unreachable,
             format!("the login shell on {} never starts running commands", self.host),
         );
         let error = self
-            .said
+            .stderr_tail
             .last_lines()
             .into_iter()
             .chain(self.noise.drain(..))
@@ -324,9 +325,9 @@ impl Start<'_> {
     async fn answer(&mut self, stdin: &mut (impl AsyncWrite + Unpin)) -> Result<String> {
         loop {
             match self.next(stdin).await? {
-                Some(answer) if answer == BEGUN => self.begun = true,
+                Some(answer) if answer == STARTED_MESSAGE => self.begun = true,
                 Some(answer) => return Ok(answer),
-                None => return Err(Box::new(self.silence().await)),
+                None => return Err(Box::new(self.early_exit_error().await)),
             }
         }
     }
@@ -334,21 +335,21 @@ impl Start<'_> {
     /// Reads the script's next marked line, answering password prompts; `None` at the end of its
     /// output. Fails on a timeout.
     async fn next(&mut self, stdin: &mut (impl AsyncWrite + Unpin)) -> Result<Option<String>> {
-        let said = self.said.clone();
+        let stderr_tail = self.stderr_tail.clone();
         let timeout = if self.begun { START_TIMEOUT } else { LOGIN_SHELL_TIMEOUT };
         {
-            let mut marked = pin!(marked(&mut self.stdout, &mut self.noise));
+            let mut marked = pin!(read_marked_line(&mut self.stdout, &mut self.noise));
             let mut deadline = pin!(tokio::time::sleep(timeout));
             loop {
                 tokio::select! {
-                    heard = &mut marked => return Ok(heard),
-                    prompted = escalation::prompted(self.escalation.as_mut(), &said) => prompted?.give(stdin).await,
+                    marked_line = &mut marked => return Ok(marked_line),
+                    prompted = escalation::wait_for_prompt(self.escalation.as_mut(), &stderr_tail) => prompted?.write_password(stdin).await,
                     () = &mut deadline => break,
                 }
             }
         }
         if !self.begun {
-            return Err(Box::new(self.not_begun()));
+            return Err(Box::new(self.shell_not_started_error()));
         }
         let error = Diagnostic::new(
             Kind::Unreachable,
@@ -358,31 +359,31 @@ impl Start<'_> {
                 START_TIMEOUT.as_secs()
             ),
         );
-        Err(Box::new(said.last_lines().into_iter().fold(error, Diagnostic::note)))
+        Err(Box::new(stderr_tail.last_lines().into_iter().fold(error, Diagnostic::note)))
     }
 
     /// Returns the error that explains why the script ended without a message, from its exit code
     /// and stderr.
-    async fn silence(&mut self) -> Diagnostic {
-        self.said.end().await;
+    async fn early_exit_error(&mut self) -> Diagnostic {
+        self.stderr_tail.end().await;
         let code = match self.ending.take() {
             Some(ending) => {
                 tokio::time::timeout(Duration::from_secs(2), ending).await.unwrap_or(255)
             }
             None => 255,
         };
-        let text = self.said.text();
+        let text = self.stderr_tail.text();
         if let Some(escalation) = &self.escalation {
-            return escalation.refused(&text, std::mem::take(&mut self.noise), code);
+            return escalation.escalation_error(&text, std::mem::take(&mut self.noise), code);
         }
         let mut error = if code == 255 {
             lost(self.host)
         } else {
             Diagnostic::new(Kind::Unreachable, format!("{} does not run shell commands", self.host))
                 .note(format!("`sh` ended with exit code {code}"))
-                .hint("is the user's login shell a real one, and does its startup file leave `ssh host sh` alone?")
+                .hint("check that the user has a real login shell, and that its startup files do not interfere with `ssh host sh`")
         };
-        for line in self.said.last_lines().into_iter().chain(self.noise.drain(..)) {
+        for line in self.stderr_tail.last_lines().into_iter().chain(self.noise.drain(..)) {
             error = error.note(line);
         }
         error
@@ -402,7 +403,7 @@ async fn write_chunk(stdin: &mut (impl AsyncWrite + Unpin), piece: &[u8]) {
 
 /// Returns the next line that starts with `MARK`, without that prefix; `None` at end of input.
 /// Collects up to five other lines in `noise`.
-async fn marked(
+async fn read_marked_line(
     from: &mut BufReader<impl AsyncRead + Unpin>,
     noise: &mut Vec<String>,
 ) -> Option<String> {
@@ -425,7 +426,7 @@ async fn marked(
 }
 
 /// Converts the script's failure message to an error.
-fn script_error(host: &str, answer: &str, said: &Tail) -> Diagnostic {
+fn script_error(host: &str, answer: &str, stderr_tail: &Tail) -> Diagnostic {
     let error = match answer {
         "nowhere" => Diagnostic::new(Kind::Unreachable, format!("{host} has no folder for the agent"))
             .note("tried the user's cache folder, `ansible_remote_tmp`, /var/tmp, /tmp and /dev/shm: each is missing, full, mounted `noexec` or owned by another user")
@@ -433,7 +434,7 @@ fn script_error(host: &str, answer: &str, said: &Tail) -> Diagnostic {
         _ => Diagnostic::new(Kind::Unreachable, format!("the agent upload was incomplete on {host}"))
             .hint("is the disk full? check `df -h ~/.cache /var/tmp` on the host"),
     };
-    said.last_lines().into_iter().fold(error, Diagnostic::note)
+    stderr_tail.last_lines().into_iter().fold(error, Diagnostic::note)
 }
 
 #[cfg(test)]

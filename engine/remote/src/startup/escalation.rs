@@ -107,7 +107,7 @@ impl Escalation {
 
     /// Returns the shell line of `wrap`, after a check that the user exists; if not, it prints
     /// `mark` followed by `NO_SUCH_USER` and exits.
-    pub(crate) fn wrap_known(&self, script: &str, mark: &str) -> String {
+    pub(crate) fn wrap_with_user_check(&self, script: &str, mark: &str) -> String {
         // sudo accepts `#UID`, which is not a user name.
         if self.user.starts_with('#') {
             return self.wrap(script);
@@ -136,7 +136,7 @@ impl Escalation {
             if self.method == Method::Su && self.password.is_some() { "env LC_ALL=C " } else { "" };
         let user = quote(&self.user);
         let line = format!("exec {english}{} \"$b\"", words.join(" "));
-        let line = if self.terminal { on_terminal(&line) } else { line };
+        let line = if self.terminal { wrap_in_terminal(&line) } else { line };
         format!(
             "b={}; if [ \"$(id -un)\" = {user} ]; then exec sh -c \"$b\"; fi; {line}",
             quote(&script)
@@ -172,7 +172,7 @@ impl Escalation {
 
     /// Returns the error that explains a failed escalation, from its stderr `said`, the host's
     /// other output `noise` and the exit code.
-    pub(crate) fn refused(&self, said: &str, noise: Vec<String>, code: i32) -> Diagnostic {
+    pub(crate) fn escalation_error(&self, said: &str, noise: Vec<String>, code: i32) -> Diagnostic {
         let (name, user, host) = (self.method.name(), &self.user, &self.host);
         let any = |words: &[&str]| words.iter().any(|word| said.contains(word));
         let failure = |summary: String| Diagnostic::new(Kind::Failed, summary);
@@ -185,7 +185,7 @@ impl Escalation {
             failure(format!("the login user may not become `{user}` on {host}"))
                 .hint(format!("the host's {name} configuration has to allow it"))
         } else if any(&["unknown user", "does not exist", "no passwd entry", "unknown user:"]) {
-            self.no_user()
+            self.unknown_user_error()
         } else if code == 127 || any(&["command not found", ": not found"]) {
             failure(format!("{name} is not installed on {host}"))
                 .hint("set `become_method`, or log in as the user with `ansible_user`")
@@ -211,7 +211,7 @@ impl Escalation {
     }
 
     /// Returns the error for a user that does not exist.
-    pub(crate) fn no_user(&self) -> Diagnostic {
+    pub(crate) fn unknown_user_error(&self) -> Diagnostic {
         Diagnostic::new(
             Kind::NoUser,
             format!("user `{}` does not exist on {}", self.user, self.host),
@@ -255,16 +255,16 @@ fn starts_shell(flag: &str) -> bool {
 /// survives the extra shell of `sudo -i` or `-s`: sudo escapes every character for that but the
 /// dollar.
 fn octal_escaped_eval(script: &str) -> String {
-    let signs = script.chars().map(|sign| match sign {
+    let escaped_chars = script.chars().map(|sign| match sign {
         '$' | '"' | '`' | '\\' | '\'' | '\n' => format!("\\0{:03o}", sign as u32),
         other => other.to_string(),
     });
-    format!("eval \"`printf %b '{}'`\"", signs.collect::<String>())
+    format!("eval \"`printf %b '{}'`\"", escaped_chars.collect::<String>())
 }
 
 /// Wraps a shell line in `script`, so that it gets a pseudo-terminal while stdin, stdout and stderr
 /// stay what they are.
-fn on_terminal(line: &str) -> String {
+fn wrap_in_terminal(line: &str) -> String {
     let inside = format!("{line} <&3 >&4 2>&5 3<&- 4>&- 5>&-");
     format!(
         "export b; SHELL=/bin/sh exec script -qec {} /dev/null 3<&0 4>&1 5>&2 </dev/null >/dev/null",
@@ -283,12 +283,12 @@ impl Method {
 }
 
 /// A password to send in response to a prompt.
-pub(crate) struct Prompted(String);
+pub(crate) struct PasswordReply(String);
 
-impl Prompted {
+impl PasswordReply {
     /// Writes the password and a newline to stdin. Ignores errors, as the program's exit then
     /// reports the failure.
-    pub(crate) async fn give(self, stdin: &mut (impl AsyncWrite + Unpin)) {
+    pub(crate) async fn write_password(self, stdin: &mut (impl AsyncWrite + Unpin)) {
         let _ = stdin.write_all(format!("{}\n", self.0).as_bytes()).await;
         let _ = stdin.flush().await;
     }
@@ -299,7 +299,10 @@ impl Prompted {
 ///
 /// # Errors
 /// No password is configured, or the prompt appears a second time.
-pub(crate) async fn prompted(escalation: Option<&mut Escalation>, said: &Tail) -> Result<Prompted> {
+pub(crate) async fn wait_for_prompt(
+    escalation: Option<&mut Escalation>,
+    said: &Tail,
+) -> Result<PasswordReply> {
     let Some(escalation) = escalation else { return std::future::pending().await };
     said.said(escalation.prompt(), escalation.given + 1).await;
     match &escalation.password {
@@ -307,7 +310,7 @@ pub(crate) async fn prompted(escalation: Option<&mut Escalation>, said: &Tail) -
         Some(_) if escalation.given > 0 => Err(Box::new(escalation.wrong_password())),
         Some(password) => {
             escalation.given += 1;
-            Ok(Prompted(password.clone()))
+            Ok(PasswordReply(password.clone()))
         }
     }
 }
@@ -379,7 +382,7 @@ mod tests {
     fn a_terminal_leaves_streams_alone() {
         let line = format!(
             "b=x; {}",
-            on_terminal("exec sh -c 'cat; tty </dev/tty >/dev/null && echo \"terminal $b\"'")
+            wrap_in_terminal("exec sh -c 'cat; tty </dev/tty >/dev/null && echo \"terminal $b\"'")
         );
         let mut child = std::process::Command::new("sh");
         let mut child = child
@@ -419,19 +422,18 @@ mod tests {
             ("odd\n", 1, "sudo to `app` failed on web"),
         ];
         for (said, code, summary) in table {
-            let error = Escalation::new("web", &become_user("sudo", None)).unwrap().refused(
-                said,
-                vec![],
-                code,
-            );
+            let error = Escalation::new("web", &become_user("sudo", None))
+                .unwrap()
+                .escalation_error(said, vec![], code);
             // The host is reachable, so only its tasks fail, and `rescue` and `ignore_errors`
             // apply.
             let kind = if summary.starts_with("user") { Kind::NoUser } else { Kind::Failed };
             assert_eq!((error.summary.as_str(), error.kind), (summary, kind));
         }
         let noise = vec!["This account is currently not available.".to_owned()];
-        let closed =
-            Escalation::new("web", &become_user("su", None)).unwrap().refused("", noise, 1);
+        let closed = Escalation::new("web", &become_user("su", None))
+            .unwrap()
+            .escalation_error("", noise, 1);
         assert_eq!(
             closed.summary,
             "su to `app` failed on web: an account there has no login shell"

@@ -115,9 +115,10 @@ impl Executable {
     }
 
     /// Returns an agent that is embedded in this program, with its core agent.
-    fn inside(carried: &EmbeddedAgent, machine: &'static Machine) -> Executable {
-        let core = carried.core.map(|core| Box::new(Executable::inside(core, machine)));
-        Executable { core, ..Executable::new(Source::Embedded(*carried), machine) }
+    fn from_embedded(embedded_agent: &EmbeddedAgent, machine: &'static Machine) -> Executable {
+        let core =
+            embedded_agent.core.map(|core| Box::new(Executable::from_embedded(core, machine)));
+        Executable { core, ..Executable::new(Source::Embedded(*embedded_agent), machine) }
     }
 
     /// Returns the agent's path, or a description if it is embedded.
@@ -129,13 +130,15 @@ impl Executable {
     }
 
     /// Returns all agents that are embedded in this program.
-    pub(crate) fn carried() -> Vec<Executable> {
-        let machine = |carried: &EmbeddedAgent| {
-            MACHINES.iter().find(|machine| machine.name == carried.machine)
+    pub(crate) fn all_embedded() -> Vec<Executable> {
+        let machine = |embedded_agent: &EmbeddedAgent| {
+            MACHINES.iter().find(|machine| machine.name == embedded_agent.machine)
         };
         EMBEDDED_AGENTS
             .iter()
-            .filter_map(|carried| Some(Executable::inside(carried, machine(carried)?)))
+            .filter_map(|embedded_agent| {
+                Some(Executable::from_embedded(embedded_agent, machine(embedded_agent)?))
+            })
             .collect()
     }
 
@@ -143,20 +146,22 @@ impl Executable {
     pub(crate) async fn identity(&self) -> Result<&Identity> {
         let make = || async {
             let core = match &self.core {
-                Some(core) => Some(Box::new(core.identity_alone().await?)),
+                Some(core) => Some(Box::new(core.identity_without_core().await?)),
                 None => None,
             };
-            Ok(Identity { core, ..self.identity_alone().await? })
+            Ok(Identity { core, ..self.identity_without_core().await? })
         };
         self.identity.get_or_try_init(make).await
     }
 
     /// Returns the hash and size of this agent, without those of its core agent.
-    async fn identity_alone(&self) -> Result<Identity> {
+    async fn identity_without_core(&self) -> Result<Identity> {
         match &self.source {
-            Source::Embedded(carried) => {
-                Ok(Identity { hash: carried.hash.to_owned(), size: carried.size, core: None })
-            }
+            Source::Embedded(embedded_agent) => Ok(Identity {
+                hash: embedded_agent.hash.to_owned(),
+                size: embedded_agent.size,
+                core: None,
+            }),
             Source::File { file, .. } => {
                 let file = file.clone();
                 let (hash, size) =
@@ -177,8 +182,8 @@ impl Executable {
     pub(crate) async fn packed(&self, form: Form) -> Result<&[u8]> {
         let cached = &self.packed[form as usize];
         let packed = match (&self.source, form) {
-            (Source::Embedded(carried), Form::Zstd) => return Ok(carried.zstd),
-            (Source::Embedded(carried), Form::Xz) => return Ok(carried.xz),
+            (Source::Embedded(embedded_agent), Form::Zstd) => return Ok(embedded_agent.zstd),
+            (Source::Embedded(embedded_agent), Form::Xz) => return Ok(embedded_agent.xz),
             (&Source::Embedded(EmbeddedAgent { zstd, .. }), _) => {
                 cached
                     .get_or_try_init(|| {
@@ -251,12 +256,12 @@ mod tests {
             core: None,
         };
         let samples = [
-            Executable::inside(&embedded, Machine::own()),
+            Executable::from_embedded(&embedded, Machine::own()),
             Executable::at(&path, &path, Machine::own()),
         ];
         let cores =
-            Executable::carried().into_iter().filter_map(|agent| agent.core.map(|core| *core));
-        for agent in Executable::carried().into_iter().chain(cores).chain(samples) {
+            Executable::all_embedded().into_iter().filter_map(|agent| agent.core.map(|core| *core));
+        for agent in Executable::all_embedded().into_iter().chain(cores).chain(samples) {
             let bytes = agent.packed(Form::Raw).await.unwrap();
             let identity = agent.identity().await.unwrap();
             assert_eq!(

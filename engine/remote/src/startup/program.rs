@@ -41,7 +41,7 @@ impl Program {
             .map(PathBuf::from);
         let folders: Vec<PathBuf> =
             named.into_iter().chain(path.parent().map(Path::to_owned)).collect();
-        let agents = Executable::carried().into_iter().map(Arc::new).collect();
+        let agents = Executable::all_embedded().into_iter().map(Arc::new).collect();
         Program { path, file, agents: Mutex::new(agents), folders, places: Mutex::default() }
     }
 
@@ -76,9 +76,9 @@ impl Program {
         {
             return Executable::in_folder(&agent, &core_name(own), own, is_current);
         }
-        let beside = path.with_file_name("engine-agent");
-        if is_same_build(&beside) {
-            Executable::in_folder(&beside, "engine-core-agent", own, is_same_build)
+        let sibling_agent = path.with_file_name("engine-agent");
+        if is_same_build(&sibling_agent) {
+            Executable::in_folder(&sibling_agent, "engine-core-agent", own, is_same_build)
         } else {
             Executable::at(path, file, own)
         }
@@ -118,7 +118,7 @@ impl Program {
     }
 
     /// Returns the fallback directory that `place` set for a host, if any.
-    pub(crate) fn place_on(&self, host: &str) -> Option<String> {
+    pub(crate) fn fallback_dir_of(&self, host: &str) -> Option<String> {
         self.places.lock().unwrap_or_else(PoisonError::into_inner).get(host).cloned()
     }
 
@@ -176,7 +176,7 @@ impl Program {
             self.folders.first().map_or_else(|| ".".into(), |folder| folder.display().to_string());
         let linker = format!("CARGO_TARGET_{}_LINKER", target.to_uppercase().replace('-', "_"));
         Diagnostic::new(Kind::Unreachable, format!("{host} is a `{uname}` machine, and this program has no agent for it"))
-            .note(format!("published programs carry it; this one looked for {name} in {}", self.places()))
+            .note(format!("release builds embed the agent; this build looked for {name} in {}", self.describe_search_dirs()))
             .hint(format!(
                 "in a clone of engine {}: `rustup target add {target} && {linker}={compiler}-gcc cargo build --profile agent -p modules \
                  --bin engine-agent --features agent --target {target} && cp target/{target}/agent/engine-agent {folder}/{name}`",
@@ -185,7 +185,7 @@ impl Program {
     }
 
     /// Lists the directories that are searched for agents, for an error message.
-    fn places(&self) -> String {
+    fn describe_search_dirs(&self) -> String {
         let places: Vec<String> =
             self.folders.iter().map(|folder| folder.display().to_string()).collect();
         places.join(" and ")
@@ -223,7 +223,7 @@ mod tests {
             ("tmp", None),
         ] {
             program.place(given, given);
-            assert_eq!(program.place_on(given).as_deref(), kept);
+            assert_eq!(program.fallback_dir_of(given).as_deref(), kept);
         }
     }
 

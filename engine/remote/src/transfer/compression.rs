@@ -17,15 +17,15 @@ const MIN_MEASURED_BYTES: usize = PIECE / 4;
 pub(crate) struct Link {
     /// True if the host is the controller.
     pub(crate) here: bool,
-    sending: Pace,
-    compressing: Pace,
+    sending: MovingAverage,
+    compressing: MovingAverage,
 }
 
 /// A moving average of nanoseconds per chunk; 0 until the first measurement.
 #[derive(Debug, Default)]
-struct Pace(AtomicU64);
+struct MovingAverage(AtomicU64);
 
-impl Pace {
+impl MovingAverage {
     /// Adds a measurement to the moving average.
     fn note(&self, bytes: usize, took: Duration) {
         let piece = (took.as_nanos() as u64).saturating_mul(PIECE as u64) / bytes as u64;
@@ -36,14 +36,14 @@ impl Pace {
     }
 
     /// Returns the average nanoseconds per chunk, or `None` before the first measurement.
-    fn of_piece(&self) -> Option<u64> {
+    fn nanos_per_chunk(&self) -> Option<u64> {
         Some(self.0.load(Ordering::Relaxed)).filter(|nanoseconds| *nanoseconds > 0)
     }
 }
 
 impl Link {
     pub(crate) fn new(here: bool) -> Link {
-        Link { here, sending: Pace::default(), compressing: Pace::default() }
+        Link { here, sending: MovingAverage::default(), compressing: MovingAverage::default() }
     }
 
     /// Records that sending `bytes` took this long, to estimate the link's speed. Small writes are
@@ -57,7 +57,7 @@ impl Link {
     /// Returns true if compressing takes at most half as long as sending. The margin leaves CPU
     /// time for ssh.
     fn is_slow(&self) -> bool {
-        let known = self.sending.of_piece().zip(self.compressing.of_piece());
+        let known = self.sending.nanos_per_chunk().zip(self.compressing.nanos_per_chunk());
         !self.here && known.is_none_or(|(sending, compressing)| compressing * 2 <= sending)
     }
 }
@@ -66,25 +66,25 @@ impl Link {
 #[derive(Debug)]
 pub(crate) struct Compression {
     link: Arc<Link>,
-    left_alone: usize,
+    chunks_to_skip: usize,
 }
 
 impl Compression {
     pub(crate) fn new(link: Arc<Link>) -> Compression {
-        Compression { link, left_alone: 0 }
+        Compression { link, chunks_to_skip: 0 }
     }
 
     /// Returns the size of the next chunk. Each host has a few in memory, so they are only large if
     /// they will be compressed.
-    pub(crate) fn piece(&self) -> usize {
-        if self.left_alone == 0 && self.link.is_slow() { PIECE } else { MIN_MEASURED_BYTES }
+    pub(crate) fn chunk_size(&self) -> usize {
+        if self.chunks_to_skip == 0 && self.link.is_slow() { PIECE } else { MIN_MEASURED_BYTES }
     }
 
     /// Returns the frame to send: compressed if the link is slow and recent frames shrank, else
     /// unchanged.
     pub(crate) fn frame(&mut self, frame: Vec<u8>) -> Vec<u8> {
-        if self.left_alone > 0 {
-            self.left_alone -= 1;
+        if self.chunks_to_skip > 0 {
+            self.chunks_to_skip -= 1;
             return frame;
         }
         if !self.link.is_slow() {
@@ -93,7 +93,7 @@ impl Compression {
         let (size, begun) = (frame.len(), Instant::now());
         let compressed = messages::compressed(frame);
         if compressed.len() == size {
-            self.left_alone = CHUNKS_TO_SKIP;
+            self.chunks_to_skip = CHUNKS_TO_SKIP;
         } else {
             self.link.compressing.note(size, begun.elapsed());
         }

@@ -14,7 +14,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 /// File content that agents can request by its hex digest. Shared by the whole run.
 #[derive(Default)]
 pub struct Contents {
-    kept: Mutex<HashMap<String, Kept>>,
+    kept: Mutex<HashMap<String, Storage>>,
     /// Cached hashes of files and strings, so that content sent to many hosts is hashed once.
     files: FileCache<String>,
     texts: Mutex<VecDeque<(Arc<str>, String)>>,
@@ -27,7 +27,7 @@ const MAX_CACHED_TEXTS: usize = 8;
 
 /// Where content is stored.
 #[derive(Clone)]
-enum Kept {
+enum Storage {
     Memory(Arc<Vec<u8>>),
     File(PathBuf),
 }
@@ -36,7 +36,7 @@ impl Contents {
     /// Stores bytes and returns their hash.
     pub fn keep(&self, bytes: Vec<u8>) -> String {
         let hash = digest::content(&bytes);
-        self.lock().entry(hash.clone()).or_insert_with(|| Kept::Memory(Arc::new(bytes)));
+        self.lock().entry(hash.clone()).or_insert_with(|| Storage::Memory(Arc::new(bytes)));
         hash
     }
     /// Like `keep`, for a shared string. The hashes of recent strings are cached, since many hosts
@@ -75,8 +75,8 @@ impl Contents {
         language::files::inputs::note(path, hash.clone());
         // The most recently seen file is the most likely to still exist.
         let mut kept = self.lock();
-        if !matches!(kept.get(&hash), Some(Kept::Memory(_))) {
-            kept.insert(hash.clone(), Kept::File(path.to_owned()));
+        if !matches!(kept.get(&hash), Some(Storage::Memory(_))) {
+            kept.insert(hash.clone(), Storage::File(path.to_owned()));
         }
         Ok(hash)
     }
@@ -96,7 +96,7 @@ impl Contents {
         })?;
         if digest::content(&bytes) != hash {
             return Err(Box::new(
-                Diagnostic::input("a file has changed while it was used")
+                Diagnostic::input("a file changed while it was in use")
                     .note(format!("its digest was {hash}")),
             ));
         }
@@ -109,10 +109,10 @@ impl Contents {
             .lock()
             .get(hash)
             .cloned()
-            .ok_or_else(|| format!("no content is kept under {hash}"))?;
+            .ok_or_else(|| format!("no content is stored under {hash}"))?;
         match kept {
-            Kept::Memory(bytes) => Ok((bytes.len() as u64, Box::new(Memory { bytes, read: 0 }))),
-            Kept::File(path) => {
+            Storage::Memory(bytes) => Ok((bytes.len() as u64, Box::new(Memory { bytes, read: 0 }))),
+            Storage::File(path) => {
                 match File::open(&path).and_then(|file| Ok((file.metadata()?.len(), file))) {
                     Ok((size, file)) => Ok((size, Box::new(file))),
                     Err(e) => Err(format!("cannot read `{}`: {e}", path.display())),
@@ -122,7 +122,7 @@ impl Contents {
     }
     /// Reads the contents under these hashes for one batch. Omits those that are unreadable or
     /// exceed `SMALL`; the agent then requests them individually.
-    pub(crate) fn small(&self, hashes: Vec<String>) -> Vec<SmallBlob> {
+    pub(crate) fn read_small_contents(&self, hashes: Vec<String>) -> Vec<SmallBlob> {
         let read = |hash: String| {
             let (_, reader) = self.reader(&hash).ok()?;
             let mut data = Vec::new();
@@ -131,7 +131,7 @@ impl Contents {
         };
         hashes.into_iter().filter_map(read).collect()
     }
-    fn lock(&self) -> std::sync::MutexGuard<'_, HashMap<String, Kept>> {
+    fn lock(&self) -> std::sync::MutexGuard<'_, HashMap<String, Storage>> {
         self.kept.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -10,19 +10,19 @@ type Creation<T> = Shared<BoxFuture<'static, Result<T>>>;
 /// A slot for a value that is slow to create and may become invalid. All callers during creation
 /// get the same value or error. After an error, the next caller tries again.
 pub(crate) struct SharedOnce<T> {
-    making: Mutex<Option<Creation<T>>>,
+    creation: Mutex<Option<Creation<T>>>,
 }
 
 impl<T> Default for SharedOnce<T> {
     fn default() -> SharedOnce<T> {
-        SharedOnce { making: Mutex::new(None) }
+        SharedOnce { creation: Mutex::new(None) }
     }
 }
 
 impl<T: Clone + Send + Sync + 'static> SharedOnce<T> {
     /// Returns the cached value if `alive` accepts it. Otherwise waits for the creation in
     /// progress, or starts one with `make`.
-    pub(crate) async fn obtain<F>(
+    pub(crate) async fn get_or_create<F>(
         &self,
         alive: impl Fn(&T) -> bool,
         make: impl FnOnce() -> F,
@@ -30,21 +30,21 @@ impl<T: Clone + Send + Sync + 'static> SharedOnce<T> {
     where
         F: Future<Output = Result<T>> + Send + 'static,
     {
-        let making = {
+        let creation = {
             let mut slot = self.lock();
             match &*slot {
-                Some(making)
-                    if let Some(Ok(made)) =
-                        making.peek().filter(|made| made.as_ref().is_ok_and(&alive)) =>
+                Some(creation)
+                    if let Some(Ok(created)) =
+                        creation.peek().filter(|created| created.as_ref().is_ok_and(&alive)) =>
                 {
-                    return Ok(made.clone());
+                    return Ok(created.clone());
                 }
-                Some(making) if making.peek().is_none() => making.clone(),
+                Some(creation) if creation.peek().is_none() => creation.clone(),
                 _ => {
                     // Spawn a task, because the first caller may be cancelled while others are
                     // still waiting.
                     let task = tokio::spawn(make());
-                    let made = task.map(|ended| {
+                    let created = task.map(|ended| {
                         ended.unwrap_or_else(|e| {
                             Err(Box::new(
                                 Diagnostic::new(
@@ -55,18 +55,18 @@ impl<T: Clone + Send + Sync + 'static> SharedOnce<T> {
                             ))
                         })
                     });
-                    slot.insert(made.boxed().shared()).clone()
+                    slot.insert(created.boxed().shared()).clone()
                 }
             }
         };
-        making.await
+        creation.await
     }
 
     /// Returns the value, waiting if it is being created. Returns `None` if creation was never
     /// started or failed.
     pub(crate) async fn awaited(&self) -> Option<T> {
-        let making = self.lock().clone();
-        making?.await.ok()
+        let creation = self.lock().clone();
+        creation?.await.ok()
     }
 
     /// Returns the value if it is ready.
@@ -80,7 +80,7 @@ impl<T: Clone + Send + Sync + 'static> SharedOnce<T> {
     }
 
     fn lock(&self) -> MutexGuard<'_, Option<Creation<T>>> {
-        self.making.lock().unwrap_or_else(PoisonError::into_inner)
+        self.creation.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -100,12 +100,18 @@ mod tests {
             }
         };
         let slot = SharedOnce::default();
-        let (a, b) = tokio::join!(slot.obtain(|_| true, make), slot.obtain(|_| true, make));
+        let (a, b) =
+            tokio::join!(slot.get_or_create(|_| true, make), slot.get_or_create(|_| true, make));
         assert!(a.is_err() && b.is_err());
         assert_eq!(MADE.load(SeqCst), 1, "one attempt for both");
-        let (a, b) = tokio::join!(slot.obtain(|_| true, make), slot.obtain(|_| true, make));
+        let (a, b) =
+            tokio::join!(slot.get_or_create(|_| true, make), slot.get_or_create(|_| true, make));
         assert_eq!((a.unwrap(), b.unwrap()), (1, 1));
-        assert_eq!(slot.obtain(|n| *n > 1, make).await.unwrap(), 2, "a dead value is replaced");
+        assert_eq!(
+            slot.get_or_create(|n| *n > 1, make).await.unwrap(),
+            2,
+            "a dead value is replaced"
+        );
         slot.clear();
         assert_eq!(slot.present(), None);
         assert_eq!(slot.awaited().await, None, "nobody makes it");

@@ -23,7 +23,7 @@ impl BusAddress {
         let refuse = |summary: String, why: String| {
             Box::new(Diagnostic::new(Kind::System, summary).note(why))
         };
-        let shown = self.shown();
+        let shown = self.urls_without_credentials();
         tracing::debug!(servers = shown, "connecting to the bus");
         let mut options =
             ConnectOptions::new().name(name).connection_timeout(Duration::from_secs(10));
@@ -37,7 +37,7 @@ impl BusAddress {
                 )
             })?;
         }
-        match self.login() {
+        match self.credentials_from_url() {
             Some((user, Some(password))) => options = options.user_and_password(user, password),
             Some((token, None)) => options = options.token(token),
             None => {}
@@ -60,7 +60,7 @@ impl BusAddress {
                 }
                 ConnectErrorKind::Authentication | ConnectErrorKind::AuthorizationViolation => {
                     error.hint(format!(
-                        "put NATS' credentials into {}, or name and password into the address",
+                        "put NATS' credentials into {}, or a user name and password into the URL",
                         credentials.display()
                     ))
                 }
@@ -71,7 +71,7 @@ impl BusAddress {
 
     /// Returns the user name and password, or the token, from the server URL. async-nats ignores
     /// both.
-    fn login(&self) -> Option<(String, Option<String>)> {
+    fn credentials_from_url(&self) -> Option<(String, Option<String>)> {
         let plain = |text: &str| percent_decode_str(text).decode_utf8_lossy().into_owned();
         self.servers.split(',').find_map(|server| {
             let server: ServerAddr = server.trim().parse().ok()?;
@@ -80,7 +80,7 @@ impl BusAddress {
     }
 
     /// Returns the server URLs without credentials.
-    fn shown(&self) -> String {
+    fn urls_without_credentials(&self) -> String {
         let without = |server: &str| match (server.split_once("://"), server.rsplit_once('@')) {
             (Some((scheme, _)), Some((_, rest))) => format!("{scheme}://{rest}"),
             (None, Some((_, rest))) => rest.to_owned(),
@@ -130,16 +130,16 @@ mod tests {
     fn addresses_hold_names_and_passwords_and_are_shown_without() {
         let address =
             |servers: &str| BusAddress { servers: servers.into(), folder: BusFolder::new(None) };
-        let shown = |servers: &str| address(servers).shown();
+        let shown = |servers: &str| address(servers).urls_without_credentials();
         let pair = |user: &str, password: Option<&str>| {
             Some((user.to_owned(), password.map(str::to_owned)))
         };
         assert_eq!(
-            address("nats://a:4222, tls://me:s%40cret@b").login(),
+            address("nats://a:4222, tls://me:s%40cret@b").credentials_from_url(),
             pair("me", Some("s@cret"))
         );
-        assert_eq!(address("s3cret@a").login(), pair("s3cret", None));
-        assert_eq!(address("a:4222,b").login(), None);
+        assert_eq!(address("s3cret@a").credentials_from_url(), pair("s3cret", None));
+        assert_eq!(address("a:4222,b").credentials_from_url(), None);
         assert_eq!(shown("nats://me:s3cret@a:4222, tls://b"), "nats://a:4222, tls://b");
         assert_eq!(shown("s3cret@a:4222"), "a:4222");
     }

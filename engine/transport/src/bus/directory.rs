@@ -49,18 +49,19 @@ impl Directory {
         let fits = |worker: &&Announcement| {
             !worker.is_host && worker.site.as_deref() == site && !but.contains(&worker.name)
         };
-        let present = self.present(client, |all| all.iter().any(|worker| fits(&worker))).await?;
+        let present =
+            self.online_workers(client, |all| all.iter().any(|worker| fits(&worker))).await?;
         let able: Vec<&str> =
             present.iter().filter(fits).map(|worker| worker.name.as_str()).collect();
         let chosen = choose(host, &able, &mut self.served());
         chosen.and_then(|name| self.key(&name)).ok_or_else(|| {
-            let whose = site.map_or_else(
+            let site_description = site.map_or_else(
                 || "hosts without `engine_site`".to_owned(),
                 |site| format!("site `{site}`"),
             );
             self.no_worker_error(
                 host,
-                &format!("no worker for {whose} answers on the bus"),
+                &format!("no worker for {site_description} answers on the bus"),
                 &present,
             )
         })
@@ -75,10 +76,10 @@ impl Directory {
     /// Returns the trusted key of the host that has itself connected to the bus as `name`. Fails as
     /// unreachable if it does not answer.
     pub(super) async fn host(&self, client: &Client, name: &str, host: &str) -> Result<KeyLine> {
-        let is_it = |worker: &Announcement| worker.is_host && worker.name == name;
-        let present = self.present(client, |all| all.iter().any(is_it)).await?;
-        let there = present.iter().any(is_it);
-        there.then(|| self.key(name)).flatten().ok_or_else(|| {
+        let is_this_host = |worker: &Announcement| worker.is_host && worker.name == name;
+        let present = self.online_workers(client, |all| all.iter().any(is_this_host)).await?;
+        let is_online = present.iter().any(is_this_host);
+        is_online.then(|| self.key(name)).flatten().ok_or_else(|| {
             self.no_worker_error(host, &format!("`{name}` is not on the bus"), &present)
         })
     }
@@ -89,7 +90,7 @@ impl Directory {
 
     /// Returns the trusted workers that are online. Uses the cached list if it satisfies `enough`,
     /// else queries the bus, at most twice.
-    async fn present(
+    async fn online_workers(
         &self,
         client: &Client,
         enough: impl Fn(&[Announcement]) -> bool,
@@ -113,7 +114,7 @@ impl Directory {
         enough: impl Fn(&[Announcement]) -> bool,
     ) -> Result<Vec<Announcement>> {
         let system = |why: String| {
-            Box::new(Diagnostic::new(Kind::System, "the bus cannot be asked for workers").note(why))
+            Box::new(Diagnostic::new(Kind::System, "cannot query the bus for workers").note(why))
         };
         let reply = client.new_inbox();
         let mut answers =
@@ -174,10 +175,10 @@ impl Directory {
 fn choose(host: &str, able: &[&str], served: &mut HashMap<String, usize>) -> Option<String> {
     let load = |name: &str| served.get(name).copied().unwrap_or_default();
     let all: usize = able.iter().map(|name| load(name)).sum();
-    let most = (all + 1).div_ceil(able.len().max(1));
+    let fair_share = (all + 1).div_ceil(able.len().max(1));
     let preference = |name: &str| Sha256::digest(format!("{host}\0{name}"));
     let chosen =
-        able.iter().filter(|name| load(name) < most).max_by_key(|name| preference(name))?;
+        able.iter().filter(|name| load(name) < fair_share).max_by_key(|name| preference(name))?;
     *served.entry((*chosen).to_owned()).or_default() += 1;
     Some((*chosen).to_owned())
 }

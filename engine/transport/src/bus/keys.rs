@@ -70,12 +70,12 @@ impl BusFolder {
     pub fn public_key(&self) -> Result<String> {
         let path = self.file("key");
         if !path.exists() {
-            self.make_key(&path)?;
+            self.generate_key(&path)?;
         }
         Ok(BASE64.encode(&self.key()?.public))
     }
 
-    fn make_key(&self, path: &Path) -> Result<()> {
+    fn generate_key(&self, path: &Path) -> Result<()> {
         let params = NOISE.parse().map_err(|e| invalid_key_error(path, format!("{e}")))?;
         let pair = snow::Builder::new(params)
             .generate_keypair()
@@ -141,12 +141,12 @@ impl BusFolder {
 
     /// The workers that a controller trusts.
     pub(super) fn workers(&self) -> Result<Vec<KeyLine>> {
-        self.trusted("workers", "`engine bus key` on a worker prints its line")
+        self.read_trusted_keys("workers", "`engine bus key` on a worker prints its line")
     }
 
     /// The controllers that a worker trusts.
     pub(super) fn controllers(&self) -> Result<Vec<KeyLine>> {
-        self.trusted("controllers", "`engine bus key` on a controller prints its line")
+        self.read_trusted_keys("controllers", "`engine bus key` on a controller prints its line")
     }
 
     /// Returns the controllers that may take over this controller's runs, and vice versa.
@@ -161,7 +161,7 @@ impl BusFolder {
 
     /// Reads the trusted keys from the file `name` in the directory. Fails with `hint` if there are
     /// none.
-    fn trusted(&self, name: &str, hint: &str) -> Result<Vec<KeyLine>> {
+    fn read_trusted_keys(&self, name: &str, hint: &str) -> Result<Vec<KeyLine>> {
         let path = self.file(name);
         let known = if path.exists() {
             lines(&Source::read(&path)?, "a name and a key")?
@@ -224,7 +224,7 @@ pub fn checked_name(name: &str) -> Result<&str> {
 }
 
 /// Encodes a name as one token of a NATS subject, with its dots percent-encoded.
-pub(super) fn subject_part(name: &str) -> String {
+pub(super) fn subject_token(name: &str) -> String {
     // A dot would start a new token, which has separate permissions.
     name.replace('.', "%2E")
 }

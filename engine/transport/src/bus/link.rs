@@ -1,10 +1,10 @@
 //! A controller's tunnel to a worker, and the remote commands started over it.
 
-use super::keys::{KeyLine, KeyPair, NOISE, subject_part};
+use super::keys::{KeyLine, KeyPair, NOISE, subject_token};
 use super::messages::{
     FromWorker, Hello, PROTOCOL, Stream, ToWorker, Welcome, WorkerError, decode, encode,
 };
-use super::pieces::Sent;
+use super::pieces::SentChunks;
 use super::streams::{Input, STREAM_WINDOW_BYTES};
 use super::tunnel::Tunnel;
 use crate::ssh::NO_CHANNEL;
@@ -35,16 +35,16 @@ pub(super) struct Link {
     numbers: AtomicU32,
     /// The callers waiting for the result of a `Connect` or `Start` request.
     answers: Mutex<HashMap<u32, oneshot::Sender<Option<WorkerError>>>>,
-    channels: Mutex<HashMap<u32, Running>>,
-    sent: tokio::sync::Mutex<Sent>,
+    channels: Mutex<HashMap<u32, RemoteCommand>>,
+    sent: tokio::sync::Mutex<SentChunks>,
 }
 
 /// A command that is running on a host.
-struct Running {
+struct RemoteCommand {
     output: mpsc::UnboundedSender<Vec<u8>>,
     errors: mpsc::UnboundedSender<Vec<u8>>,
     /// The flow-control window for the command's stdin.
-    room: Arc<Semaphore>,
+    send_window: Arc<Semaphore>,
     ending: Option<oneshot::Sender<i32>>,
 }
 
@@ -80,7 +80,7 @@ impl Link {
         let mut random = [0; 16];
         SystemRandom::new()
             .fill(&mut random)
-            .map_err(|_| unreachable("this machine has no random numbers".into()))?;
+            .map_err(|_| unreachable("cannot generate random numbers on this machine".into()))?;
         let id = data_encoding::HEXLOWER.encode(&random);
         let builder = snow::Builder::new(NOISE.parse().map_err(|e: snow::Error| system(&e))?);
         let keyed = builder
@@ -96,7 +96,7 @@ impl Link {
         let inbox =
             client.subscribe(format!("engine.tunnel.{id}.out")).await.map_err(|e| system(&e))?;
         let hello = encode(&Hello { id: id.clone(), protocol: PROTOCOL, noise }).into();
-        let greeting = client.request(format!("engine.worker.{}", subject_part(name)), hello);
+        let greeting = client.request(format!("engine.worker.{}", subject_token(name)), hello);
         let answer = tokio::time::timeout(HANDSHAKE_TIMEOUT, greeting).await;
         let answer = answer
             .map_err(|_| unreachable("it does not answer".into()))?
@@ -110,7 +110,7 @@ impl Link {
                 })?;
             }
             Some(Welcome::Refused(why)) => return Err(unreachable(why)),
-            None => return Err(unreachable("it speaks another protocol".into())),
+            None => return Err(unreachable("it uses a different protocol".into())),
         }
         let [to, from] = ["in", "out"].map(|end| format!("engine.tunnel.{id}.{end}"));
         let (tunnel, messages) =
@@ -129,7 +129,7 @@ impl Link {
     }
 
     pub(super) fn alive(&self) -> bool {
-        !self.tunnel.is_over()
+        !self.tunnel.is_closed()
     }
 
     /// Makes the worker connect to a host.
@@ -141,7 +141,7 @@ impl Link {
             "connecting through a worker"
         );
         let message = ToWorker::Connect { route, connection: Box::new(connection.clone()) };
-        self.ask(&connection.host, route, message).await?;
+        self.send_request(&connection.host, route, message).await?;
         Ok(Route { link: self.clone(), number: route })
     }
 
@@ -163,17 +163,18 @@ impl Link {
 
     /// Sends a request to the worker and waits for the answer with this `number`. Fails if the
     /// worker reports an error, is gone or times out.
-    async fn ask(&self, host: &str, number: u32, message: ToWorker) -> Result<()> {
-        let gone = || Box::new(lost(host).note(format!("worker `{}` is gone", self.worker)));
+    async fn send_request(&self, host: &str, number: u32, message: ToWorker) -> Result<()> {
+        let worker_lost_error =
+            || Box::new(lost(host).note(format!("worker `{}` is gone", self.worker)));
         let (reply, answer) = oneshot::channel();
         lock(&self.answers).insert(number, reply);
         if !self.send_to_worker(&message).await {
-            return Err(gone());
+            return Err(worker_lost_error());
         }
         match tokio::time::timeout(REQUEST_TIMEOUT, answer).await {
             Ok(Ok(None)) => Ok(()),
             Ok(Ok(Some(trouble))) => Err(Box::new(trouble.into_diagnostic(&self.worker))),
-            Ok(Err(_)) => Err(gone()),
+            Ok(Err(_)) => Err(worker_lost_error()),
             Err(_) => Err(Box::new(lost(host).note(format!(
                 "worker `{}` has not connected to it in {} s",
                 self.worker,
@@ -228,7 +229,7 @@ impl Link {
                 channels
                     .get(&channel)
                     .into_iter()
-                    .for_each(|running| running.room.add_permits(bytes as usize));
+                    .for_each(|running| running.send_window.add_permits(bytes as usize));
             }
             FromWorker::Ended { channel, code } => {
                 if let Some(ending) =
@@ -241,18 +242,18 @@ impl Link {
     }
 
     /// Forwards a program's stdin to the worker, as flow control allows, and then signals its end.
-    async fn feed(
+    async fn forward_stdin(
         self: Arc<Self>,
         channel: u32,
         mut input: futures::channel::mpsc::Receiver<Vec<u8>>,
-        room: Arc<Semaphore>,
+        send_window: Arc<Semaphore>,
     ) {
         while let Some(data) = input.next().await {
-            let room = tokio::select! {
-                room = room.acquire_many(data.len() as u32) => room,
-                () = self.tunnel.ended() => return,
+            let permit = tokio::select! {
+                permit = send_window.acquire_many(data.len() as u32) => permit,
+                () = self.tunnel.wait_closed() => return,
             };
-            room.into_iter().for_each(tokio::sync::SemaphorePermit::forget);
+            permit.into_iter().for_each(tokio::sync::SemaphorePermit::forget);
             // Hold the lock while sending, because the worker numbers chunks in order of arrival.
             let mut sent = self.sent.lock().await;
             let piece = sent.piece(data);
@@ -291,7 +292,7 @@ impl Drop for Link {
     }
 }
 
-impl Running {
+impl RemoteCommand {
     fn stream(&self, stream: Stream) -> &mpsc::UnboundedSender<Vec<u8>> {
         if stream == Stream::Output { &self.output } else { &self.errors }
     }
@@ -304,11 +305,18 @@ impl Route {
         let (output, output_pieces) = mpsc::unbounded_channel();
         let (errors, errors_pieces) = mpsc::unbounded_channel();
         let (ending, ended) = oneshot::channel();
-        let room = Arc::new(Semaphore::new(STREAM_WINDOW_BYTES));
-        lock(&link.channels)
-            .insert(channel, Running { output, errors, room: room.clone(), ending: Some(ending) });
+        let send_window = Arc::new(Semaphore::new(STREAM_WINDOW_BYTES));
+        lock(&link.channels).insert(
+            channel,
+            RemoteCommand {
+                output,
+                errors,
+                send_window: send_window.clone(),
+                ending: Some(ending),
+            },
+        );
         let started = link
-            .ask(
+            .send_request(
                 host,
                 channel,
                 ToWorker::Start { route: self.number, channel, script: script.to_owned() },
@@ -325,7 +333,7 @@ impl Route {
         let (stdin, input) = Input::new();
         let [(stdout, to_output), (stderr, to_errors)] =
             [(); 2].map(|()| tokio::io::duplex(64 << 10));
-        tokio::spawn(link.clone().feed(channel, input, room));
+        tokio::spawn(link.clone().forward_stdin(channel, input, send_window));
         let reading = tokio::spawn(link.clone().forward_output(
             channel,
             Stream::Output,
@@ -364,7 +372,7 @@ impl Route {
     /// Waits until the tunnel to the worker closes. The worker itself monitors whether the host
     /// still responds.
     pub(crate) async fn silence(&self) {
-        self.link.tunnel.ended().await;
+        self.link.tunnel.wait_closed().await;
     }
 
     /// Closes the connection to the host.

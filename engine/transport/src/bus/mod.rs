@@ -47,7 +47,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 pub struct Bus {
     address: BusAddress,
     /// The client lasts only as long as the run that created it, like its tasks.
-    joined: tokio::sync::Mutex<Option<Arc<Joined>>>,
+    joined: tokio::sync::Mutex<Option<Arc<BusConnection>>>,
     /// Each host's site, from `engine_site`.
     sites: Mutex<HashMap<String, String>>,
     /// Workers that disappeared while they held connections.
@@ -55,7 +55,7 @@ pub struct Bus {
 }
 
 /// A controller's connection to the bus.
-struct Joined {
+struct BusConnection {
     client: Client,
     key: KeyPair,
     directory: Directory,
@@ -124,11 +124,11 @@ impl Bus {
     pub async fn leave(&self) {
         let Some(joined) = self.joined.lock().await.take() else { return };
         let links: Vec<(String, Arc<Link>)> = joined.links.lock().await.drain().collect();
-        let gone = links
+        let lost_workers = links
             .iter()
             .filter(|(name, link)| !link.alive() && joined.directory.has_served(name))
             .map(|(name, _)| name.clone());
-        self.gone.lock().unwrap_or_else(PoisonError::into_inner).extend(gone);
+        self.gone.lock().unwrap_or_else(PoisonError::into_inner).extend(lost_workers);
         futures::future::join_all(links.iter().map(|(_, link)| link.leave())).await;
         // Buffered messages would be lost when this process exits.
         let _ = joined.client.flush().await;
@@ -141,7 +141,7 @@ impl Bus {
     }
 
     /// Returns the connection to the bus, connecting on first use.
-    async fn joined(&self) -> Result<Arc<Joined>> {
+    async fn joined(&self) -> Result<Arc<BusConnection>> {
         let mut joined = self.joined.lock().await;
         Ok(match &*joined {
             Some(joined) => joined.clone(),
@@ -149,16 +149,16 @@ impl Bus {
         })
     }
 
-    async fn join(&self) -> Result<Joined> {
+    async fn join(&self) -> Result<BusConnection> {
         let folder = &self.address.folder;
         let key = folder.key()?;
         let directory = Directory::new(folder.workers()?, folder.clone());
         let client = self.address.connect("engine").await?;
-        Ok(Joined { client, key, directory, links: tokio::sync::Mutex::default() })
+        Ok(BusConnection { client, key, directory, links: tokio::sync::Mutex::default() })
     }
 }
 
-impl Joined {
+impl BusConnection {
     /// Returns the tunnel to a worker, opening one if necessary.
     async fn link(&self, worker: &KeyLine) -> Result<Arc<Link>> {
         let mut links = self.links.lock().await;

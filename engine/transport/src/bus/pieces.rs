@@ -13,13 +13,13 @@ const MAX_CACHED_CHUNKS: usize = 1024;
 
 /// The controller's record of the chunks that a worker has cached.
 #[derive(Default)]
-pub(super) struct Sent {
+pub(super) struct SentChunks {
     numbers: HashMap<[u8; 32], u64>,
     order: VecDeque<[u8; 32]>,
     count: u64,
 }
 
-impl Sent {
+impl SentChunks {
     /// Deduplicates data for sending: returns a back-reference if the worker still has the same
     /// bytes cached, else the bytes themselves.
     pub(super) fn piece(&mut self, data: Vec<u8>) -> Piece {
@@ -45,26 +45,26 @@ impl Sent {
 
 /// A worker's cache of the chunks received from a controller.
 #[derive(Default)]
-pub(super) struct Received {
-    kept: VecDeque<Vec<u8>>,
+pub(super) struct ReceivedChunks {
+    cached: VecDeque<Vec<u8>>,
     /// The number of the oldest cached chunk.
     first: u64,
 }
 
-impl Received {
+impl ReceivedChunks {
     /// Returns the bytes of a piece, caching large new ones and resolving back-references. Returns
     /// `None` for a reference that is not in the cache.
     pub(super) fn bytes(&mut self, piece: Piece) -> Option<Vec<u8>> {
         match piece {
             Piece::Again(number) => {
-                self.kept.get(usize::try_from(number.checked_sub(self.first)?).ok()?).cloned()
+                self.cached.get(usize::try_from(number.checked_sub(self.first)?).ok()?).cloned()
             }
             Piece::New(data) => {
                 if data.len() >= MIN_CACHED_BYTES {
-                    self.kept.push_back(data.clone());
+                    self.cached.push_back(data.clone());
                 }
-                if self.kept.len() > MAX_CACHED_CHUNKS {
-                    self.kept.pop_front();
+                if self.cached.len() > MAX_CACHED_CHUNKS {
+                    self.cached.pop_front();
                     self.first += 1;
                 }
                 Some(data)
@@ -79,7 +79,7 @@ mod tests {
 
     #[test]
     fn both_sides_remember_the_same() {
-        let (mut sent, mut received) = (Sent::default(), Received::default());
+        let (mut sent, mut received) = (SentChunks::default(), ReceivedChunks::default());
         let mut again = 0;
         // Repeat some chunks soon, some after eviction, and some immediately.
         for number in (0..3000_u32).chain(2500..3000).chain(0..10).chain([7, 7]) {
@@ -89,7 +89,7 @@ mod tests {
             again += usize::from(matches!(piece, Piece::Again(_)));
             assert_eq!(received.bytes(piece), Some(data), "{number}");
         }
-        assert_eq!((again, received.kept.len()), (400 + 2, MAX_CACHED_CHUNKS));
+        assert_eq!((again, received.cached.len()), (400 + 2, MAX_CACHED_CHUNKS));
         assert_eq!(received.bytes(Piece::Again(0)), None);
     }
 }

@@ -101,7 +101,7 @@ fn jetstream_error(why: &dyn std::fmt::Display) -> Box<Diagnostic> {
         "the bus does not keep the records that other controllers need to resume runs",
     )
     .note(why.to_string());
-    Box::new(error.hint("JetStream has to be on: `nats-server --jetstream`; `engine bus permissions` prints what it has to allow"))
+    Box::new(error.hint("enable JetStream with `nats-server --jetstream`; `engine bus permissions` prints the required permissions"))
 }
 
 impl Bus {

@@ -27,10 +27,10 @@ impl AsyncWrite for Input {
         cx: &mut Context<'_>,
         data: &[u8],
     ) -> Poll<io::Result<usize>> {
-        let gone = |_| io::Error::from(io::ErrorKind::BrokenPipe);
-        ready!(self.0.poll_ready(cx)).map_err(gone)?;
+        let broken_pipe = |_| io::Error::from(io::ErrorKind::BrokenPipe);
+        ready!(self.0.poll_ready(cx)).map_err(broken_pipe)?;
         let length = data.len().min(MAX_CHUNK_BYTES);
-        self.0.start_send(data[..length].to_vec()).map_err(gone)?;
+        self.0.start_send(data[..length].to_vec()).map_err(broken_pipe)?;
         Poll::Ready(Ok(length))
     }
 

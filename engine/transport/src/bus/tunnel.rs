@@ -46,7 +46,7 @@ pub(super) struct Tunnel {
     /// Ensures that packets are published in sequence order.
     turn: tokio::sync::Mutex<()>,
     state: Mutex<State>,
-    room: Semaphore,
+    send_window: Semaphore,
     over: watch::Sender<bool>,
 }
 
@@ -59,10 +59,10 @@ struct State {
     waiting: VecDeque<(Bytes, usize)>,
     /// When a packet was last sent, received and acknowledged.
     sent: Instant,
-    heard: Instant,
+    last_received: Instant,
     moved: Instant,
     /// When NATS first reported no responders at the other end.
-    absent: Option<Instant>,
+    no_responders_since: Option<Instant>,
 }
 
 impl Tunnel {
@@ -88,11 +88,11 @@ impl Tunnel {
                 confirmation: FIRST_ACK_NUMBER,
                 waiting: VecDeque::new(),
                 sent: now,
-                heard: now,
+                last_received: now,
                 moved: now,
-                absent: None,
+                no_responders_since: None,
             }),
-            room: Semaphore::new(WINDOW_BYTES),
+            send_window: Semaphore::new(WINDOW_BYTES),
             over: watch::Sender::new(false),
         });
         // An unbounded channel is safe, because each stream's flow control limits what can queue
@@ -107,12 +107,12 @@ impl Tunnel {
     /// window. Returns false if the tunnel is closed.
     pub(super) async fn send(&self, message: &[u8]) -> bool {
         let takes = message.len() + MESSAGE_OVERHEAD_BYTES;
-        let room = tokio::select! {
-            room = self.room.acquire_many(takes as u32) => room,
-            () = self.ended() => return false,
+        let permit = tokio::select! {
+            permit = self.send_window.acquire_many(takes as u32) => permit,
+            () = self.wait_closed() => return false,
         };
-        let Ok(room) = room else { return false };
-        room.forget();
+        let Ok(permit) = permit else { return false };
+        permit.forget();
         let _turn = self.turn.lock().await;
         let number = self.state().next;
         let Some(packet) = self.encrypt_packet(number, message) else { return false };
@@ -129,12 +129,12 @@ impl Tunnel {
     }
 
     /// Waits until the tunnel is closed.
-    pub(super) async fn ended(&self) {
+    pub(super) async fn wait_closed(&self) {
         // The sender lives as long as the tunnel.
         let _ = self.over.subscribe().wait_for(|over| *over).await;
     }
 
-    pub(super) fn is_over(&self) -> bool {
+    pub(super) fn is_closed(&self) -> bool {
         *self.over.borrow()
     }
 
@@ -159,7 +159,7 @@ impl Tunnel {
 
     /// Decrypts a packet into its sequence number and message. Returns `None` if it fails
     /// authentication.
-    fn open(&self, packet: &[u8]) -> Option<(u64, Vec<u8>)> {
+    fn decrypt_packet(&self, packet: &[u8]) -> Option<(u64, Vec<u8>)> {
         let (number, sealed) = packet.split_first_chunk::<8>()?;
         let number = u64::from_le_bytes(*number);
         let mut message = vec![0; sealed.len()];
@@ -169,7 +169,7 @@ impl Tunnel {
     }
 
     /// Sends an acknowledgement of all packets numbered below `expected`.
-    async fn confirm(&self, expected: u64) {
+    async fn send_ack(&self, expected: u64) {
         let number = {
             let mut state = self.state();
             state.confirmation += 1;
@@ -183,7 +183,7 @@ impl Tunnel {
 
     /// Handles an acknowledgement: drops the packets below `expected` from the resend queue and
     /// frees their room in the send window.
-    fn confirmed(&self, expected: u64) {
+    fn handle_ack(&self, expected: u64) {
         let mut state = self.state();
         let (mut free, mut first) = (0, state.next - state.waiting.len() as u64);
         while first < expected
@@ -196,7 +196,7 @@ impl Tunnel {
             state.moved = Instant::now();
         }
         drop(state);
-        self.room.add_permits(free);
+        self.send_window.add_permits(free);
     }
 }
 
@@ -207,34 +207,34 @@ async fn receive(
     mut inbox: Subscriber,
     deliver: mpsc::UnboundedSender<Vec<u8>>,
 ) {
-    let (mut expected, mut owed) = (0, 0);
+    let (mut expected, mut unacknowledged) = (0, 0);
     loop {
         let packet = tokio::select! {
             packet = inbox.next() => packet,
-            () = tokio::time::sleep(ACK_DELAY), if owed > 0 => {
-                tunnel.confirm(expected).await;
-                owed = 0;
+            () = tokio::time::sleep(ACK_DELAY), if unacknowledged > 0 => {
+                tunnel.send_ack(expected).await;
+                unacknowledged = 0;
                 continue;
             }
-            () = tunnel.ended() => break,
+            () = tunnel.wait_closed() => break,
         };
         let Some(packet) = packet else { break };
         if packet.status == Some(StatusCode::NO_RESPONDERS) {
-            tunnel.state().absent.get_or_insert_with(Instant::now);
+            tunnel.state().no_responders_since.get_or_insert_with(Instant::now);
             continue;
         }
-        let Some((number, message)) = tunnel.open(&packet.payload) else { continue };
+        let Some((number, message)) = tunnel.decrypt_packet(&packet.payload) else { continue };
         {
             let mut state = tunnel.state();
-            (state.heard, state.absent) = (Instant::now(), None);
+            (state.last_received, state.no_responders_since) = (Instant::now(), None);
         }
         if number >= FIRST_ACK_NUMBER {
             if let Ok(upto) = message[..].try_into() {
-                tunnel.confirmed(u64::from_le_bytes(upto));
+                tunnel.handle_ack(u64::from_le_bytes(upto));
             }
             continue;
         }
-        owed += 1;
+        unacknowledged += 1;
         // Drop duplicates, which follow a late acknowledgement, and out-of-order packets, which are
         // retransmitted after the lost one.
         if number == expected {
@@ -243,9 +243,9 @@ async fn receive(
                 break;
             }
         }
-        if owed >= ACK_EVERY {
-            tunnel.confirm(expected).await;
-            owed = 0;
+        if unacknowledged >= ACK_EVERY {
+            tunnel.send_ack(expected).await;
+            unacknowledged = 0;
         }
     }
     tunnel.close();
@@ -254,23 +254,25 @@ async fn receive(
 /// Resends unacknowledged packets, sends keepalives, and closes the tunnel when the other side is
 /// silent or absent for too long.
 async fn maintain(tunnel: Arc<Tunnel>) {
-    while !tunnel.is_over() {
+    while !tunnel.is_closed() {
         tokio::select! {
             () = tokio::time::sleep(Duration::from_secs(1)) => {}
-            () = tunnel.ended() => break,
+            () = tunnel.wait_closed() => break,
         }
-        let (silent, idle, late, absent) = {
+        let (silent, idle, late, no_responders) = {
             let state = tunnel.state();
             let late = !state.waiting.is_empty() && state.moved.elapsed() > RETRANSMIT_AFTER;
             (
-                state.heard.elapsed(),
+                state.last_received.elapsed(),
                 state.sent.elapsed(),
                 late,
-                state.absent.is_some_and(|since| since.elapsed() > NO_RESPONDERS_TIMEOUT),
+                state
+                    .no_responders_since
+                    .is_some_and(|since| since.elapsed() > NO_RESPONDERS_TIMEOUT),
             )
         };
-        if silent > SILENCE_TIMEOUT || absent {
-            tracing::debug!(?silent, absent, "the peer is gone; closing the tunnel");
+        if silent > SILENCE_TIMEOUT || no_responders {
+            tracing::debug!(?silent, no_responders, "the peer is gone; closing the tunnel");
             tunnel.close();
         } else if late {
             let _turn = tunnel.turn.lock().await;

@@ -2,12 +2,12 @@
 //! their streams.
 
 use super::client::BusAddress;
-use super::keys::{BusFolder, KeyLine, KeyPair, NOISE, checked_name, subject_part};
+use super::keys::{BusFolder, KeyLine, KeyPair, NOISE, checked_name, subject_token};
 use super::messages::{
     Announcement, FromWorker, Hello, PROTOCOL, Stream, ToWorker, WORKERS, Welcome, WorkerError,
     decode, encode,
 };
-use super::pieces::Received;
+use super::pieces::ReceivedChunks;
 use super::streams::STREAM_WINDOW_BYTES;
 use super::tunnel::{MAX_CHUNK_BYTES, Tunnel};
 use crate::{Channel, Connection, ConnectionKind, Transport, make_room};
@@ -77,7 +77,7 @@ pub async fn serve(options: WorkerOptions, ready: impl FnOnce()) -> Result<()> {
     };
     let mut asked = client.subscribe(WORKERS).await.map_err(system)?;
     let mut greeted = client
-        .subscribe(format!("engine.worker.{}", subject_part(&options.name)))
+        .subscribe(format!("engine.worker.{}", subject_token(&options.name)))
         .await
         .map_err(system)?;
     let program = std::env::current_exe().unwrap_or_default();
@@ -97,7 +97,7 @@ pub async fn serve(options: WorkerOptions, ready: impl FnOnce()) -> Result<()> {
         tokio::select! {
             Some(question) = asked.next() => worker.announce(question).await,
             Some(greeting) = greeted.next() => {
-                tokio::spawn(worker.clone().greet(greeting));
+                tokio::spawn(worker.clone().answer_handshake(greeting));
             }
             else => return Err(Box::new(Diagnostic::new(Kind::System, "the connection to the bus was closed"))),
         }
@@ -124,7 +124,7 @@ impl Worker {
     }
 
     /// Answers a controller's handshake, and serves the controller if it is trusted.
-    async fn greet(self: Arc<Self>, greeting: Message) {
+    async fn answer_handshake(self: Arc<Self>, greeting: Message) {
         let Some(reply) = greeting.reply else { return };
         let accepted = self.accept(&greeting.payload);
         tracing::debug!(refusal = accepted.as_ref().err(), "a controller requested a tunnel");
@@ -145,7 +145,7 @@ impl Worker {
         if let Ok((tunnel, messages)) =
             Tunnel::begin(self.client.clone(), handshake, inbox, to, own)
         {
-            Service::new(self, tunnel).listen(messages).await;
+            ControllerSession::new(self, tunnel).listen(messages).await;
         }
     }
 
@@ -156,7 +156,7 @@ impl Worker {
         let hello: Hello = decode(payload).ok_or("it does not understand this controller")?;
         if hello.protocol != PROTOCOL {
             return Err(format!(
-                "it speaks version {PROTOCOL} of the protocol, this controller version {}: use the same `engine`",
+                "it uses protocol version {PROTOCOL}, but this controller uses version {}: use the same `engine`",
                 hello.protocol
             ));
         }
@@ -208,7 +208,7 @@ impl Worker {
 }
 
 /// A worker's session with one controller.
-struct Service {
+struct ControllerSession {
     worker: Arc<Worker>,
     tunnel: Arc<Tunnel>,
     routes: Mutex<HashMap<u32, Arc<HostConnection>>>,
@@ -225,17 +225,22 @@ struct HostConnection {
 struct Program {
     input: Option<mpsc::UnboundedSender<Vec<u8>>>,
     /// The flow-control windows for stdout and stderr.
-    rooms: [Arc<Semaphore>; 2],
+    send_windows: [Arc<Semaphore>; 2],
 }
 
-impl Service {
-    fn new(worker: Arc<Worker>, tunnel: Arc<Tunnel>) -> Arc<Service> {
-        Arc::new(Service { worker, tunnel, routes: Mutex::default(), channels: Mutex::default() })
+impl ControllerSession {
+    fn new(worker: Arc<Worker>, tunnel: Arc<Tunnel>) -> Arc<ControllerSession> {
+        Arc::new(ControllerSession {
+            worker,
+            tunnel,
+            routes: Mutex::default(),
+            channels: Mutex::default(),
+        })
     }
 
     /// Handles the controller's messages until it leaves or the tunnel closes.
     async fn listen(self: Arc<Self>, mut messages: mpsc::UnboundedReceiver<Vec<u8>>) {
-        let mut received = Received::default();
+        let mut received = ReceivedChunks::default();
         while let Some(message) = messages.recv().await {
             match decode(&message) {
                 Some(ToWorker::Connect { route, connection }) => {
@@ -244,10 +249,13 @@ impl Service {
                 Some(ToWorker::Start { route, channel, script }) => {
                     // Input may arrive before the command has started.
                     let (input, pieces) = mpsc::unbounded_channel();
-                    let rooms = [(); 2].map(|()| Arc::new(Semaphore::new(STREAM_WINDOW_BYTES)));
-                    lock(&self.channels)
-                        .insert(channel, Program { input: Some(input), rooms: rooms.clone() });
-                    tokio::spawn(self.clone().start(route, channel, script, pieces, rooms));
+                    let send_windows =
+                        [(); 2].map(|()| Arc::new(Semaphore::new(STREAM_WINDOW_BYTES)));
+                    lock(&self.channels).insert(
+                        channel,
+                        Program { input: Some(input), send_windows: send_windows.clone() },
+                    );
+                    tokio::spawn(self.clone().start(route, channel, script, pieces, send_windows));
                 }
                 Some(ToWorker::Input { channel, piece }) => {
                     let Some(data) = received.bytes(piece) else { break };
@@ -268,12 +276,14 @@ impl Service {
                 Some(ToWorker::Room { channel, stream, bytes }) => {
                     let channels = lock(&self.channels);
                     channels.get(&channel).into_iter().for_each(|program| {
-                        program.rooms[stream as usize].add_permits(bytes as usize)
+                        program.send_windows[stream as usize].add_permits(bytes as usize)
                     });
                 }
                 Some(ToWorker::Shut { route }) => {
-                    if let Some(way) = lock(&self.routes).remove(&route) {
-                        tokio::spawn(async move { way.transport.lock().await.shut().await });
+                    if let Some(host_connection) = lock(&self.routes).remove(&route) {
+                        tokio::spawn(
+                            async move { host_connection.transport.lock().await.shut().await },
+                        );
                     }
                 }
                 Some(ToWorker::Leave) | None => break,
@@ -290,7 +300,7 @@ impl Service {
     }
 
     /// Sends the controller the outcome of the `Connect` or `Start` request with this number.
-    async fn answer(&self, number: u32, result: Result<()>) {
+    async fn send_outcome(&self, number: u32, result: Result<()>) {
         let trouble = result.err().map(|error| WorkerError::of(&error));
         self.send_to_controller(&FromWorker::Answer { number, trouble }).await;
     }
@@ -307,7 +317,7 @@ impl Service {
                 }),
             );
         });
-        self.answer(route, opened).await;
+        self.send_outcome(route, opened).await;
     }
 
     /// Runs a script on the host of `route`, relays its streams to and from the controller, and
@@ -318,46 +328,47 @@ impl Service {
         channel: u32,
         script: String,
         pieces: mpsc::UnboundedReceiver<Vec<u8>>,
-        rooms: [Arc<Semaphore>; 2],
+        send_windows: [Arc<Semaphore>; 2],
     ) {
-        let way = lock(&self.routes).get(&route).cloned();
-        let begun = match way {
-            Some(way) => self.begin(&way, &script).await,
-            None => {
-                Err(Box::new(Diagnostic::new(Kind::Unreachable, "this host was not connected to")))
-            }
+        let host_connection = lock(&self.routes).get(&route).cloned();
+        let begun = match host_connection {
+            Some(host_connection) => self.begin(&host_connection, &script).await,
+            None => Err(Box::new(Diagnostic::new(
+                Kind::Unreachable,
+                "there is no connection to this host",
+            ))),
         };
         let (transport, program) = match begun {
             Ok(begun) => begun,
             Err(error) => {
                 lock(&self.channels).remove(&channel);
-                return self.answer(channel, Err(error)).await;
+                return self.send_outcome(channel, Err(error)).await;
             }
         };
-        self.answer(channel, Ok(())).await;
+        self.send_outcome(channel, Ok(())).await;
         let Channel { stdin, stdout, stderr, ending } = program;
-        let heard = Arc::new(Notify::new());
+        let output_seen = Arc::new(Notify::new());
         tokio::spawn(self.clone().write(channel, pieces, stdin));
-        let [output_room, errors_room] = rooms;
+        let [output_window, errors_window] = send_windows;
         let output = tokio::spawn(self.clone().read(
             channel,
             Stream::Output,
             stdout,
-            output_room,
-            heard.clone(),
+            output_window,
+            output_seen.clone(),
         ));
         let errors = tokio::spawn(self.clone().read(
             channel,
             Stream::Errors,
             stderr,
-            errors_room,
-            heard.clone(),
+            errors_window,
+            output_seen.clone(),
         ));
         let code = tokio::select! {
             code = ending => code,
             // A dead host produces no output at all.
-            () = async { tokio::select! { () = transport.silence() => {} () = heard.notified() => std::future::pending().await } } => 255,
-            () = self.tunnel.ended() => 255,
+            () = async { tokio::select! { () = transport.silence() => {} () = output_seen.notified() => std::future::pending().await } } => 255,
+            () = self.tunnel.wait_closed() => 255,
         };
         self.send_to_controller(&FromWorker::Ended { channel, code }).await;
         if code == 255 {
@@ -373,16 +384,20 @@ impl Service {
     }
 
     /// Starts a command, reconnecting if the existing connection is dead.
-    async fn begin(&self, way: &HostConnection, script: &str) -> Result<(Transport, Channel)> {
-        let host = &way.connection.host;
-        let mut transport = way.transport.lock().await;
+    async fn begin(
+        &self,
+        host_connection: &HostConnection,
+        script: &str,
+    ) -> Result<(Transport, Channel)> {
+        let host = &host_connection.connection.host;
+        let mut transport = host_connection.transport.lock().await;
         let started =
             if transport.alive().await { transport.start(host, script).await.ok() } else { None };
         if let Some(program) = started {
             return Ok((transport.clone(), program));
         }
         if !transport.alive().await {
-            *transport = self.worker.connect(&way.connection).await?;
+            *transport = self.worker.connect(&host_connection.connection).await?;
         }
         Ok((transport.clone(), transport.start(host, script).await?))
     }
@@ -413,17 +428,17 @@ impl Service {
         channel: u32,
         stream: Stream,
         mut from: impl AsyncRead + Unpin,
-        room: Arc<Semaphore>,
-        heard: Arc<Notify>,
+        send_window: Arc<Semaphore>,
+        output_seen: Arc<Notify>,
     ) {
         let mut buffer = vec![0; MAX_CHUNK_BYTES];
         while let Ok(length @ 1..) = from.read(&mut buffer).await {
-            heard.notify_one();
-            let room = tokio::select! {
-                room = room.acquire_many(length as u32) => room,
-                () = self.tunnel.ended() => return,
+            output_seen.notify_one();
+            let permit = tokio::select! {
+                permit = send_window.acquire_many(length as u32) => permit,
+                () = self.tunnel.wait_closed() => return,
             };
-            room.into_iter().for_each(tokio::sync::SemaphorePermit::forget);
+            permit.into_iter().for_each(tokio::sync::SemaphorePermit::forget);
             if !self
                 .send_to_controller(&FromWorker::Output {
                     channel,

@@ -5,7 +5,7 @@
 //! <https://docs.aws.amazon.com/AWSEC2/latest/APIReference/API_DescribeInstances.html> for the API.
 
 use crate::options::Options;
-use crate::plugins::{Findings, Found, Plugin};
+use crate::plugins::{DiscoveredInventory, FoundHost, Plugin};
 use language::diagnostic::{Diagnostic, Result};
 use protocol::value::{Map, Value};
 use services::aws::{Answer, Chain, Chosen, Client, Query, Shape, endpoint};
@@ -13,11 +13,11 @@ use std::collections::{BTreeMap, HashSet};
 
 pub(in crate::plugins) const PLUGIN: Plugin = Plugin {
     name: "amazon.aws.aws_ec2",
-    earlier: &[],
-    endings: &["aws_ec2"],
+    former_names: &[],
+    file_suffixes: &["aws_ec2"],
     unsupported_options: &["route53_enabled", "use_ssm_inventory"],
     group: Some("aws_ec2"),
-    ask,
+    query_service,
     hosts,
 };
 
@@ -38,17 +38,18 @@ pub(in crate::plugins) fn connection(
     let token = options.text(&["session_token", "aws_session_token"])?;
     let profile = options.text(&["profile", "aws_profile"])?;
     if let (Some(_), Some(profile)) = (&key, &profile) {
-        let error =
-            Diagnostic::input(format!("`access_key` and `profile` ({profile}) exclude each other"))
-                .at(options.file.place());
-        return Err(Box::new(error.hint("leave one of them out")));
+        let error = Diagnostic::input(format!(
+            "`access_key` and `profile` ({profile}) are mutually exclusive"
+        ))
+        .at(options.file.place());
+        return Err(Box::new(error.hint("remove one of them")));
     }
     let chosen = Chosen {
         key: key.zip(secret).map(|(key, secret)| (key, secret, token)),
         profile,
         role: options.text(&["assume_role_arn", "iam_role_arn"])?,
     };
-    let around = &options.around;
+    let around = &options.environment;
     let region = options
         .text(&["region", "aws_region"])?
         .or_else(|| around.get("AWS_REGION").map(str::to_owned));
@@ -67,55 +68,57 @@ pub(in crate::plugins) fn connection_of<'a>(
     chosen: &Chosen,
     options: &'a Options<'_>,
 ) -> Result<Client<'a>> {
-    let chain = Chain::new(&options.around, region);
-    let credentials = chain.find(chosen).map_err(|failure| options.failed(*failure))?;
-    let usual =
-        || endpoint(service, region, chain.profile(chosen), &chain.profiles, &options.around);
-    let endpoint = url.map_or_else(usual, |url| url.trim_end_matches('/').to_owned());
+    let chain = Chain::new(&options.environment, region);
+    let credentials = chain.find(chosen).map_err(|failure| options.service_error(*failure))?;
+    let default_endpoint =
+        || endpoint(service, region, chain.profile(chosen), &chain.profiles, &options.environment);
+    let endpoint = url.map_or_else(default_endpoint, |url| url.trim_end_matches('/').to_owned());
     Ok(Client {
         service,
         region: region.to_owned(),
         endpoint,
         credentials,
-        around: &options.around,
+        around: &options.environment,
     })
 }
 
 /// Fetches the EC2 instances that pass the include and exclude filters, in the configured regions
 /// or all regions, sorted by ID.
-fn ask(options: &Options<'_>) -> Result<Value> {
+fn query_service(options: &Options<'_>) -> Result<Value> {
     let (chosen, region, url) = connection(options)?;
     let first = region.unwrap_or_else(|| "us-east-1".into());
-    let chain = Chain::new(&options.around, &first);
-    let credentials = chain.find(&chosen).map_err(|failure| options.failed(*failure))?;
+    let chain = Chain::new(&options.environment, &first);
+    let credentials = chain.find(&chosen).map_err(|failure| options.service_error(*failure))?;
     let client = |region: &str| Client {
         service: "ec2",
         region: region.to_owned(),
         endpoint: url.clone().unwrap_or_else(|| {
-            endpoint("ec2", region, chain.profile(&chosen), &chain.profiles, &options.around)
+            endpoint("ec2", region, chain.profile(&chosen), &chain.profiles, &options.environment)
         }),
         credentials: credentials.clone(),
-        around: &options.around,
+        around: &options.environment,
     };
     let mut regions = options.texts("regions")?;
     if regions.is_empty() {
         regions = regions_of(&client(&first), options)?;
     }
     let strict = options.flag("strict_permissions", true)?;
-    let (excluded, included) = (filters(options, "exclude_filters")?, included(options)?);
+    let (excluded, included) =
+        (filters(options, "exclude_filters")?, include_filter_sets(options)?);
     // Query the exclude filters too, because only the service can evaluate a filter.
     let questions: Vec<(bool, &Vec<Filter>, &String)> = [(false, &excluded), (true, &included)]
         .into_iter()
         .flat_map(|(wanted, filters)| filters.iter().map(move |filters| (wanted, filters)))
         .flat_map(|(wanted, filters)| regions.iter().map(move |region| (wanted, filters, region)))
         .collect();
-    let answers = services::side_by_side(&questions, |(_, filters, region)| {
-        match instances(&client(region), filters) {
-            Err(failure) if !strict && failure.status == Some(403) => Ok(Vec::new()),
-            answer => answer,
-        }
-    })
-    .map_err(|failure| options.failed(*failure))?;
+    let answers =
+        services::side_by_side(&questions, |(_, filters, region)| {
+            match fetch_instances(&client(region), filters) {
+                Err(failure) if !strict && failure.status == Some(403) => Ok(Vec::new()),
+                answer => answer,
+            }
+        })
+        .map_err(|failure| options.service_error(*failure))?;
     let id =
         |instance: &Value| instance.get("instance_id").map(ToString::to_string).unwrap_or_default();
     let of = |kind: bool| {
@@ -140,7 +143,7 @@ pub(in crate::plugins) fn regions_of(
 ) -> Result<Vec<String>> {
     let answer = client
         .ask(&Query::new("DescribeRegions", VERSION))
-        .map_err(|failure| options.failed(*failure))?;
+        .map_err(|failure| options.service_error(*failure))?;
     let regions = answer.at(&["regionInfo"]).into_iter().flat_map(|id| answer.children(id));
     Ok(regions
         .filter_map(|(_, region)| answer.child(region, "regionName"))
@@ -150,7 +153,7 @@ pub(in crate::plugins) fn regions_of(
 
 /// Fetches the instances that match one filter set, each with its reservation, owner and requester
 /// IDs.
-fn instances(client: &Client<'_>, filters: &[Filter]) -> services::Result<Vec<Value>> {
+fn fetch_instances(client: &Client<'_>, filters: &[Filter]) -> services::Result<Vec<Value>> {
     let mut query = Query::new("DescribeInstances", VERSION);
     for (number, (name, values)) in filters.iter().enumerate() {
         query = query.with(format!("Filter.{}.Name", number + 1), name);
@@ -163,7 +166,7 @@ fn instances(client: &Client<'_>, filters: &[Filter]) -> services::Result<Vec<Va
         for (_, reservation) in
             answer.at(&["reservationSet"]).into_iter().flat_map(|id| answer.children(id))
         {
-            of_reservation(answer, reservation, &mut found);
+            append_reservation_instances(answer, reservation, &mut found);
         }
         answer.text(&["nextToken"])
     })?;
@@ -172,7 +175,7 @@ fn instances(client: &Client<'_>, filters: &[Filter]) -> services::Result<Vec<Va
 
 /// Appends the instances of one reservation in the XML response to `found`, with the reservation,
 /// owner and requester IDs.
-fn of_reservation(answer: &Answer, reservation: usize, found: &mut Vec<Value>) {
+fn append_reservation_instances(answer: &Answer, reservation: usize, found: &mut Vec<Value>) {
     let text = |name: &str| {
         answer.child(reservation, name).map_or(Value::str(""), |id| Value::from(answer.content(id)))
     };
@@ -197,7 +200,7 @@ fn filters(options: &Options<'_>, name: &str) -> Result<Vec<Vec<Filter>>> {
 
 /// Returns the filter sets to query: `filters` and each entry of `include_filters`, or one default
 /// set if neither is given.
-fn included(options: &Options<'_>) -> Result<Vec<Vec<Filter>>> {
+fn include_filter_sets(options: &Options<'_>) -> Result<Vec<Vec<Filter>>> {
     let mut all = filters(options, "include_filters")?;
     let own = options.value(&["filters"])?.filter(Value::truthy);
     if own.is_some() || all.is_empty() {
@@ -212,8 +215,9 @@ fn included(options: &Options<'_>) -> Result<Vec<Vec<Filter>>> {
 /// Converts a dictionary into EC2 filters. Adds a filter that excludes terminated instances, unless
 /// the dictionary filters by state.
 fn parse_filter_set(set: &Value, options: &Options<'_>, name: &str) -> Result<Vec<Filter>> {
-    let pairs =
-        set.as_map().ok_or_else(|| options.wrong(name, "names filters with their values", set))?;
+    let pairs = set.as_map().ok_or_else(|| {
+        options.invalid_option_error(name, "must map filter names to values", set)
+    })?;
     let texts = |value: &Value| {
         value.as_list().map_or_else(
             || vec![filter_text(value)],
@@ -235,7 +239,7 @@ fn filter_text(value: &Value) -> String {
 }
 
 /// Turns the fetched instances into inventory hosts, named by the option `hostnames`.
-fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
+fn hosts(answer: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
     let names = options.list("hostnames")?;
     let all = options.flag("allow_duplicated_hosts", false)?;
     let tag_keys = options.flag("use_contrib_script_compatible_ec2_tag_keys", false)?;
@@ -245,7 +249,7 @@ fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
     );
     let mut found = Vec::new();
     for instance in answer.as_list().unwrap_or_default() {
-        let mut called = crate::plugins::hostnames::of(instance, &names, options)?;
+        let mut called = crate::plugins::hostnames::ec2_host_names(instance, &names, options)?;
         if !all {
             called.truncate(1);
         }
@@ -259,10 +263,10 @@ fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
             } else {
                 vars.into_iter().map(named).collect()
             };
-            found.push(Found { names: called, vars, ..Found::default() });
+            found.push(FoundHost { names: called, vars, ..FoundHost::default() });
         }
     }
-    Ok(Findings { hosts: found, ..Findings::default() })
+    Ok(DiscoveredInventory { hosts: found, ..DiscoveredInventory::default() })
 }
 
 /// Returns the host variables of an instance: its attributes, its tags by name and the region of

@@ -7,18 +7,18 @@
 
 use super::aws_ec2::{connection, connection_of, regions_of, tags_in};
 use crate::options::Options;
-use crate::plugins::{Findings, Found, Plugin};
+use crate::plugins::{DiscoveredInventory, FoundHost, Plugin};
 use language::diagnostic::Result;
 use protocol::value::{Map, Value};
 use services::aws::{Chain, Chosen, Client, Query, Shape, endpoint};
 
 pub(in crate::plugins) const PLUGIN: Plugin = Plugin {
     name: "amazon.aws.aws_rds",
-    earlier: &[],
-    endings: &["aws_rds"],
+    former_names: &[],
+    file_suffixes: &["aws_rds"],
     unsupported_options: &[],
     group: Some("aws_rds"),
-    ask,
+    query_service,
     hosts,
 };
 
@@ -30,7 +30,7 @@ const KINDS: [(&str, &str, &str); 2] = [
 
 /// Fetches the RDS instances, and with `include_clusters` the clusters, in the configured regions
 /// or all regions.
-fn ask(options: &Options<'_>) -> Result<Value> {
+fn query_service(options: &Options<'_>) -> Result<Value> {
     let (chosen, region, url) = connection(options)?;
     let region = region.unwrap_or_else(|| "us-east-1".into());
     let mut regions = options.texts("regions")?;
@@ -53,13 +53,17 @@ fn ask(options: &Options<'_>) -> Result<Value> {
             ));
         }
     }
-    let found = services::side_by_side(&questions, |(client, action, list, structure)| {
-        match databases(client, action, list, structure, &filters) {
-            Err(failure) if !strict && failure.status == Some(403) => Ok(Vec::new()),
-            answer => answer,
-        }
-    });
-    Ok(Value::list(found.map_err(|failure| options.failed(*failure))?.into_iter().flatten()))
+    let found =
+        services::side_by_side(
+            &questions,
+            |(client, action, list, structure)| match fetch_databases(
+                client, action, list, structure, &filters,
+            ) {
+                Err(failure) if !strict && failure.status == Some(403) => Ok(Vec::new()),
+                answer => answer,
+            },
+        );
+    Ok(Value::list(found.map_err(|failure| options.service_error(*failure))?.into_iter().flatten()))
 }
 
 /// Returns a copy of the RDS client `first` for another region.
@@ -70,18 +74,19 @@ fn connection_in<'a>(
     chosen: &Chosen,
     options: &'a Options<'_>,
 ) -> Client<'a> {
-    let chain = Chain::new(&options.around, region);
-    let usual = || endpoint("rds", region, chain.profile(chosen), &chain.profiles, &options.around);
+    let chain = Chain::new(&options.environment, region);
+    let default_endpoint =
+        || endpoint("rds", region, chain.profile(chosen), &chain.profiles, &options.environment);
     Client {
         region: region.to_owned(),
-        endpoint: url.map_or_else(usual, str::to_owned),
+        endpoint: url.map_or_else(default_endpoint, str::to_owned),
         ..first.clone()
     }
 }
 
 /// Fetches all pages of the RDS call `action` with these filters. `list` is the XML element that
 /// contains the results, and `structure` is the item type.
-fn databases(
+fn fetch_databases(
     client: &Client<'_>,
     action: &'static str,
     list: &str,
@@ -112,7 +117,7 @@ fn databases(
 }
 
 /// Converts the fetched databases that have one of the requested statuses to inventory hosts.
-fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
+fn hosts(answer: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
     let statuses = match options.texts("statuses")? {
         statuses if statuses.is_empty() => vec!["creating".to_owned(), "available".to_owned()],
         statuses => statuses,
@@ -153,11 +158,11 @@ fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
             .into_iter()
             .map(|(name, value)| (Value::from(format!("{before}{name}{after}")), value))
             .collect();
-        found.push(Found {
+        found.push(FoundHost {
             names: vec![text(["db_instance_identifier", "db_cluster_identifier"])],
             vars,
-            ..Found::default()
+            ..FoundHost::default()
         });
     }
-    Ok(Findings { hosts: found, ..Findings::default() })
+    Ok(DiscoveredInventory { hosts: found, ..DiscoveredInventory::default() })
 }

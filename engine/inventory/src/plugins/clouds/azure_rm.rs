@@ -5,9 +5,9 @@
 //! for the options, <https://learn.microsoft.com/en-us/rest/api/compute/virtual-machines/list-all>
 //! and related pages for the API.
 
-use crate::formats::constructed::safe;
-use crate::options::{Options, Pairs};
-use crate::plugins::{Findings, Found, Plugin, at};
+use crate::formats::constructed::sanitize_group_name;
+use crate::options::{FixedScope, Options};
+use crate::plugins::{DiscoveredInventory, FoundHost, Plugin, at};
 use language::diagnostic::Result;
 use language::template::Scope;
 use language::yaml::Node;
@@ -20,11 +20,11 @@ use std::sync::Arc;
 
 pub(in crate::plugins) const PLUGIN: Plugin = Plugin {
     name: "azure.azcollection.azure_rm",
-    earlier: &[],
-    endings: &["azure_rm"],
+    former_names: &[],
+    file_suffixes: &["azure_rm"],
     unsupported_options: &["include_arc_resource_groups", "include_hcivm_resource_groups"],
     group: None,
-    ask,
+    query_service,
     hosts,
 };
 
@@ -37,12 +37,12 @@ const SCALE_SET_NETWORK_VERSION: &str = "api-version=2018-10-01";
 type ResourcesById = HashMap<String, Json>;
 
 /// Returns an Azure resource's lowercased ID, or an empty string if it has none.
-fn id_of(thing: &Json) -> String {
-    thing.get("id").and_then(Json::as_str).unwrap_or_default().to_lowercase()
+fn lowercase_id(resource: &Json) -> String {
+    resource.get("id").and_then(Json::as_str).unwrap_or_default().to_lowercase()
 }
 
 /// Fetches all items of an Azure list, following `nextLink`.
-fn all(api: &Api<'_>, path: &str) -> services::Result<Vec<Json>> {
+fn fetch_all_pages(api: &Api<'_>, path: &str) -> services::Result<Vec<Json>> {
     let next = |page: &Json| {
         page.get("nextLink")
             .and_then(Json::as_str)
@@ -77,16 +77,16 @@ fn fetch_missing(
 
 /// Returns the strings at the JSON pointer `way` in each item of the array at the pointer `list`,
 /// such as the IDs in a machine's `/properties/networkProfile/networkInterfaces`.
-fn ids(of: &Json, list: &str, way: &str) -> Vec<String> {
+fn ids(of: &Json, list: &str, field_path: &str) -> Vec<String> {
     let items = of.pointer(list).and_then(Json::as_array).into_iter().flatten();
-    items.filter_map(|item| item.pointer(way)?.as_str()).map(str::to_owned).collect()
+    items.filter_map(|item| item.pointer(field_path)?.as_str()).map(str::to_owned).collect()
 }
 
 const INTERFACES_POINTER: &str = "/properties/networkProfile/networkInterfaces";
 const IP_CONFIGURATIONS_POINTER: &str = "/properties/ipConfigurations";
 
 /// Fetches the virtual machines of the configured resource groups and scale sets.
-fn ask(options: &Options<'_>) -> Result<Value> {
+fn query_service(options: &Options<'_>) -> Result<Value> {
     let mut chosen = Chosen {
         source: options.text(&["auth_source"])?,
         profile: options.text(&["profile"])?,
@@ -97,25 +97,25 @@ fn ask(options: &Options<'_>) -> Result<Value> {
     }
     let mut groups = options.texts("include_vm_resource_groups")?;
     if groups.is_empty() {
-        let usual = options.around.get("ANSIBLE_AZURE_VM_RESOURCE_GROUPS").unwrap_or("*");
-        groups = usual.split(',').map(|name| name.trim().to_owned()).collect();
+        let default = options.environment.get("ANSIBLE_AZURE_VM_RESOURCE_GROUPS").unwrap_or("*");
+        groups = default.split(',').map(|name| name.trim().to_owned()).collect();
     }
     let sets = options.texts("include_vmss_resource_groups")?;
-    let found = machines(&chosen, &groups, &sets, options);
+    let found = fetch_machines(&chosen, &groups, &sets, options);
     found
         .map(|found| Value::list(found.iter().map(Value::from_json)))
-        .map_err(|failure| options.failed(*failure))
+        .map_err(|failure| options.service_error(*failure))
 }
 
 /// Fetches the virtual machines in the resource groups `groups` and those of the scale sets in the
 /// resource groups `sets`, each with its state, network interfaces and public addresses.
-fn machines(
+fn fetch_machines(
     chosen: &Chosen,
     groups: &[String],
     sets: &[String],
     options: &Options<'_>,
 ) -> services::Result<Vec<Json>> {
-    let account = Account::find(chosen, &options.around)?;
+    let account = Account::find(chosen, &options.environment)?;
     let api = account.manager()?;
     let root = format!("/subscriptions/{}", account.subscription(&api)?);
     let places = |groups: &[String]| -> Vec<String> {
@@ -129,19 +129,19 @@ fn machines(
     };
     let listed = |groups: &[String], kind: &str, version: &str| -> services::Result<Vec<Json>> {
         let lists = services::side_by_side(&places(groups), |place| {
-            all(&api, &format!("{place}/providers/{kind}?{version}"))
+            fetch_all_pages(&api, &format!("{place}/providers/{kind}?{version}"))
         })?;
         Ok(lists.into_iter().flatten().collect())
     };
     let mut machines = listed(groups, "Microsoft.Compute/virtualMachines", COMPUTE)?;
     let table = |items: Vec<Json>| -> ResourcesById {
-        items.into_iter().map(|item| (id_of(&item), item)).collect()
+        items.into_iter().map(|item| (lowercase_id(&item), item)).collect()
     };
     let (mut states, mut nics, mut addresses) =
         (ResourcesById::new(), ResourcesById::new(), ResourcesById::new());
     if groups.iter().any(|name| name == "*") && machines.len() > 1 {
         // Three list requests replace three requests per machine.
-        let running = all(
+        let running = fetch_all_pages(
             &api,
             &format!(
                 "{root}/providers/Microsoft.Compute/virtualMachines?{COMPUTE}&statusOnly=true"
@@ -149,7 +149,9 @@ fn machines(
         )?;
         states = running
             .iter()
-            .filter_map(|one| Some((id_of(one), one.pointer("/properties/instanceView")?.clone())))
+            .filter_map(|one| {
+                Some((lowercase_id(one), one.pointer("/properties/instanceView")?.clone()))
+            })
             .collect();
         nics = table(listed(groups, "Microsoft.Network/networkInterfaces", NETWORK)?);
         addresses = table(listed(groups, "Microsoft.Network/publicIPAddresses", NETWORK)?);
@@ -164,17 +166,17 @@ fn machines(
         if set.pointer("/properties/orchestrationMode").and_then(Json::as_str) == Some("Flexible") {
             continue;
         }
-        nics.extend(table(all(
+        nics.extend(table(fetch_all_pages(
             &api,
             &format!("{id}/networkInterfaces?{SCALE_SET_NETWORK_VERSION}"),
         )?));
         for mut machine in
-            all(&api, &format!("{id}/virtualMachines?{COMPUTE}&$expand=instanceView"))?
+            fetch_all_pages(&api, &format!("{id}/virtualMachines?{COMPUTE}&$expand=instanceView"))?
         {
             states.extend(
                 machine
                     .pointer("/properties/instanceView")
-                    .map(|state| (id_of(&machine), state.clone())),
+                    .map(|state| (lowercase_id(&machine), state.clone())),
             );
             machine["vmss"] = serde_json::json!({"id": id, "name": set.get("name")});
             machines.push(machine);
@@ -209,7 +211,7 @@ fn machines(
                 )
             })
             .collect();
-        let state = states.get(&id_of(machine)).cloned().unwrap_or_default();
+        let state = states.get(&lowercase_id(machine)).cloned().unwrap_or_default();
         (machine["state"], machine["cards"], machine["addresses"]) =
             (state, own.into(), outside.into());
     }
@@ -226,14 +228,17 @@ fn default_host_name(machine: &Value, plain: bool) -> String {
 
 /// Returns a machine's host variables.
 fn variables(machine: &Value, name: &str) -> Map {
-    let text = |way: &str| at(machine, way).map(|value| value.to_string());
-    let list = |way: &str| {
-        at(machine, way).and_then(|list| list.as_list().map(<[Value]>::to_vec)).unwrap_or_default()
+    let text = |field_path: &str| at(machine, field_path).map(|value| value.to_string());
+    let list = |field_path: &str| {
+        at(machine, field_path)
+            .and_then(|list| list.as_list().map(<[Value]>::to_vec))
+            .unwrap_or_default()
     };
     let mut nics = list("cards");
     // Put the primary interface first, because its address is used to connect.
     nics.sort_by_key(|nic| !at(nic, "properties.primary").is_some_and(|flag| flag.truthy()));
-    let from_nics = |way: &str| Value::list(nics.iter().filter_map(|nic| at(nic, way)));
+    let from_nics =
+        |field_path: &str| Value::list(nics.iter().filter_map(|nic| at(nic, field_path)));
     let last = |id: &Value| Value::str(id.to_string().rsplit('/').next().unwrap_or_default());
     let parts: Vec<Value> = nics
         .iter()
@@ -241,11 +246,13 @@ fn variables(machine: &Value, name: &str) -> Map {
         .filter_map(|all| all.as_list().map(<[Value]>::to_vec))
         .flatten()
         .collect();
-    let of_parts =
-        |way: &str| -> Vec<Value> { parts.iter().filter_map(|part| at(part, way)).collect() };
+    let of_parts = |field_path: &str| -> Vec<Value> {
+        parts.iter().filter_map(|part| at(part, field_path)).collect()
+    };
     let addresses = list("addresses");
-    let outside =
-        |way: &str| -> Vec<Value> { addresses.iter().filter_map(|one| at(one, way)).collect() };
+    let outside = |field_path: &str| -> Vec<Value> {
+        addresses.iter().filter_map(|one| at(one, field_path)).collect()
+    };
     let (public, private) =
         (outside("properties.ipAddress"), of_parts("properties.privateIPAddress"));
     let status = |kind: &str| {
@@ -258,8 +265,8 @@ fn variables(machine: &Value, name: &str) -> Map {
             })
             .next()
     };
-    let picked = |way: &str, names: &[(&str, &str)]| {
-        at(machine, way).map(|of| {
+    let picked = |field_path: &str, names: &[(&str, &str)]| {
+        at(machine, field_path).map(|of| {
             Value::map(names.iter().map(|(name, own)| (*name, at(&of, own).unwrap_or_default())))
         })
     };
@@ -277,13 +284,13 @@ fn variables(machine: &Value, name: &str) -> Map {
     let data = data.iter().map(|disk| {
         Value::map(
             [("name", "name"), ("lun", "lun"), ("id", "managedDisk.id")]
-                .map(|(name, way)| (name, at(disk, way).unwrap_or_default())),
+                .map(|(name, field_path)| (name, at(disk, field_path).unwrap_or_default())),
         )
     });
     let public_addresses = addresses.iter().map(|one| {
         Value::map(
             [("id", "id"), ("name", "name"), ("ipv4_address", "properties.ipAddress")]
-                .map(|(name, way)| (name, at(one, way).unwrap_or_default())),
+                .map(|(name, field_path)| (name, at(one, field_path).unwrap_or_default())),
         )
     });
     let group = text("id").unwrap_or_default().split('/').nth(4).unwrap_or_default().to_owned();
@@ -368,15 +375,15 @@ struct Expressions<'a> {
 impl Expressions<'_> {
     /// Returns a result unchanged in strict mode, and otherwise replaces an error with the default
     /// value.
-    fn default_on_template_error<T: Default>(&self, said: Result<T>) -> Result<T> {
-        if self.strict { said } else { Ok(said.unwrap_or_default()) }
+    fn default_on_template_error<T: Default>(&self, result: Result<T>) -> Result<T> {
+        if self.strict { result } else { Ok(result.unwrap_or_default()) }
     }
 
     /// Evaluates an expression with the variables `known`. An error yields null, except in strict
     /// mode.
     fn value(&self, expression: &Node, known: &Map) -> Result<Value> {
-        let scope: Arc<dyn Scope> = Arc::new(Pairs(Arc::new(known.clone())));
-        self.default_on_template_error(self.options.evaluated(expression, &scope))
+        let scope: Arc<dyn Scope> = Arc::new(FixedScope(Arc::new(known.clone())));
+        self.default_on_template_error(self.options.evaluate_expression(expression, &scope))
     }
 
     /// Returns whether any condition in a list option holds, or `None` if the option is not set.
@@ -385,7 +392,7 @@ impl Expressions<'_> {
             return Ok(None);
         }
         for condition in self.options.conditions(name) {
-            if self.default_on_template_error(self.options.holds(condition, known))? {
+            if self.default_on_template_error(self.options.condition_holds(condition, known))? {
                 return Ok(Some(true));
             }
         }
@@ -393,23 +400,23 @@ impl Expressions<'_> {
     }
 
     /// Returns a machine's host name: the first truthy expression in `hostnames`, or else the
-    /// default `usual`.
-    fn name(&self, usual: &str, known: &Map) -> Result<String> {
+    /// default `default`.
+    fn name(&self, default: &str, known: &Map) -> Result<String> {
         for expression in
             self.options.file.get("hostnames").and_then(Node::as_list).unwrap_or_default()
         {
             if expression.as_str() == Some("default") {
-                return Ok(usual.to_owned());
+                return Ok(default.to_owned());
             }
             // If an entry fails or is falsy, try the next one.
-            let scope: Arc<dyn Scope> = Arc::new(Pairs(Arc::new(known.clone())));
-            if let Ok(name) = self.options.evaluated(expression, &scope)
+            let scope: Arc<dyn Scope> = Arc::new(FixedScope(Arc::new(known.clone())));
+            if let Ok(name) = self.options.evaluate_expression(expression, &scope)
                 && name.truthy()
             {
                 return Ok(name.to_string());
             }
         }
-        Ok(usual.to_owned())
+        Ok(default.to_owned())
     }
 
     /// Returns the entries of a dictionary option, or none if it is unset.
@@ -420,14 +427,14 @@ impl Expressions<'_> {
 
 /// Turns the fetched machines that pass the host filters into inventory hosts, with
 /// `hostvar_expressions` and `conditional_groups` applied.
-fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
+fn hosts(answer: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
     let plain = options.flag("plain_host_names", false)?;
     let expressions =
         Expressions { options, strict: options.flag("fail_on_template_errors", true)? };
     let mut found = Vec::new();
     for machine in answer.as_list().unwrap_or_default() {
-        let usual = default_host_name(machine, plain);
-        let mut vars = variables(machine, &usual);
+        let default = default_host_name(machine, plain);
+        let mut vars = variables(machine, &default);
         let is = |name: &str, wanted: &str| vars.get(name).and_then(Value::as_str) == Some(wanted);
         let ready = || is("powerstate", "running") && is("provisioning_state", "succeeded");
         let out = expressions.any("default_host_filters", &vars)?.unwrap_or_else(|| !ready());
@@ -437,18 +444,18 @@ fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
         {
             continue;
         }
-        let name = expressions.name(&usual, &vars)?;
+        let name = expressions.name(&default, &vars)?;
         for (variable, expression) in expressions.pairs("hostvar_expressions") {
             let value = expressions.value(expression, &vars)?;
             vars.insert(variable.raw(), value);
         }
         let mut groups = Vec::new();
         for (group, condition) in expressions.pairs("conditional_groups") {
-            if expressions.default_on_template_error(options.holds(condition, &vars))? {
-                groups.push(safe(&group.raw().to_string(), false));
+            if expressions.default_on_template_error(options.condition_holds(condition, &vars))? {
+                groups.push(sanitize_group_name(&group.raw().to_string(), false));
             }
         }
-        found.push(Found { names: vec![name], vars, groups, ..Found::default() });
+        found.push(FoundHost { names: vec![name], vars, groups, ..FoundHost::default() });
     }
-    Ok(Findings { hosts: found, ..Findings::default() })
+    Ok(DiscoveredInventory { hosts: found, ..DiscoveredInventory::default() })
 }

@@ -6,7 +6,7 @@
 //! for the API.
 
 use crate::options::Options;
-use crate::plugins::{Findings, Found, Plugin};
+use crate::plugins::{DiscoveredInventory, FoundHost, Plugin};
 use language::diagnostic::Result;
 use protocol::value::Value;
 use serde_json::Value as Json;
@@ -15,35 +15,35 @@ use std::time::Duration;
 
 pub(in crate::plugins) const PLUGIN: Plugin = Plugin {
     name: "community.digitalocean.digitalocean",
-    earlier: &[],
-    endings: &["do_hosts", "digitalocean", "digital_ocean"],
+    former_names: &[],
+    file_suffixes: &["do_hosts", "digitalocean", "digital_ocean"],
     unsupported_options: &[],
     group: None,
-    ask,
+    query_service,
     hosts,
 };
 
 /// Fetches all droplets from DigitalOcean's API.
-fn ask(options: &Options<'_>) -> Result<Value> {
+fn query_service(options: &Options<'_>) -> Result<Value> {
     let variables = ["DO_API_TOKEN", "DO_API_KEY", "DO_OAUTH_TOKEN", "OAUTH_TOKEN"];
-    let token = options.needed("DigitalOcean", &["oauth_token", "api_token"], &variables)?;
+    let token = options.required_text("DigitalOcean", &["oauth_token", "api_token"], &variables)?;
     let root =
         options.text(&["baseurl"])?.unwrap_or_else(|| "https://api.digitalocean.com/v2".into());
     let api = Api {
         validate_certs: options.flag("validate_certs", true)?,
         timeout: Duration::from_secs(options.number("timeout", 30)?),
-        ..Api::new("DigitalOcean", root, &options.around).bearing(&token)
+        ..Api::new("DigitalOcean", root, &options.environment).bearing(&token)
     };
     let path = format!("/droplets?per_page={}", options.number("pagination", 200)?);
     let found =
         api.pages(&path, "droplets", |page| page_of(&path, page.pointer("/links/pages/next")));
     found
         .map(|found| Value::from_json(&Json::Array(found)))
-        .map_err(|failure| options.failed(*failure))
+        .map_err(|failure| options.service_error(*failure))
 }
 
 /// Turns the fetched droplets that pass `filters` into inventory hosts.
-fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
+fn hosts(answer: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
     let prefix = options.text(&["var_prefix"])?.unwrap_or_else(|| "do_".into());
     let mut found = Vec::new();
     for droplet in answer.as_list().unwrap_or_default() {
@@ -52,13 +52,13 @@ fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
             &["id", "name", "networks", "region", "size_slug"],
             &prefix,
         )?;
-        if options.holds_all("filters", &vars)? {
-            found.push(Found {
+        if options.all_conditions_hold("filters", &vars)? {
+            found.push(FoundHost {
                 names: droplet.get("name").map(ToString::to_string).into_iter().collect(),
                 vars,
-                ..Found::default()
+                ..FoundHost::default()
             });
         }
     }
-    Ok(Findings { hosts: found, ..Findings::default() })
+    Ok(DiscoveredInventory { hosts: found, ..DiscoveredInventory::default() })
 }

@@ -6,7 +6,7 @@
 //! <https://cloud.google.com/compute/docs/reference/rest/v1/instances/aggregatedList> for the API.
 
 use crate::options::Options;
-use crate::plugins::{Findings, Found, Plugin, at};
+use crate::plugins::{DiscoveredInventory, FoundHost, Plugin, at};
 use language::diagnostic::Result;
 use protocol::value::{Map, Value};
 use serde_json::Value as Json;
@@ -15,51 +15,51 @@ use services::{Api, encoded};
 
 pub(in crate::plugins) const PLUGIN: Plugin = Plugin {
     name: "google.cloud.gcp_compute",
-    earlier: &[],
-    endings: &["gcp", "gcp_compute"],
+    former_names: &[],
+    file_suffixes: &["gcp", "gcp_compute"],
     unsupported_options: &[],
     group: None,
-    ask,
+    query_service,
     hosts,
 };
 
 /// Reads the Google credentials and OAuth scopes from the options and the environment.
-fn chosen(options: &Options<'_>) -> Result<Chosen> {
+fn read_credentials(options: &Options<'_>) -> Result<Chosen> {
     let scopes = match options.texts("scopes")? {
         scopes if !scopes.is_empty() => scopes,
         _ => {
             let given = options
-                .around
+                .environment
                 .get("GCP_SCOPES")
                 .unwrap_or("https://www.googleapis.com/auth/compute");
             given.split(',').map(str::to_owned).collect()
         }
     };
     Ok(Chosen {
-        kind: options.text_or(&["auth_kind"], &["GCP_AUTH_KIND"])?,
-        file: options.text_or(
+        kind: options.text_or_env(&["auth_kind"], &["GCP_AUTH_KIND"])?,
+        file: options.text_or_env(
             &["service_account_file"],
             &["GCP_SERVICE_ACCOUNT_FILE", "GCE_CREDENTIALS_FILE_PATH"],
         )?,
         contents: options
-            .text_or(&["service_account_contents"], &["GCP_SERVICE_ACCOUNT_CONTENTS"])?,
-        email: options.text_or(&["service_account_email"], &["GCP_SERVICE_ACCOUNT_EMAIL"])?,
-        token: options.text_or(&["access_token"], &["GCP_ACCESS_TOKEN"])?,
+            .text_or_env(&["service_account_contents"], &["GCP_SERVICE_ACCOUNT_CONTENTS"])?,
+        email: options.text_or_env(&["service_account_email"], &["GCP_SERVICE_ACCOUNT_EMAIL"])?,
+        token: options.text_or_env(&["access_token"], &["GCP_ACCESS_TOKEN"])?,
         scopes,
     })
 }
 
 /// Fetches the instances of each configured project and folder, and their disks with
 /// `retrieve_image_info`.
-fn ask(options: &Options<'_>) -> Result<Value> {
-    let chosen = chosen(options)?;
-    let failed = |failure: Box<services::Failure>| options.failed(*failure);
+fn query_service(options: &Options<'_>) -> Result<Value> {
+    let chosen = read_credentials(options)?;
+    let failed = |failure: Box<services::Failure>| options.service_error(*failure);
     let api = google::api(
         "Google Compute Engine",
         "compute",
         "https://compute.googleapis.com/compute/v1",
         &chosen,
-        &options.around,
+        &options.environment,
     );
     let api = api.map_err(failed)?;
     let mut projects = options.texts("projects")?;
@@ -104,13 +104,13 @@ fn projects_in_folder(
         scopes: vec!["https://www.googleapis.com/auth/cloud-platform.read-only".into()],
         ..chosen.clone()
     };
-    let usual = "https://cloudresourcemanager.googleapis.com/v3";
+    let default_url = "https://cloudresourcemanager.googleapis.com/v3";
     let api = google::api(
         "Google's resource manager",
         "cloudresourcemanager",
-        usual,
+        default_url,
         &chosen,
-        &options.around,
+        &options.environment,
     )?;
     let path =
         format!("/projects?parent=folders/{}", encoded(folder.trim_start_matches("folders/")));
@@ -120,7 +120,7 @@ fn projects_in_folder(
         let active =
             projects.filter(|project| project.get("state").is_none_or(|state| state == "ACTIVE"));
         found.extend(active.filter_map(|project| project["projectId"].as_str()).map(str::to_owned));
-        Ok(next(&path, &page))
+        Ok(next_page_path(&path, &page))
     })?;
     Ok(found)
 }
@@ -129,7 +129,7 @@ fn projects_in_folder(
 fn aggregated_list(api: &Api<'_>, path: &str, kind: &str) -> services::Result<Vec<Json>> {
     let mut found = Vec::new();
     api.walk(path, |mut page| {
-        let after = next(path, &page);
+        let after = next_page_path(path, &page);
         // An empty zone has a warning instead of a list.
         for (_, zone) in page.get_mut("items").and_then(Json::as_object_mut).into_iter().flatten() {
             found.extend(
@@ -145,7 +145,7 @@ fn aggregated_list(api: &Api<'_>, path: &str, kind: &str) -> services::Result<Ve
 }
 
 /// Returns the request path of the next page, or `None` on the last page.
-fn next(path: &str, page: &Json) -> Option<String> {
+fn next_page_path(path: &str, page: &Json) -> Option<String> {
     let token = page.get("nextPageToken")?.as_str().filter(|token| !token.is_empty())?;
     Some(format!(
         "{path}{}pageToken={}",
@@ -155,13 +155,13 @@ fn next(path: &str, page: &Json) -> Option<String> {
 }
 
 /// Returns the last path segment of a URL.
-fn last(url: &Value) -> String {
+fn last_path_segment(url: &Value) -> String {
     url.to_string().rsplit('/').next().unwrap_or_default().to_owned()
 }
 
 /// Turns the fetched instances in the configured `zones` into inventory hosts, named by
 /// `hostnames`.
-fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
+fn hosts(answer: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
     let zones = options.texts("zones")?;
     let mut names = options.texts("hostnames")?;
     if names.is_empty() {
@@ -189,10 +189,10 @@ fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
                 .iter()
                 .map(|(name, value)| (Value::from(format!("{prefix}{name}")), value.clone()))
                 .collect();
-            found.push(Found { names: vec![name], vars, facts, ..Found::default() });
+            found.push(FoundHost { names: vec![name], vars, facts, ..FoundHost::default() });
         }
     }
-    Ok(Findings { hosts: found, ..Findings::default() })
+    Ok(DiscoveredInventory { hosts: found, ..DiscoveredInventory::default() })
 }
 
 /// Returns an instance's host name for one entry of `hostnames`: `public_ip`, `private_ip`, `name`
@@ -225,7 +225,7 @@ fn facts(instance: &Value, project: Option<&Value>, disks: &[Value]) -> Map {
     let mut facts = instance.as_map().cloned().unwrap_or_default();
     for name in ["zone", "machineType"] {
         if let Some(url) = instance.get(name) {
-            facts.insert(Value::str(name), last(url).into());
+            facts.insert(Value::str(name), last_path_segment(url).into());
             facts.insert(Value::from(format!("{name}_selflink")), url.clone());
         }
     }
@@ -262,7 +262,7 @@ fn network_interface(network_interface: &Value) -> Value {
                 Value::str(name),
                 Value::map([
                     ("selfLink", url.clone()),
-                    ("name", last(url).into()),
+                    ("name", last_path_segment(url).into()),
                     ("region", region.into()),
                 ]),
             );
@@ -275,5 +275,5 @@ fn network_interface(network_interface: &Value) -> Value {
 fn image(instance: &Value, disks: &[Value]) -> Option<String> {
     let source = instance.get("disks")?.as_list()?.first()?.get("source")?;
     let disk = disks.iter().find(|disk| disk.get("selfLink") == Some(source))?;
-    disk.get("sourceImage").or_else(|| disk.get("name")).map(last)
+    disk.get("sourceImage").or_else(|| disk.get("name")).map(last_path_segment)
 }

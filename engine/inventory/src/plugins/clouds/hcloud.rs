@@ -5,7 +5,7 @@
 //! the options, <https://docs.hetzner.cloud> for the API.
 
 use crate::options::Options;
-use crate::plugins::{Findings, Found, Plugin, at};
+use crate::plugins::{DiscoveredInventory, FoundHost, Plugin, at};
 use language::diagnostic::Result;
 use protocol::value::{Map, Value};
 use serde_json::Value as Json;
@@ -13,27 +13,28 @@ use services::Api;
 
 pub(in crate::plugins) const PLUGIN: Plugin = Plugin {
     name: "hetzner.hcloud.hcloud",
-    earlier: &[],
-    endings: &["hcloud"],
+    former_names: &[],
+    file_suffixes: &["hcloud"],
     unsupported_options: &[],
     group: None,
-    ask,
+    query_service,
     hosts,
 };
 
 /// Fetches the servers from Hetzner Cloud's API, and the networks if any server is attached to one.
-fn ask(options: &Options<'_>) -> Result<Value> {
-    let token = options.needed("Hetzner Cloud", &["api_token", "token"], &["HCLOUD_TOKEN"])?;
+fn query_service(options: &Options<'_>) -> Result<Value> {
+    let token =
+        options.required_text("Hetzner Cloud", &["api_token", "token"], &["HCLOUD_TOKEN"])?;
     let root = options
-        .text_or(&["api_endpoint"], &["HCLOUD_ENDPOINT"])?
+        .text_or_env(&["api_endpoint"], &["HCLOUD_ENDPOINT"])?
         .unwrap_or_else(|| "https://api.hetzner.cloud/v1".into());
-    let api = Api::new("Hetzner Cloud", root, &options.around).bearing(&token);
+    let api = Api::new("Hetzner Cloud", root, &options.environment).bearing(&token);
     let all = |kind: &str, query: &str| {
         let page = |number: u64| format!("/{kind}?{query}page={number}&per_page=50");
         let next = |answer: &Json| {
             answer.pointer("/meta/pagination/next_page").and_then(Json::as_u64).map(page)
         };
-        api.pages(&page(1), kind, next).map_err(|failure| options.failed(*failure))
+        api.pages(&page(1), kind, next).map_err(|failure| options.service_error(*failure))
     };
     let mut query = String::new();
     if let Some(labels) = options.text(&["label_selector"])? {
@@ -53,7 +54,7 @@ fn ask(options: &Options<'_>) -> Result<Value> {
 }
 
 /// Turns the fetched servers that pass the filter options into inventory hosts.
-fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
+fn hosts(answer: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
     let list = |name: &str| answer.get(name).and_then(Value::as_list).unwrap_or_default();
     let wanted: [(Vec<String>, &[&str]); 4] = [
         (options.texts("locations")?, &["location.name", "datacenter.location.name"]),
@@ -62,7 +63,9 @@ fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
         (options.texts("images")?, &["image.os_flavor"]),
         (options.texts("status")?, &["status"]),
     ];
-    let first = |server: &Value, ways: &[&str]| ways.iter().find_map(|way| at(server, way));
+    let first = |server: &Value, field_paths: &[&str]| {
+        field_paths.iter().find_map(|field_path| at(server, field_path))
+    };
     let network = options.text(&["network"])?;
     let is_network = |known: &&Value| {
         ["id", "name"].iter().any(|key| known.get(key).map(ToString::to_string) == network)
@@ -87,9 +90,9 @@ fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
     let address = options.text(&["connect_with"])?.unwrap_or_else(|| "public_ipv4".into());
     let mut found = Vec::new();
     for server in list("servers") {
-        let fits = |(names, ways): &(Vec<String>, &[&str])| {
+        let fits = |(names, field_paths): &(Vec<String>, &[&str])| {
             names.is_empty()
-                || first(server, ways).is_some_and(|it| names.contains(&it.to_string()))
+                || first(server, field_paths).is_some_and(|it| names.contains(&it.to_string()))
         };
         let own = server.get("private_net").and_then(Value::as_list).unwrap_or_default();
         let inside = network
@@ -108,7 +111,7 @@ fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
             "hostname" => get("name"),
             "ipv4_dns_ptr" => at(server, "public_net.ipv4.dns_ptr"),
             other => {
-                return Err(options.wrong(
+                return Err(options.invalid_option_error(
                     "connect_with",
                     "names no address of a server",
                     &Value::str(other),
@@ -126,14 +129,14 @@ fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
             _ => at(server, "name").unwrap_or_default().to_string(),
         };
         vars.extend(address.map(|address| (Value::str("ansible_host"), address)));
-        found.push(Found {
+        found.push(FoundHost {
             names: vec![name],
             vars,
             groups: vec![group.clone()],
-            ..Found::default()
+            ..FoundHost::default()
         });
     }
-    Ok(Findings { hosts: found, ..Findings::default() })
+    Ok(DiscoveredInventory { hosts: found, ..DiscoveredInventory::default() })
 }
 
 /// Returns a server's host variables, without prefix and suffix. `own` lists its private network

@@ -6,7 +6,7 @@
 //! API.
 
 use crate::options::Options;
-use crate::plugins::{Findings, Found, Plugin, at};
+use crate::plugins::{DiscoveredInventory, FoundHost, Plugin, at};
 use language::diagnostic::Result;
 use protocol::value::{Map, Value};
 use serde_json::Value as Json;
@@ -14,26 +14,26 @@ use services::{Api, Failure};
 
 pub(in crate::plugins) const PLUGIN: Plugin = Plugin {
     name: "community.general.linode",
-    earlier: &[],
-    endings: &["linode"],
+    former_names: &[],
+    file_suffixes: &["linode"],
     unsupported_options: &[],
     group: None,
-    ask,
+    query_service,
     hosts,
 };
 
 /// Fetches all Linode instances, with the details of their addresses if `ip_style` is `api`.
-fn ask(options: &Options<'_>) -> Result<Value> {
-    let token = options.needed("Linode", &["access_token"], &["LINODE_ACCESS_TOKEN"])?;
+fn query_service(options: &Options<'_>) -> Result<Value> {
+    let token = options.required_text("Linode", &["access_token"], &["LINODE_ACCESS_TOKEN"])?;
     // These are the Linode CLI's environment variables.
-    let host = options.around.get("LINODE_CLI_API_HOST").unwrap_or("api.linode.com");
+    let host = options.environment.get("LINODE_CLI_API_HOST").unwrap_or("api.linode.com");
     let (scheme, version) = ("LINODE_CLI_API_SCHEME", "LINODE_CLI_API_VERSION");
     let (scheme, version) = (
-        options.around.get(scheme).unwrap_or("https"),
-        options.around.get(version).unwrap_or("v4"),
+        options.environment.get(scheme).unwrap_or("https"),
+        options.environment.get(version).unwrap_or("v4"),
     );
-    let api =
-        Api::new("Linode", format!("{scheme}://{host}/{version}"), &options.around).bearing(&token);
+    let api = Api::new("Linode", format!("{scheme}://{host}/{version}"), &options.environment)
+        .bearing(&token);
     let all = |path: &str| {
         let next = |page: &Json| {
             let (at, last) = (page.get("page")?.as_u64()?, page.get("pages")?.as_u64()?);
@@ -41,7 +41,7 @@ fn ask(options: &Options<'_>) -> Result<Value> {
         };
         api.pages(&format!("{path}?page_size=500"), "data", next)
     };
-    let failed = |failure: Box<Failure>| options.failed(*failure);
+    let failed = |failure: Box<Failure>| options.service_error(*failure);
     let mut instances = all("/linode/instances").map_err(failed)?;
     if options.text(&["ip_style"])?.as_deref() == Some("api") {
         let address_details = services::side_by_side(&instances, |one| {
@@ -56,7 +56,7 @@ fn ask(options: &Options<'_>) -> Result<Value> {
 }
 
 /// Turns the fetched instances that match `regions`, `types` and `tags` into inventory hosts.
-fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
+fn hosts(answer: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
     let (regions, types, tags) =
         (options.texts("regions")?, options.texts("types")?, options.texts("tags")?);
     let mut found = Vec::new();
@@ -82,27 +82,27 @@ fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
             vars.extend(address_details(&addresses));
         }
         let groups = Some(text("group")).filter(|group| !group.is_empty()).into_iter().collect();
-        found.push(Found { names: vec![text("label")], vars, groups, ..Found::default() });
+        found.push(FoundHost { names: vec![text("label")], vars, groups, ..FoundHost::default() });
     }
-    Ok(Findings { hosts: found, ..Findings::default() })
+    Ok(DiscoveredInventory { hosts: found, ..DiscoveredInventory::default() })
 }
 
 /// Returns the `ipv4` and `ipv6…` host variables with the API's full details of each address, for
 /// `ip_style: api`.
 fn address_details(addresses: &Value) -> Map {
-    let part = |way: &str| at(addresses, way);
+    let part = |field_path: &str| at(addresses, field_path);
     let four = ["public", "private", "shared", "reserved"]
         .iter()
         .filter_map(|kind| part(&format!("ipv4.{kind}")));
     let four: Vec<Value> =
         four.filter_map(|list| list.as_list().map(<[Value]>::to_vec)).flatten().collect();
     let mut vars = Map::from_iter([(Value::str("ipv4"), Value::list(four))]);
-    for (name, way) in [
+    for (name, field_path) in [
         ("ipv6", "ipv6.slaac"),
         ("ipv6_link_local", "ipv6.link_local"),
         ("ipv6_ranges", "ipv6.global"),
     ] {
-        vars.extend(part(way).map(|value| (Value::str(name), value)));
+        vars.extend(part(field_path).map(|value| (Value::str(name), value)));
     }
     vars
 }

@@ -7,7 +7,7 @@
 //! the variable names.
 
 use crate::options::Options;
-use crate::plugins::{Findings, Found, Plugin, at};
+use crate::plugins::{DiscoveredInventory, FoundHost, Plugin, at};
 use language::diagnostic::{Diagnostic, Result};
 use protocol::value::{Map, Value};
 use serde_json::Value as Json;
@@ -18,11 +18,11 @@ use std::path::PathBuf;
 
 pub(in crate::plugins) const PLUGIN: Plugin = Plugin {
     name: "openstack.cloud.openstack",
-    earlier: &["community.openstack.openstack"],
-    endings: &["openstack"],
+    former_names: &["community.openstack.openstack"],
+    file_suffixes: &["openstack"],
     unsupported_options: &[],
     group: None,
-    ask,
+    query_service,
     hosts,
 };
 
@@ -67,21 +67,23 @@ fn pick_fields(item: &Value, names: &str) -> Map {
 /// Returns the configured clouds by name, from the first `clouds.yaml` found and from the
 /// environment.
 fn clouds(options: &Options<'_>) -> Result<Vec<(String, Json)>> {
-    let around = &options.around;
+    let environment = &options.environment;
     let mut places: Vec<PathBuf> =
-        options.texts("clouds_yaml_path")?.iter().map(|path| around.path(path)).collect();
-    places.extend(around.get("OS_CLIENT_CONFIG_FILE").map(|path| around.path(path)));
+        options.texts("clouds_yaml_path")?.iter().map(|path| environment.path(path)).collect();
+    places.extend(environment.get("OS_CLIENT_CONFIG_FILE").map(|path| environment.path(path)));
     for folder in [".", "~/.config/openstack", "/etc/openstack"] {
         places.extend(
-            ["clouds.yaml", "clouds.yml", "clouds.json"].map(|name| around.path(folder).join(name)),
+            ["clouds.yaml", "clouds.yml", "clouds.json"]
+                .map(|name| environment.path(folder).join(name)),
         );
     }
     places.extend(["/etc/ansible/openstack.yaml", "/etc/ansible/openstack.yml"].map(PathBuf::from));
     let read = |path: &PathBuf| -> Result<Option<Json>> {
         let Ok(text) = std::fs::read_to_string(path) else { return Ok(None) };
         let wrong = |e: serde_yaml::Error| {
-            options
-                .failed(Failure::new(format!("cannot read {}", path.display())).note(e.to_string()))
+            options.service_error(
+                Failure::new(format!("cannot read {}", path.display())).note(e.to_string()),
+            )
         };
         serde_yaml::from_str(&text).map(Some).map_err(wrong)
     };
@@ -103,13 +105,13 @@ fn clouds(options: &Options<'_>) -> Result<Vec<(String, Json)>> {
             break;
         }
     }
-    if around.get("OS_AUTH_URL").is_some() {
-        let names = around.pairs().into_iter().filter_map(|(name, value)| {
+    if environment.get("OS_AUTH_URL").is_some() {
+        let names = environment.pairs().into_iter().filter_map(|(name, value)| {
             Some((name.strip_prefix("OS_")?.to_lowercase(), Json::from(value)))
         });
         let auth: serde_json::Map<String, Json> = names.collect();
-        let region = around.get("OS_REGION_NAME");
-        found.push(("envvars".into(), serde_json::json!({"auth": auth, "region_name": region, "cacert": around.get("OS_CACERT")})));
+        let region = environment.get("OS_REGION_NAME");
+        found.push(("envvars".into(), serde_json::json!({"auth": auth, "region_name": region, "cacert": environment.get("OS_CACERT")})));
     }
     Ok(found)
 }
@@ -127,7 +129,7 @@ fn merge(into: &mut Json, more: Json) {
 
 /// Fetches the servers in every region of the configured OpenStack clouds. With several regions or
 /// clouds, a failure is recorded in the result instead of returned, unless `fail_on_errors` is set.
-fn ask(options: &Options<'_>) -> Result<Value> {
+fn query_service(options: &Options<'_>) -> Result<Value> {
     let wanted = options.texts("only_clouds")?;
     let known: Vec<(String, Json)> = clouds(options)?
         .into_iter()
@@ -135,7 +137,7 @@ fn ask(options: &Options<'_>) -> Result<Value> {
         .collect();
     if known.is_empty() {
         let failure = Failure::new("no OpenStack cloud is configured");
-        return Err(options.failed(failure.hint(
+        return Err(options.service_error(failure.hint(
             "describe it in `clouds.yaml`, and name it in `only_clouds`, if there is such a list",
         )));
     }
@@ -163,7 +165,7 @@ fn ask(options: &Options<'_>) -> Result<Value> {
             found => found,
         }
     });
-    Ok(Value::list(found.map_err(|failure| options.failed(*failure))?))
+    Ok(Value::list(found.map_err(|failure| options.service_error(*failure))?))
 }
 
 /// Returns the regions to query for a cloud: its `region_name`, else its `regions`, else a single
@@ -191,7 +193,7 @@ fn fetch_region(
     expands: bool,
     options: &Options<'_>,
 ) -> services::Result<Value> {
-    let session = Session::open(name, cloud, region, &options.around)?;
+    let session = Session::open(name, cloud, region, &options.environment)?;
     let mut nova = session.service("OpenStack's compute service", &["compute"])?;
     // The server fields in the response depend on the requested microversion.
     let about = nova.get("/").unwrap_or_default();
@@ -307,8 +309,9 @@ fn address(server: &Value, private: bool, only_four: bool) -> Option<Value> {
 /// Returns a server's legacy groups: by cloud, region, zone, metadata, ID, flavour and image.
 fn groups(known: &Map) -> Vec<String> {
     let known = Value::from(known.clone());
-    let text =
-        |way: &str| at(&known, way).map(|value| value.to_string()).filter(|text| !text.is_empty());
+    let text = |field_path: &str| {
+        at(&known, field_path).map(|value| value.to_string()).filter(|text| !text.is_empty())
+    };
     let (cloud, region, zone) =
         (text("cloud.name").unwrap_or_default(), text("cloud.region"), text("availability_zone"));
     let mut all = vec![cloud.clone()];
@@ -340,7 +343,7 @@ fn groups(known: &Map) -> Vec<String> {
 
 /// Turns the fetched servers into inventory hosts. A host is named by its UUID if that is
 /// configured or its name is not unique.
-fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
+fn hosts(answer: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
     let (private, only_four) = (options.flag("private", false)?, options.flag("only_ipv4", false)?);
     let (use_names, all) = (options.flag("use_names", false)?, options.flag("show_all", false)?);
     let (legacy, expands) =
@@ -349,19 +352,19 @@ fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
         None | Some("name") => false,
         Some("uuid") => true,
         Some(other) => {
-            return Err(options.wrong(
+            return Err(options.invalid_option_error(
                 "inventory_hostname",
                 "is `name` or `uuid`",
                 &Value::str(other),
             ));
         }
     };
-    let mut findings = Findings::default();
+    let mut findings = DiscoveredInventory::default();
     let mut servers = Vec::new();
     for cloud in answer.as_list().unwrap_or_default() {
         if let Some(failure) = cloud.get("failure") {
             findings.warnings.push(
-                Diagnostic::input(format!("a cloud is left out: {failure}"))
+                Diagnostic::input(format!("a cloud is skipped: {failure}"))
                     .at(options.file.place()),
             );
         }
@@ -388,7 +391,12 @@ fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
         vars.insert(Value::str("openstack"), known.into());
         let called =
             if by_number || count.get(&own).is_some_and(|count| *count > 1) { id } else { own };
-        findings.hosts.push(Found { names: vec![called], vars, groups, ..Found::default() });
+        findings.hosts.push(FoundHost {
+            names: vec![called],
+            vars,
+            groups,
+            ..FoundHost::default()
+        });
     }
     Ok(findings)
 }

@@ -4,7 +4,7 @@
 //! for the options, <https://www.vultr.com/api/#operation/list-instances> for the API.
 
 use crate::options::Options;
-use crate::plugins::{Findings, Found, Plugin};
+use crate::plugins::{DiscoveredInventory, FoundHost, Plugin};
 use language::diagnostic::Result;
 use protocol::value::Value;
 use serde_json::Value as Json;
@@ -13,11 +13,11 @@ use std::time::Duration;
 
 pub(in crate::plugins) const PLUGIN: Plugin = Plugin {
     name: "vultr.cloud.vultr",
-    earlier: &["ngine_io.vultr.vultr"],
-    endings: &["vultr", "vultr_hosts", "vultr_instances"],
+    former_names: &["ngine_io.vultr.vultr"],
+    file_suffixes: &["vultr", "vultr_hosts", "vultr_instances"],
     unsupported_options: &[],
     group: None,
-    ask,
+    query_service,
     hosts,
 };
 
@@ -25,25 +25,25 @@ const ATTRIBUTES: [&str; 9] =
     ["id", "region", "label", "plan", "hostname", "main_ip", "v6_main_ip", "tags", "internal_ip"];
 
 /// Fetches all cloud instances or bare-metal servers from Vultr's API.
-fn ask(options: &Options<'_>) -> Result<Value> {
-    let token = options.needed("Vultr", &["api_key"], &["VULTR_API_KEY"])?;
+fn query_service(options: &Options<'_>) -> Result<Value> {
+    let token = options.required_text("Vultr", &["api_key"], &["VULTR_API_KEY"])?;
     let root = options
-        .text_or(&["api_endpoint"], &["VULTR_API_ENDPOINT"])?
+        .text_or_env(&["api_endpoint"], &["VULTR_API_ENDPOINT"])?
         .unwrap_or_else(|| "https://api.vultr.com/v2".into());
-    let number = |name: &str, variable: &str, usual: u64| {
-        let given = options.around.get(variable).and_then(|text| text.parse().ok());
-        options.number(name, given.unwrap_or(usual))
+    let number = |name: &str, variable: &str, default: u64| {
+        let given = options.environment.get(variable).and_then(|text| text.parse().ok());
+        options.number(name, given.unwrap_or(default))
     };
     let api = Api {
         validate_certs: options.flag("validate_certs", true)?,
         timeout: Duration::from_secs(number("api_timeout", "VULTR_API_TIMEOUT", 180)?),
-        ..Api::new("Vultr", root, &options.around).bearing(&token)
+        ..Api::new("Vultr", root, &options.environment).bearing(&token)
     };
     let (kind, key) = match options.text(&["instance_type"])?.as_deref() {
         None | Some("cloud") => ("instances", "instances"),
         Some("bare_metal") => ("bare-metals", "bare_metals"),
         Some(other) => {
-            return Err(options.wrong(
+            return Err(options.invalid_option_error(
                 "instance_type",
                 "is `cloud` or `bare_metal`",
                 &Value::str(other),
@@ -62,22 +62,22 @@ fn ask(options: &Options<'_>) -> Result<Value> {
     let found = api.pages(&path, key, next);
     found
         .map(|found| Value::from_json(&Json::Array(found)))
-        .map_err(|failure| options.failed(*failure))
+        .map_err(|failure| options.service_error(*failure))
 }
 
 /// Turns the fetched instances that pass `filters` into inventory hosts.
-fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
+fn hosts(answer: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
     let prefix = options.text(&["variable_prefix"])?.unwrap_or_else(|| "vultr_".into());
     let mut found = Vec::new();
     for instance in answer.as_list().unwrap_or_default() {
         let vars = options.attributes(instance, &ATTRIBUTES, &prefix)?;
-        if options.holds_all("filters", &vars)? {
-            found.push(Found {
+        if options.all_conditions_hold("filters", &vars)? {
+            found.push(FoundHost {
                 names: instance.get("label").map(ToString::to_string).into_iter().collect(),
                 vars,
-                ..Found::default()
+                ..FoundHost::default()
             });
         }
     }
-    Ok(Findings { hosts: found, ..Findings::default() })
+    Ok(DiscoveredInventory { hosts: found, ..DiscoveredInventory::default() })
 }

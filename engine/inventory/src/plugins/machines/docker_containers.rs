@@ -5,7 +5,7 @@
 //! for the options, <https://docs.docker.com/reference/api/engine/> for the API.
 
 use crate::options::Options;
-use crate::plugins::{Findings, Found, Plugin, asking_host};
+use crate::plugins::{DiscoveredInventory, FoundHost, Plugin, controller_module_host};
 use host::clients::docker::Engine;
 use language::diagnostic::{Diagnostic, Result};
 use language::yaml::Node;
@@ -16,11 +16,11 @@ use std::time::Duration;
 
 pub(in crate::plugins) const PLUGIN: Plugin = Plugin {
     name: "community.docker.docker_containers",
-    earlier: &[],
-    endings: &["docker"],
+    former_names: &[],
+    file_suffixes: &["docker"],
     unsupported_options: &[],
     group: None,
-    ask,
+    query_service,
     hosts,
 };
 
@@ -42,20 +42,22 @@ impl Connection {
     fn new(options: &Options<'_>) -> Result<Connection> {
         let text = |names: &[&str], variable: &str| {
             Ok::<_, Box<Diagnostic>>(
-                options.text(names)?.or_else(|| options.around.get(variable).map(str::to_owned)),
+                options
+                    .text(names)?
+                    .or_else(|| options.environment.get(variable).map(str::to_owned)),
             )
         };
         let flag = |name: &str, variable: &str| {
             options.flag(
                 name,
                 options
-                    .around
+                    .environment
                     .get(variable)
                     .is_some_and(|value| !matches!(value, "0" | "false" | "no")),
             )
         };
-        let beside = |file: &str| {
-            options.around.get("DOCKER_CERT_PATH").map(|folder| format!("{folder}/{file}"))
+        let in_cert_dir = |file: &str| {
+            options.environment.get("DOCKER_CERT_PATH").map(|folder| format!("{folder}/{file}"))
         };
         let number = |text: Option<String>| text.and_then(|text| text.parse().ok());
         Ok(Connection {
@@ -70,19 +72,19 @@ impl Connection {
             tls_hostname: text(&["tls_hostname"], "DOCKER_TLS_HOSTNAME")?,
             ca_path: options
                 .text(&["ca_path", "ca_cert", "tls_ca_cert", "cacert_path"])?
-                .or_else(|| beside("ca.pem")),
+                .or_else(|| in_cert_dir("ca.pem")),
             client_cert: options
                 .text(&["client_cert", "tls_client_cert", "cert_path"])?
-                .or_else(|| beside("cert.pem")),
+                .or_else(|| in_cert_dir("cert.pem")),
             client_key: options
                 .text(&["client_key", "tls_client_key", "key_path"])?
-                .or_else(|| beside("key.pem")),
+                .or_else(|| in_cert_dir("key.pem")),
             use_ssh_client: options.flag("use_ssh_client", false)?,
         })
     }
 
     fn engine(&self, options: &Options<'_>) -> Engine {
-        let path = |text: &Option<String>| text.as_ref().map(|text| options.around.path(text));
+        let path = |text: &Option<String>| text.as_ref().map(|text| options.environment.path(text));
         Engine {
             address: self.address.clone(),
             version: Some(self.version.clone()).filter(|version| version != "auto"),
@@ -122,11 +124,11 @@ impl Connection {
 
 /// Lists all containers of the Docker Engine, including stopped ones, and returns their inspect
 /// data.
-fn ask(options: &Options<'_>) -> Result<Value> {
+fn query_service(options: &Options<'_>) -> Result<Value> {
     let engine = Connection::new(options)?.engine(options);
     let question = |path: &str| {
-        let said = asking_host().ask_engine(&engine, path);
-        said.map(|json| json.map(|json| Value::from_json(&json))).map_err(|error| {
+        let response = controller_module_host().ask_engine(&engine, path);
+        response.map(|json| json.map(|json| Value::from_json(&json))).map_err(|error| {
             Box::new(match error {
                 ModuleError::Failed(failure) => {
                     let reported = Failure::new(failure.message.clone());
@@ -143,7 +145,7 @@ fn ask(options: &Options<'_>) -> Result<Value> {
         })
     };
     let all = question("/containers/json?all=1")
-        .map_err(|failure| options.failed(*failure))?
+        .map_err(|failure| options.service_error(*failure))?
         .unwrap_or_default();
     let ids: Vec<String> = all
         .as_list()
@@ -154,11 +156,11 @@ fn ask(options: &Options<'_>) -> Result<Value> {
         .collect();
     // Skip containers that were removed after they were listed.
     let found = services::side_by_side(&ids, |id| question(&format!("/containers/{id}/json")));
-    Ok(Value::list(found.map_err(|failure| options.failed(*failure))?.into_iter().flatten()))
+    Ok(Value::list(found.map_err(|failure| options.service_error(*failure))?.into_iter().flatten()))
 }
 
 /// Turns the inspected containers that pass `filters` into inventory hosts.
-fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
+fn hosts(answer: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
     let connection = Connection::new(options)?;
     let verbose = options.flag("verbose_output", false)?;
     let legacy = options.flag("add_legacy_groups", false)?;
@@ -223,10 +225,10 @@ fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
             .chain(names)
             .collect();
         if is_wanted(&known, options)? {
-            found.push(Found { names: vec![name], vars, facts, groups });
+            found.push(FoundHost { names: vec![name], vars, facts, groups });
         }
     }
-    Ok(Findings { hosts: found, ..Findings::default() })
+    Ok(DiscoveredInventory { hosts: found, ..DiscoveredInventory::default() })
 }
 
 /// Returns the connection variables of a container for the configured `connection_type`.
@@ -270,7 +272,7 @@ fn connection_variables(
                 (Value::str("ansible_ssh_port"), port),
             ]))
         }
-        _ => Err(options.wrong(
+        _ => Err(options.invalid_option_error(
             "connection_type",
             "is `ssh`, `docker-cli` or `docker-api`",
             &Value::from(kind),
@@ -284,7 +286,7 @@ fn is_wanted(known: &Map, options: &Options<'_>) -> Result<bool> {
     for filter in options.file.get("filters").and_then(Node::as_list).unwrap_or_default() {
         for (name, wanted) in [("include", true), ("exclude", false)] {
             if let Some(condition) = filter.get(name)
-                && options.holds(condition, known)?
+                && options.condition_holds(condition, known)?
             {
                 return Ok(wanted);
             }

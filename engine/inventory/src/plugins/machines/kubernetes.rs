@@ -5,7 +5,9 @@
 //! for the fields.
 
 use crate::options::Options;
-use crate::plugins::{Findings, Found, FoundGroup, Plugin, asking_host, at};
+use crate::plugins::{
+    DiscoveredInventory, FoundGroup, FoundHost, Plugin, at, controller_module_host,
+};
 use language::diagnostic::Result;
 use protocol::outcome::ModuleError;
 use protocol::value::{Map, Value};
@@ -13,11 +15,11 @@ use services::Failure;
 
 pub(in crate::plugins) const PLUGIN: Plugin = Plugin {
     name: "kubernetes.core.k8s",
-    earlier: &["community.kubernetes.k8s"],
-    endings: &["k8s"],
+    former_names: &["community.kubernetes.k8s"],
+    file_suffixes: &["k8s"],
     unsupported_options: &[],
     group: None,
-    ask,
+    query_service,
     hosts,
 };
 
@@ -36,21 +38,26 @@ const CONNECTION: [&str; 10] = [
 ];
 
 /// Fetches all objects of a kind, using the `k8s_info` module.
-fn objects(connection: &Map, kind: &str, namespace: Option<&str>) -> services::Result<Vec<Value>> {
+fn fetch_objects(
+    connection: &Map,
+    kind: &str,
+    namespace: Option<&str>,
+) -> services::Result<Vec<Value>> {
     let mut args = connection.clone();
     args.insert(Value::str("kind"), Value::str(kind));
     args.extend(namespace.map(|name| (Value::str("namespace"), Value::str(name))));
     let module = modules::registry::find("k8s_info")
         .ok_or_else(|| Failure::new("there is no module `k8s_info`"))?;
-    let found = (module.converge)(&args, &mut asking_host()).map_err(|error| match error {
-        ModuleError::Failed(failure) => Failure::new(failure.message.clone()),
-        ModuleError::Unknown(what) => Failure::new(what),
-    })?;
+    let found =
+        (module.converge)(&args, &mut controller_module_host()).map_err(|error| match error {
+            ModuleError::Failed(failure) => Failure::new(failure.message.clone()),
+            ModuleError::Unknown(what) => Failure::new(what),
+        })?;
     Ok(found.returns.get("resources").and_then(Value::as_list).unwrap_or_default().to_vec())
 }
 
 /// Fetches the pods and services of each configured cluster, by namespace.
-fn ask(options: &Options<'_>) -> Result<Value> {
+fn query_service(options: &Options<'_>) -> Result<Value> {
     let connections = match options.list("connections")? {
         all if all.is_empty() => vec![Value::from(Map::default())],
         all => all,
@@ -58,14 +65,14 @@ fn ask(options: &Options<'_>) -> Result<Value> {
     let mut clusters = Vec::new();
     for given in &connections {
         let Some(parts) = given.as_map() else {
-            return Err(options.wrong("connections", "lists dictionaries", given));
+            return Err(options.invalid_option_error("connections", "lists dictionaries", given));
         };
         let connection: Map = parts
             .iter()
             .filter(|(name, _)| CONNECTION.iter().any(|own| name.as_str() == Some(own)))
             .map(|(name, value)| (name.clone(), value.clone()))
             .collect();
-        let failed = |failure: Box<Failure>| options.failed(*failure);
+        let failed = |failure: Box<Failure>| options.service_error(*failure);
         let named = parts
             .get("namespaces")
             .and_then(Value::as_list)
@@ -74,7 +81,7 @@ fn ask(options: &Options<'_>) -> Result<Value> {
             .map(ToString::to_string)
             .collect::<Vec<_>>();
         let namespaces = match named.is_empty() {
-            true => objects(&connection, "Namespace", None)
+            true => fetch_objects(&connection, "Namespace", None)
                 .map_err(failed)?
                 .iter()
                 .filter_map(|one| at(one, "metadata.name"))
@@ -90,12 +97,12 @@ fn ask(options: &Options<'_>) -> Result<Value> {
             Ok(Value::map([
                 ("namespace", Value::str(name)),
                 ("kind", Value::str(kind)),
-                ("items", Value::list(objects(&connection, kind, Some(name))?)),
+                ("items", Value::list(fetch_objects(&connection, kind, Some(name))?)),
             ]))
         });
         let host = parts.get("host").map(ToString::to_string).unwrap_or_else(|| "cluster".into());
         // For example, `https://10.0.0.1:6443` becomes `10-0-0-1_6443`.
-        let usual = host
+        let default = host
             .split("://")
             .last()
             .unwrap_or_default()
@@ -103,7 +110,7 @@ fn ask(options: &Options<'_>) -> Result<Value> {
             .replace('.', "-")
             .replace(':', "_");
         let name =
-            parts.get("name").filter(|name| name.truthy()).map_or(usual, ToString::to_string);
+            parts.get("name").filter(|name| name.truthy()).map_or(default, ToString::to_string);
         clusters.push(Value::map([
             ("name", Value::from(name)),
             ("found", Value::list(found.map_err(failed)?)),
@@ -114,10 +121,11 @@ fn ask(options: &Options<'_>) -> Result<Value> {
 
 /// Turns each container of a pod and each service into an inventory host, grouped by cluster,
 /// namespace and label.
-fn hosts(answer: &Value, _: &Options<'_>) -> Result<Findings> {
-    let mut findings = Findings::default();
-    let text =
-        |of: &Value, way: &str| at(of, way).map(|value| value.to_string()).unwrap_or_default();
+fn hosts(answer: &Value, _: &Options<'_>) -> Result<DiscoveredInventory> {
+    let mut findings = DiscoveredInventory::default();
+    let text = |of: &Value, field_path: &str| {
+        at(of, field_path).map(|value| value.to_string()).unwrap_or_default()
+    };
     let mut group = |name: String, children: Vec<String>| {
         findings.groups.push(FoundGroup { name, children, vars: Map::default() })
     };
@@ -139,11 +147,11 @@ fn hosts(answer: &Value, _: &Options<'_>) -> Result<Findings> {
                         .map(|(name, value)| format!("label_{name}_{value}")),
                 );
                 if kind == "services" {
-                    findings.hosts.push(Found {
+                    findings.hosts.push(FoundHost {
                         names: vec![text(item, "metadata.name")],
-                        vars: of_service(item),
+                        vars: service_variables(item),
                         groups,
-                        ..Found::default()
+                        ..FoundHost::default()
                     });
                     continue;
                 }
@@ -154,11 +162,11 @@ fn hosts(answer: &Value, _: &Options<'_>) -> Result<Findings> {
                 {
                     let name =
                         format!("{}_{}", text(item, "metadata.name"), text(container, "name"));
-                    findings.hosts.push(Found {
+                    findings.hosts.push(FoundHost {
                         names: vec![name],
-                        vars: of_container(item, container),
+                        vars: container_variables(item, container),
                         groups: groups.clone(),
-                        ..Found::default()
+                        ..FoundHost::default()
                     });
                 }
             }
@@ -169,20 +177,20 @@ fn hosts(answer: &Value, _: &Options<'_>) -> Result<Findings> {
 
 /// Builds variables from pairs of a name and a dotted path into `of`. A missing value is null, or
 /// an empty dictionary for labels and annotations.
-fn pick_fields(of: &Value, ways: &[(&str, &str)]) -> Map {
-    let value = |way: &str| {
-        let usual = if way.ends_with("labels") || way.ends_with("annotations") {
+fn pick_fields(of: &Value, field_paths: &[(&str, &str)]) -> Map {
+    let value = |field_path: &str| {
+        let default = if field_path.ends_with("labels") || field_path.ends_with("annotations") {
             Value::from(Map::default())
         } else {
             Value::Null
         };
-        at(of, way).unwrap_or(usual)
+        at(of, field_path).unwrap_or(default)
     };
-    ways.iter().map(|(name, way)| (Value::str(name), value(way))).collect()
+    field_paths.iter().map(|(name, field_path)| (Value::str(name), value(field_path))).collect()
 }
 
 /// Returns the host variables of a Kubernetes service.
-fn of_service(service: &Value) -> Map {
+fn service_variables(service: &Value) -> Map {
     let mut vars = pick_fields(
         service,
         &[
@@ -203,7 +211,7 @@ fn of_service(service: &Value) -> Map {
 
 /// Returns the host variables of a container in a pod, including those for the `kubectl`
 /// connection.
-fn of_container(pod: &Value, container: &Value) -> Map {
+fn container_variables(pod: &Value, container: &Value) -> Map {
     let mut vars = pick_fields(
         pod,
         &[

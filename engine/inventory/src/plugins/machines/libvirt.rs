@@ -5,7 +5,7 @@
 //! for the options, <https://www.libvirt.org/manpages/virsh.html> for `virsh`.
 
 use crate::options::Options;
-use crate::plugins::{Findings, Found, Plugin};
+use crate::plugins::{DiscoveredInventory, FoundHost, Plugin};
 use host::formats::python_regex::{Flags, Pattern};
 use language::diagnostic::Result;
 use protocol::value::{Map, Value};
@@ -15,11 +15,11 @@ use std::process::Command;
 
 pub(in crate::plugins) const PLUGIN: Plugin = Plugin {
     name: "community.libvirt.libvirt",
-    earlier: &[],
-    endings: &[],
+    former_names: &[],
+    file_suffixes: &[],
     unsupported_options: &[],
     group: None,
-    ask,
+    query_service,
     hosts,
 };
 
@@ -38,8 +38,8 @@ const STATES: [(&str, &str); 8] = [
 
 /// Runs `virsh` and returns each domain's ID, info, XML, interface addresses and guest info as raw
 /// text.
-fn ask(options: &Options<'_>) -> Result<Value> {
-    let uri = options.needed("libvirt", &["uri"], &["LIBVIRT_DEFAULT_URI"])?;
+fn query_service(options: &Options<'_>) -> Result<Value> {
+    let uri = options.required_text("libvirt", &["uri"], &["LIBVIRT_DEFAULT_URI"])?;
     let said = |words: &[&str]| -> services::Result<String> {
         let failed = |why: String| {
             Box::new(
@@ -60,12 +60,13 @@ fn ask(options: &Options<'_>) -> Result<Value> {
             false => Err(failed(String::from_utf8_lossy(&output.stderr).trim().to_owned())),
         }
     };
-    let ids = said(&["list", "--all", "--uuid"]).map_err(|failure| options.failed(*failure))?;
+    let ids =
+        said(&["list", "--all", "--uuid"]).map_err(|failure| options.service_error(*failure))?;
     let ids: Vec<&str> = ids.lines().map(str::trim).filter(|id| !id.is_empty()).collect();
     let found = services::side_by_side(&ids, |id| {
         let (info, xml) = (said(&["dominfo", id])?, said(&["dumpxml", id])?);
         // A stopped domain has no addresses, and not every domain type provides guest info.
-        let (cards, system) = (
+        let (interfaces, system) = (
             said(&["domifaddr", "--full", id]).unwrap_or_default(),
             said(&["guestinfo", id]).unwrap_or_default(),
         );
@@ -73,21 +74,21 @@ fn ask(options: &Options<'_>) -> Result<Value> {
             ("id", (*id).to_owned()),
             ("info", info),
             ("xml", xml),
-            ("cards", cards),
+            ("cards", interfaces),
             ("system", system),
         ];
         Ok(Value::map(parts.map(|(name, text)| (name, Value::from(text)))))
     });
-    found.map(Value::list).map_err(|failure| options.failed(*failure))
+    found.map(Value::list).map_err(|failure| options.service_error(*failure))
 }
 
 /// Turns the domains whose host name matches `filter` into inventory hosts, named by name or UUID.
-fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
+fn hosts(answer: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
     let by_number = match options.text(&["inventory_hostname"])?.as_deref() {
         None | Some("name") => false,
         Some("uuid") => true,
         Some(other) => {
-            return Err(options.wrong(
+            return Err(options.invalid_option_error(
                 "inventory_hostname",
                 "is `name` or `uuid`",
                 &Value::str(other),
@@ -95,8 +96,9 @@ fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
         }
     };
     let filter = options.text(&["filter"])?.unwrap_or_default();
-    let wanted = Pattern::new(&filter, Flags::default())
-        .map_err(|_| options.wrong("filter", "is a regular expression", &Value::str(&filter)))?;
+    let wanted = Pattern::new(&filter, Flags::default()).map_err(|_| {
+        options.invalid_option_error("filter", "must be a regular expression", &Value::str(&filter))
+    })?;
     let grouped = options.flag("alternate_id_groups", true)?;
     let machines = answer.as_list().unwrap_or_default();
     let text = |of: &Value, name: &str| of.get(name).map(ToString::to_string).unwrap_or_default();
@@ -110,15 +112,15 @@ fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
         let (called, other) = if is_number { (id, own) } else { (own, id) };
         if wanted.found(&called) {
             let groups = if grouped { vec![other] } else { Vec::new() };
-            found.push(Found {
+            found.push(FoundHost {
                 names: vec![called],
                 vars: variables(machine),
                 groups,
-                ..Found::default()
+                ..FoundHost::default()
             });
         }
     }
-    Ok(Findings { hosts: found, ..Findings::default() })
+    Ok(DiscoveredInventory { hosts: found, ..DiscoveredInventory::default() })
 }
 
 /// Returns the value of a `Name: value` line.
@@ -173,13 +175,15 @@ fn variables(machine: &Value) -> Map {
 /// Parses lines of `virsh domifaddr`, such as `vnet0 52:54:00:… ipv4 192.168.122.3/24`, into the
 /// MAC and IP addresses of each interface.
 fn addresses(lines: &str) -> Value {
-    let mut cards: indexmap::IndexMap<String, (String, Vec<Value>)> = indexmap::IndexMap::new();
+    let mut interfaces: indexmap::IndexMap<String, (String, Vec<Value>)> =
+        indexmap::IndexMap::new();
     for line in lines.lines() {
         let words: Vec<&str> = line.split_whitespace().collect();
-        let [card, hardware, kind, address] = words[..] else { continue };
+        let [interface, hardware, kind, address] = words[..] else { continue };
         let Some((address, prefix)) = address.split_once('/') else { continue };
-        let known =
-            cards.entry(card.to_owned()).or_insert_with(|| (hardware.to_owned(), Vec::new()));
+        let known = interfaces
+            .entry(interface.to_owned())
+            .or_insert_with(|| (hardware.to_owned(), Vec::new()));
         let prefix = prefix.parse::<i64>().map_or(Value::Null, Value::Int);
         let kind = Value::Int(i64::from(kind == "ipv6"));
         known.1.push(Value::map([
@@ -188,8 +192,8 @@ fn addresses(lines: &str) -> Value {
             ("type", kind),
         ]));
     }
-    let card = |(name, (hardware, addresses)): (String, (String, Vec<Value>))| {
+    let interface = |(name, (hardware, addresses)): (String, (String, Vec<Value>))| {
         (name, Value::map([("hwaddr", Value::from(hardware)), ("addrs", Value::list(addresses))]))
     };
-    Value::map(cards.into_iter().map(card))
+    Value::map(interfaces.into_iter().map(interface))
 }

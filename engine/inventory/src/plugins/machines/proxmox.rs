@@ -5,7 +5,7 @@
 //! for the options, <https://pve.proxmox.com/pve-docs/api-viewer/> for the API.
 
 use crate::options::Options;
-use crate::plugins::{Findings, Found, FoundGroup, Plugin, at};
+use crate::plugins::{DiscoveredInventory, FoundGroup, FoundHost, Plugin, at};
 use language::diagnostic::Result;
 use protocol::value::{Map, Value};
 use serde_json::Value as Json;
@@ -13,11 +13,11 @@ use services::{Api, Failure, encoded};
 
 pub(in crate::plugins) const PLUGIN: Plugin = Plugin {
     name: "community.proxmox.proxmox",
-    earlier: &["community.general.proxmox"],
-    endings: &["proxmox"],
+    former_names: &["community.general.proxmox"],
+    file_suffixes: &["proxmox"],
     unsupported_options: &[],
     group: None,
-    ask,
+    query_service,
     hosts,
 };
 
@@ -28,34 +28,34 @@ const KINDS: [&str; 2] = ["lxc", "qemu"];
 /// password.
 fn api<'a>(options: &'a Options<'_>) -> Result<Api<'a>> {
     let root = options
-        .text_or(&["url"], &["PROXMOX_URL"])?
+        .text_or_env(&["url"], &["PROXMOX_URL"])?
         .unwrap_or_else(|| "http://localhost:8006".into());
     let root = format!("{}/api2/json", root.trim_end_matches('/'));
     // Do not retry status 500: Proxmox uses it for permanent conditions, such as a guest without an
     // agent.
     let validate_certs = options.flag("validate_certs", true)?;
     let mut api =
-        Api { validate_certs, settled: &[500], ..Api::new("Proxmox", root, &options.around) };
-    let user = options.needed("Proxmox", &["user"], &["PROXMOX_USER"])?;
-    let token = options.text_or(&["token_id"], &["PROXMOX_TOKEN_ID"])?;
+        Api { validate_certs, settled: &[500], ..Api::new("Proxmox", root, &options.environment) };
+    let user = options.required_text("Proxmox", &["user"], &["PROXMOX_USER"])?;
+    let token = options.text_or_env(&["token_id"], &["PROXMOX_TOKEN_ID"])?;
     if let Some((id, secret)) =
-        token.zip(options.text_or(&["token_secret"], &["PROXMOX_TOKEN_SECRET"])?)
+        token.zip(options.text_or_env(&["token_secret"], &["PROXMOX_TOKEN_SECRET"])?)
     {
         api.headers.push(("Authorization".into(), format!("PVEAPIToken={user}!{id}={secret}")));
         return Ok(api);
     }
-    let password = options.needed("Proxmox", &["password"], &["PROXMOX_PASSWORD"])?;
+    let password = options.required_text("Proxmox", &["password"], &["PROXMOX_PASSWORD"])?;
     let form = format!("username={}&password={}", encoded(&user), encoded(&password));
     let answer =
         api.ask("POST", "/access/ticket", Some(("application/x-www-form-urlencoded", form)));
     let answer =
         answer.and_then(|answer| services::json(&answer)).map_err(|failure| {
             match failure.status {
-                Some(401) => options.failed(
+                Some(401) => options.service_error(
                     Failure::new(format!("Proxmox rejected the login of `{user}`"))
                         .hint("check `user`, with its realm, and `password`"),
                 ),
-                _ => options.failed(*failure),
+                _ => options.service_error(*failure),
             }
         })?;
     let ticket = answer.pointer("/data/ticket").and_then(Json::as_str).unwrap_or_default();
@@ -65,12 +65,12 @@ fn api<'a>(options: &'a Options<'_>) -> Result<Api<'a>> {
 
 /// Fetches the cluster's nodes, guests and pools and, depending on the options, the nodes' networks
 /// and the guests' facts.
-fn ask(options: &Options<'_>) -> Result<Value> {
+fn query_service(options: &Options<'_>) -> Result<Value> {
     let api = api(options)?;
     let get = |path: &str| {
         api.get(path).map(|answer| answer.get("data").map(Value::from_json).unwrap_or_default())
     };
-    let failed = |failure: Box<Failure>| options.failed(*failure);
+    let failed = |failure: Box<Failure>| options.service_error(*failure);
     let text = |of: &Value, name: &str| of.get(name).map(ToString::to_string).unwrap_or_default();
     let items = |list: &Value| list.as_list().unwrap_or_default().to_vec();
     let nodes = items(&get("/nodes").map_err(failed)?);
@@ -105,7 +105,7 @@ fn ask(options: &Options<'_>) -> Result<Value> {
         if !first {
             let mut wanted = Vec::new();
             for guest in guests {
-                if options.holds_all("filters", &facts(&guest, options)?)? {
+                if options.all_conditions_hold("filters", &facts(&guest, options)?)? {
                     wanted.push(guest);
                 }
             }
@@ -135,12 +135,13 @@ fn ask(options: &Options<'_>) -> Result<Value> {
 /// request, for example because the guest has no agent, yields null.
 fn with_facts(guest: &Value, get: &dyn Fn(&str) -> services::Result<Value>) -> Value {
     let mut known = guest.as_map().cloned().unwrap_or_default();
-    let word = |way: &str| at(guest, way).map(|value| value.to_string()).unwrap_or_default();
+    let word =
+        |field_path: &str| at(guest, field_path).map(|value| value.to_string()).unwrap_or_default();
     let root = format!("/nodes/{}/{}/{}", word("node"), word("kind"), word("guest.vmid"));
     let mut add = |name: &'static str, path: &str| {
-        let said = get(&format!("{root}/{path}")).unwrap_or_default();
-        known.insert(Value::str(name), said.clone());
-        said
+        let response = get(&format!("{root}/{path}")).unwrap_or_default();
+        known.insert(Value::str(name), response.clone());
+        response
     };
     let config = add("config", "config");
     add("snapshots", "snapshot");
@@ -192,7 +193,9 @@ fn facts(guest: &Value, options: &Options<'_>) -> Result<Map> {
         });
         facts.extend(value);
     };
-    let list = |way: &str| at(guest, way).and_then(|found| found.as_list().map(<[Value]>::to_vec));
+    let list = |field_path: &str| {
+        at(guest, field_path).and_then(|found| found.as_list().map(<[Value]>::to_vec))
+    };
     add("node", at(guest, "node"));
     add("vmtype", at(guest, "kind"));
     for name in ["vmid", "name", "status", "tags"] {
@@ -216,7 +219,7 @@ fn facts(guest: &Value, options: &Options<'_>) -> Result<Map> {
     let address = |one: &Value| {
         Some(Value::from(format!("{}/{}", one.get("ip-address")?, one.get("prefix")?)))
     };
-    let card = |one: &Value| {
+    let interface = |one: &Value| {
         let addresses = one.get("ip-addresses").and_then(Value::as_list).unwrap_or_default();
         let part = |name: &str| one.get(name).cloned().unwrap_or_default();
         let addresses = Value::list(addresses.iter().filter_map(address));
@@ -226,7 +229,10 @@ fn facts(guest: &Value, options: &Options<'_>) -> Result<Map> {
             ("ip-addresses", addresses),
         ])
     };
-    add("agent_interfaces", list("agent.result").map(|cards| Value::list(cards.iter().map(card))));
+    add(
+        "agent_interfaces",
+        list("agent.result").map(|interfaces| Value::list(interfaces.iter().map(interface))),
+    );
     Ok(facts)
 }
 
@@ -235,7 +241,7 @@ fn is_template(guest: &Value) -> bool {
 }
 
 /// Sanitises a group name as Ansible's plugin does: `My Pool-1` becomes `mypool_1`.
-fn group(name: &str) -> String {
+fn sanitize_group_name(name: &str) -> String {
     name.to_lowercase()
         .replace(' ', "")
         .chars()
@@ -244,12 +250,13 @@ fn group(name: &str) -> String {
 }
 
 /// Turns the fetched nodes and guests into inventory hosts, grouped by kind, node, status and pool.
-fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
+fn hosts(answer: &Value, options: &Options<'_>) -> Result<DiscoveredInventory> {
     let list = |name: &str| answer.get(name).and_then(Value::as_list).unwrap_or_default();
     let prefix = options.text(&["group_prefix"])?.unwrap_or_else(|| "proxmox_".into());
-    let named = |name: &str| group(&format!("{prefix}{name}"));
-    let text =
-        |of: &Value, way: &str| at(of, way).map(|value| value.to_string()).unwrap_or_default();
+    let named = |name: &str| sanitize_group_name(&format!("{prefix}{name}"));
+    let text = |of: &Value, field_path: &str| {
+        at(of, field_path).map(|value| value.to_string()).unwrap_or_default()
+    };
     let has_more =
         options.flag("want_facts", false)? && options.flag("qemu_extended_statuses", false)?;
     let is_filtered =
@@ -259,7 +266,7 @@ fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
     groups.extend(
         ["all_prelaunch", "all_paused"].iter().filter(|_| has_more).map(|name| named(name)),
     );
-    let mut found: Vec<Found> = Vec::new();
+    let mut found: Vec<FoundHost> = Vec::new();
     let excluded = options.flag("exclude_nodes", false)?;
     for node in list("nodes") {
         let name = text(node, "node");
@@ -267,26 +274,28 @@ fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
             groups.extend(KINDS.map(|kind| named(&format!("{name}_{kind}"))));
         }
         if !excluded {
-            let cards = answer
+            let interfaces = answer
                 .get("networks")
                 .and_then(|all| all.get(&name))
                 .and_then(Value::as_list)
                 .unwrap_or_default();
-            let active = cards.iter().filter(|card| card.get("active").is_some_and(Value::truthy));
-            let address = active.filter_map(|card| card.get("address")).next().cloned();
+            let active = interfaces
+                .iter()
+                .filter(|interface| interface.get("active").is_some_and(Value::truthy));
+            let address = active.filter_map(|interface| interface.get("address")).next().cloned();
             let vars =
                 address.map(|address| (Value::str("ansible_host"), address)).into_iter().collect();
-            found.push(Found {
+            found.push(FoundHost {
                 names: vec![name],
                 vars,
                 groups: vec![named("nodes")],
-                ..Found::default()
+                ..FoundHost::default()
             });
         }
     }
     for guest in list("guests") {
         let vars = facts(guest, options)?;
-        if !is_filtered && !options.holds_all("filters", &vars)? {
+        if !is_filtered && !options.all_conditions_hold("filters", &vars)? {
             continue;
         }
         let kind = text(guest, "kind");
@@ -311,11 +320,11 @@ fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
                 groups.push(named(&format!("pool_{}", text(pool, "name"))));
             }
         }
-        found.push(Found {
+        found.push(FoundHost {
             names: vec![text(guest, "guest.name")],
             vars,
             groups,
-            ..Found::default()
+            ..FoundHost::default()
         });
     }
     groups.extend(list("pools").iter().map(|pool| named(&format!("pool_{}", text(pool, "name")))));
@@ -323,5 +332,5 @@ fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
         .into_iter()
         .map(|name| FoundGroup { name, children: Vec::new(), vars: Map::default() })
         .collect();
-    Ok(Findings { hosts: found, groups, ..Findings::default() })
+    Ok(DiscoveredInventory { hosts: found, groups, ..DiscoveredInventory::default() })
 }

@@ -7,51 +7,51 @@
 
 mod objects;
 
-use crate::formats::constructed::safe;
+use crate::formats::constructed::sanitize_group_name;
 use crate::options::Options;
-use crate::plugins::{Findings, Found, FoundGroup, Plugin, at};
+use crate::plugins::{DiscoveredInventory, FoundGroup, FoundHost, Plugin, at};
 use language::diagnostic::{Diagnostic, Result};
 use language::yaml::Node;
-use objects::ask;
+use objects::query_service;
 use protocol::value::{Map, Value};
 use std::collections::HashSet;
 
 pub(in crate::plugins) const MACHINES: Plugin = Plugin {
     name: "vmware.vmware.vms",
-    earlier: &[],
-    endings: &["vms"],
+    former_names: &[],
+    file_suffixes: &["vms"],
     unsupported_options: &["proxy_host"],
     group: None,
-    ask: |options| ask(options, &Wanted::MACHINES),
-    hosts: |answer, options| hosts(answer, options, &Wanted::MACHINES),
+    query_service: |options| query_service(options, &PluginProfile::MACHINES),
+    hosts: |answer, options| hosts(answer, options, &PluginProfile::MACHINES),
 };
 
 pub(in crate::plugins) const HOSTS: Plugin = Plugin {
     name: "vmware.vmware.esxi_hosts",
-    earlier: &[],
-    endings: &["esxi_hosts"],
+    former_names: &[],
+    file_suffixes: &["esxi_hosts"],
     unsupported_options: &["proxy_host"],
     group: None,
-    ask: |options| ask(options, &Wanted::HOSTS),
-    hosts: |answer, options| hosts(answer, options, &Wanted::HOSTS),
+    query_service: |options| query_service(options, &PluginProfile::HOSTS),
+    hosts: |answer, options| hosts(answer, options, &PluginProfile::HOSTS),
 };
 
 /// The older plugin for virtual machines, which uses different option names.
 pub(in crate::plugins) const EARLIER: Plugin = Plugin {
     name: "community.vmware.vmware_vm_inventory",
-    earlier: &[],
-    endings: &["vmware", "vmware_vm_inventory"],
+    former_names: &[],
+    file_suffixes: &["vmware", "vmware_vm_inventory"],
     unsupported_options: &["proxy_host", "with_path", "resources", "subproperties"],
     group: None,
-    ask: |options| ask(options, &Wanted::EARLIER),
-    hosts: |answer, options| hosts(answer, options, &Wanted::EARLIER),
+    query_service: |options| query_service(options, &PluginProfile::EARLIER),
+    hosts: |answer, options| hosts(answer, options, &PluginProfile::EARLIER),
 };
 
 /// The object type and defaults of one of the plugins.
-struct Wanted {
+struct PluginProfile {
     kind: &'static str,
     /// The default properties to fetch.
-    usual: &'static [&'static str],
+    defaults: &'static [&'static str],
     /// Properties that are always fetched.
     always: &'static [&'static str],
     /// The default host name expressions.
@@ -83,26 +83,26 @@ const DEFAULT_VM_PROPERTIES: [&str; 16] = [
 /// The property that contains an ESXi host's addresses.
 const NET_CONFIG_PROPERTY: &str = "config.virtualNicManagerInfo.netConfig";
 
-impl Wanted {
-    const MACHINES: Wanted = Wanted {
+impl PluginProfile {
+    const MACHINES: PluginProfile = PluginProfile {
         kind: "VirtualMachine",
-        usual: &DEFAULT_VM_PROPERTIES,
+        defaults: &DEFAULT_VM_PROPERTIES,
         always: &["name", "summary.runtime.powerState", "config.guestId", "guest.ipAddress"],
         names: &["name"],
         groups: &["config.guestId", "summary.runtime.powerState"],
         is_earlier: false,
     };
-    const HOSTS: Wanted = Wanted {
+    const HOSTS: PluginProfile = PluginProfile {
         kind: "HostSystem",
-        usual: &["customValue"],
+        defaults: &["customValue"],
         always: &["name", "summary.runtime.powerState", "summary.runtime.connectionState"],
         names: &["name"],
         groups: &["summary.runtime.powerState"],
         is_earlier: false,
     };
-    const EARLIER: Wanted = Wanted {
+    const EARLIER: PluginProfile = PluginProfile {
         kind: "VirtualMachine",
-        usual: &DEFAULT_VM_PROPERTIES,
+        defaults: &DEFAULT_VM_PROPERTIES,
         always: &["runtime.connectionState"],
         names: &["config.name ~ '_' ~ config.uuid"],
         groups: &["config.guestId", "summary.runtime.powerState"],
@@ -120,7 +120,7 @@ impl Wanted {
             return Ok(Vec::new());
         }
         if paths.is_empty() {
-            paths = self.usual.iter().map(|path| (*path).to_owned()).collect();
+            paths = self.defaults.iter().map(|path| (*path).to_owned()).collect();
         }
         for path in self.always {
             paths.push((*path).to_owned());
@@ -129,7 +129,7 @@ impl Wanted {
             paths.push(NET_CONFIG_PROPERTY.to_owned());
         }
         if options.flag("gather_compute_objects", false)? {
-            paths.push(RUNS_ON.to_owned());
+            paths.push(RUNTIME_HOST_PROPERTY.to_owned());
         }
         // vSphere rejects overlapping paths, so drop those that are inside another.
         let all: HashSet<String> = paths.iter().cloned().collect();
@@ -140,17 +140,17 @@ impl Wanted {
 }
 
 /// The property for the host that a virtual machine runs on.
-const RUNS_ON: &str = "summary.runtime.host";
+const RUNTIME_HOST_PROPERTY: &str = "summary.runtime.host";
 /// The property for custom attributes.
-const CUSTOM: &str = "customValue";
+const CUSTOM_ATTRIBUTES_PROPERTY: &str = "customValue";
 
 /// Inserts a value at a dotted path, creating nested dictionaries on the way.
-fn put(into: &mut Map, path: &str, value: Value) {
+fn insert_at_path(into: &mut Map, path: &str, value: Value) {
     match path.split_once('.') {
         None => drop(into.insert(Value::str(path), value)),
         Some((first, rest)) => {
             let mut inner = into.get(first).and_then(Value::as_map).cloned().unwrap_or_default();
-            put(&mut inner, rest, value);
+            insert_at_path(&mut inner, rest, value);
             into.insert(Value::str(first), inner.into());
         }
     }
@@ -176,12 +176,14 @@ fn to_snake_case(name: &str) -> String {
 }
 
 /// Converts all dictionary keys in a value to snake case, recursively.
-fn all_snake(value: &Value) -> Value {
+fn keys_to_snake_case(value: &Value) -> Value {
     match value {
         Value::Map(pairs) => Value::map(
-            pairs.iter().map(|(name, value)| (to_snake_case(&name.to_string()), all_snake(value))),
+            pairs
+                .iter()
+                .map(|(name, value)| (to_snake_case(&name.to_string()), keys_to_snake_case(value))),
         ),
-        Value::List(items) => Value::list(items.iter().map(all_snake)),
+        Value::List(items) => Value::list(items.iter().map(keys_to_snake_case)),
         value => value.clone(),
     }
 }
@@ -199,19 +201,19 @@ fn flatten_into(of: &Map, before: &str, between: &str, into: &mut Map) {
 }
 
 /// Returns an object's properties as nested dictionaries, as expressions and playbooks see them.
-fn facts(of: &Value, wanted: &Wanted) -> Map {
+fn facts(of: &Value, wanted: &PluginProfile) -> Map {
     let mut facts = Map::default();
     let properties = of.get("properties").and_then(Value::as_map).cloned().unwrap_or_default();
     for (path, value) in &properties {
         let path = path.to_string();
         let value = match value {
             // The older plugin puts custom attributes at the top level.
-            Value::Map(pairs) if path == CUSTOM && wanted.is_earlier => {
+            Value::Map(pairs) if path == CUSTOM_ATTRIBUTES_PROPERTY && wanted.is_earlier => {
                 facts.extend(pairs.iter().map(|(name, value)| (name.clone(), value.clone())));
                 continue;
             }
             _ if path == NET_CONFIG_PROPERTY => {
-                put(&mut facts, "management_ip", management_address(value));
+                insert_at_path(&mut facts, "management_ip", management_address(value));
                 continue;
             }
             // Ansible's plugin wraps managed object references in quotes.
@@ -226,26 +228,32 @@ fn facts(of: &Value, wanted: &Wanted) -> Map {
             })),
             value => value.clone(),
         };
-        put(&mut facts, &path, value);
+        insert_at_path(&mut facts, &path, value);
     }
-    let cards = at(&Value::from(facts.clone()), NET_CONFIG_PROPERTY).filter(|_| wanted.is_host());
-    facts.extend(cards.map(|cards| (Value::str("management_ip"), management_address(&cards))));
+    let interfaces =
+        at(&Value::from(facts.clone()), NET_CONFIG_PROPERTY).filter(|_| wanted.is_host());
+    facts.extend(
+        interfaces.map(|interfaces| (Value::str("management_ip"), management_address(&interfaces))),
+    );
     facts
 }
 
 /// Returns the address of the selected management interface.
-fn management_address(cards: &Value) -> Value {
-    let cards = cards.as_list().unwrap_or_default();
-    let management =
-        cards.iter().find(|one| one.get("nicType").and_then(Value::as_str) == Some("management"));
+fn management_address(interfaces: &Value) -> Value {
+    let interfaces = interfaces.as_list().unwrap_or_default();
+    let management = interfaces
+        .iter()
+        .find(|one| one.get("nicType").and_then(Value::as_str) == Some("management"));
     let chosen = management.and_then(|one| one.get("selectedVnic")?.as_list()?.first().cloned());
     let all = management.and_then(|one| one.get("candidateVnic")?.as_list()).unwrap_or_default();
-    let card = all.iter().find(|one| one.get("key").cloned() == chosen);
-    card.and_then(|card| at(card, "spec.ip.ipAddress")).unwrap_or_else(|| Value::str(""))
+    let interface = all.iter().find(|one| one.get("key").cloned() == chosen);
+    interface
+        .and_then(|interface| at(interface, "spec.ip.ipAddress"))
+        .unwrap_or_else(|| Value::str(""))
 }
 
 /// Returns the tag variables in the format of the selected plugin.
-fn tags(of: &Value, wanted: &Wanted) -> Vec<(&'static str, Value)> {
+fn tags(of: &Value, wanted: &PluginProfile) -> Vec<(&'static str, Value)> {
     let Some(tags) = of.get("tags").and_then(Value::as_list) else { return Vec::new() };
     let part = |tag: &Value, at: usize| {
         tag.as_list().and_then(|parts| parts.get(at)).cloned().unwrap_or_default()
@@ -279,7 +287,7 @@ fn tags(of: &Value, wanted: &Wanted) -> Vec<(&'static str, Value)> {
 }
 
 /// Returns a host's variables, flattened and renamed according to the options.
-fn variables(facts: &Map, options: &Options<'_>, wanted: &Wanted) -> Result<Map> {
+fn variables(facts: &Map, options: &Options<'_>, wanted: &PluginProfile) -> Result<Map> {
     let (nested, sanitized) = match wanted.is_earlier {
         true => (
             options.flag("with_nested_properties", true)?,
@@ -290,7 +298,7 @@ fn variables(facts: &Map, options: &Options<'_>, wanted: &Wanted) -> Result<Map>
             options.flag("sanitize_property_names", false)?,
         ),
     };
-    let facts = match all_snake(&facts.clone().into()) {
+    let facts = match keys_to_snake_case(&facts.clone().into()) {
         Value::Map(facts) if sanitized => (*facts).clone(),
         _ => facts.clone(),
     };
@@ -316,9 +324,9 @@ fn variables(facts: &Map, options: &Options<'_>, wanted: &Wanted) -> Result<Map>
 
 /// Returns an object's host name: the first truthy expression in `hostnames`. If there is none,
 /// returns the last evaluation error or else `None`.
-fn host_name(facts: &Map, options: &Options<'_>, wanted: &Wanted) -> Result<Option<String>> {
+fn host_name(facts: &Map, options: &Options<'_>, wanted: &PluginProfile) -> Result<Option<String>> {
     let own = options.conditions("hostnames");
-    let usual: Vec<Node> = match own {
+    let defaults: Vec<Node> = match own {
         [] => wanted
             .names
             .iter()
@@ -329,10 +337,10 @@ fn host_name(facts: &Map, options: &Options<'_>, wanted: &Wanted) -> Result<Opti
         _ => Vec::new(),
     };
     let scope: std::sync::Arc<dyn language::template::Scope> =
-        std::sync::Arc::new(crate::options::Pairs(std::sync::Arc::new(facts.clone())));
+        std::sync::Arc::new(crate::options::FixedScope(std::sync::Arc::new(facts.clone())));
     let mut last = None;
-    for expression in own.iter().chain(&usual) {
-        match options.evaluated(expression, &scope) {
+    for expression in own.iter().chain(&defaults) {
+        match options.evaluate_expression(expression, &scope) {
             Ok(value) if value.truthy() => return Ok(Some(value.to_string())),
             Ok(_) => {}
             Err(error) => last = Some(error),
@@ -343,8 +351,12 @@ fn host_name(facts: &Map, options: &Options<'_>, wanted: &Wanted) -> Result<Opti
 
 /// Turns the fetched vSphere objects that pass the filters into inventory hosts and groups. If
 /// several objects have the same name, only the first becomes a host.
-fn hosts(answer: &Value, options: &Options<'_>, wanted: &Wanted) -> Result<Findings> {
-    let mut findings = Findings::default();
+fn hosts(
+    answer: &Value,
+    options: &Options<'_>,
+    wanted: &PluginProfile,
+) -> Result<DiscoveredInventory> {
+    let mut findings = DiscoveredInventory::default();
     let (strict, mut names) = (options.flag("strict", false)?, HashSet::new());
     let is_grouped = options.file.get("keyed_groups").is_some();
     let by_paths = !wanted.is_earlier && options.flag("group_by_paths", false)?;
@@ -390,14 +402,16 @@ fn hosts(answer: &Value, options: &Options<'_>, wanted: &Wanted) -> Result<Findi
                 .iter()
                 .filter_map(|path| fact(path))
                 .filter(Value::truthy)
-                .map(|value| safe(&value.to_string(), false))
+                .map(|value| sanitize_group_name(&value.to_string(), false))
                 .collect(),
         };
         if by_paths {
             let path = fact("path").map(|path| path.to_string()).unwrap_or_default();
             let steps: Vec<&str> = path.split('/').filter(|step| !step.is_empty()).collect();
             let all: Vec<String> = (1..=steps.len())
-                .map(|count| safe(&format!("{prefix}{}", steps[..count].join("_")), false))
+                .map(|count| {
+                    sanitize_group_name(&format!("{prefix}{}", steps[..count].join("_")), false)
+                })
                 .collect();
             for pair in all.windows(2) {
                 let below = children.entry(pair[0].clone()).or_default();
@@ -412,7 +426,7 @@ fn hosts(answer: &Value, options: &Options<'_>, wanted: &Wanted) -> Result<Findi
             let address = fact(if wanted.is_host() { "management_ip" } else { "guest.ipAddress" });
             vars.insert(Value::str("ansible_host"), address.unwrap_or_else(|| Value::str("")));
         }
-        findings.hosts.push(Found { names: vec![name], vars, facts, groups });
+        findings.hosts.push(FoundHost { names: vec![name], vars, facts, groups });
     }
     findings.groups = children
         .into_iter()
@@ -423,14 +437,14 @@ fn hosts(answer: &Value, options: &Options<'_>, wanted: &Wanted) -> Result<Findi
 
 /// Returns true if the file's filters exclude a host. In the older plugin, filters select the hosts
 /// to keep instead.
-fn is_excluded(facts: &Map, options: &Options<'_>, wanted: &Wanted) -> Result<bool> {
+fn is_excluded(facts: &Map, options: &Options<'_>, wanted: &PluginProfile) -> Result<bool> {
     if wanted.is_earlier {
-        return Ok(!options.holds_all("filters", facts)?);
+        return Ok(!options.all_conditions_hold("filters", facts)?);
     }
     for condition in
         options.conditions("filter_expressions").iter().chain(options.conditions("filters"))
     {
-        match options.holds(condition, facts) {
+        match options.condition_holds(condition, facts) {
             Ok(true) => return Ok(true),
             Err(error) if options.flag("strict", false)? => return Err(error),
             _ => {}

@@ -14,13 +14,14 @@ pub(super) struct Grouping {
 }
 
 /// The kinds of places, outermost first. A machine is a direct member of only the innermost group.
-const PLACES: [&[&str]; 4] = [&["region"], &["site_group"], &["sites", "site"], &["location"]];
+const LOCATION_KINDS: [&[&str]; 4] =
+    [&["region"], &["site_group"], &["sites", "site"], &["location"]];
 
 impl Grouping {
     pub(super) fn new(options: &Options<'_>) -> Result<Grouping> {
         let by = options.texts("group_by")?;
         if by.iter().any(|name| name == "utc_offset") {
-            return Err(options.wrong(
+            return Err(options.invalid_option_error(
                 "group_by",
                 "does not support time zone offsets; `time_zone` groups by their names",
                 &Value::str("utc_offset"),
@@ -42,7 +43,7 @@ impl Grouping {
 
     /// Returns the nested groups for the regions, site groups, sites and locations that `group_by`
     /// selects.
-    pub(super) fn around(&self, answer: &Value) -> Vec<FoundGroup> {
+    pub(super) fn location_groups(&self, answer: &Value) -> Vec<FoundGroup> {
         let list = |name: &str| answer.get(name).and_then(Value::as_list).unwrap_or_default();
         let mut groups: Vec<FoundGroup> = Vec::new();
         let mut add = |name: String, child: Option<String>| match groups
@@ -63,9 +64,9 @@ impl Grouping {
                 .and_then(|one| text(one, "slug"))
         };
         for (kind, all) in [
-            (self.place(PLACES[0]), "regions"),
-            (self.place(PLACES[1]), "site_groups"),
-            (self.place(PLACES[3]), "locations"),
+            (self.place(LOCATION_KINDS[0]), "regions"),
+            (self.place(LOCATION_KINDS[1]), "site_groups"),
+            (self.place(LOCATION_KINDS[3]), "locations"),
         ] {
             let Some(kind) = kind else { continue };
             for one in list(all) {
@@ -73,22 +74,22 @@ impl Grouping {
                 add(own.clone(), None);
                 if let Some(parent) = slug_of(all, text(one, "parent.id")) {
                     add(self.named(kind, &parent), Some(own));
-                } else if let (Some(site), "locations") = (self.place(PLACES[2]), all)
+                } else if let (Some(site), "locations") = (self.place(LOCATION_KINDS[2]), all)
                     && let Some(slug) = slug_of("sites", text(one, "site.id"))
                 {
                     add(self.named(site, &slug), Some(own));
                 }
             }
         }
-        if let Some(site) = self.place(PLACES[2]) {
+        if let Some(site) = self.place(LOCATION_KINDS[2]) {
             for one in list("sites") {
                 let own = self.named(site, &text(one, "slug").unwrap_or_default());
                 add(own.clone(), None);
-                for (kind, all, way) in [
-                    (self.place(PLACES[0]), "regions", "region.id"),
-                    (self.place(PLACES[1]), "site_groups", "group.id"),
+                for (kind, all, field_path) in [
+                    (self.place(LOCATION_KINDS[0]), "regions", "region.id"),
+                    (self.place(LOCATION_KINDS[1]), "site_groups", "group.id"),
                 ] {
-                    if let (Some(kind), Some(slug)) = (kind, slug_of(all, text(one, way))) {
+                    if let (Some(kind), Some(slug)) = (kind, slug_of(all, text(one, field_path))) {
                         add(self.named(kind, &slug), Some(own.clone()));
                     }
                 }
@@ -106,11 +107,15 @@ impl Grouping {
             let found = match by.as_str() {
                 "location" => location.clone().into_iter().collect(),
                 // The machine is already a member through the group of a nested place.
-                "sites" | "site" if location.is_some() && self.place(PLACES[3]).is_some() => {
+                "sites" | "site"
+                    if location.is_some() && self.place(LOCATION_KINDS[3]).is_some() =>
+                {
                     Vec::new()
                 }
                 "sites" | "site" => site.clone(),
-                "region" | "site_group" if self.place(PLACES[2]).is_some() && !site.is_empty() => {
+                "region" | "site_group"
+                    if self.place(LOCATION_KINDS[2]).is_some() && !site.is_empty() =>
+                {
                     Vec::new()
                 }
                 "region" => texts(known, &["regions"]).into_iter().take(1).collect(),

@@ -55,7 +55,7 @@ impl<'a> VariableBuilder<'a> {
         for entry in options.list("rename_variables")? {
             let part = |name: &str| entry.get(name).map(ToString::to_string).unwrap_or_default();
             let pattern = Pattern::new(&part("pattern"), Flags::default()).map_err(|_| {
-                options.wrong(
+                options.invalid_option_error(
                     "rename_variables",
                     "has a pattern that is not a valid regular expression",
                     &entry,
@@ -84,7 +84,7 @@ impl<'a> VariableBuilder<'a> {
     }
 
     /// Wraps a value in a one-item list if the `plurals` option is on.
-    fn one(&self, value: Value) -> Value {
+    fn wrap_if_plural(&self, value: Value) -> Value {
         if self.plurals { Value::list([value]) } else { value }
     }
 
@@ -101,27 +101,27 @@ impl<'a> VariableBuilder<'a> {
                 add(name, value);
             }
         }
-        for (many, alone, way) in SLUGS {
+        for (many, alone, field_path) in SLUGS {
             // Before NetBox 3.6, the field was called `device_role`.
             let older = || text(machine, "device_role.slug").filter(|_| alone == "role");
-            if let Some(value) = text(machine, way)
+            if let Some(value) = text(machine, field_path)
                 .or_else(older)
                 .filter(|_| alone != "rack" || self.list("racks").is_some())
             {
-                add(if self.plurals { many } else { alone }, self.one(value.into()));
+                add(if self.plurals { many } else { alone }, self.wrap_if_plural(value.into()));
             }
         }
         let tags = machine.get("tags").and_then(Value::as_list).unwrap_or_default();
         add("tags", Value::list(tags.iter().filter_map(|tag| tag.get("slug").cloned())));
-        self.places(machine, &mut add);
+        self.add_location_variables(machine, &mut add);
         let id = text(machine, "id").unwrap_or_default();
         let owner = |one: &Value| {
-            let (kind, way) = if is_virtual {
+            let (kind, field_path) = if is_virtual {
                 ("virtualization.virtualmachine", "virtual_machine.id")
             } else {
                 ("dcim.device", "device.id")
             };
-            text(one, way).as_deref() == Some(&id)
+            text(one, field_path).as_deref() == Some(&id)
                 || text(one, "parent_object_type").as_deref() == Some(kind)
                     && text(one, "parent_object_id").as_deref() == Some(&id)
         };
@@ -166,7 +166,7 @@ impl<'a> VariableBuilder<'a> {
                         .flatten()
                         .for_each(|(name, value)| add(&name.to_string(), value.clone()));
                 }
-                Some(context) => add(name, self.one(context.clone())),
+                Some(context) => add(name, self.wrap_if_plural(context.clone())),
             }
         }
         Ok(known)
@@ -174,7 +174,7 @@ impl<'a> VariableBuilder<'a> {
 
     /// Passes the variables for a machine's site, regions, site groups, locations, rack role and
     /// cluster to `add`.
-    fn places(&self, machine: &Value, add: &mut dyn FnMut(&str, Value)) {
+    fn add_location_variables(&self, machine: &Value, add: &mut dyn FnMut(&str, Value)) {
         let texts = |all: Vec<String>| Value::list(all.into_iter().map(Value::from));
         let find = |name: &str, id: Option<String>| {
             self.list(name)?.iter().find(|one| id.is_some() && text(one, "id") == id)
@@ -194,7 +194,10 @@ impl<'a> VariableBuilder<'a> {
                         parts.insert(
                             Value::str("prefixes"),
                             Value::list(
-                                prefixes.iter().filter(here).map(|one| without(one, &["site"])),
+                                prefixes
+                                    .iter()
+                                    .filter(here)
+                                    .map(|one| without_keys(one, &["site"])),
                             ),
                         );
                     }
@@ -202,7 +205,7 @@ impl<'a> VariableBuilder<'a> {
                 }
                 false => site.get("slug").cloned().unwrap_or_default(),
             };
-            add(if self.plurals { "sites" } else { "site" }, self.one(shown));
+            add(if self.plurals { "sites" } else { "site" }, self.wrap_if_plural(shown));
             add(
                 "regions",
                 texts(chain(self.list("regions").unwrap_or_default(), text(site, "region.id"))),
@@ -234,12 +237,12 @@ impl<'a> VariableBuilder<'a> {
             add("rack_role", role.into());
         }
         if let Some(cluster) = find("clusters", text(machine, "cluster.id")) {
-            for (name, way) in [
+            for (name, field_path) in [
                 ("cluster", "name"),
                 ("cluster_type", "type.slug"),
                 ("cluster_group", "group.slug"),
             ] {
-                if let Some(value) = text(cluster, way) {
+                if let Some(value) = text(cluster, field_path) {
                     add(name, value.into());
                 }
             }
@@ -256,7 +259,7 @@ impl<'a> VariableBuilder<'a> {
         let addresses = self.list("addresses").unwrap_or_default().iter().filter(own);
         let mut parts = network_interface.as_map().cloned().unwrap_or_default();
         let addresses = addresses.map(|one| {
-            without(one, &["assigned_object_id", "assigned_object_type", "assigned_object"])
+            without_keys(one, &["assigned_object_id", "assigned_object_type", "assigned_object"])
         });
         parts.insert(Value::str("ip_addresses"), Value::list(addresses));
         parts.into()
@@ -293,7 +296,7 @@ impl<'a> VariableBuilder<'a> {
     }
 
     /// Renames the variables by the patterns of `rename_variables`.
-    pub(super) fn shown(&self, known: Map) -> Result<Map> {
+    pub(super) fn rename_variables(&self, known: Map) -> Result<Map> {
         let name = |name: &str| {
             let changed = |(pattern, new): &(Pattern, String)| {
                 pattern.replace_all(name, new).ok().filter(|(_, count)| *count > 0)
@@ -308,7 +311,7 @@ impl<'a> VariableBuilder<'a> {
 }
 
 /// Returns a dictionary without these keys.
-fn without(of: &Value, names: &[&str]) -> Value {
+fn without_keys(of: &Value, names: &[&str]) -> Value {
     let parts = of
         .as_map()
         .into_iter()

@@ -38,7 +38,7 @@ async fn boot(
                 &forms,
                 Some(CLAIM),
                 Place::Home,
-                program.place_on("web").as_deref()
+                program.fallback_dir_of("web").as_deref()
             )
         );
         let args: Vec<&str> = ["-u", "XDG_CACHE_HOME", &home]
@@ -48,9 +48,9 @@ async fn boot(
             .collect();
         let channel = Channel::local("/usr/bin/env".as_ref(), "env".as_ref(), &args).unwrap();
         match receive("web", channel, program, None, std::future::pending()).await? {
-            Received::Foreign(uname) => program.find("web", &uname)?,
+            StartOutcome::Foreign(uname) => program.find("web", &uname)?,
             received => {
-                if let Some(started) = received.started_or_drop_form(&mut forms)? {
+                if let Some(started) = received.started_or_drop_compression(&mut forms)? {
                     break started;
                 }
             }

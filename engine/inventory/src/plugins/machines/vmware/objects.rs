@@ -1,6 +1,6 @@
 //! Fetches vSphere objects with their properties, tags and ancestors.
 
-use super::{CUSTOM, RUNS_ON, Wanted};
+use super::{CUSTOM_ATTRIBUTES_PROPERTY, PluginProfile, RUNTIME_HOST_PROPERTY};
 use crate::options::Options;
 use language::diagnostic::Result;
 use protocol::value::{Map, Value};
@@ -38,28 +38,33 @@ struct Account {
 }
 
 fn api<'a>(options: &'a Options<'_>) -> Result<Api<'a>> {
-    let host = options.needed("vSphere", &["hostname"], &["VMWARE_HOST", "VMWARE_SERVER"])?;
-    let port = options.text_or(&["port"], &["VMWARE_PORT"])?.unwrap_or_else(|| "443".into());
-    let usual = !matches!(
-        options.around.get("VMWARE_VALIDATE_CERTS"),
+    let host =
+        options.required_text("vSphere", &["hostname"], &["VMWARE_HOST", "VMWARE_SERVER"])?;
+    let port = options.text_or_env(&["port"], &["VMWARE_PORT"])?.unwrap_or_else(|| "443".into());
+    let verify_by_default = !matches!(
+        options.environment.get("VMWARE_VALIDATE_CERTS"),
         Some("0" | "false" | "False" | "no" | "No")
     );
     // A full URL allows endpoints without TLS, such as a simulator.
     let root = if host.contains("://") { host } else { format!("https://{host}:{port}") };
-    let api = Api::new("vSphere", root, &options.around);
-    Ok(Api { validate_certs: options.flag("validate_certs", usual)?, ..api })
+    let api = Api::new("vSphere", root, &options.environment);
+    Ok(Api { validate_certs: options.flag("validate_certs", verify_by_default)?, ..api })
 }
 
 /// Logs in to vSphere with the settings from the file and the environment, and fetches the virtual
 /// machines or ESXi hosts.
-pub(super) fn ask(options: &Options<'_>, wanted: &Wanted) -> Result<Value> {
+pub(super) fn query_service(options: &Options<'_>, wanted: &PluginProfile) -> Result<Value> {
     let account = Account {
-        user: options.needed(
+        user: options.required_text(
             "vSphere",
             &["username", "user", "admin"],
             &["VMWARE_USER", "VMWARE_USERNAME"],
         )?,
-        password: options.needed("vSphere", &["password", "pass", "pwd"], &["VMWARE_PASSWORD"])?,
+        password: options.required_text(
+            "vSphere",
+            &["password", "pass", "pwd"],
+            &["VMWARE_PASSWORD"],
+        )?,
     };
     let (api, paths, places) =
         (api(options)?, wanted.properties(options)?, options.texts("search_paths")?);
@@ -70,7 +75,7 @@ pub(super) fn ask(options: &Options<'_>, wanted: &Wanted) -> Result<Value> {
     };
     fetch_objects(api, &account, wanted, &paths, &places, &extras)
         .map(Value::list)
-        .map_err(|failure| options.failed(*failure))
+        .map_err(|failure| options.service_error(*failure))
 }
 
 /// What to fetch in addition to properties.
@@ -85,7 +90,7 @@ struct Extras {
 fn fetch_objects(
     api: Api<'_>,
     account: &Account,
-    wanted: &Wanted,
+    wanted: &PluginProfile,
     paths: &[String],
     places: &[String],
     extras: &Extras,
@@ -114,19 +119,23 @@ fn fetch_objects(
                 .filter(|one| seen.insert(one.object.clone())),
         );
     }
-    let names = if asked.is_empty() || asked.iter().any(|path| path == CUSTOM) {
+    let names = if asked.is_empty() || asked.iter().any(|path| path == CUSTOM_ATTRIBUTES_PROPERTY) {
         Some(session.attributes()?)
     } else {
         None
     };
     if let Some(names) = names {
         for one in &mut found {
-            let values = one.properties.get(CUSTOM).and_then(Value::as_list).unwrap_or_default();
+            let values = one
+                .properties
+                .get(CUSTOM_ATTRIBUTES_PROPERTY)
+                .and_then(Value::as_list)
+                .unwrap_or_default();
             let pair = |one: &Value| {
                 Some((names.get(&one.get("key")?.to_string())?.clone(), one.get("value")?.clone()))
             };
             let values = Value::map(values.iter().filter_map(pair));
-            one.properties.insert(CUSTOM.to_owned(), values);
+            one.properties.insert(CUSTOM_ATTRIBUTES_PROPERTY.to_owned(), values);
         }
     }
     let mut known: Vec<Map> = found
@@ -148,7 +157,7 @@ fn fetch_objects(
                 known.insert(Value::str("path"), Value::from(tree.path(identifier(one, PARENT))));
             }
             if extras.compute {
-                let host = identifier(one, RUNS_ON);
+                let host = identifier(one, RUNTIME_HOST_PROPERTY);
                 let cluster =
                     tree.parent(host).filter(|id| tree.clusters.contains(*id)).unwrap_or_default();
                 known.insert(Value::str("esxi_host"), tree.named(host));
@@ -180,7 +189,11 @@ struct Tree {
 impl Tree {
     /// Fetches the names and parents of the folders and datacenters and, if needed, of the compute
     /// resources and hosts.
-    fn of(session: &Session<'_>, extras: &Extras, wanted: &Wanted) -> services::Result<Tree> {
+    fn of(
+        session: &Session<'_>,
+        extras: &Extras,
+        wanted: &PluginProfile,
+    ) -> services::Result<Tree> {
         let root = session.root()?;
         let kinds: &[&str] = match (extras.compute, wanted.is_host()) {
             (true, _) => &["Folder", "Datacenter", "ComputeResource", "HostSystem"],
