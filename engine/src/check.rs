@@ -72,71 +72,72 @@ pub fn check(
     loader: &Loader,
     templates: &Templates,
 ) -> Report {
-    let mut survey = walk::Walk::new(loader, templates);
+    let mut walker = walk::Walk::new(loader, templates);
     if let Some(inventory) = inventory {
-        survey.names.of_inventory(inventory);
-        survey.conditions.learn_inventory(inventory);
+        walker.names.define_inventory_variables(inventory);
+        walker.conditions.record_inventory_types(inventory);
     }
     for name in extra {
-        survey.names.define(name);
-        survey.set_by_run(name);
+        walker.names.define(name);
+        walker.mark_set_at_run_time(name);
     }
-    paths.iter().for_each(|path| survey.path(path));
-    let closed = inventory.is_some() && !survey.names.open;
+    paths.iter().for_each(|path| walker.check_path(path));
+    let all_names_known = inventory.is_some() && !walker.names.has_dynamic_names;
     let mut wanted: Vec<String> = Vec::new();
-    for VariableUse { name, place, conditional, .. } in survey.names.undefined() {
-        if !closed {
+    for VariableUse { name, place, conditional, .. } in walker.names.undefined() {
+        if !all_names_known {
             wanted.push(name);
             continue;
         }
         let found =
             Diagnostic::input(format!("the variable `{name}` is not defined anywhere")).at(&place);
-        let mut found = found.nearest(&name, survey.names.defined());
+        let mut found = found.nearest(&name, walker.names.defined());
         if found.hints.is_empty() {
             found = found.hint("if you set it with `-e` when applying, pass the same `-e` here");
         }
         match conditional {
-            true => survey.warning(found.note("it is used only under conditions")),
-            false => survey.error(found),
+            true => walker.warning(found.note("it is used only under conditions")),
+            false => walker.error(found),
         }
     }
-    let missing: Vec<_> = survey.names.missing().filter(|_| closed).cloned().collect();
+    let missing: Vec<_> =
+        walker.names.missing_required().filter(|_| all_names_known).cloned().collect();
     for (name, role, place) in missing {
-        survey.error(
+        walker.error(
             Diagnostic::input(format!(
                 "role `{role}` needs the variable `{name}`, which nothing defines"
             ))
             .at(&place),
         );
     }
-    for plugin in survey.names.missing_plugins() {
+    for plugin in walker.names.missing_plugins() {
         if plugin.may_work_elsewhere {
-            survey.warning(plugin.problem)
+            walker.warning(plugin.problem)
         } else {
-            survey.error(plugin.problem)
+            walker.error(plugin.problem)
         }
     }
     // Hosts and groups added by tasks are only known at run time.
     if let Some(inventory) =
-        inventory.filter(|inventory| !inventory.hosts.is_empty() && !survey.adds_hosts)
+        inventory.filter(|inventory| !inventory.hosts.is_empty() && !walker.adds_hosts)
     {
-        for pattern in std::mem::take(&mut survey.patterns) {
+        for pattern in std::mem::take(&mut walker.patterns) {
             let parts = pattern.as_list().unwrap_or(std::slice::from_ref(&pattern));
             for part in parts.iter().filter(|part| !has_template(part)) {
                 let unmatched =
                     part.as_str().map(|text| inventory.warnings_for(text)).unwrap_or_default();
-                unmatched.into_iter().for_each(|warning| survey.warning(warning.at(part.place())));
+                unmatched.into_iter().for_each(|warning| walker.warning(warning.at(part.place())));
             }
         }
     }
     wanted.sort();
-    survey
+    walker
         .changed_meanings
-        .warnings(&survey.names.texts)
+        .warnings(&walker.names.texts)
         .into_iter()
-        .for_each(|warning| survey.warning(warning));
-    let refused = survey.conditions.refused(templates);
-    let mut findings = survey.findings;
+        .for_each(|warning| walker.warning(warning));
+    let refused = walker.conditions.non_boolean_findings(templates);
+    let mut findings = walker.findings;
     findings.extend(refused);
     findings.extend(
         loader
@@ -147,19 +148,19 @@ pub fn check(
     Report {
         findings: sort_and_dedup(findings),
         files: loader.files().len(),
-        tasks: survey.tasks.len(),
+        tasks: walker.tasks.len(),
         wanted,
     }
 }
 
 /// Sorts findings by file, line and column, and removes duplicates.
 fn sort_and_dedup(mut findings: Vec<Finding>) -> Vec<Finding> {
-    let spot = |finding: &Finding| {
+    let position = |finding: &Finding| {
         finding.diagnostic.place.as_ref().map(|p| (p.source.path().to_path_buf(), p.line, p.column))
     };
-    findings.sort_by_key(|finding| (spot(finding), finding.weight));
+    findings.sort_by_key(|finding| (position(finding), finding.weight));
     let mut seen = HashSet::new();
-    findings.retain(|finding| seen.insert((spot(finding), finding.diagnostic.summary.clone())));
+    findings.retain(|finding| seen.insert((position(finding), finding.diagnostic.summary.clone())));
     findings
 }
 

@@ -162,7 +162,7 @@ fn a_lock_gives_the_same_to_others_until_it_is_upgraded() {
     // without changing the other pins.
     std::fs::write(project.at("requirements.yml"), "collections: [acme.tools, acme.base]\n")
         .unwrap();
-    assert!(project.refused("--locked").contains("does not have the collection `acme.base`"));
+    assert!(project.refused("--locked").contains("does not list the collection `acme.base`"));
     let out = project.install("");
     assert!(out.contains("+ collection acme.base 2.0.0\n") && !out.contains("acme.tools"), "{out}");
 }

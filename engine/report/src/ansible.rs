@@ -12,17 +12,17 @@ mod places;
 use super::minimal::Minimal;
 pub use console::Console;
 pub use details::ResultLayout;
-pub(super) use details::four_spaces;
-pub(super) use details::one_line;
-use included::{IncludedFiles, includes};
+pub(super) use details::to_indented_json;
+pub(super) use details::to_one_line_json;
+use included::{IncludedFiles, has_included_files};
 use indexmap::IndexMap;
 pub use job_events::{JobEvent, JobEvents, Listener};
 use language::diagnostic::Diagnostic;
 use language::locks::lock;
 use language::source::Place;
-use notices::told;
+use notices::format_notice;
 pub use places::complaint;
-use places::{excerpt, path_line};
+use places::{source_excerpt, task_path_line};
 use plan::event::{
     Changed, Counts, Event, FAILED_WHEN, Notice, Observer, Status, TaskName, TaskResult,
 };
@@ -95,36 +95,36 @@ pub struct AnsibleOutput {
     /// Job events for the calling program, if it reads them.
     events: Option<JobEvents>,
     /// Set for `minimal` and `oneline`, which print only results.
-    alone: Option<Minimal>,
+    results_only: Option<Minimal>,
     state: Mutex<State>,
 }
 
 #[derive(Default)]
 struct State {
     /// The step whose heading was printed last.
-    heading: Option<u32>,
+    last_heading_id: Option<u32>,
     /// True under the `free` strategy, where a heading is printed whenever results switch to
     /// another task.
     free: bool,
     included: IncludedFiles,
     /// Errors and warnings already printed, so that each appears once.
-    told: HashSet<String>,
+    printed_messages: HashSet<String>,
 }
 
 impl AnsibleOutput {
     /// Creates the output, and prints the `DRY RUN` banner if check mode markers apply.
     pub fn new(style: Style, console: Console, paint: Paint) -> AnsibleOutput {
-        let familiar = AnsibleOutput {
+        let output = AnsibleOutput {
             paint,
             style,
             layout: ResultLayout::default(),
             console,
             events: None,
-            alone: None,
+            results_only: None,
             state: Mutex::default(),
         };
-        familiar.dry_run();
-        familiar
+        output.print_dry_run_banner();
+        output
     }
 
     /// Sets the indentation and line width of printed results.
@@ -139,13 +139,13 @@ impl AnsibleOutput {
 
     /// Makes the output print only results, through `results`, without headings and recap.
     pub fn with_results_alone(self, results: Minimal) -> AnsibleOutput {
-        AnsibleOutput { alone: Some(results), ..self }
+        AnsibleOutput { results_only: Some(results), ..self }
     }
 
     /// Prints a heading or recap text, unless the output shows results only.
     fn print_unless_results_only(&self, text: &str) {
-        if self.alone.is_none() {
-            self.console.say(text);
+        if self.results_only.is_none() {
+            self.console.print_line(text);
         }
     }
 
@@ -153,14 +153,14 @@ impl AnsibleOutput {
     /// only if events are emitted.
     pub fn know_patterns(&self, patterns: impl FnOnce() -> HashMap<String, String>) {
         if let Some(events) = &self.events {
-            events.know_patterns(patterns());
+            events.set_play_patterns(patterns());
         }
     }
 
     /// Prints the `DRY RUN` banner in check mode, if `check_mode_markers` is on.
-    fn dry_run(&self) {
+    fn print_dry_run_banner(&self) {
         if self.style.markers && self.style.checks {
-            self.console.say(&format!("\n{}", banner("DRY RUN")));
+            self.console.print_line(&format!("\n{}", banner("DRY RUN")));
         }
     }
 
@@ -190,14 +190,14 @@ impl AnsibleOutput {
                 c.ok, c.changed, c.unreachable, c.failed, c.skipped, c.rescued, c.ignored
             );
         }
-        let say = || self.print_unless_results_only(&out);
+        let print_output = || self.print_unless_results_only(&out);
         match &self.events {
-            Some(events) => events.end(
+            Some(events) => events.emit_stats(
                 all,
                 &Value::from(stats.get(&None).cloned().unwrap_or_default()).redacted().to_json(),
-                say,
+                print_output,
             ),
-            None => say(),
+            None => print_output(),
         }
     }
 
@@ -212,7 +212,9 @@ impl AnsibleOutput {
             let _ = writeln!(
                 out,
                 "\t{name}: {}",
-                legible::json(&details::narrow(&Value::from(data.clone()).redacted().to_json()))
+                legible::json(&details::to_stats_json(
+                    &Value::from(data.clone()).redacted().to_json()
+                ))
             );
         }
         self.print_unless_results_only(&out);
@@ -220,37 +222,39 @@ impl AnsibleOutput {
 
     /// Prints the closing `DRY RUN` banner if check mode markers apply.
     pub fn end(&self) {
-        self.dry_run();
+        self.print_dry_run_banner();
     }
 
     /// Returns a banner for `text`, with `[CHECK MODE]` appended if `checks` is true and markers
     /// are on.
-    fn mark(&self, text: &str, checks: bool) -> String {
+    fn banner_with_check_marker(&self, text: &str, checks: bool) -> String {
         let mark = if checks && self.style.markers { " [CHECK MODE]" } else { "" };
         format!("\n{}", banner(&format!("{text}{mark}")))
     }
 
     /// Prints the `TASK` or `RUNNING HANDLER` banner of a task, unless it was the last one printed.
-    fn heading(&self, task: &TaskName) {
-        if lock(&self.state).heading == Some(task.id) {
+    fn print_heading(&self, task: &TaskName) {
+        if lock(&self.state).last_heading_id == Some(task.id) {
             return;
         }
         self.print_pending_includes();
-        lock(&self.state).heading = Some(task.id);
+        lock(&self.state).last_heading_id = Some(task.id);
         let kind = if task.handler { "RUNNING HANDLER" } else { "TASK" };
         let arguments = if self.style.arguments { task.arguments() } else { String::new() };
         let named = format!("{} {}", task.name, line(&arguments));
-        let say = || {
-            self.print_unless_results_only(
-                &self.mark(&format!("{kind} [{}]", named.trim_end()), task.checks),
-            )
-        };
+        let print_output =
+            || {
+                self.print_unless_results_only(&self.banner_with_check_marker(
+                    &format!("{kind} [{}]", named.trim_end()),
+                    task.checks,
+                ))
+            };
         match &self.events {
-            Some(events) => events.begin_task(task, say),
-            None => say(),
+            Some(events) => events.begin_task(task, print_output),
+            None => print_output(),
         }
         if self.style.verbosity > 1 {
-            self.print_unless_results_only(&path_line(task));
+            self.print_unless_results_only(&task_path_line(task));
         }
     }
 
@@ -262,40 +266,40 @@ impl AnsibleOutput {
     fn print_pending_includes(&self) {
         let files = lock(&self.state).included.take();
         for (file, text) in files {
-            let say = || {
+            let print_output = || {
                 if self.style.included {
                     self.print_unless_results_only(&self.paint.cyan(&text));
                 }
             };
             match &self.events {
-                Some(events) => events.include(&file, say),
-                None => say(),
+                Some(events) => events.emit_include(&file, print_output),
+                None => print_output(),
             }
         }
     }
 
     fn print_task_result(&self, task: &TaskName, host: &str, result: &TaskResult) {
-        if includes(task, result) {
-            return self.heading(task);
+        if has_included_files(task, result) {
+            return self.print_heading(task);
         }
         if short_name(&task.module) == "meta" {
-            self.heading(task);
+            self.print_heading(task);
             if let Some(reason) =
                 result.value.get("skip_reason").filter(|_| self.style.verbosity > 1)
             {
-                self.console.say(&format!("META: {reason}"));
+                self.console.print_line(&format!("META: {reason}"));
             }
         }
         // A loop's items have already been printed. Only skipped loops and failed `debug` loops get
         // a summary line.
-        let told = result.looped
+        let items_were_printed = result.looped
             && !(result.status == Status::Skipped
                 || result.status == Status::Failed && short_name(&task.module) == "debug");
-        if !told {
-            self.line(task, host, result);
+        if !items_were_printed {
+            self.print_status_line(task, host, result);
         }
         if matches!(result.status, Status::Failed | Status::Unreachable) && result.ignored {
-            self.console.say(&self.paint.cyan("...ignoring"));
+            self.console.print_line(&self.paint.cyan("...ignoring"));
         }
     }
 
@@ -308,35 +312,35 @@ impl AnsibleOutput {
         }
     }
 
-    fn line(&self, task: &TaskName, host: &str, result: &TaskResult) {
+    fn print_status_line(&self, task: &TaskName, host: &str, result: &TaskResult) {
         if !self.should_show(result) {
             return;
         }
-        self.heading(task);
+        self.print_heading(task);
         let p = self.paint;
         let host = match &result.delegate {
             Some(other) => format!("{host} -> {other}"),
             None => host.to_string(),
         };
         if !result.hidden && result.changed != Changed::No {
-            diff::of_result(result, p, self.layout.diff_context)
+            diff::render_result_diffs(result, p, self.layout.diff_context)
                 .iter()
-                .for_each(|diff| self.console.say(diff));
+                .for_each(|diff| self.console.print_line(diff));
         }
         for warning in &result.warnings {
             let text = format!("[WARNING]: {}", lines(warning));
-            if lock(&self.state).told.insert(text.clone()) {
-                self.console.complain("WARNING", &p.yellow(&text));
+            if lock(&self.state).printed_messages.insert(text.clone()) {
+                self.console.print_error("WARNING", &p.yellow(&text));
             }
         }
         let failed = matches!(result.status, Status::Failed | Status::Unreachable);
         if result.status == Status::Failed && !result.looped {
-            self.error(task, result);
+            self.print_error_block(task, result);
         }
         if failed && result.item.is_none() && self.style.paths && self.style.verbosity < 2 {
-            self.console.say(&path_line(task));
+            self.console.print_line(&task_path_line(task));
         }
-        let details = details::details(&self.style, self.layout, task, result);
+        let details = details::format_result_suffix(&self.style, self.layout, task, result);
         let label = |item: &str| {
             format!(" => (item={})", if result.hidden { "(censored due to no_log)" } else { item })
         };
@@ -357,24 +361,24 @@ impl AnsibleOutput {
             }
             Status::Ok => p.yellow(&format!("changed: [{host}]{item}{details}")),
         };
-        self.tell(failed, &text);
+        self.print_status(failed, &text);
     }
 
     /// Prints `text` to stdout, or to stderr if it is a failure and `display_failed_stderr` is on.
-    fn tell(&self, failed: bool, text: &str) {
+    fn print_status(&self, failed: bool, text: &str) {
         match failed && self.style.failures_apart {
-            true => self.console.complain("ERROR", text),
-            false => self.console.say(text),
+            true => self.console.print_error("ERROR", text),
+            false => self.console.print_line(text),
         }
     }
 
     /// Prints Ansible's `[ERROR]` block for a failed task, with cause and source excerpt. Identical
     /// failures on several hosts are printed once.
-    fn error(&self, task: &TaskName, result: &TaskResult) {
+    fn print_error_block(&self, task: &TaskName, result: &TaskResult) {
         if let Some(problem) =
             result.problem.as_ref().filter(|_| result.value.get("reason").is_some())
         {
-            return self.tell(
+            return self.print_status(
                 true,
                 &self.paint.red(&complaint(&Diagnostic {
                     notes: Vec::new(),
@@ -383,16 +387,17 @@ impl AnsibleOutput {
                 })),
             );
         }
-        let is_verdict = |name: &&str| matches!(result.value.get(name), Some(Value::Str(_)));
-        let judged = ["changed_when_result", "failed_when_result", "break_when_result"]
-            .iter()
-            .any(is_verdict);
-        let said = match result.hidden {
+        let holds_error_text = |name: &&str| matches!(result.value.get(name), Some(Value::Str(_)));
+        let has_condition_error =
+            ["changed_when_result", "failed_when_result", "break_when_result"]
+                .iter()
+                .any(holds_error_text);
+        let error_text = match result.hidden {
             false if matches!(result.value.get("failed_when_result"), Some(Value::Bool(true))) => {
                 FAILED_WHEN.to_owned()
             }
             // A condition could not be evaluated, so the module's own message is unrelated.
-            false if judged => result.message.clone().unwrap_or_default(),
+            false if has_condition_error => result.message.clone().unwrap_or_default(),
             true => "the message is hidden because `no_log` is set".to_owned(),
             false => {
                 let message =
@@ -400,21 +405,21 @@ impl AnsibleOutput {
                 message.or_else(|| result.message.clone()).unwrap_or_default()
             }
         };
-        let broken = result.problem.is_some();
-        if said.is_empty() {
+        let has_diagnostic = result.problem.is_some();
+        if error_text.is_empty() {
             return;
         }
         // With `failed_when`, the module itself succeeded and only the condition failed the task.
-        let by_verdict =
-            said == FAILED_WHEN && result.value.get("failed_when_suppressed_exception").is_none();
+        let failed_by_condition = error_text == FAILED_WHEN
+            && result.value.get("failed_when_suppressed_exception").is_none();
         let is_action = playbook::controller_actions::find(short_name(&task.module)).is_some();
-        let kind = if is_action || by_verdict { "Action" } else { "Module" };
-        let mut text = match broken || said.starts_with("Task failed") {
-            true => format!("[ERROR]: {said}\n"),
-            false => format!("[ERROR]: Task failed: {kind} failed: {said}\n"),
+        let kind = if is_action || failed_by_condition { "Action" } else { "Module" };
+        let mut text = match has_diagnostic || error_text.starts_with("Task failed") {
+            true => format!("[ERROR]: {error_text}\n"),
+            false => format!("[ERROR]: Task failed: {kind} failed: {error_text}\n"),
         };
         // The source line may contain the value that `no_log` hides.
-        text.extend(task.at.as_ref().map(|place| excerpt(place, !result.hidden)));
+        text.extend(task.at.as_ref().map(|place| source_excerpt(place, !result.hidden)));
         // The cause may be on a later line of the task, or in another file such as a template.
         let is_elsewhere = |place: &&Place| {
             task.at
@@ -429,19 +434,19 @@ impl AnsibleOutput {
                 text,
                 "\n<<< caused by >>>\n\n{}\n{}",
                 lines(problem.words()),
-                excerpt(place, true)
+                source_excerpt(place, true)
             );
         }
-        let new = lock(&self.state).told.insert(text.clone());
+        let new = lock(&self.state).printed_messages.insert(text.clone());
         if new {
-            self.tell(true, &self.paint.red(&text));
+            self.print_status(true, &self.paint.red(&text));
         }
     }
 }
 
 /// Formats JSON as Ansible does: sorted keys, indented by four spaces.
 pub fn familiar_json(value: &serde_json::Value) -> String {
-    format!("{}\n", legible::json(&four_spaces(&details::sorted(value))))
+    format!("{}\n", legible::json(&to_indented_json(&details::sort_keys(value))))
 }
 
 /// Returns the output width in characters.
@@ -463,16 +468,16 @@ impl Observer for AnsibleOutput {
     fn observe(&self, event: &Event) {
         let event = &crate::escaped_events::escape_event(event);
         match &self.events {
-            Some(events) => events.around(
+            Some(events) => events.emit_around(
                 event,
-                |task| self.heading_of(task, event),
+                |task| self.print_heading_if_due(task, event),
                 || self.print_event(event),
             ),
             None => self.print_event(event),
         }
         // Job events report included files regardless of the output format.
         if let Event::TaskDone { task, host, result } = event
-            && includes(task, result)
+            && has_included_files(task, result)
         {
             lock(&self.state).included.add(task, host, result);
         }
@@ -482,10 +487,11 @@ impl Observer for AnsibleOutput {
         // Ansible prints this once when it counts the failures and again when it ends the play.
         let times = if matches!(notice, Notice::TooManyFailed) { 2 } else { 1 };
         for _ in 0..times {
-            let say = || told(notice).iter().for_each(|text| self.console.say(text));
+            let print_output =
+                || format_notice(notice).iter().for_each(|text| self.console.print_line(text));
             match &self.events {
-                Some(events) => events.notice(notice, say),
-                None => say(),
+                Some(events) => events.notice(notice, print_output),
+                None => print_output(),
             }
         }
     }
@@ -494,7 +500,7 @@ impl Observer for AnsibleOutput {
 impl AnsibleOutput {
     /// Prints the task's heading if this event calls for one: its result is shown, or headings are
     /// not deferred.
-    fn heading_of(&self, task: &TaskName, event: &Event) {
+    fn print_heading_if_due(&self, task: &TaskName, event: &Event) {
         let is_due = match event {
             Event::ItemDone { result, .. } | Event::TaskDone { result, .. } => {
                 self.should_show(result)
@@ -502,16 +508,16 @@ impl AnsibleOutput {
             _ => !self.defers_headings(),
         };
         if is_due {
-            self.heading(task);
+            self.print_heading(task);
         }
     }
 
     fn print_event(&self, event: &Event) {
-        if let Some(results) = &self.alone {
+        if let Some(results) = &self.results_only {
             match event {
                 Event::TaskDone { task, result, .. } if short_name(&task.module) != "meta" => {
                     if result.status == Status::Failed && !result.looped {
-                        self.error(task, result);
+                        self.print_error_block(task, result);
                     }
                     return results.observe(event);
                 }
@@ -523,40 +529,42 @@ impl AnsibleOutput {
             Event::PlayStarted { play, free, checks, .. } => {
                 self.print_pending_includes();
                 lock(&self.state).free = *free;
-                self.console.say(&self.mark(&format!("PLAY [{play}]"), *checks));
+                self.console
+                    .print_line(&self.banner_with_check_marker(&format!("PLAY [{play}]"), *checks));
             }
             // Ansible has no pruning.
             Event::PruneStarted { .. } => {}
             Event::PlayEmpty { play, .. } => {
-                self.console.say(&format!(
+                self.console.print_line(&format!(
                     "\n{}\nskipping: no hosts matched",
                     banner(&format!("PLAY [{play}]"))
                 ));
             }
             Event::TaskStarted { task, host } => {
                 if short_name(&task.module) != "meta" && !self.defers_headings() {
-                    self.heading(task);
+                    self.print_heading(task);
                 }
                 if self.style.starts {
-                    self.console.say(&format!(" [started TASK: {} on {host}]", task.name));
+                    self.console.print_line(&format!(" [started TASK: {} on {host}]", task.name));
                 }
             }
             Event::Meta { task, text, .. } => {
-                self.heading(task);
+                self.print_heading(task);
                 if self.style.verbosity > 1 {
-                    self.console.say(&format!("META: {text}"));
+                    self.console.print_line(&format!("META: {text}"));
                 }
             }
-            Event::ItemDone { task, host, result } => self.line(task, host, result),
+            Event::ItemDone { task, host, result } => self.print_status_line(task, host, result),
             Event::Retry { task, host, left } => {
-                let own = task.name.split_once(" : ").map_or(task.name.as_str(), |(_, own)| own);
+                let name_without_role = task
+                    .name
+                    .split_once(" : ")
+                    .map_or(task.name.as_str(), |(_, name_without_role)| name_without_role);
                 // As in Ansible, the upcoming attempt is already counted.
                 let left = left - 1;
-                self.console.say(
-                    &self.paint.cyan(&format!(
-                        "FAILED - RETRYING: [{host}]: {own} ({left} retries left)."
-                    )),
-                );
+                self.console.print_line(&self.paint.cyan(&format!(
+                    "FAILED - RETRYING: [{host}]: {name_without_role} ({left} retries left)."
+                )));
             }
             Event::TaskDone { task, host, result } => self.print_task_result(task, host, result),
             Event::Warning { text, problem } => {
@@ -569,18 +577,18 @@ impl AnsibleOutput {
                 let text = problem
                     .as_ref()
                     .and_then(|p| p.said.as_ref())
-                    .map_or_else(|| text.clone(), |said| lines(said).into_owned());
+                    .map_or_else(|| text.clone(), |error_text| lines(error_text).into_owned());
                 let text = if place.is_empty() {
                     text
                 } else {
                     format!("{}{place}", text.trim_end_matches('.'))
                 };
-                if lock(&self.state).told.insert(text.clone()) {
+                if lock(&self.state).printed_messages.insert(text.clone()) {
                     self.console
-                        .complain("WARNING", &self.paint.yellow(&format!("[WARNING]: {text}")));
+                        .print_error("WARNING", &self.paint.yellow(&format!("[WARNING]: {text}")));
                 }
             }
-            Event::Message { text, .. } => self.console.say(text),
+            Event::Message { text, .. } => self.console.print_line(text),
         }
     }
 }

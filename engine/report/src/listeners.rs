@@ -37,23 +37,23 @@ use std::time::Duration;
 use terminal::output::tell;
 
 /// The timeout for delivering a message, which blocks the run.
-const PATIENCE: Duration = Duration::from_secs(10);
+const DELIVERY_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Returns the string field `name` of an event's data, or an empty string.
-fn text<'a>(data: &'a Map<String, Json>, name: &str) -> &'a str {
+fn string_field<'a>(data: &'a Map<String, Json>, name: &str) -> &'a str {
     data.get(name).and_then(Json::as_str).unwrap_or_default()
 }
 
 /// Returns the name of an event's task, prefixed with its role.
-fn task(data: &Map<String, Json>) -> String {
-    match text(data, "role") {
-        "" => text(data, "task").to_owned(),
-        role => format!("{role} : {}", text(data, "task")),
+fn qualified_task_name(data: &Map<String, Json>) -> String {
+    match string_field(data, "role") {
+        "" => string_field(data, "task").to_owned(),
+        role => format!("{role} : {}", string_field(data, "task")),
     }
 }
 
 /// Warns on stderr that a callback or notification failed. Such failures never fail the run.
-fn regret(what: &str, why: &str) {
+fn warn_failure(what: &str, why: &str) {
     tell(&format!("[WARNING]: {what}: {}\n", terminal::legible::line(why)));
 }
 
@@ -61,43 +61,45 @@ fn regret(what: &str, why: &str) {
 ///
 /// # Errors
 /// The request fails or its status is not 2xx. The message omits the URL, which may be a secret.
-fn post(url: &str, body: &Json, agent: &str, validate_certs: bool) -> Result<(), String> {
+fn post_json(url: &str, body: &Json, agent: &str, validate_certs: bool) -> Result<(), String> {
     let request = Request {
         method: "POST".into(),
         headers: vec![("Content-Type".into(), "application/json".into())],
         body: Some(body.to_string().into_bytes()),
-        timeout: PATIENCE,
+        timeout: DELIVERY_TIMEOUT,
         validate_certs,
         agent: agent.to_owned(),
         limit: 1 << 20,
         ..Request::get(url)
     };
     match http::ask(&request) {
-        Ok(answer) if answer.status.is_some_and(|status| (200..300).contains(&status)) => Ok(()),
-        Ok(answer) => Err(format!(
+        Ok(response) if response.status.is_some_and(|status| (200..300).contains(&status)) => {
+            Ok(())
+        }
+        Ok(response) => Err(format!(
             "the server answered {} {}",
-            answer.status.unwrap_or_default(),
-            answer.reason
+            response.status.unwrap_or_default(),
+            response.reason
         )),
-        Err(trouble) => Err(trouble.to_string().replace(url, "the server")),
+        Err(error) => Err(error.to_string().replace(url, "the server")),
     }
 }
 
 /// Emits job events for runs that do not use the Ansible-style output.
 pub struct Hearing {
     events: super::ansible::JobEvents,
-    begun: Mutex<HashSet<u32>>,
+    started_tasks: Mutex<HashSet<u32>>,
 }
 
 impl Hearing {
     /// Creates an observer that forwards the run's events to `events` without printing anything.
     pub fn new(events: super::ansible::JobEvents) -> Hearing {
-        Hearing { events, begun: Mutex::default() }
+        Hearing { events, started_tasks: Mutex::default() }
     }
 
     /// Emits the final `playbook_on_stats` event with the counts per host.
     pub fn end(&self, counts: &[(String, plan::event::Counts)]) {
-        self.events.end(counts, &Json::Object(Map::new()), || {});
+        self.events.emit_stats(counts, &Json::Object(Map::new()), || {});
     }
 }
 
@@ -105,14 +107,14 @@ impl Observer for Hearing {
     fn observe(&self, event: &Event) {
         let event = &crate::escaped_events::escape_event(event);
         if matches!(event, Event::PlayStarted { .. }) {
-            language::locks::lock(&self.begun).clear();
+            language::locks::lock(&self.started_tasks).clear();
         }
-        let head = |task: &plan::event::TaskName| {
-            if language::locks::lock(&self.begun).insert(task.id) {
+        let print_heading = |task: &plan::event::TaskName| {
+            if language::locks::lock(&self.started_tasks).insert(task.id) {
                 self.events.begin_task(task, || {});
             }
         };
-        self.events.around(event, head, || {});
+        self.events.emit_around(event, print_heading, || {});
     }
 
     fn notice(&self, notice: &Notice) {

@@ -38,9 +38,9 @@ struct State {
     failures: Vec<ending::Failure>,
     warnings: Vec<String>,
     /// True while undeclared resources are being pruned; each one is then listed.
-    prunes: bool,
+    is_pruning: bool,
     /// Warnings already shown in this run's plan.
-    told_before: HashSet<String>,
+    already_shown_warnings: HashSet<String>,
 }
 
 impl Live {
@@ -55,8 +55,8 @@ impl Live {
             tally: Tally::default(),
             failures: Vec::new(),
             warnings: Vec::new(),
-            prunes: false,
-            told_before: HashSet::new(),
+            is_pruning: false,
+            already_shown_warnings: HashSet::new(),
         };
         let state = Arc::new(Mutex::new(state));
         let paint = Paint::stderr();
@@ -67,7 +67,7 @@ impl Live {
                 while let Some(state) = state.upgrade() {
                     let waits = {
                         let State { progress, tally, .. } = &mut *lock(&state);
-                        progress.waits(tally, paint)
+                        progress.waiting_line(tally, paint)
                     };
                     drop(state);
                     waits.into_iter().for_each(|line| tell(&format!("{line}\n")));
@@ -99,42 +99,44 @@ impl Live {
     fn begin_play(&self, hosts: &[String]) {
         let mut state = lock(&self.state);
         let left = state.tally.begin(hosts);
-        state.progress.expect(hosts.len());
+        state.progress.set_host_count(hosts.len());
         drop(state);
         self.print_lines(left);
     }
 
     /// Shows in the progress display that a host has started a task.
-    fn begin(&self, host: &str, task: &TaskName) {
+    fn on_task_started(&self, host: &str, task: &TaskName) {
         let State { progress, tally, .. } = &mut *lock(&self.state);
         progress.begin(host, &task.name, tally);
     }
 
     /// Records a task's result on a host, and prints its warnings and any result lines that are
     /// complete.
-    fn done(&self, task: &Arc<TaskName>, host: &str, result: &Arc<TaskResult>) {
+    fn on_task_done(&self, task: &Arc<TaskName>, host: &str, result: &Arc<TaskResult>) {
         for warning in &result.warnings {
             self.warn(&format!("{host}: {warning}"));
         }
-        let told = self.told(task, result);
+        let result_line = self.result_line(task, result);
         let mut state = lock(&self.state);
         let State { progress, tally, failures, .. } = &mut *state;
         if result.is_failure() {
             failures.push((host.to_string(), task.clone(), result.clone()));
         }
         // Verbose output has a separate line for each host.
-        let (own, shared) = if self.verbosity > 0 { (told, None) } else { (None, told) };
-        let mut lines = tally.pass(host, task.id, &task.name, shared, result.is_failure());
-        lines.extend(own.map(|told| told.line(host)));
+        let (own, shared) =
+            if self.verbosity > 0 { (result_line, None) } else { (None, result_line) };
+        let mut lines =
+            tally.record_task_done(host, task.id, &task.name, shared, result.is_failure());
+        lines.extend(own.map(|result_line| result_line.line(host)));
         progress.end(host, tally);
         drop(state);
         self.print_lines(lines);
     }
 
     /// Prints the line of one loop item, with `-v` or for `debug`. Skipped items are not printed.
-    fn item(&self, task: &TaskName, host: &str, result: &TaskResult) {
-        let speaks = is_debug(task, result) && !self.quiet;
-        if self.verbosity == 0 && !speaks || result.status == Status::Skipped {
+    fn on_item_done(&self, task: &TaskName, host: &str, result: &TaskResult) {
+        let prints_debug_message = is_debug(task, result) && !self.quiet;
+        if self.verbosity == 0 && !prints_debug_message || result.status == Status::Skipped {
             return;
         }
         let mut line = format!(
@@ -142,7 +144,7 @@ impl Live {
             task.name,
             result.item.as_deref().unwrap_or_default()
         );
-        if speaks {
+        if prints_debug_message {
             let _ = write!(line, "\n{}", debug_message(&result.value));
         }
         self.print_line(&line);
@@ -150,7 +152,7 @@ impl Live {
 
     /// Builds the result line of a task on a host, or `None` if the verbosity or quiet mode hides
     /// it.
-    fn told(&self, task: &TaskName, result: &TaskResult) -> Option<ResultLine> {
+    fn result_line(&self, task: &TaskName, result: &TaskResult) -> Option<ResultLine> {
         let p = self.paint;
         let failed = matches!(result.status, Status::Failed | Status::Unreachable);
         // A loop's messages were already printed per item.
@@ -182,23 +184,23 @@ impl Live {
         }
         if failed {
             // Messages are already escaped, but diagnostics are not.
-            let whole = result.reason();
+            let full_reason = result.reason();
             // A fatal failure is printed in full at the end of the run.
-            let reason = match whole.split_once('\n') {
+            let reason = match full_reason.split_once('\n') {
                 Some((first, _)) if self.verbosity == 0 && result.is_failure() => {
                     &format!("{first} …")
                 }
-                _ => whole,
+                _ => full_reason,
             };
             let _ = write!(
                 line,
                 "\n{}",
-                indented(&if result.problem.is_some() { lines(reason) } else { reason.into() })
+                indent_lines(&if result.problem.is_some() { lines(reason) } else { reason.into() })
             );
         }
         // A task that failed partway may have left changes behind.
-        let half = failed && result.changes.iter().any(Change::lasts);
-        if self.verbosity > 0 || self.quiet || half || lock(&self.state).prunes {
+        let is_partly_applied = failed && result.changes.iter().any(Change::lasts);
+        if self.verbosity > 0 || self.quiet || is_partly_applied || lock(&self.state).is_pruning {
             self.append_details(&mut line, result);
         }
         // Pad before colouring, since colour codes would count towards the width.
@@ -225,7 +227,7 @@ impl Live {
         }
         if self.verbosity > 1 {
             let text = serde_json::to_string_pretty(&result.value.to_json()).unwrap_or_default();
-            let _ = write!(line, "\n{}", indented(&json(&text)));
+            let _ = write!(line, "\n{}", indent_lines(&json(&text)));
         }
     }
 
@@ -255,8 +257,8 @@ impl Live {
     }
 
     /// Suppresses warnings that were already shown.
-    pub fn skip_warnings(&self, told: &[String]) {
-        lock(&self.state).told_before.extend(told.iter().cloned());
+    pub fn skip_warnings(&self, warnings: &[String]) {
+        lock(&self.state).already_shown_warnings.extend(warnings.iter().cloned());
     }
 
     /// Prints the result lines that still wait for other hosts, and clears the shared progress
@@ -324,10 +326,10 @@ fn debug_message(value: &Value) -> String {
             }
         })
         .collect();
-    indented(&shown.join("\n"))
+    indent_lines(&shown.join("\n"))
 }
 
-fn indented(text: &str) -> String {
+fn indent_lines(text: &str) -> String {
     text.split_terminator('\n').map(|l| format!("    {l}")).collect::<Vec<_>>().join("\n")
 }
 
@@ -341,7 +343,7 @@ impl Observer for Live {
             Event::PlayStarted { hosts, .. } if self.quiet => self.begin_play(hosts),
             Event::PlayStarted { play, hosts, wave, .. } => {
                 self.begin_play(hosts);
-                lock(&self.state).prunes = false;
+                lock(&self.state).is_pruning = false;
                 let hosts = if hosts.len() > 8 {
                     format!("{} hosts", hosts.len())
                 } else {
@@ -359,12 +361,12 @@ impl Observer for Live {
             }
             Event::PruneStarted { hosts } if !self.quiet => {
                 self.begin_play(hosts);
-                lock(&self.state).prunes = true;
+                lock(&self.state).is_pruning = true;
                 self.print_line(&self.paint.bold("no longer declared"));
             }
-            Event::TaskStarted { task, host } => self.begin(host, task),
-            Event::TaskDone { task, host, result } => self.done(task, host, result),
-            Event::ItemDone { task, host, result } => self.item(task, host, result),
+            Event::TaskStarted { task, host } => self.on_task_started(host, task),
+            Event::TaskDone { task, host, result } => self.on_task_done(task, host, result),
+            Event::ItemDone { task, host, result } => self.on_item_done(task, host, result),
             Event::Retry { task, host, left } if !self.quiet => {
                 self.print_line(&format!(
                     "      again  {host}  {}  {left} {} left",
@@ -372,7 +374,8 @@ impl Observer for Live {
                     if *left == 1 { "try" } else { "tries" }
                 ));
             }
-            Event::Warning { text, .. } if lock(&self.state).told_before.contains(text) => {}
+            Event::Warning { text, .. }
+                if lock(&self.state).already_shown_warnings.contains(text) => {}
             Event::Warning { problem: Some(problem), .. } => {
                 self.warn_once(problem.render_warning(self.paint.colour).trim_end().to_string())
             }

@@ -1,6 +1,6 @@
 //! Output in the style of ad hoc `ansible` commands: one line or one JSON result per host.
 
-use super::ansible::{diff, four_spaces};
+use super::ansible::{diff, to_indented_json};
 use plan::event::{Changed, Event, Observer, Status, TaskName, TaskResult};
 use playbook::short_name;
 use protocol::value::{Map, Value};
@@ -37,7 +37,9 @@ impl Minimal {
     fn print_result(&self, task: &TaskName, host: &str, result: &TaskResult) {
         let p = self.paint;
         if self.diff && !result.hidden {
-            diff::of_result(result, p, self.diff_context).iter().for_each(|d| print_line(d));
+            diff::render_result_diffs(result, p, self.diff_context)
+                .iter()
+                .for_each(|d| print_line(d));
         }
         let mut map = result.value.as_map().cloned().unwrap_or_default();
         if let Some(message) = result
@@ -47,14 +49,14 @@ impl Minimal {
         {
             map.insert("msg".into(), message.as_str().into());
         }
-        let word = match result.status {
+        let status_label = match result.status {
             Status::Failed => "FAILED",
             Status::Unreachable => "UNREACHABLE",
             Status::Skipped => return print_line(&p.cyan(&format!("{host} | SKIPPED"))),
             _ if matches!(map.get("rc"), Some(Value::Unknown(_))) => {
-                return print_line(&p.yellow(&format!(
-                    "{host} | would run, and what comes of it is not known before"
-                )));
+                return print_line(
+                    &p.yellow(&format!("{host} | would run; its result cannot be predicted")),
+                );
             }
             Status::Ok if result.changed == Changed::No => "SUCCESS",
             Status::Ok | Status::Unknown => "CHANGED",
@@ -67,13 +69,13 @@ impl Minimal {
         let is_command = (module == "raw" || modules::registry::traits(module).starts_process)
             && !map.contains_key("ansible_job_id");
         let text = match map.get("rc") {
-            Some(rc) if is_command => self.command(host, word, rc, &map),
+            Some(rc) if is_command => self.format_command_result(host, status_label, rc, &map),
             None if is_command && map.contains_key("results") => {
-                self.command(host, word, &Value::Int(-1), &map)
+                self.format_command_result(host, status_label, &Value::Int(-1), &map)
             }
-            _ => self.whole(host, word, short_name(&task.module), map),
+            _ => self.format_json_result(host, status_label, short_name(&task.module), map),
         };
-        print_line(&match word {
+        print_line(&match status_label {
             "FAILED" | "UNREACHABLE" => p.red(&text),
             "CHANGED" => p.yellow(&text),
             _ => p.green(&text),
@@ -81,7 +83,13 @@ impl Minimal {
     }
 
     /// Formats a command's result as `host | STATUS | rc=N` followed by its output.
-    fn command(&self, host: &str, word: &str, rc: &Value, map: &Map) -> String {
+    fn format_command_result(
+        &self,
+        host: &str,
+        status_label: &str,
+        rc: &Value,
+        map: &Map,
+    ) -> String {
         let text = |name: &str| {
             map.get(name).map(|value| lines(&value.to_string()).into_owned()).unwrap_or_default()
         };
@@ -92,13 +100,27 @@ impl Minimal {
             } else {
                 format!(" (stderr) {}", line("stderr"))
             };
-            return format!("{host} | {word} | rc={rc} | (stdout) {}{errors}", line("stdout"));
+            return format!(
+                "{host} | {status_label} | rc={rc} | (stdout) {}{errors}",
+                line("stdout")
+            );
         }
-        format!("{host} | {word} | rc={rc} >>\n{}{}{}", text("stdout"), text("stderr"), text("msg"))
+        format!(
+            "{host} | {status_label} | rc={rc} >>\n{}{}{}",
+            text("stdout"),
+            text("stderr"),
+            text("msg")
+        )
     }
 
     /// Formats a result as `host | STATUS => ` followed by its return value as JSON.
-    fn whole(&self, host: &str, word: &str, module: &str, mut map: Map) -> String {
+    fn format_json_result(
+        &self,
+        host: &str,
+        status_label: &str,
+        module: &str,
+        mut map: Map,
+    ) -> String {
         let debug: &[&str] = if module == "debug" { &["changed", "ansible_facts"] } else { &[] };
         for name in ["failed", "exception", "skipped"].iter().chain(debug) {
             map.shift_remove(*name);
@@ -106,13 +128,13 @@ impl Minimal {
         let mut entries: Vec<(Value, Value)> = map.into_iter().collect();
         entries.sort_by_key(|(name, _)| name.to_string());
         let result = Value::from(entries.into_iter().collect::<Map>()).to_json();
-        let mark = if matches!(word, "FAILED" | "UNREACHABLE") { "!" } else { "" };
+        let mark = if matches!(status_label, "FAILED" | "UNREACHABLE") { "!" } else { "" };
         let text = match self.one_line {
-            true if mark.is_empty() => four_spaces(&result).replace('\n', ""),
-            true => oneline(&result),
-            false => four_spaces(&result),
+            true if mark.is_empty() => to_indented_json(&result).replace('\n', ""),
+            true => to_oneline_json(&result),
+            false => to_indented_json(&result),
         };
-        format!("{host} | {word}{mark} => {}", json(&text))
+        format!("{host} | {status_label}{mark} => {}", json(&text))
     }
 }
 
@@ -122,17 +144,19 @@ fn print_line(text: &str) {
 }
 
 /// Formats JSON as the `oneline` callback does: on one line, with a space after colons only.
-fn oneline(json: &serde_json::Value) -> String {
+fn to_oneline_json(json: &serde_json::Value) -> String {
     use serde_json::Value as J;
     match json {
         J::Object(map) => {
             let entries: Vec<String> = map
                 .iter()
-                .map(|(k, v)| format!("{}: {}", J::from(k.as_str()), oneline(v)))
+                .map(|(k, v)| format!("{}: {}", J::from(k.as_str()), to_oneline_json(v)))
                 .collect();
             format!("{{{}}}", entries.join(","))
         }
-        J::Array(items) => format!("[{}]", items.iter().map(oneline).collect::<Vec<_>>().join(",")),
+        J::Array(items) => {
+            format!("[{}]", items.iter().map(to_oneline_json).collect::<Vec<_>>().join(","))
+        }
         other => other.to_string(),
     }
 }
@@ -169,11 +193,11 @@ mod tests {
         let ping =
             || map(&[("ping", "pong".into()), ("changed", false.into()), ("failed", false.into())]);
         assert_eq!(
-            minimal(false).whole("h", "SUCCESS", "ping", ping()),
+            minimal(false).format_json_result("h", "SUCCESS", "ping", ping()),
             "h | SUCCESS => {\n    \"changed\": false,\n    \"ping\": \"pong\"\n}"
         );
         assert_eq!(
-            minimal(true).whole("h", "FAILED", "ping", ping()),
+            minimal(true).format_json_result("h", "FAILED", "ping", ping()),
             r#"h | FAILED! => {"changed": false,"ping": "pong"}"#
         );
         let shell = map(&[
@@ -182,11 +206,11 @@ mod tests {
             ("msg", "non-zero return code".into()),
         ]);
         assert_eq!(
-            minimal(false).command("h", "FAILED", &3.into(), &shell),
+            minimal(false).format_command_result("h", "FAILED", &3.into(), &shell),
             "h | FAILED | rc=3 >>\na\nbcnon-zero return code"
         );
         assert_eq!(
-            minimal(true).command("h", "FAILED", &3.into(), &shell),
+            minimal(true).format_command_result("h", "FAILED", &3.into(), &shell),
             "h | FAILED | rc=3 | (stdout) a\\nb (stderr) c"
         );
     }

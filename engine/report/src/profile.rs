@@ -28,7 +28,7 @@ pub struct Profiler {
 #[derive(Default)]
 struct State {
     /// When the first play started.
-    plays: Option<Instant>,
+    first_play_start: Option<Instant>,
     running: HashMap<(u32, String), Instant>,
     /// The number of finished items of each running loop.
     items: HashMap<(u32, String), usize>,
@@ -52,7 +52,7 @@ struct Span {
 }
 
 impl Span {
-    fn length(&self) -> Duration {
+    fn duration(&self) -> Duration {
         self.ended.saturating_sub(self.began)
     }
 
@@ -62,7 +62,7 @@ impl Span {
     }
 
     /// Formats the span's name, followed by its dimmed `file:line` if it has one.
-    fn named(&self, paint: Paint) -> String {
+    fn label(&self, paint: Paint) -> String {
         match &self.place {
             Some(place) => format!("{}  {}", line(&self.what), paint.dim(&line(place))),
             None => line(&self.what).into_owned(),
@@ -76,8 +76,8 @@ impl Span {
 
 /// A run's timings, relative to the start of the run.
 pub struct Profile {
-    whole: Duration,
-    reading: Duration,
+    total: Duration,
+    load_time: Duration,
     tasks: Vec<Span>,
     connections: Vec<Span>,
 }
@@ -102,17 +102,17 @@ impl Profiler {
             began: since(timing.began),
             ended: since(timing.ended),
         };
-        let whole = self.started.elapsed();
+        let total = self.started.elapsed();
         Profile {
-            whole,
-            reading: state.plays.map_or(whole, since),
+            total,
+            load_time: state.first_play_start.map_or(total, since),
             tasks: state.spans.clone(),
             connections: connections.iter().map(connection).collect(),
         }
     }
 
     /// Records the time span of a task that has finished on a host.
-    fn done(&self, task: &Arc<TaskName>, host: &str, result: &TaskResult) {
+    fn on_task_done(&self, task: &Arc<TaskName>, host: &str, result: &TaskResult) {
         let ended = self.started.elapsed();
         let mut state = lock(&self.state);
         let key = (task.id, host.to_owned());
@@ -146,7 +146,7 @@ impl Observer for Profiler {
     fn observe(&self, event: &Event) {
         match event {
             Event::PlayStarted { .. } => {
-                lock(&self.state).plays.get_or_insert_with(Instant::now);
+                lock(&self.state).first_play_start.get_or_insert_with(Instant::now);
             }
             Event::TaskStarted { task, host } => {
                 lock(&self.state).running.insert((task.id, host.clone()), Instant::now());
@@ -154,7 +154,7 @@ impl Observer for Profiler {
             Event::ItemDone { task, host, result } if result.status != Status::Skipped => {
                 *lock(&self.state).items.entry((task.id, host.clone())).or_default() += 1
             }
-            Event::TaskDone { task, host, result } => self.done(task, host, result),
+            Event::TaskDone { task, host, result } => self.on_task_done(task, host, result),
             _ => {}
         }
     }
@@ -170,16 +170,16 @@ struct TimeBreakdown {
 
 impl Profile {
     /// Returns, for each host, the time spent connecting, executing and waiting between tasks.
-    fn shares(&self) -> IndexMap<&str, TimeBreakdown> {
+    fn time_by_host(&self) -> IndexMap<&str, TimeBreakdown> {
         let mut all: IndexMap<&str, (TimeBreakdown, Duration, Duration)> = IndexMap::new();
-        let connections = by_host(&self.connections);
+        let connections = group_by_host(&self.connections);
         for task in &self.tasks {
             let own = connections.get(&*task.host).into_iter().flatten();
             let connecting: Duration = own.map(|connection| connection.overlap(task)).sum();
             let (shares, first, last) =
                 all.entry(&task.host).or_insert((TimeBreakdown::default(), task.began, task.ended));
-            shares.connecting += connecting.min(task.length());
-            shares.executing += task.length().saturating_sub(connecting);
+            shares.connecting += connecting.min(task.duration());
+            shares.executing += task.duration().saturating_sub(connecting);
             (*first, *last) = ((*first).min(task.began), (*last).max(task.ended));
         }
         for connection in self.standalone_connections() {
@@ -188,10 +188,10 @@ impl Profile {
                 connection.began,
                 connection.ended,
             ));
-            entry.0.connecting += connection.length();
+            entry.0.connecting += connection.duration();
             (entry.1, entry.2) = (entry.1.min(connection.began), entry.2.max(connection.ended));
         }
-        let whole = |(host, (shares, first, last)): (_, (TimeBreakdown, Duration, Duration))| {
+        let total = |(host, (shares, first, last)): (_, (TimeBreakdown, Duration, Duration))| {
             let busy = shares.connecting + shares.executing;
             (
                 host,
@@ -201,12 +201,12 @@ impl Profile {
                 },
             )
         };
-        all.into_iter().map(whole).collect()
+        all.into_iter().map(total).collect()
     }
 
     /// Returns the connection spans that overlap no task of their host.
     fn standalone_connections(&self) -> impl Iterator<Item = &Span> {
-        let tasks = by_host(&self.tasks);
+        let tasks = group_by_host(&self.tasks);
         let within = move |c: &Span| {
             tasks.get(&*c.host).into_iter().flatten().any(|task| !task.overlap(c).is_zero())
         };
@@ -215,18 +215,18 @@ impl Profile {
 
     /// Returns for each task its longest span, the total time of its spans and their number, sorted
     /// by the longest span, descending.
-    fn slowest(&self) -> Vec<(&Span, Duration, usize)> {
+    fn slowest_tasks(&self) -> Vec<(&Span, Duration, usize)> {
         let mut all: IndexMap<(&str, Option<&str>), (&Span, Duration, usize)> = IndexMap::new();
         for span in &self.tasks {
             let entry =
                 all.entry((&span.what, span.place.as_deref())).or_insert((span, Duration::ZERO, 0));
-            if span.length() > entry.0.length() {
+            if span.duration() > entry.0.duration() {
                 entry.0 = span;
             }
-            (entry.1, entry.2) = (entry.1 + span.length(), entry.2 + 1);
+            (entry.1, entry.2) = (entry.1 + span.duration(), entry.2 + 1);
         }
         let mut all: Vec<_> = all.into_values().collect();
-        all.sort_by_key(|(span, ..)| std::cmp::Reverse(span.length()));
+        all.sort_by_key(|(span, ..)| std::cmp::Reverse(span.duration()));
         all
     }
 
@@ -235,18 +235,18 @@ impl Profile {
         let mut out = format!(
             "\n{} {} in all, {} until the first play\n",
             paint.bold("profile:"),
-            seconds(self.whole),
-            seconds(self.reading)
+            format_seconds(self.total),
+            format_seconds(self.load_time)
         );
         self.write_hosts(&mut out, paint);
         self.write_tasks(&mut out, paint);
         self.write_critical_path(&mut out, paint);
-        self.advice_text(&mut out, paint);
+        self.write_advice(&mut out, paint);
         out
     }
 
     fn write_hosts(&self, out: &mut String, paint: Paint) {
-        let mut shares: Vec<_> = self.shares().into_iter().collect();
+        let mut shares: Vec<_> = self.time_by_host().into_iter().collect();
         shares.sort_by_key(|(_, s)| std::cmp::Reverse(s.connecting + s.executing));
         let width =
             shares.iter().take(MAX_ROWS).map(|(host, _)| host.len()).max().unwrap_or(0).max(16);
@@ -260,15 +260,15 @@ impl Profile {
                 out,
                 "  {:width$}  {:>10}  {:>9}  {:>7}",
                 line(host),
-                seconds(s.connecting),
-                seconds(s.executing),
-                seconds(s.waiting)
+                format_seconds(s.connecting),
+                format_seconds(s.executing),
+                format_seconds(s.waiting)
             );
         }
     }
 
     fn write_tasks(&self, out: &mut String, paint: Paint) {
-        let slowest = self.slowest();
+        let slowest = self.slowest_tasks();
         let _ = writeln!(
             out,
             "{}",
@@ -279,40 +279,40 @@ impl Profile {
             let _ = writeln!(
                 out,
                 "  {:>7}  {:>7}  {}",
-                seconds(span.length()),
-                seconds(mean),
-                span.named(paint)
+                format_seconds(span.duration()),
+                format_seconds(mean),
+                span.label(paint)
             );
         }
     }
 
     fn write_critical_path(&self, out: &mut String, paint: Paint) {
         let path = self.critical_path();
-        let inside: Duration = path.iter().map(|step| step.length()).sum();
+        let inside: Duration = path.iter().map(|step| step.duration()).sum();
         let heading = format!(
             "  critical path: {} of {} in {} steps",
-            seconds(inside),
-            seconds(self.whole),
+            format_seconds(inside),
+            format_seconds(self.total),
             path.len()
         );
         let _ = writeln!(out, "{}", paint.dim(&heading));
         let mut longest: Vec<usize> = (0..path.len()).collect();
-        longest.sort_by_key(|&i| std::cmp::Reverse(path[i].length()));
+        longest.sort_by_key(|&i| std::cmp::Reverse(path[i].duration()));
         longest.truncate(MAX_ROWS);
         longest.sort_unstable();
         for span in longest.iter().map(|&i| &path[i]) {
             let _ = writeln!(
                 out,
                 "  {:>7}  {}  {}",
-                seconds(span.length()),
+                format_seconds(span.duration()),
                 line(&span.host),
-                span.named(paint)
+                span.label(paint)
             );
         }
     }
 }
 
-fn by_host(spans: &[Span]) -> HashMap<&str, Vec<&Span>> {
+fn group_by_host(spans: &[Span]) -> HashMap<&str, Vec<&Span>> {
     let mut all: HashMap<&str, Vec<&Span>> = HashMap::new();
     spans.iter().for_each(|span| all.entry(&span.host).or_default().push(span));
     all
@@ -328,7 +328,7 @@ fn list_heading(what: &str, count: usize) -> String {
 }
 
 /// Formats a duration as `0.052s` if it is under a second, else as `1.39s`.
-fn seconds(time: Duration) -> String {
+fn format_seconds(time: Duration) -> String {
     let s = time.as_secs_f64();
     if s < 1.0 { format!("{s:.3}s") } else { format!("{s:.2}s") }
 }
@@ -356,8 +356,8 @@ mod tests {
     /// `a` reconnects during the last task.
     fn two_hosts() -> Profile {
         Profile {
-            whole: Duration::from_millis(1000),
-            reading: Duration::from_millis(50),
+            total: Duration::from_millis(1000),
+            load_time: Duration::from_millis(50),
             tasks: vec![
                 span("a", "first", 112, 160),
                 span("b", "first", 362, 460),

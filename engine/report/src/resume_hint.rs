@@ -8,9 +8,9 @@ use terminal::paint::Paint;
 
 /// Renders the `Not done:` section, with one line per group of hosts that have the same tasks and
 /// handlers left. Returns an empty string if nothing is left.
-pub fn render(undone: &[UnfinishedHost], paint: Paint) -> String {
+pub fn render(unfinished: &[UnfinishedHost], paint: Paint) -> String {
     let mut groups: IndexMap<String, Vec<&str>> = IndexMap::new();
-    for left in undone {
+    for left in unfinished {
         groups.entry(remaining_work(left)).or_default().push(&left.host);
     }
     let mut out = String::new();
@@ -29,8 +29,8 @@ pub fn render(undone: &[UnfinishedHost], paint: Paint) -> String {
 }
 
 /// Describes what a host has left to run: its first remaining task and its pending handlers.
-fn remaining_work(undone: &UnfinishedHost) -> String {
-    let UnfinishedHost { tasks, first, handlers, .. } = undone;
+fn remaining_work(unfinished: &UnfinishedHost) -> String {
+    let UnfinishedHost { tasks, first, handlers, .. } = unfinished;
     let tasks = match (tasks, first) {
         (_, None) => String::new(),
         (1, Some(first)) => format!("`{first}`"),
@@ -51,16 +51,17 @@ mod tests {
 
     #[test]
     fn hosts_with_the_same_left_stand_together() {
-        let undone = |host: &str, tasks, first: Option<&str>, handlers: &[&str]| UnfinishedHost {
-            host: host.into(),
-            tasks,
-            first: first.map(str::to_owned),
-            handlers: handlers.iter().map(ToString::to_string).collect(),
-        };
+        let unfinished =
+            |host: &str, tasks, first: Option<&str>, handlers: &[&str]| UnfinishedHost {
+                host: host.into(),
+                tasks,
+                first: first.map(str::to_owned),
+                handlers: handlers.iter().map(ToString::to_string).collect(),
+            };
         let all = [
-            undone("a", 3, Some("Start"), &["Reload"]),
-            undone("b", 3, Some("Start"), &["Reload"]),
-            undone("c", 1, Some("Look"), &[]),
+            unfinished("a", 3, Some("Start"), &["Reload"]),
+            unfinished("b", 3, Some("Start"), &["Reload"]),
+            unfinished("c", 1, Some("Look"), &[]),
         ];
         let text = render(&all, Paint { colour: false });
         assert_eq!(

@@ -25,7 +25,7 @@ impl Tree {
         let failed = |e: std::io::Error| {
             let error = Diagnostic::new(
                 Kind::System,
-                format!("cannot make the folder `{}`", folder.display()),
+                format!("cannot create the directory `{}`", folder.display()),
             );
             Box::new(error.note(e.to_string()))
         };
@@ -73,8 +73,8 @@ impl Observer for Tree {
 
 /// The `tree` callback for playbook runs.
 impl Listener for Tree {
-    fn hear(&self, event: &JobEvent, say: &mut dyn FnMut()) {
-        say();
+    fn hear(&self, event: &JobEvent, print_output: &mut dyn FnMut()) {
+        print_output();
         let host = event.data.get("host").and_then(Json::as_str).unwrap_or_default();
         if matches!(
             event.name.as_str(),

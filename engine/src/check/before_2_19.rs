@@ -18,7 +18,7 @@ const COLLECTION_FILTERS: &str = "combine dict2items difference first flatten in
 pub(super) struct ChangedMeanings {
     /// Variables whose template renders a string that looks like a list or dictionary, with the
     /// template's location.
-    spelled: BTreeMap<String, Place>,
+    collection_like_strings: BTreeMap<String, Place>,
     /// Variables whose template may produce no output.
     may_be_null: BTreeSet<String>,
     /// Results of `file` tasks that do not ask for a diff.
@@ -32,7 +32,7 @@ impl ChangedMeanings {
         for (name, node) in vars {
             let Some(template) = node.as_str().filter(|text| is_composed(text)) else { continue };
             if looks_like_collection(template) {
-                self.spelled.insert(name.clone(), node.place().clone());
+                self.collection_like_strings.insert(name.clone(), node.place().clone());
             } else if may_print_nothing(template) {
                 self.may_be_null.insert(name.clone());
             }
@@ -66,7 +66,9 @@ impl ChangedMeanings {
         let mut warnings = Vec::new();
         for node in &self.loops {
             let template = node.as_str().unwrap_or_default();
-            match lone_variable(template).filter(|name| self.spelled.contains_key(*name)) {
+            match lone_variable(template)
+                .filter(|name| self.collection_like_strings.contains_key(*name))
+            {
                 Some(name) => warnings.push(stays_string(&format!("`{name}`"), node.place())),
                 None if is_composed(template) && looks_like_collection(template) => {
                     warnings.push(stays_string("this", node.place()))
@@ -75,8 +77,8 @@ impl ChangedMeanings {
             }
         }
         for (text, place) in texts {
-            for (name, definition) in self.spelled.iter().filter(|(name, _)| {
-                uses(text, name).any(|(before, after)| needs_collection(before, after))
+            for (name, definition) in self.collection_like_strings.iter().filter(|(name, _)| {
+                variable_uses(text, name).any(|(before, after)| needs_collection(before, after))
             }) {
                 warnings.push(
                     stays_string(&format!("`{name}`"), place)
@@ -84,7 +86,7 @@ impl ChangedMeanings {
                 );
             }
             for name in self.may_be_null.iter().filter(|name| {
-                uses(text, name)
+                variable_uses(text, name)
                     .any(|(_, after)| matches!(next_filter(after), Some("length" | "count")))
             }) {
                 let warning =
@@ -133,7 +135,7 @@ fn may_print_nothing(template: &str) -> bool {
 }
 
 /// Returns the text before and after each use of the variable `name`.
-fn uses<'t>(text: &'t str, name: &'t str) -> impl Iterator<Item = (&'t str, &'t str)> {
+fn variable_uses<'t>(text: &'t str, name: &'t str) -> impl Iterator<Item = (&'t str, &'t str)> {
     let is_word = |c: char| c.is_alphanumeric() || c == '_';
     let around =
         text.match_indices(name).map(move |(at, _)| (&text[..at], &text[at + name.len()..]));

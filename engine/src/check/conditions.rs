@@ -19,7 +19,7 @@ pub(super) struct Conditions {
     kinds: BTreeMap<String, Option<Kind>>,
 }
 
-fn is_word(text: &str) -> bool {
+fn is_boolean_word(text: &str) -> bool {
     BOOLEAN_WORDS.contains(&text.to_lowercase().as_str())
 }
 
@@ -32,12 +32,12 @@ fn kind_of(value: &Node) -> Option<Kind> {
         // `{% if … %}True{% else %}False{% endif %}`
         Data::Str(text)
             if text.contains("{% else")
-                && super::before_2_19::between_statements(text).all(is_word) =>
+                && super::before_2_19::between_statements(text).all(is_boolean_word) =>
         {
             Some(Kind::Word)
         }
         Data::Str(text) if text.contains("{{") || text.contains("{%") => None,
-        Data::Str(text) if is_word(text) => Some(Kind::Word),
+        Data::Str(text) if is_boolean_word(text) => Some(Kind::Word),
         Data::Str(_) | Data::Exact(_) => Some(Kind::Text),
         Data::Null | Data::Bool(_) | Data::Vault(_) | Data::Unsafe(_) => None,
     }
@@ -50,32 +50,32 @@ impl Conditions {
     }
 
     /// Records the types of these variables' literal values, except for nulls.
-    pub(super) fn learn(&mut self, vars: &Vars) {
+    pub(super) fn record_types(&mut self, vars: &Vars) {
         // A null default does not indicate the type of the eventual value.
         vars.iter()
             .filter(|(_, value)| !value.is_null())
-            .for_each(|(name, value)| self.learn_one(name, kind_of(value)));
+            .for_each(|(name, value)| self.record_type(name, kind_of(value)));
     }
 
     /// Marks a variable's type as unknown because its value is set at run time.
-    pub(super) fn forget(&mut self, name: &str) {
-        self.learn_one(name, None);
+    pub(super) fn mark_type_unknown(&mut self, name: &str) {
+        self.record_type(name, None);
     }
 
     /// Records a variable's type. It becomes unknown (`None`) if two definitions disagree.
-    fn learn_one(&mut self, name: &str, kind: Option<Kind>) {
+    fn record_type(&mut self, name: &str, kind: Option<Kind>) {
         let known = self.kinds.entry(name.to_owned()).or_insert(kind);
         *known = known.filter(|known| Some(*known) == kind);
     }
 
     /// Records the types of host and group variables.
-    pub(super) fn learn_inventory(&mut self, inventory: &Inventory) {
+    pub(super) fn record_inventory_types(&mut self, inventory: &Inventory) {
         let hosts =
             inventory.hosts.values().flat_map(|host| host.vars.iter().chain(host.files.iter()));
         let groups =
             inventory.groups.values().flat_map(|group| group.vars.iter().chain(group.files.iter()));
         for (name, var) in hosts.chain(groups) {
-            self.learn_one(
+            self.record_type(
                 name,
                 if let inventory::Var::Source(node) = var { kind_of(node) } else { None },
             );
@@ -84,7 +84,7 @@ impl Conditions {
 
     /// Returns a finding, with a suggested fix, for each non-boolean condition that ansible-core
     /// rejects.
-    pub(super) fn refused(&self, templates: &Templates) -> Vec<Finding> {
+    pub(super) fn non_boolean_findings(&self, templates: &Templates) -> Vec<Finding> {
         let kind = |name: &str| self.kinds.get(name).copied().flatten();
         let found = self.conditions.iter().filter_map(|node| {
             let refused = templates.no_truth_value(node.as_str()?, &kind)?;

@@ -2,7 +2,7 @@
 //! first does not write. Both then change the file on every apply.
 
 use super::tasks::argument;
-use super::walk::{PlayScope, SearchPath, Walk, folders};
+use super::walk::{PlayScope, SearchPath, Walk, search_directories};
 use language::diagnostic::Diagnostic;
 use language::source::Source;
 use language::yaml::Node;
@@ -19,23 +19,30 @@ pub(super) struct WrittenFile {
 impl Walk<'_> {
     /// Records the file that a task writes, and warns if a later task adds to it. Conditional tasks
     /// are skipped because they may target different hosts.
-    pub(super) fn contest(&mut self, task: &Task, ground: &SearchPath, stage: &mut PlayScope) {
-        let word = |name: &str| argument(task, name).and_then(Node::as_str);
-        let says = |name: &str, usual: bool| {
+    pub(super) fn check_write_conflicts(
+        &mut self,
+        task: &Task,
+        search_path: &SearchPath,
+        play_scope: &mut PlayScope,
+    ) {
+        let string_argument = |name: &str| argument(task, name).and_then(Node::as_str);
+        let bool_argument = |name: &str, default: bool| {
             argument(task, name)
-                .map_or(usual, |node| bool::from_value(&node.raw()).unwrap_or(usual))
+                .map_or(default, |node| bool::from_value(&node.raw()).unwrap_or(default))
         };
         let module = short_name(&task.action.module);
-        if ground.conditional
+        if search_path.conditional
             || task.looped.is_some()
             || task.keywords.other("delegate_to").is_some()
         {
             return;
         }
         match module {
-            "copy" | "template" if says("force", true) => {
-                let (Some(path), Some(text)) = (word("dest"), written(task, module, ground, stage))
-                else {
+            "copy" | "template" if bool_argument("force", true) => {
+                let (Some(path), Some(text)) = (
+                    string_argument("dest"),
+                    written_content(task, module, search_path, play_scope),
+                ) else {
                     return;
                 };
                 let task = format!(
@@ -43,22 +50,23 @@ impl Walk<'_> {
                     task.place.source.path().display(),
                     task.place.line
                 );
-                stage.written.retain(|other| other.path != path);
-                stage.written.push(WrittenFile { path: path.to_owned(), text, task });
+                play_scope.written_files.retain(|other| other.path != path);
+                play_scope.written_files.push(WrittenFile { path: path.to_owned(), text, task });
             }
-            "lineinfile" | "blockinfile" if word("state") != Some("absent") => {
-                let Some((path, added)) =
-                    word("path").or(word("dest")).zip(word("line").or(word("block")))
+            "lineinfile" | "blockinfile" if string_argument("state") != Some("absent") => {
+                let Some((path, added)) = string_argument("path")
+                    .or(string_argument("dest"))
+                    .zip(string_argument("line").or(string_argument("block")))
                 else {
                     return;
                 };
-                let Some(written) = stage.written.iter().find(|written| {
+                let Some(written) = play_scope.written_files.iter().find(|written| {
                     written.path == path && !written.text.contains(added.trim_end())
                 }) else {
                     return;
                 };
                 let warning = Diagnostic::input(format!(
-                    "this and {} undo each other: {path} changes at every apply",
+                    "this task and {} undo each other: {path} changes on every apply",
                     written.task
                 ));
                 let hint = "write the whole file in one task: move the text that this task adds into that task's content";
@@ -70,13 +78,18 @@ impl Walk<'_> {
 }
 
 /// Returns the content that a task writes, if it is available before the run.
-fn written(task: &Task, module: &str, ground: &SearchPath, stage: &PlayScope) -> Option<String> {
+fn written_content(
+    task: &Task,
+    module: &str,
+    search_path: &SearchPath,
+    play_scope: &PlayScope,
+) -> Option<String> {
     if let Some(text) = argument(task, "content") {
         return text.as_str().map(str::to_owned);
     }
     let name = argument(task, "src")?.as_str()?;
     let kind = if module == "copy" { "files" } else { "templates" };
-    let path = folders(ground, stage, kind)
+    let path = search_directories(search_path, play_scope, kind)
         .into_iter()
         .map(|folder| folder.join(name))
         .find(|path| path.is_file())?;

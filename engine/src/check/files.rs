@@ -3,7 +3,7 @@
 
 use super::known_values::{absolute, loop_variable, strings};
 use super::tasks::argument;
-use super::walk::{PlayScope, SearchPath, Walk, folders, missing};
+use super::walk::{PlayScope, SearchPath, Walk, missing_file_error, search_directories};
 use language::diagnostic::Diagnostic;
 use language::yaml::{Data, Node};
 use playbook::{Keywords, Task, short_name};
@@ -33,14 +33,14 @@ impl Walk<'_> {
     pub(super) fn find_files(
         &mut self,
         used: &FileUse<'_>,
-        ground: &SearchPath,
-        stage: &PlayScope,
+        search_path: &SearchPath,
+        play_scope: &PlayScope,
     ) -> Option<Vec<PathBuf>> {
-        let resolved = self.resolve(used.written, used.task, ground, stage);
+        let resolved = self.resolve(used.written, used.task, search_path, play_scope);
         let found = resolved
             .names
             .iter()
-            .filter_map(|name| self.find_file(name.trim(), used, ground, stage))
+            .filter_map(|name| self.find_file(name.trim(), used, search_path, play_scope))
             .collect();
         resolved.is_complete.then_some(found)
     }
@@ -49,25 +49,25 @@ impl Walk<'_> {
         &mut self,
         name: &str,
         used: &FileUse<'_>,
-        ground: &SearchPath,
-        stage: &PlayScope,
+        search_path: &SearchPath,
+        play_scope: &PlayScope,
     ) -> Option<PathBuf> {
         if name.is_empty() || name.contains("://") {
             return None;
         }
-        let dirs = folders(ground, stage, used.kind);
+        let dirs = search_directories(search_path, play_scope, used.kind);
         let found = dirs.iter().map(|dir| dir.join(name)).find(|path| path.exists());
         if found.is_none()
-            && is_in_project(name, ground, stage)
-            && !self.may_be_created(name, stage)
+            && is_in_project(name, search_path, play_scope)
+            && !self.may_be_created(name, play_scope)
         {
             let shown = Node::new(used.written.place().clone(), Data::Str(name.into()));
             self.report_missing(
-                missing(used.what, &shown, &dirs),
+                missing_file_error(used.what, &shown, &dirs),
                 used.written,
                 used.task,
-                ground,
-                stage,
+                search_path,
+                play_scope,
             );
         }
         found
@@ -79,11 +79,11 @@ impl Walk<'_> {
         problem: Diagnostic,
         written: &Node,
         task: Option<&Task>,
-        ground: &SearchPath,
-        stage: &PlayScope,
+        search_path: &SearchPath,
+        play_scope: &PlayScope,
     ) {
         let mut read = self.variables_read(written, false);
-        read.extend(self.definitions_used_by(written, ground, stage).into_keys());
+        read.extend(self.definitions_used_by(written, search_path, play_scope).into_keys());
         let is_condition_on_name = |condition: &Node| {
             let tests_file = strings(condition)
                 .iter()
@@ -94,15 +94,15 @@ impl Walk<'_> {
                 || !variables.is_disjoint(&read)
                 || task.is_some_and(|task| variables.contains(loop_variable(task)))
         };
-        if ground.tolerates_failure
+        if search_path.tolerates_failure
             || task.is_some_and(|task| task.failed_when.is_some())
-            || ground.conditions.iter().any(is_condition_on_name)
+            || search_path.conditions.iter().any(is_condition_on_name)
         {
             return;
         }
-        if ground.conditional {
+        if search_path.conditional {
             self.warning(problem.note("it is needed only under a condition"));
-        } else if stage.lone {
+        } else if play_scope.is_standalone_role {
             self.warning(problem.note("unless the playbook that uses this role provides it"));
         } else if self.has_unknown_effects {
             self.warning(problem.note("unless an earlier task creates it or changes its name"));
@@ -113,15 +113,20 @@ impl Walk<'_> {
 
     /// Checks the files that a task reads through lookups, including lookups in the known variables
     /// that it uses.
-    pub(super) fn lookups(&mut self, task: &Task, ground: &SearchPath, stage: &PlayScope) {
+    pub(super) fn check_lookups(
+        &mut self,
+        task: &Task,
+        search_path: &SearchPath,
+        play_scope: &PlayScope,
+    ) {
         if let Some(looped) = &task.looped
             && let Some(kind) = looped.lookup.as_deref().and_then(lookup_directory)
         {
             for written in looped.items.as_list().unwrap_or(std::slice::from_ref(&looped.items)) {
                 self.find_files(
                     &FileUse { what: "file", kind, written, task: None },
-                    ground,
-                    stage,
+                    search_path,
+                    play_scope,
                 );
             }
         }
@@ -137,7 +142,7 @@ impl Walk<'_> {
                 .into_iter()
                 .filter(|text| text.as_str().is_some_and(is_unconditional))
             {
-                let definitions = self.definitions_used_by(text, ground, stage);
+                let definitions = self.definitions_used_by(text, search_path, play_scope);
                 for definition in
                     self.variables_read(text, false).iter().filter_map(|name| definitions.get(name))
                 {
@@ -154,8 +159,8 @@ impl Walk<'_> {
                     );
                     self.find_files(
                         &FileUse { what: "file", kind, written: &written, task: Some(task) },
-                        ground,
-                        stage,
+                        search_path,
+                        play_scope,
                     );
                 }
             }
@@ -163,9 +168,14 @@ impl Walk<'_> {
     }
 
     /// Records which controller files a task may create for later tasks, in any play.
-    pub(super) fn note_outputs(&mut self, task: &Task, ground: &SearchPath, stage: &PlayScope) {
+    pub(super) fn record_controller_outputs(
+        &mut self,
+        task: &Task,
+        search_path: &SearchPath,
+        play_scope: &PlayScope,
+    ) {
         let module = short_name(&task.action.module);
-        if !(ground.is_on_controller
+        if !(search_path.is_on_controller
             || task.action.local
             || matches!(module, "fetch" | "synchronize"))
         {
@@ -174,15 +184,19 @@ impl Walk<'_> {
         self.has_unknown_effects |= modules::registry::traits(module).writes_unnamed_files
             || matches!(module, "raw" | "fetch");
         for node in OUTPUT_ARGUMENTS.iter().filter_map(|name| argument(task, name)) {
-            let resolved = self.resolve(node, Some(task), ground, stage);
+            let resolved = self.resolve(node, Some(task), search_path, play_scope);
             self.has_unknown_effects |= !resolved.is_complete;
             self.controller_outputs.extend(resolved.names);
         }
     }
 
-    fn may_be_created(&self, name: &str, stage: &PlayScope) -> bool {
+    fn may_be_created(&self, name: &str, play_scope: &PlayScope) -> bool {
         let file_name = name.rsplit('/').find(|part| !part.is_empty()).unwrap_or(name);
-        stage.mentioned.iter().chain(&self.controller_outputs).any(|text| text.contains(file_name))
+        play_scope
+            .earlier_arguments
+            .iter()
+            .chain(&self.controller_outputs)
+            .any(|text| text.contains(file_name))
     }
 }
 
@@ -199,9 +213,9 @@ pub(super) fn runs_on_controller(keywords: &Keywords, hosts: Option<&Node>) -> b
 }
 
 /// Files outside the project may exist only on the machine that runs the playbook.
-fn is_in_project(name: &str, ground: &SearchPath, stage: &PlayScope) -> bool {
+fn is_in_project(name: &str, search_path: &SearchPath, play_scope: &PlayScope) -> bool {
     let path = Path::new(name);
-    let mut roots = ground.role.iter().map(|role| &role.path).chain([&stage.dir]);
+    let mut roots = search_path.role.iter().map(|role| &role.path).chain([&play_scope.dir]);
     !name.starts_with('~')
         && (path.is_relative() || roots.any(|root| path.starts_with(absolute(root))))
 }

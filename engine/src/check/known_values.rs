@@ -60,8 +60,8 @@ impl Walk<'_> {
         &self,
         node: &Node,
         task: Option<&Task>,
-        ground: &SearchPath,
-        stage: &PlayScope,
+        search_path: &SearchPath,
+        play_scope: &PlayScope,
     ) -> Resolved {
         if !has_template(node) {
             return Resolved {
@@ -72,9 +72,10 @@ impl Walk<'_> {
         if !self.is_pure(node) {
             return Resolved::default();
         }
-        let known = self.known_values(node, ground, stage);
-        let items = task
-            .and_then(|task| Some((loop_variable(task), self.loop_items(task, ground, stage)?)));
+        let known = self.known_values(node, search_path, play_scope);
+        let items = task.and_then(|task| {
+            Some((loop_variable(task), self.loop_items(task, search_path, play_scope)?))
+        });
         let scopes = match items {
             None => vec![known],
             Some((variable, items)) => {
@@ -101,11 +102,12 @@ impl Walk<'_> {
     fn loop_items(
         &self,
         task: &Task,
-        ground: &SearchPath,
-        stage: &PlayScope,
+        search_path: &SearchPath,
+        play_scope: &PlayScope,
     ) -> Option<Vec<Value>> {
         let looped = task.looped.as_ref().filter(|looped| self.is_pure(&looped.items))?;
-        let value = self.render(&looped.items, self.known_values(&looped.items, ground, stage))?;
+        let value =
+            self.render(&looped.items, self.known_values(&looped.items, search_path, play_scope))?;
         let items: Vec<Value> = match looped.lookup.as_deref() {
             None | Some("list") => value.as_list()?.to_vec(),
             Some("items") => value
@@ -131,8 +133,13 @@ impl Walk<'_> {
         self.templates.value(node, &scope).ok().filter(|value| !value.has_secret())
     }
 
-    fn known_values(&self, node: &Node, ground: &SearchPath, stage: &PlayScope) -> KnownValues {
-        let definitions = self.definitions_used_by(node, ground, stage);
+    fn known_values(
+        &self,
+        node: &Node,
+        search_path: &SearchPath,
+        play_scope: &PlayScope,
+    ) -> KnownValues {
+        let definitions = self.definitions_used_by(node, search_path, play_scope);
         // Other variables are unknown rather than undefined, so that `default` does not replace
         // them.
         let read =
@@ -146,10 +153,11 @@ impl Walk<'_> {
                 .filter(|(_, node)| self.is_pure(node))
                 .map(|(name, node)| (name, Binding::Source(node))),
         );
-        if !stage.lone {
-            known = known.with("playbook_dir", absolute(&stage.dir).display().to_string().into());
+        if !play_scope.is_standalone_role {
+            known =
+                known.with("playbook_dir", absolute(&play_scope.dir).display().to_string().into());
         }
-        match &ground.role {
+        match &search_path.role {
             Some(role) => {
                 known.with("role_path", absolute(&role.path).display().to_string().into())
             }
@@ -161,14 +169,15 @@ impl Walk<'_> {
     pub(super) fn definitions_used_by(
         &self,
         node: &Node,
-        ground: &SearchPath,
-        stage: &PlayScope,
+        search_path: &SearchPath,
+        play_scope: &PlayScope,
     ) -> BTreeMap<String, Node> {
         let (mut found, mut pending) = (BTreeMap::new(), vec![node.clone()]);
         while let Some(node) = pending.pop() {
             for name in self.variables_read(&node, false) {
-                if let Some(definition) =
-                    self.definition(&name, ground, stage).filter(|_| !found.contains_key(&name))
+                if let Some(definition) = self
+                    .definition(&name, search_path, play_scope)
+                    .filter(|_| !found.contains_key(&name))
                 {
                     found.insert(name, definition.clone());
                     pending.push(definition.clone());
@@ -182,18 +191,18 @@ impl Walk<'_> {
     fn definition<'n>(
         &self,
         name: &str,
-        ground: &'n SearchPath,
-        stage: &'n PlayScope,
+        search_path: &'n SearchPath,
+        play_scope: &'n PlayScope,
     ) -> Option<&'n Node> {
         if self.set_at_run_time.contains(name) {
             return None;
         }
-        let mut inner = ground
+        let mut inner = search_path
             .variables
             .iter()
             .filter_map(|vars| vars.iter().rev().find(|(known, _)| known == name));
         match (inner.next(), inner.next()) {
-            (None, _) => stage.variables.get(name),
+            (None, _) => play_scope.variables.get(name),
             (Some((_, node)), None) => Some(node),
             // Parameters of an outer include override inner `vars`, but outer `vars` do not.
             (Some(_), Some(_)) => None,

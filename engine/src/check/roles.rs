@@ -2,7 +2,9 @@
 
 use super::known_values::Resolved;
 use super::tasks::argument;
-use super::walk::{PlayScope, SearchPath, Walk, files_below, folder, with_folders};
+use super::walk::{
+    PlayScope, SearchPath, Walk, files_below, parent_directory, substitute_known_directories,
+};
 use language::diagnostic::{Diagnostic, Result};
 use language::source::Place;
 use language::yaml::{Data, Node};
@@ -20,39 +22,40 @@ struct RoleFiles<'n> {
 
 impl Walk<'_> {
     /// Checks a standalone role directory as if a play used it.
-    pub(super) fn standalone_role(&mut self, path: &Path) {
-        let whole = std::path::absolute(path).unwrap_or_else(|_| path.to_path_buf());
-        let around = folder(&whole);
+    pub(super) fn check_standalone_role(&mut self, path: &Path) {
+        let absolute_path = std::path::absolute(path).unwrap_or_else(|_| path.to_path_buf());
+        let parent = parent_directory(&absolute_path);
         // Playbooks are usually next to the `roles` directory.
-        let dir = if around.ends_with("roles") { folder(&around) } else { around.clone() };
+        let dir =
+            if parent.ends_with("roles") { parent_directory(&parent) } else { parent.clone() };
         language::plugins::near(&dir);
-        let mut stage = PlayScope { dir, lone: true, ..PlayScope::default() };
-        match self.loader.role(&whole.to_string_lossy(), &around, None) {
+        let mut play_scope = PlayScope { dir, is_standalone_role: true, ..PlayScope::default() };
+        match self.loader.role(&absolute_path.to_string_lossy(), &parent, None) {
             Ok(role) => {
                 let entries: Vec<_> = files_below(&role.path.join("tasks"))
                     .into_iter()
                     .filter(|file| self.may_hold_tasks(file))
                     .collect();
-                self.role(
+                self.check_role(
                     &role,
                     &RoleFiles { tasks: "main", handlers: "main" },
                     &SearchPath::default(),
-                    &mut stage,
+                    &mut play_scope,
                 );
-                let mut ground = SearchPath {
+                let mut search_path = SearchPath {
                     role: Some(role.clone()),
                     collections: role.collections.clone(),
                     ..SearchPath::default()
                 };
                 // Other files may be used with `tasks_from`.
                 for file in entries {
-                    ground.dirs = vec![folder(&file)];
-                    self.task_file(&file, &ground, &mut stage);
+                    search_path.dirs = vec![parent_directory(&file)];
+                    self.check_task_file(&file, &search_path, &mut play_scope);
                 }
             }
             Err(error) => self.error(*error),
         }
-        self.check_notified(stage);
+        self.check_notified(play_scope);
     }
 
     /// Returns true if a file may contain tasks. Unreadable files are included so that loading them
@@ -64,24 +67,41 @@ impl Walk<'_> {
     }
 
     /// Checks a role that a play lists or another role depends on, with its keywords and arguments.
-    pub(super) fn role_use(&mut self, used: &RoleUse, ground: &SearchPath, stage: &mut PlayScope) {
-        let ground = &ground.within(&used.keywords).with_variables(&used.params);
-        self.names.conditional = ground.conditional;
-        self.keywords(&used.keywords);
-        self.vars(&used.params);
+    pub(super) fn check_role_use(
+        &mut self,
+        used: &RoleUse,
+        search_path: &SearchPath,
+        play_scope: &mut PlayScope,
+    ) {
+        let search_path = &search_path.within(&used.keywords).with_variables(&used.params);
+        self.names.conditional = search_path.conditional;
+        self.check_keywords(&used.keywords);
+        self.check_variables(&used.params);
         self.names.read_variables(&used.params, self.templates);
-        let Some(role) = self.load_roles(&used.name, None, ground, stage).pop() else { return };
-        self.role(&role, &RoleFiles { tasks: "main", handlers: "main" }, ground, stage);
+        let Some(role) = self.load_roles(&used.name, None, search_path, play_scope).pop() else {
+            return;
+        };
+        self.check_role(
+            &role,
+            &RoleFiles { tasks: "main", handlers: "main" },
+            search_path,
+            play_scope,
+        );
         let given: Vec<&(String, Node)> = used.keywords.vars.iter().chain(&used.params).collect();
         self.check_argument_specs(&role, "main", &given, used.name.place());
     }
 
     /// Checks the role of an `import_role` or `include_role` task, and its variables against the
     /// role's argument specs.
-    pub(super) fn role_call(&mut self, task: &Task, ground: &SearchPath, stage: &mut PlayScope) {
+    pub(super) fn check_role_call(
+        &mut self,
+        task: &Task,
+        search_path: &SearchPath,
+        play_scope: &mut PlayScope,
+    ) {
         let Some(name) = argument(task, "name").or_else(|| argument(task, "role")) else { return };
-        for role in self.load_roles(name, Some(task), ground, stage) {
-            self.check_called_role(&role, name, task, ground, stage);
+        for role in self.load_roles(name, Some(task), search_path, play_scope) {
+            self.check_called_role(&role, name, task, search_path, play_scope);
         }
     }
 
@@ -90,21 +110,21 @@ impl Walk<'_> {
         role: &Arc<Role>,
         name: &Node,
         task: &Task,
-        ground: &SearchPath,
-        stage: &mut PlayScope,
+        search_path: &SearchPath,
+        play_scope: &mut PlayScope,
     ) {
         let argument = |name: &str| argument(task, name);
         let from = |name: &str| {
             argument(name).map_or_else(
                 || Some("main".into()),
-                |node| self.resolve(node, None, ground, stage).names.pop(),
+                |node| self.resolve(node, None, search_path, play_scope).names.pop(),
             )
         };
         let (Some(tasks), Some(handlers)) = (from("tasks_from"), from("handlers_from")) else {
-            stage.open = true;
+            play_scope.has_dynamic_handlers = true;
             return;
         };
-        let (tasks, handlers) = (stem(&tasks), stem(&handlers));
+        let (tasks, handlers) = (strip_extension(&tasks), strip_extension(&handlers));
         // These replace the role's `vars/main`.
         self.set_at_run_time.extend(
             role.vars
@@ -112,13 +132,13 @@ impl Walk<'_> {
                 .filter(|_| argument("vars_from").is_some())
                 .map(|(name, _)| name.clone()),
         );
-        self.role(role, &RoleFiles { tasks, handlers }, ground, stage);
+        self.check_role(role, &RoleFiles { tasks, handlers }, search_path, play_scope);
         for kind in ["vars", "defaults"] {
             let from = argument(&format!("{kind}_from"))
                 .and_then(Node::as_str)
                 .filter(|text| !text.contains("{{"));
             match from.map(|from| role.variables(kind, from)) {
-                Some(Ok(vars)) => self.vars(&vars),
+                Some(Ok(vars)) => self.check_variables(&vars),
                 Some(Err(error)) => self.error(error.at(&task.place)),
                 None => {}
             }
@@ -133,89 +153,93 @@ impl Walk<'_> {
         &mut self,
         name: &Node,
         task: Option<&Task>,
-        ground: &SearchPath,
-        stage: &mut PlayScope,
+        search_path: &SearchPath,
+        play_scope: &mut PlayScope,
     ) -> Vec<Arc<Role>> {
-        let text = with_folders(name.as_str().unwrap_or_default(), ground, stage);
+        let text = substitute_known_directories(
+            name.as_str().unwrap_or_default(),
+            search_path,
+            play_scope,
+        );
         let is_template = text.contains("{{");
         let resolved = if is_template {
-            self.resolve(name, task, ground, stage)
+            self.resolve(name, task, search_path, play_scope)
         } else {
             Resolved { names: vec![text], is_complete: true }
         };
         if !resolved.is_complete {
             self.warn_not_checked("role", name);
         }
-        let near = ground.role.as_ref().map(|role| folder(&role.path));
+        let near = search_path.role.as_ref().map(|role| parent_directory(&role.path));
         let mut roles = Vec::new();
         for text in &resolved.names {
-            match self.loader.role(text, &stage.dir, near.as_deref()) {
+            match self.loader.role(text, &play_scope.dir, near.as_deref()) {
                 Ok(role) => roles.push(role),
                 Err(error) if is_template => {
-                    self.report_missing(error.at(name.place()), name, task, ground, stage)
+                    self.report_missing(error.at(name.place()), name, task, search_path, play_scope)
                 }
                 Err(error) => self.error(error.at(name.place())),
             }
         }
         if !resolved.is_complete || roles.len() < resolved.names.len() {
             // The roles that were not loaded may define any variable or handler.
-            (stage.open, self.names.open) = (true, true);
+            (play_scope.has_dynamic_handlers, self.names.has_dynamic_names) = (true, true);
         }
         roles
     }
 
     /// Checks a role's variables and dependencies once per play, and the handler and task files
     /// named by `entry`.
-    fn role(
+    fn check_role(
         &mut self,
         role: &Arc<Role>,
         entry: &RoleFiles<'_>,
         outer: &SearchPath,
-        stage: &mut PlayScope,
+        play_scope: &mut PlayScope,
     ) {
-        let first = stage.read.insert(role.path.clone());
-        let mut ground = SearchPath {
+        let first = play_scope.visited.insert(role.path.clone());
+        let mut search_path = SearchPath {
             dirs: vec![role.path.join("tasks")],
             role: Some(role.clone()),
             collections: role.collections.clone(),
             ..outer.clone().with_variables(&role.vars)
         };
-        ground.outer_roles.extend(outer.role.iter().map(|role| role.path.clone()));
+        search_path.outer_roles.extend(outer.role.iter().map(|role| role.path.clone()));
         // A role's variables may be visible in the rest of the play.
-        stage.variables.retain(|name, _| role.vars.get(name).is_none());
+        play_scope.variables.retain(|name, _| role.vars.get(name).is_none());
         if first {
-            self.vars(&role.defaults);
-            self.vars(&role.vars);
+            self.check_variables(&role.defaults);
+            self.check_variables(&role.vars);
             // Files for other platforms define variables too.
             for file in files_below(&role.path.join("vars")) {
-                self.variable_file(&file);
+                self.read_variable_file(&file);
                 if !file
                     .strip_prefix(role.path.join("vars"))
                     .is_ok_and(|inner| inner.with_extension("").starts_with("main"))
                 {
-                    self.set_at_run_time.extend(self.names_in(&file));
+                    self.set_at_run_time.extend(self.variable_names_in(&file));
                 }
             }
-            self.declare(role);
+            self.declare_arguments(role);
             for used in &role.dependencies {
-                self.role_use(used, &ground, stage);
+                self.check_role_use(used, &search_path, play_scope);
             }
         }
         match role.file("handlers", entry.handlers) {
-            Ok(Some(file)) if stage.read.insert(file.clone()) => {
+            Ok(Some(file)) if play_scope.visited.insert(file.clone()) => {
                 let (items, problems) = self.loader.survey_tasks(&file);
                 problems.into_iter().for_each(|problem| self.error(problem));
-                self.handlers(
+                self.check_handlers(
                     &items,
-                    &SearchPath { dirs: vec![folder(&file)], ..ground.clone() },
-                    stage,
+                    &SearchPath { dirs: vec![parent_directory(&file)], ..search_path.clone() },
+                    play_scope,
                 );
             }
             Ok(_) => {}
             Err(error) => self.error(*error),
         }
         match role.file("tasks", entry.tasks) {
-            Ok(Some(file)) => self.task_file(&file, &ground, stage),
+            Ok(Some(file)) => self.check_task_file(&file, &search_path, play_scope),
             Ok(None) => {}
             Err(error) => self.error(*error),
         }
@@ -223,7 +247,7 @@ impl Walk<'_> {
 
     /// Declares the options in a role's argument specs as caller-supplied variables, so that they
     /// are not reported as undefined.
-    fn declare(&mut self, role: &Role) {
+    fn declare_arguments(&mut self, role: &Role) {
         for (_, spec) in role.argument_specs.iter().filter_map(Node::as_map).flatten() {
             if let Some(options) = spec.get("options") {
                 let names =
@@ -252,7 +276,7 @@ impl Walk<'_> {
         for (key, option) in options.as_map().into_iter().flatten() {
             let Some(name) = key.as_str() else { continue };
             if let Some((_, value)) = given.iter().find(|(given, _)| given == name) {
-                if let Err(error) = fits(name, value, option) {
+                if let Err(error) = validate_option(name, value, option) {
                     let error = error.at(value.place());
                     self.error(
                         error.note(format!(
@@ -279,7 +303,7 @@ fn is_required(option: &Node) -> bool {
 }
 
 /// Validates a value against an option's type and choices.
-fn fits(name: &str, value: &Node, option: &Node) -> Result<()> {
+fn validate_option(name: &str, value: &Node, option: &Node) -> Result<()> {
     let refuse = |what: String| Err(Box::new(Diagnostic::input(what)));
     if has_template(value) || matches!(value.data(), Data::Unsafe(_) | Data::Vault(_)) {
         return Ok(());
@@ -317,16 +341,16 @@ fn fits(name: &str, value: &Node, option: &Node) -> Result<()> {
         .map(|value| value.raw().to_string())
         .find(|value| !known.is_empty() && !known.contains(value))
     {
-        Some(wrong) => {
+        Some(invalid) => {
             let shown: Vec<String> =
                 choices.iter().map(|choice| choice.raw().to_string()).collect();
-            refuse(format!("`{name}` must be one of {}, not `{wrong}`", shown.join(", ")))
+            refuse(format!("`{name}` must be one of {}, not `{invalid}`", shown.join(", ")))
         }
         None => Ok(()),
     }
 }
 
 /// Strips the YAML or JSON extension from a file name.
-fn stem(name: &str) -> &str {
+fn strip_extension(name: &str) -> &str {
     [".yml", ".yaml", ".json"].iter().find_map(|ending| name.strip_suffix(ending)).unwrap_or(name)
 }

@@ -3,7 +3,10 @@
 
 use super::files::FileUse;
 use super::known_values::loop_variable;
-use super::walk::{PlayScope, SearchPath, Walk, folder, folders, missing, with_folders};
+use super::walk::{
+    PlayScope, SearchPath, Walk, missing_file_error, parent_directory, search_directories,
+    substitute_known_directories,
+};
 use language::diagnostic::Diagnostic;
 use language::source::{Place, Source};
 use language::yaml::Node;
@@ -15,35 +18,49 @@ use std::sync::Arc;
 
 impl Walk<'_> {
     /// Checks a task file, once per play.
-    pub(super) fn task_file(&mut self, path: &Path, ground: &SearchPath, stage: &mut PlayScope) {
-        if !stage.read.insert(path.to_path_buf()) {
+    pub(super) fn check_task_file(
+        &mut self,
+        path: &Path,
+        search_path: &SearchPath,
+        play_scope: &mut PlayScope,
+    ) {
+        if !play_scope.visited.insert(path.to_path_buf()) {
             return;
         }
         let (items, problems) = self.loader.survey_tasks(path);
         problems.into_iter().for_each(|problem| self.error(problem));
-        let mut ground = ground.clone();
-        ground.dirs.push(folder(path));
-        self.items(&items, &ground, stage);
+        let mut search_path = search_path.clone();
+        search_path.dirs.push(parent_directory(path));
+        self.check_items(&items, &search_path, play_scope);
     }
 
     /// Checks a list of tasks and blocks, recursively.
-    pub(super) fn items(&mut self, items: &[Item], ground: &SearchPath, stage: &mut PlayScope) {
+    pub(super) fn check_items(
+        &mut self,
+        items: &[Item],
+        search_path: &SearchPath,
+        play_scope: &mut PlayScope,
+    ) {
         for item in items {
             match item {
-                Item::Task(task) => self.task(task, ground, stage),
+                Item::Task(task) => self.check_task(task, search_path, play_scope),
                 Item::Block(block) => {
-                    let ground = &ground.within(&block.keywords);
-                    self.names.conditional = ground.conditional;
-                    self.keywords(&block.keywords);
-                    block.notify.iter().for_each(|node| self.notify(node, stage));
-                    let tolerates_failure = ground.tolerates_failure || !block.rescue.is_empty();
-                    self.items(
+                    let search_path = &search_path.within(&block.keywords);
+                    self.names.conditional = search_path.conditional;
+                    self.check_keywords(&block.keywords);
+                    block
+                        .notify
+                        .iter()
+                        .for_each(|node| self.record_notifications(node, play_scope));
+                    let tolerates_failure =
+                        search_path.tolerates_failure || !block.rescue.is_empty();
+                    self.check_items(
                         &block.body,
-                        &SearchPath { tolerates_failure, ..ground.clone() },
-                        stage,
+                        &SearchPath { tolerates_failure, ..search_path.clone() },
+                        play_scope,
                     );
                     for items in [&block.rescue, &block.always] {
-                        self.items(items, ground, stage);
+                        self.check_items(items, search_path, play_scope);
                     }
                 }
             }
@@ -52,15 +69,20 @@ impl Walk<'_> {
 
     /// Checks one task: its module and arguments, its variables and notifications, and the files
     /// and roles that it refers to.
-    fn task(&mut self, task: &Arc<Task>, ground: &SearchPath, stage: &mut PlayScope) {
-        let ground = &ground.within(&task.keywords);
-        let collections = library::searched_collections(ground.collections.as_ref());
+    fn check_task(
+        &mut self,
+        task: &Arc<Task>,
+        search_path: &SearchPath,
+        play_scope: &mut PlayScope,
+    ) {
+        let search_path = &search_path.within(&task.keywords);
+        let collections = library::searched_collections(search_path.collections.as_ref());
         let task = &library::meant_among(task, &collections);
         self.tasks.insert((task.path.clone(), task.place.line));
         let module = &task.action.module;
         self.adds_hosts |= matches!(short_name(module), "add_host" | "group_by");
         if module.contains("{{") {
-            self.names.open = true;
+            self.names.has_dynamic_names = true;
         } else if known_module(module) {
             let defaults = may_have_defaults(
                 task,
@@ -75,36 +97,36 @@ impl Walk<'_> {
                 .for_each(|problem| self.warning(problem));
         } else {
             // An unknown module may set any variable.
-            self.names.open = true;
+            self.names.has_dynamic_names = true;
             if !library::has_among(module, &task.path, &collections) {
                 self.warning(unknown_module(module, &task.action.place));
             }
         }
-        self.names.conditional = ground.conditional;
-        self.keywords(&task.keywords);
+        self.names.conditional = search_path.conditional;
+        self.check_keywords(&task.keywords);
         self.changed_meanings.add_task(task);
-        self.read(task);
-        task.notify.iter().for_each(|node| self.notify(node, stage));
-        self.contest(task, ground, stage);
+        self.record_uses(task);
+        task.notify.iter().for_each(|node| self.record_notifications(node, play_scope));
+        self.check_write_conflicts(task, search_path, play_scope);
         if task.looped.is_some() {
             self.set_at_run_time.insert(loop_variable(task).to_owned());
         }
-        self.lookups(task, ground, stage);
-        self.define(task);
-        self.check_referenced_files(task, ground, stage);
-        self.note_outputs(task, ground, stage);
+        self.check_lookups(task, search_path, play_scope);
+        self.record_definitions(task);
+        self.check_referenced_files(task, search_path, play_scope);
+        self.record_controller_outputs(task, search_path, play_scope);
         let others =
             task.action.args.iter().filter(|(name, _)| name != "src").map(|(_, node)| node);
-        stage
-            .mentioned
+        play_scope
+            .earlier_arguments
             .extend(others.chain(&task.action.free_form).map(|node| node.raw().to_string()));
     }
 
     /// Records the variables that a task sets.
-    fn define(&mut self, task: &Task) {
+    fn record_definitions(&mut self, task: &Task) {
         for name in task.registered_names() {
             self.names.define(name);
-            self.set_by_run(name);
+            self.mark_set_at_run_time(name);
         }
         if task.reads_own_results {
             self.names.define("_task");
@@ -123,7 +145,7 @@ impl Walk<'_> {
             "set_fact" | "add_host" => {
                 for (name, _) in &task.action.args {
                     self.names.define(name);
-                    self.set_by_run(name);
+                    self.mark_set_at_run_time(name);
                 }
             }
             "set_stats" => {
@@ -141,17 +163,17 @@ impl Walk<'_> {
             && (!task.action.templates.is_empty()
                 || task.action.args.iter().any(|(name, _)| name.contains("{{")))
         {
-            (self.names.open, self.has_unknown_effects) = (true, true);
+            (self.names.has_dynamic_names, self.has_unknown_effects) = (true, true);
         }
     }
 
     /// Records the variables that a task uses.
-    fn read(&mut self, task: &Task) {
+    fn record_uses(&mut self, task: &Task) {
         let templates = self.templates;
         let asserts = short_name(&task.action.module) == "assert";
         for (name, node) in &task.action.args {
             match asserts && name == "that" {
-                true => self.condition(node),
+                true => self.check_condition(node),
                 false => self.names.read_node(node, templates),
             }
         }
@@ -167,17 +189,17 @@ impl Walk<'_> {
             self.names.read_node(&looped.items, templates);
         }
         for node in [&task.until, &task.changed_when, &task.failed_when].into_iter().flatten() {
-            self.condition(node);
+            self.check_condition(node);
         }
     }
 
     /// Records the literal handler names of a `notify` for `check_notified`, and the variables that
     /// its templates use.
-    fn notify(&mut self, node: &Node, stage: &mut PlayScope) {
+    fn record_notifications(&mut self, node: &Node, play_scope: &mut PlayScope) {
         self.names.read_node(node, self.templates);
         for one in node.as_list().map_or_else(|| vec![node.clone()], <[Node]>::to_vec) {
             if let Some(name) = one.as_str().filter(|_| !has_template(&one)) {
-                stage.notified.push((name.to_owned(), one.place().clone()));
+                play_scope.notified.push((name.to_owned(), one.place().clone()));
             }
         }
     }
@@ -186,8 +208,8 @@ impl Walk<'_> {
     fn check_referenced_files(
         &mut self,
         task: &Arc<Task>,
-        ground: &SearchPath,
-        stage: &mut PlayScope,
+        search_path: &SearchPath,
+        play_scope: &mut PlayScope,
     ) {
         match short_name(&task.action.module) {
             "include_tasks" | "import_tasks" | "include" => {
@@ -195,40 +217,41 @@ impl Walk<'_> {
                 let Some(file) = file else { return };
                 let used =
                     FileUse { what: "task file", kind: "tasks", written: file, task: Some(task) };
-                let known =
-                    has_template(file).then(|| self.find_files(&used, ground, stage)).flatten();
-                let found = known
-                    .filter(|files| !files.is_empty())
-                    .unwrap_or_else(|| self.matching(file, "tasks", ground, stage));
+                let known = has_template(file)
+                    .then(|| self.find_files(&used, search_path, play_scope))
+                    .flatten();
+                let found = known.filter(|files| !files.is_empty()).unwrap_or_else(|| {
+                    self.candidate_files(file, "tasks", search_path, play_scope)
+                });
                 if found.is_empty() && !has_template(file) {
-                    return self.error(missing(
+                    return self.error(missing_file_error(
                         "task file",
                         file,
-                        &folders(ground, stage, "tasks"),
+                        &search_directories(search_path, play_scope, "tasks"),
                     ));
                 }
                 if found.is_empty() {
-                    stage.open = true;
-                    if !self.resolve(file, Some(task), ground, stage).is_complete {
+                    play_scope.has_dynamic_handlers = true;
+                    if !self.resolve(file, Some(task), search_path, play_scope).is_complete {
                         self.warn_not_checked("task file", file);
                     }
                 }
                 for file in found.iter().filter(|file| file.is_file()) {
-                    self.task_file(file, ground, stage);
+                    self.check_task_file(file, search_path, play_scope);
                 }
             }
-            "import_role" | "include_role" => self.role_call(task, ground, stage),
-            "include_vars" => self.include_vars(task, ground, stage),
-            "template" => self.template(task, ground, stage),
+            "import_role" | "include_role" => self.check_role_call(task, search_path, play_scope),
+            "include_vars" => self.check_include_vars(task, search_path, play_scope),
+            "template" => self.check_template(task, search_path, play_scope),
             "copy" | "unarchive" | "assemble" | "script" | "patch" => {
-                self.source_file(task, ground, stage)
+                self.check_source_file(task, search_path, play_scope)
             }
             _ => {}
         }
     }
 
     /// Checks that a task's source file exists on the controller.
-    fn source_file(&mut self, task: &Task, ground: &SearchPath, stage: &PlayScope) {
+    fn check_source_file(&mut self, task: &Task, search_path: &SearchPath, play_scope: &PlayScope) {
         let module = short_name(&task.action.module);
         let written = match module {
             "script" => argument(task, "cmd").or(task.action.free_form.as_ref()),
@@ -252,7 +275,11 @@ impl Walk<'_> {
                 Some(text)
             }
         };
-        let text = with_folders(written.as_str().unwrap_or_default(), ground, stage);
+        let text = substitute_known_directories(
+            written.as_str().unwrap_or_default(),
+            search_path,
+            play_scope,
+        );
         let Some(name) = file_name(text).filter(|name| !name.is_empty() && !name.contains("://"))
         else {
             return;
@@ -260,26 +287,32 @@ impl Walk<'_> {
         if name.contains("{{") || name.contains("{%") {
             let used = FileUse { what: "file", kind: "files", written, task: Some(task) };
             for name in self
-                .resolve(written, Some(task), ground, stage)
+                .resolve(written, Some(task), search_path, play_scope)
                 .names
                 .into_iter()
                 .filter_map(file_name)
             {
-                self.find_file(&name, &used, ground, stage);
+                self.find_file(&name, &used, search_path, play_scope);
             }
             return;
         }
-        let dirs = folders(ground, stage, "files");
-        if !may_exist_at_run_time(&name, stage) && !dirs.iter().any(|dir| dir.join(&name).exists())
+        let dirs = search_directories(search_path, play_scope, "files");
+        if !may_exist_at_run_time(&name, play_scope)
+            && !dirs.iter().any(|dir| dir.join(&name).exists())
         {
             let shown = Node::new(written.place().clone(), language::yaml::Data::Str(name.into()));
-            self.error(missing("file", &shown, &dirs));
+            self.error(missing_file_error("file", &shown, &dirs));
         }
     }
 
     /// Checks the files of an `include_vars` task and records the variables that they define. If no
     /// file is found, any variable may be defined.
-    fn include_vars(&mut self, task: &Task, ground: &SearchPath, stage: &mut PlayScope) {
+    fn check_include_vars(
+        &mut self,
+        task: &Task,
+        search_path: &SearchPath,
+        play_scope: &mut PlayScope,
+    ) {
         let written = argument(task, "file")
             .or(task.action.free_form.as_ref())
             .or_else(|| argument(task, "dir"));
@@ -287,55 +320,60 @@ impl Walk<'_> {
         let what = if argument(task, "dir").is_some() { "directory" } else { "variables file" };
         let known = self.find_files(
             &FileUse { what, kind: "vars", written, task: Some(task) },
-            ground,
-            stage,
+            search_path,
+            play_scope,
         );
         if let Some(name) = argument(task, "name").and_then(Node::as_str) {
-            self.set_by_run(name);
+            self.mark_set_at_run_time(name);
             return self.names.define(name);
         }
         let found = known
             .filter(|files| !files.is_empty())
-            .unwrap_or_else(|| self.matching(written, "vars", ground, stage));
+            .unwrap_or_else(|| self.candidate_files(written, "vars", search_path, play_scope));
         // The file may only be found at run time, or exist only on some systems.
-        self.names.open |= found.is_empty();
+        self.names.has_dynamic_names |= found.is_empty();
         self.has_unknown_effects |= found.is_empty() && has_template(written);
         for file in found.into_iter().flat_map(|path| {
             if path.is_dir() { super::walk::files_below(&path) } else { vec![path] }
         }) {
-            self.variable_file(&file);
-            self.set_at_run_time.extend(self.names_in(&file));
+            self.read_variable_file(&file);
+            self.set_at_run_time.extend(self.variable_names_in(&file));
         }
     }
 
     /// Checks that a task's template file exists and is valid, and records the variables that it
     /// uses.
-    fn template(&mut self, task: &Task, ground: &SearchPath, stage: &mut PlayScope) {
+    fn check_template(
+        &mut self,
+        task: &Task,
+        search_path: &SearchPath,
+        play_scope: &mut PlayScope,
+    ) {
         let Some(src) = argument(task, "src") else { return };
         let name = src.as_str().unwrap_or_default();
         if has_template(src) {
             let found = self.find_files(
                 &FileUse { what: "template", kind: "templates", written: src, task: Some(task) },
-                ground,
-                stage,
+                search_path,
+                play_scope,
             );
-            return found.iter().flatten().for_each(|path| self.template_file(path, task));
+            return found.iter().flatten().for_each(|path| self.check_template_file(path, task));
         }
         if name.is_empty() {
             return;
         }
-        let dirs = folders(ground, stage, "templates");
+        let dirs = search_directories(search_path, play_scope, "templates");
         let Some(path) = dirs.iter().map(|dir| dir.join(name)).find(|path| path.is_file()) else {
-            if !may_exist_at_run_time(name, stage) {
-                self.error(missing("template", src, &dirs));
+            if !may_exist_at_run_time(name, play_scope) {
+                self.error(missing_file_error("template", src, &dirs));
             }
             return;
         };
-        self.template_file(&path, task);
+        self.check_template_file(&path, task);
     }
 
     /// Checks the syntax of a template file, and records the variables that it uses.
-    fn template_file(&mut self, path: &Path, task: &Task) {
+    fn check_template_file(&mut self, path: &Path, task: &Task) {
         let custom = ["variable_start_string", "block_start_string", "comment_start_string"]
             .iter()
             .any(|key| argument(task, key).is_some());
@@ -385,7 +423,8 @@ fn ignored_argument_warning(task: &Task) -> Option<Diagnostic> {
 
 /// Returns true if a missing file may exist at run time: it may be specific to the machine that
 /// runs the playbook, or an earlier task may create it.
-fn may_exist_at_run_time(name: &str, stage: &PlayScope) -> bool {
+fn may_exist_at_run_time(name: &str, play_scope: &PlayScope) -> bool {
     let last = name.rsplit('/').find(|part| !part.is_empty()).unwrap_or(name);
-    name.starts_with(['/', '~']) || stage.mentioned.iter().any(|text| text.contains(last))
+    name.starts_with(['/', '~'])
+        || play_scope.earlier_arguments.iter().any(|text| text.contains(last))
 }

@@ -64,7 +64,7 @@ pub(super) struct VariableUse {
     pub(super) conditional: bool,
     /// The variable whose value contains this use. The use only matters if that variable is itself
     /// used.
-    within: Option<String>,
+    enclosing_variable: Option<String>,
 }
 
 /// The definitions and uses of all variables.
@@ -79,11 +79,11 @@ pub(super) struct VariableNames {
     /// Every template and expression that was read.
     pub(super) texts: Vec<(String, Place)>,
     /// True if variables may be defined whose names are only known at run time.
-    pub(super) open: bool,
+    pub(super) has_dynamic_names: bool,
     /// True while reading something that depends on a condition.
     pub(super) conditional: bool,
     /// The variable whose value is being read.
-    within: Option<String>,
+    enclosing_variable: Option<String>,
 }
 
 impl VariableNames {
@@ -105,7 +105,7 @@ impl VariableNames {
     }
 
     /// Records all host and group variables as defined.
-    pub(super) fn of_inventory(&mut self, inventory: &Inventory) {
+    pub(super) fn define_inventory_variables(&mut self, inventory: &Inventory) {
         let hosts =
             inventory.hosts.values().flat_map(|host| host.vars.keys().chain(host.files.keys()));
         let groups =
@@ -121,7 +121,7 @@ impl VariableNames {
 
     /// Returns the required variables that are undefined, each with the role and the location of
     /// its use.
-    pub(super) fn missing(&self) -> impl Iterator<Item = &(String, String, Place)> {
+    pub(super) fn missing_required(&self) -> impl Iterator<Item = &(String, String, Place)> {
         self.required.iter().filter(|(name, ..)| !self.defined.contains(name))
     }
 
@@ -142,11 +142,19 @@ impl VariableNames {
         let Ok(names) = templates.names(text, place, condition) else { return };
         self.texts.push((text.to_owned(), place.clone()));
         self.optional.extend(names.optional);
-        names.called.into_iter().for_each(|(kind, name, ..)| self.call(kind, name, place.clone()));
-        let (conditional, within) = (self.conditional, &self.within);
+        names
+            .called
+            .into_iter()
+            .for_each(|(kind, name, ..)| self.record_call(kind, name, place.clone()));
+        let (conditional, enclosing_variable) = (self.conditional, &self.enclosing_variable);
         let used = names.read.into_iter().map(|(name, ..)| {
             let conditional = conditional || names.conditional.contains(&name);
-            VariableUse { name, place: place.clone(), conditional, within: within.clone() }
+            VariableUse {
+                name,
+                place: place.clone(),
+                conditional,
+                enclosing_variable: enclosing_variable.clone(),
+            }
         });
         self.used.extend(used);
     }
@@ -157,7 +165,7 @@ impl VariableNames {
         self.optional.extend(names.optional);
         for (kind, name, line, column) in names.called {
             let length = u32::try_from(name.chars().count()).unwrap_or(0);
-            self.call(kind, name, Place { line, column, length, ..start.clone() });
+            self.record_call(kind, name, Place { line, column, length, ..start.clone() });
         }
         for (name, line, column) in names.read {
             let length = u32::try_from(name.chars().count()).unwrap_or(0);
@@ -169,12 +177,12 @@ impl VariableNames {
                     .map(|text| (text.to_owned(), Place { column: 1, length: 0, ..place.clone() })),
             );
             let conditional = self.conditional || names.conditional.contains(&name);
-            self.used.push(VariableUse { name, place, conditional, within: None });
+            self.used.push(VariableUse { name, place, conditional, enclosing_variable: None });
         }
     }
 
     /// Records the first place where a filter or test is used.
-    fn call(&mut self, kind: Kind, name: String, place: Place) {
+    fn record_call(&mut self, kind: Kind, name: String, place: Place) {
         self.called.entry((kind, name)).or_insert(place);
     }
 
@@ -196,30 +204,30 @@ impl VariableNames {
     /// variable is used.
     pub(super) fn read_variables(&mut self, vars: &Vars, templates: &Templates) {
         for (name, value) in vars {
-            self.within = Some(name.clone());
+            self.enclosing_variable = Some(name.clone());
             self.read_node(value, templates);
         }
-        self.within = None;
+        self.enclosing_variable = None;
     }
 
     /// Returns the variables that are used without a `default`, directly or through other
     /// variables.
-    fn needed(&self) -> BTreeSet<&str> {
+    fn required_names(&self) -> BTreeSet<&str> {
         let mut needed = BTreeSet::new();
         let mut inside: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
-        let mut open: Vec<&str> = Vec::new();
+        let mut pending: Vec<&str> = Vec::new();
         for used in &self.used {
-            match &used.within {
+            match &used.enclosing_variable {
                 // Connection variables are used by the run itself.
                 Some(name) if !name.starts_with("ansible_") => {
                     inside.entry(name).or_default().push(&used.name)
                 }
-                _ => open.push(&used.name),
+                _ => pending.push(&used.name),
             }
         }
-        while let Some(name) = open.pop() {
+        while let Some(name) = pending.pop() {
             if !self.optional.contains(name) && needed.insert(name) {
-                open.extend(inside.get(name).into_iter().flatten());
+                pending.extend(inside.get(name).into_iter().flatten());
             }
         }
         needed
@@ -261,14 +269,14 @@ impl VariableNames {
                 // Facts and connection variables.
                 || name.starts_with("ansible_")
         };
-        let needed = self.needed();
+        let needed = self.required_names();
         let mut first: BTreeMap<&str, &VariableUse> = BTreeMap::new();
-        let asked_for = |used: &&VariableUse| {
-            used.within
+        let is_relevant = |used: &&VariableUse| {
+            used.enclosing_variable
                 .as_deref()
                 .is_none_or(|name| needed.contains(name) || name.starts_with("ansible_"))
         };
-        for used in self.used.iter().filter(|used| !known(&used.name)).filter(asked_for) {
+        for used in self.used.iter().filter(|used| !known(&used.name)).filter(is_relevant) {
             let kept = first.entry(&used.name).or_insert(used);
             if kept.conditional && !used.conditional {
                 *kept = used;

@@ -55,19 +55,19 @@ pub(super) struct PlayScope {
     /// The notified names and their locations.
     pub(super) notified: Vec<(String, Place)>,
     /// True if some handler names are only known at run time.
-    pub(super) open: bool,
+    pub(super) has_dynamic_handlers: bool,
     /// True for a role that is checked without a play that uses it.
-    pub(super) lone: bool,
+    pub(super) is_standalone_role: bool,
     /// Files whose handler names have been collected.
-    pub(super) read_names: HashSet<PathBuf>,
+    pub(super) handler_files_read: HashSet<PathBuf>,
     /// The task files and roles that have already been read.
-    pub(super) read: HashSet<PathBuf>,
+    pub(super) visited: HashSet<PathBuf>,
     /// The arguments of earlier tasks, any of which may create a file that a later task reads.
-    pub(super) mentioned: Vec<String>,
+    pub(super) earlier_arguments: Vec<String>,
     /// The play's `vars` and `vars_files`, without those that a role overrides.
     pub(super) variables: HashMap<String, Node>,
     /// Files whose entire content is written by an earlier task.
-    pub(super) written: Vec<super::conflicts::WrittenFile>,
+    pub(super) written_files: Vec<super::conflicts::WrittenFile>,
 }
 
 /// The directories and role in which files are searched.
@@ -147,14 +147,14 @@ impl<'a> Walk<'a> {
     }
 
     /// Records that a variable's value is only known at run time.
-    pub(super) fn set_by_run(&mut self, name: &str) {
-        self.conditions.forget(name);
+    pub(super) fn mark_set_at_run_time(&mut self, name: &str) {
+        self.conditions.mark_type_unknown(name);
         self.set_at_run_time.insert(name.to_owned());
     }
 
     /// Returns the variable names that a file defines. Errors are ignored here and reported when
     /// the file is checked.
-    pub(super) fn names_in(&self, file: &Path) -> Vec<String> {
+    pub(super) fn variable_names_in(&self, file: &Path) -> Vec<String> {
         self.loader.variables(file).into_iter().flatten().map(|(name, _)| name).collect()
     }
 
@@ -169,9 +169,9 @@ impl<'a> Walk<'a> {
     }
 
     /// Checks a playbook, task file or role directory.
-    pub(super) fn path(&mut self, path: &Path) {
+    pub(super) fn check_path(&mut self, path: &Path) {
         if is_role(path) {
-            return self.standalone_role(path);
+            return self.check_standalone_role(path);
         }
         if path.is_dir() {
             let inside = ["site.yml", "site.yaml"]
@@ -179,7 +179,7 @@ impl<'a> Walk<'a> {
                 .into_iter()
                 .find(|file| file.is_file());
             match inside {
-                Some(site) => self.playbook(&site),
+                Some(site) => self.check_playbook(&site),
                 None => self.error(
                     Diagnostic::input(format!(
                         "`{}` is a directory, but is not a role and has no `site.yml`",
@@ -195,35 +195,41 @@ impl<'a> Walk<'a> {
             Ok(document) if document.as_ref().is_some_and(holds_tasks) => {
                 // The including playbook is unknown, and so is the location of its files.
                 self.has_unknown_effects = true;
-                let mut stage = PlayScope { dir: folder(path), open: true, ..PlayScope::default() };
-                let ground = SearchPath { dirs: vec![folder(path)], ..SearchPath::default() };
-                self.task_file(path, &ground, &mut stage);
+                let mut play_scope = PlayScope {
+                    dir: parent_directory(path),
+                    has_dynamic_handlers: true,
+                    ..PlayScope::default()
+                };
+                let search_path =
+                    SearchPath { dirs: vec![parent_directory(path)], ..SearchPath::default() };
+                self.check_task_file(path, &search_path, &mut play_scope);
             }
-            Ok(_) => self.playbook(path),
+            Ok(_) => self.check_playbook(path),
         }
     }
 
     /// Checks a playbook once, along with its imported playbooks and the adjacent `group_vars` and
     /// `host_vars`.
-    fn playbook(&mut self, path: &Path) {
+    fn check_playbook(&mut self, path: &Path) {
         if !self.playbooks.insert(path.to_path_buf()) {
             return;
         }
-        self.variables_beside(&folder(path));
+        self.read_adjacent_variables(&parent_directory(path));
         let (plays, problems) = self.loader.survey(path);
         problems.into_iter().for_each(|problem| self.error(problem));
         for item in plays {
             match item {
-                PlayItem::Play(play) => self.play(&play, &folder(path)),
+                PlayItem::Play(play) => self.check_play(&play, &parent_directory(path)),
                 PlayItem::Import(import) => {
-                    self.vars(&import.keywords.vars);
+                    self.check_variables(&import.keywords.vars);
                     let written = import.file.as_str().unwrap_or_default();
-                    let stage = PlayScope { dir: folder(path), ..PlayScope::default() };
-                    let ground = SearchPath::default().with_variables(&import.keywords.vars);
-                    let mut file = with_folders(written, &ground, &stage);
+                    let play_scope =
+                        PlayScope { dir: parent_directory(path), ..PlayScope::default() };
+                    let search_path = SearchPath::default().with_variables(&import.keywords.vars);
+                    let mut file = substitute_known_directories(written, &search_path, &play_scope);
                     if file.contains("{{") {
                         file = self
-                            .resolve(&import.file, None, &ground, &stage)
+                            .resolve(&import.file, None, &search_path, &play_scope)
                             .names
                             .pop()
                             .unwrap_or(file);
@@ -235,10 +241,10 @@ impl<'a> Walk<'a> {
                         self.warn_not_checked("playbook", &import.file);
                         continue;
                     }
-                    let file = playbook_file(&file, &folder(path));
+                    let file = playbook_file(&file, &parent_directory(path));
                     match file.is_file() {
-                        true => self.playbook(&file),
-                        false => self.error(missing(
+                        true => self.check_playbook(&file),
+                        false => self.error(missing_file_error(
                             "playbook",
                             &import.file,
                             std::slice::from_ref(&file),
@@ -250,27 +256,27 @@ impl<'a> Walk<'a> {
     }
 
     /// Reads the `group_vars` and `host_vars` next to a playbook.
-    fn variables_beside(&mut self, dir: &Path) {
+    fn read_adjacent_variables(&mut self, dir: &Path) {
         for file in ["group_vars", "host_vars"].iter().flat_map(|kind| files_below(&dir.join(kind)))
         {
-            self.variable_file(&file);
+            self.read_variable_file(&file);
         }
     }
 
     /// Reads a variables file.
-    pub(super) fn variable_file(&mut self, path: &Path) {
+    pub(super) fn read_variable_file(&mut self, path: &Path) {
         match self.loader.variables(path) {
-            Ok(vars) => self.vars(&vars),
-            Err(_) if is_encrypted(path) => self.names.open = true,
+            Ok(vars) => self.check_variables(&vars),
+            Err(_) if is_encrypted(path) => self.names.has_dynamic_names = true,
             Err(error) => self.error(*error),
         }
     }
 
     /// Checks a play's keywords, variables, roles, tasks and handlers.
-    fn play(&mut self, play: &Play, dir: &Path) {
-        let mut stage = PlayScope { dir: dir.to_path_buf(), ..PlayScope::default() };
+    fn check_play(&mut self, play: &Play, dir: &Path) {
+        let mut play_scope = PlayScope { dir: dir.to_path_buf(), ..PlayScope::default() };
         let collections = play.keywords.other("collections").cloned();
-        let ground = SearchPath {
+        let search_path = SearchPath {
             dirs: vec![dir.to_path_buf()],
             collections,
             tolerates_failure: play
@@ -280,44 +286,54 @@ impl<'a> Walk<'a> {
             is_on_controller: runs_on_controller(&play.keywords, Some(&play.hosts)),
             ..SearchPath::default()
         };
-        stage.variables.extend(play.keywords.vars.iter().cloned());
+        play_scope.variables.extend(play.keywords.vars.iter().cloned());
         self.module_defaults.clear();
         self.patterns.push(play.hosts.clone());
-        self.keywords(&play.keywords);
+        self.check_keywords(&play.keywords);
         for prompt in
             play.vars_prompt.iter().filter_map(|prompt| prompt.get("name").and_then(Node::as_str))
         {
             self.names.define(prompt);
-            stage.variables.remove(prompt);
+            play_scope.variables.remove(prompt);
         }
         for node in &play.vars_files {
-            self.vars_file(node, &ground, &mut stage);
+            self.check_vars_files_entry(node, &search_path, &mut play_scope);
         }
         for node in
             [&play.serial, &play.strategy, &play.order, &play.gather_facts].into_iter().flatten()
         {
             self.names.read_node(node, self.templates);
         }
-        self.items(&play.pre_tasks, &ground, &mut stage);
+        self.check_items(&play.pre_tasks, &search_path, &mut play_scope);
         for used in &play.roles {
-            self.role_use(used, &ground, &mut stage);
+            self.check_role_use(used, &search_path, &mut play_scope);
         }
         for items in [&play.tasks, &play.post_tasks] {
-            self.items(items, &ground, &mut stage);
+            self.check_items(items, &search_path, &mut play_scope);
         }
-        self.handlers(&play.handlers, &ground, &mut stage);
-        self.check_notified(stage);
+        self.check_handlers(&play.handlers, &search_path, &mut play_scope);
+        self.check_notified(play_scope);
     }
 
     /// Checks handlers, and collects their names.
-    pub(super) fn handlers(&mut self, items: &[Item], ground: &SearchPath, stage: &mut PlayScope) {
-        self.handler_names(items, ground, stage);
-        self.items(items, ground, stage);
+    pub(super) fn check_handlers(
+        &mut self,
+        items: &[Item],
+        search_path: &SearchPath,
+        play_scope: &mut PlayScope,
+    ) {
+        self.collect_handler_names(items, search_path, play_scope);
+        self.check_items(items, search_path, play_scope);
     }
 
-    /// Collects the names and `listen` topics of handlers into `stage`, and marks it as open if
+    /// Collects the names and `listen` topics of handlers into `play_scope`, and sets `has_dynamic_handlers` if
     /// some are known only at run time.
-    fn handler_names(&mut self, items: &[Item], ground: &SearchPath, stage: &mut PlayScope) {
+    fn collect_handler_names(
+        &mut self,
+        items: &[Item],
+        search_path: &SearchPath,
+        play_scope: &mut PlayScope,
+    ) {
         let mut open: Vec<&Item> = items.iter().collect();
         while let Some(item) = open.pop() {
             match item {
@@ -329,13 +345,15 @@ impl<'a> Walk<'a> {
                         node.as_list().map_or_else(|| vec![node.clone()], <[Node]>::to_vec)
                     });
                     for name in task.name.iter().cloned().chain(topics) {
-                        stage.open |= has_template(&name);
-                        stage.handlers.extend(name.as_str().map(str::to_owned));
+                        play_scope.has_dynamic_handlers |= has_template(&name);
+                        play_scope.handlers.extend(name.as_str().map(str::to_owned));
                     }
                     match short_name(&task.action.module) {
-                        "import_tasks" => self.imported_handlers(task, ground, stage),
+                        "import_tasks" => {
+                            self.collect_imported_handler_names(task, search_path, play_scope)
+                        }
                         // An include may add handlers whose names are only known at run time.
-                        module => stage.open |= module.starts_with("include"),
+                        module => play_scope.has_dynamic_handlers |= module.starts_with("include"),
                     }
                 }
             }
@@ -343,32 +361,37 @@ impl<'a> Walk<'a> {
     }
 
     /// Collects the names of the handlers in the file that an `import_tasks` handler imports.
-    fn imported_handlers(&mut self, task: &Task, ground: &SearchPath, stage: &mut PlayScope) {
+    fn collect_imported_handler_names(
+        &mut self,
+        task: &Task,
+        search_path: &SearchPath,
+        play_scope: &mut PlayScope,
+    ) {
         let Some(file) = argument(task, "file").or(task.action.free_form.as_ref()) else { return };
-        for path in self.matching(file, "handlers", ground, stage) {
+        for path in self.candidate_files(file, "handlers", search_path, play_scope) {
             let (items, _) = self.loader.survey_tasks(&path);
-            let mut ground = ground.clone();
-            ground.dirs.push(folder(&path));
-            if stage.read_names.insert(path) {
-                self.handler_names(&items, &ground, stage);
+            let mut search_path = search_path.clone();
+            search_path.dirs.push(parent_directory(&path));
+            if play_scope.handler_files_read.insert(path) {
+                self.collect_handler_names(&items, &search_path, play_scope);
             }
         }
     }
 
     /// Checks that every notified name matches a handler.
-    pub(super) fn check_notified(&mut self, stage: PlayScope) {
-        if stage.open {
+    pub(super) fn check_notified(&mut self, play_scope: PlayScope) {
+        if play_scope.has_dynamic_handlers {
             return;
         }
-        for (name, place) in &stage.notified {
+        for (name, place) in &play_scope.notified {
             // `role : handler` refers to a handler in a role.
             let short = name.rsplit_once(" : ").map_or(name.as_str(), |(_, short)| short);
-            if !stage.handlers.contains(name) && !stage.handlers.contains(short) {
+            if !play_scope.handlers.contains(name) && !play_scope.handlers.contains(short) {
                 let found =
                     Diagnostic::input(format!("no handler is named `{name}` or listens to it"))
                         .at(place);
-                let found = found.nearest(name, stage.handlers.iter().map(String::as_str));
-                match stage.lone {
+                let found = found.nearest(name, play_scope.handlers.iter().map(String::as_str));
+                match play_scope.is_standalone_role {
                     true => self.warning(
                         found.note("unless the play or another role in it defines the handler"),
                     ),
@@ -379,9 +402,9 @@ impl<'a> Walk<'a> {
     }
 
     /// Records variable definitions and checks their templates.
-    pub(super) fn vars(&mut self, vars: &Vars) {
+    pub(super) fn check_variables(&mut self, vars: &Vars) {
         vars.iter().for_each(|(name, _)| self.names.define(name));
-        self.conditions.learn(vars);
+        self.conditions.record_types(vars);
         self.changed_meanings.add_variables(vars);
         if let Some(problem) = readable_variables(vars, self.templates) {
             self.error(problem);
@@ -389,7 +412,7 @@ impl<'a> Walk<'a> {
     }
 
     /// Checks a condition, or a list of them.
-    pub(super) fn condition(&mut self, node: &Node) {
+    pub(super) fn check_condition(&mut self, node: &Node) {
         self.names.read_condition(node, self.templates);
         match node.as_list() {
             Some(items) => items.iter().for_each(|item| self.conditions.add(item)),
@@ -398,17 +421,22 @@ impl<'a> Walk<'a> {
     }
 
     /// Checks the keywords that plays, roles, blocks and tasks share.
-    pub(super) fn keywords(&mut self, keywords: &Keywords) {
-        self.vars(&keywords.vars);
+    pub(super) fn check_keywords(&mut self, keywords: &Keywords) {
+        self.check_variables(&keywords.vars);
         self.names.read_variables(&keywords.vars, self.templates);
-        keywords.when.iter().for_each(|node| self.condition(node));
+        keywords.when.iter().for_each(|node| self.check_condition(node));
         self.module_defaults.extend(keywords.other("module_defaults").cloned());
         keywords.others.iter().for_each(|(_, node)| self.names.read_node(node, self.templates));
     }
 
     /// Checks one `vars_files` entry: a file, or a list of alternatives of which the first existing
     /// one is read.
-    fn vars_file(&mut self, node: &Node, ground: &SearchPath, stage: &mut PlayScope) {
+    fn check_vars_files_entry(
+        &mut self,
+        node: &Node,
+        search_path: &SearchPath,
+        play_scope: &mut PlayScope,
+    ) {
         let choices = node.as_list().map_or_else(|| vec![node.clone()], <[Node]>::to_vec);
         let mut found = false;
         for choice in &choices {
@@ -416,56 +444,63 @@ impl<'a> Walk<'a> {
             let used =
                 FileUse { what: "variables file", kind: "vars", written: choice, task: None };
             let known = if choices.len() == 1 && has_template(choice) {
-                self.find_files(&used, ground, stage)
+                self.find_files(&used, search_path, play_scope)
             } else {
                 None
             };
             let is_certain = choices.len() == 1 && (known.is_some() || !has_template(choice));
             let files = known
                 .filter(|files| !files.is_empty())
-                .unwrap_or_else(|| self.matching(choice, "vars", ground, stage));
+                .unwrap_or_else(|| self.candidate_files(choice, "vars", search_path, play_scope));
             found |= !files.is_empty() || has_template(choice);
             self.has_unknown_effects |= files.is_empty() && !is_certain;
             for file in files.iter().filter(|file| file.is_file()) {
-                self.variable_file(file);
+                self.read_variable_file(file);
                 // An encrypted file may override anything.
-                let vars = self.loader.variables(file).inspect_err(|_| stage.variables.clear());
+                let vars =
+                    self.loader.variables(file).inspect_err(|_| play_scope.variables.clear());
                 for (name, node) in vars.into_iter().flatten() {
                     if is_certain {
-                        stage.variables.insert(name, node)
+                        play_scope.variables.insert(name, node)
                     } else {
-                        stage.variables.remove(&name)
+                        play_scope.variables.remove(&name)
                     };
                 }
             }
         }
         if let Some(first) = choices.first().filter(|_| !found) {
-            self.error(missing("variables file", first, &folders(ground, stage, "vars")));
+            self.error(missing_file_error(
+                "variables file",
+                first,
+                &search_directories(search_path, play_scope, "vars"),
+            ));
         }
     }
 
     /// Returns the files that a name may refer to. A templated name matches every file that
     /// contains its literal parts.
-    pub(super) fn matching(
+    pub(super) fn candidate_files(
         &mut self,
         node: &Node,
         kind: &str,
-        ground: &SearchPath,
-        stage: &PlayScope,
+        search_path: &SearchPath,
+        play_scope: &PlayScope,
     ) -> Vec<PathBuf> {
         let Some(text) = node.as_str() else { return Vec::new() };
-        let text = with_folders(text, ground, stage);
+        let text = substitute_known_directories(text, search_path, play_scope);
         if !text.contains("{{") {
-            let found = folders(ground, stage, kind)
+            let found = search_directories(search_path, play_scope, kind)
                 .iter()
                 .map(|dir| dir.join(&text))
                 .find(|path| path.exists());
             return found.into_iter().collect();
         }
-        let found = fixed_parts(&text)
-            .map(|parts| self.files_matching(&parts, &dedicated_dirs(kind, ground, stage)))
+        let found = literal_parts(&text)
+            .map(|parts| {
+                self.files_matching(&parts, &dedicated_dirs(kind, search_path, play_scope))
+            })
             .unwrap_or_default();
-        self.names.open |= found.is_empty();
+        self.names.has_dynamic_names |= found.is_empty();
         found
     }
 
@@ -481,7 +516,7 @@ impl<'a> Walk<'a> {
                 path.strip_prefix(dir)
                     .ok()
                     .and_then(Path::to_str)
-                    .is_some_and(|name| matches(name, parts))
+                    .is_some_and(|name| matches_parts(name, parts))
             };
             found.extend(files.filter(fits));
         }
@@ -490,11 +525,15 @@ impl<'a> Walk<'a> {
 }
 
 /// Substitutes `{{ playbook_dir }}` and `{{ role_path }}`, which are known before the run.
-pub(super) fn with_folders(text: &str, ground: &SearchPath, stage: &PlayScope) -> String {
+pub(super) fn substitute_known_directories(
+    text: &str,
+    search_path: &SearchPath,
+    play_scope: &PlayScope,
+) -> String {
     let mut text = text.to_owned();
-    let role = ground.role.as_ref().map(|role| role.path.display().to_string());
+    let role = search_path.role.as_ref().map(|role| role.path.display().to_string());
     for (name, folder) in
-        [("playbook_dir", Some(stage.dir.display().to_string())), ("role_path", role)]
+        [("playbook_dir", Some(play_scope.dir.display().to_string())), ("role_path", role)]
     {
         for written in [format!("{{{{ {name} }}}}"), format!("{{{{{name}}}}}")] {
             text = folder.iter().fold(text, |text, folder| {
@@ -506,12 +545,12 @@ pub(super) fn with_folders(text: &str, ground: &SearchPath, stage: &PlayScope) -
 }
 
 /// Returns the directories dedicated to files of one kind.
-fn dedicated_dirs(kind: &str, ground: &SearchPath, stage: &PlayScope) -> Vec<PathBuf> {
-    let own = match &ground.role {
+fn dedicated_dirs(kind: &str, search_path: &SearchPath, play_scope: &PlayScope) -> Vec<PathBuf> {
+    let own = match &search_path.role {
         Some(role) => role.path.join(kind),
-        None => stage.dir.join(kind),
+        None => play_scope.dir.join(kind),
     };
-    let near = ground.dirs.last().cloned().filter(|dir| *dir != own && kind == "tasks");
+    let near = search_path.dirs.last().cloned().filter(|dir| *dir != own && kind == "tasks");
     std::iter::once(own).chain(near).collect()
 }
 
@@ -532,27 +571,31 @@ fn is_encrypted(path: &Path) -> bool {
 }
 
 /// Returns the parent directory of a file.
-pub(super) fn folder(path: &Path) -> PathBuf {
+pub(super) fn parent_directory(path: &Path) -> PathBuf {
     path.parent().map(Path::to_path_buf).unwrap_or_default()
 }
 
 /// Returns the search directories for a kind of file: `vars`, `templates`, `files`, `tasks` or
 /// `handlers`.
-pub(super) fn folders(ground: &SearchPath, stage: &PlayScope, kind: &str) -> Vec<PathBuf> {
-    let role = ground.role.as_ref().map(|role| role.path.as_path());
+pub(super) fn search_directories(
+    search_path: &SearchPath,
+    play_scope: &PlayScope,
+    kind: &str,
+) -> Vec<PathBuf> {
+    let role = search_path.role.as_ref().map(|role| role.path.as_path());
     match kind {
-        "tasks" | "handlers" => search::task_folders(role, &ground.dirs, &stage.dir),
+        "tasks" | "handlers" => search::task_folders(role, &search_path.dirs, &play_scope.dir),
         _ => search::folders(
             kind,
-            role.into_iter().chain(ground.outer_roles.iter().rev().map(PathBuf::as_path)),
-            &ground.dirs,
-            Some(&stage.dir),
+            role.into_iter().chain(search_path.outer_roles.iter().rev().map(PathBuf::as_path)),
+            &search_path.dirs,
+            Some(&play_scope.dir),
         ),
     }
 }
 
 /// The error for a file that was not found.
-pub(super) fn missing(what: &str, node: &Node, dirs: &[PathBuf]) -> Diagnostic {
+pub(super) fn missing_file_error(what: &str, node: &Node, dirs: &[PathBuf]) -> Diagnostic {
     let name = node.as_str().unwrap_or_default();
     let error = Diagnostic::input(format!("the {what} `{name}` does not exist")).at(node.place());
     let near = dirs.iter().find_map(|dir| language::files::near(&dir.join(name)));
@@ -562,7 +605,7 @@ pub(super) fn missing(what: &str, node: &Node, dirs: &[PathBuf]) -> Diagnostic {
 
 /// Returns the literal pieces around each `{{ … }}` in a string, or `None` if they contain no
 /// letter or digit or a `{{` is not closed.
-fn fixed_parts(text: &str) -> Option<Vec<String>> {
+fn literal_parts(text: &str) -> Option<Vec<String>> {
     let mut parts = Vec::new();
     let mut rest = text;
     while let Some(open) = rest.find("{{") {
@@ -574,7 +617,7 @@ fn fixed_parts(text: &str) -> Option<Vec<String>> {
 }
 
 /// Returns true if a name consists of these parts with anything between them.
-fn matches(name: &str, parts: &[String]) -> bool {
+fn matches_parts(name: &str, parts: &[String]) -> bool {
     let [first, middle @ .., last] = parts else { return false };
     let Some(mut rest) =
         name.strip_prefix(first.as_str()).and_then(|rest| rest.strip_suffix(last.as_str()))
@@ -621,9 +664,9 @@ mod tests {
 
     #[test]
     fn names_with_templates_match_files() {
-        let parts = fixed_parts("{{ a }}-x-{{ b | default('}') }}.yml").unwrap();
-        assert!(matches("Debian-x-12.yml", &parts));
-        assert!(!matches("Debian-12.yml", &parts));
-        assert_eq!(fixed_parts("{{ a }}"), None);
+        let parts = literal_parts("{{ a }}-x-{{ b | default('}') }}.yml").unwrap();
+        assert!(matches_parts("Debian-x-12.yml", &parts));
+        assert!(!matches_parts("Debian-12.yml", &parts));
+        assert_eq!(literal_parts("{{ a }}"), None);
     }
 }

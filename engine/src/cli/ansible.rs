@@ -14,9 +14,9 @@ pub(crate) mod settings;
 use super::setup::config::Config;
 
 /// The exit code for usage errors, matching Python's `argparse`.
-const USAGE: u8 = 2;
+const EXIT_USAGE: u8 = 2;
 /// The exit code for conflicting options.
-const OPTIONS: u8 = 5;
+const EXIT_OPTIONS_ERROR: u8 = 5;
 /// Returns the `verbosity` setting, which `-v` adds to, or 0.
 fn configured_verbosity(config: &Config) -> u8 {
     config

@@ -1,10 +1,10 @@
 //! `engine apply`: plans, asks for confirmation and applies, or applies exactly what a saved plan
 //! contains.
 
-use super::confirm::{self, agreed, confirmed};
-use super::exit::Done;
-use super::machines::{Pending, Scope};
-use super::plan::{code, commit_line, observed};
+use super::confirm::{self, ask_confirmation, confirm_plan};
+use super::exit::CommandResult;
+use super::machines::{MachineScope, PendingMachineChanges};
+use super::plan::{format_commit_line, run_exit_code, run_plan};
 use super::saved::{self, ReviewedPlan};
 use super::setup::options::{
     ConnectionOptions, InventoryOptions, PlaybookOptions, ProfileOptions, PruneOptions,
@@ -104,7 +104,7 @@ pub(super) struct Apply {
 
 impl Apply {
     /// Creates an apply of these playbooks with default options.
-    pub(super) fn of(
+    pub(super) fn for_playbooks(
         playbook: PlaybookOptions,
         hosts: InventoryOptions,
         connection: ConnectionOptions,
@@ -128,53 +128,54 @@ impl Apply {
         }
     }
 
-    pub(super) fn run(&self) -> Done {
-        let done = match self.plan_file()? {
+    pub(super) fn run(&self) -> CommandResult {
+        let outcome = match self.plan_file()? {
             Some(path) => self.apply_saved_plan(path),
             None => self.apply_playbooks(),
         };
-        done.or_else(saved::succeed_if_already_applied)
+        outcome.or_else(saved::succeed_if_already_applied)
     }
 
     /// Applies playbooks directly, without a saved plan.
-    fn apply_playbooks(&self) -> Done {
+    fn apply_playbooks(&self) -> CommandResult {
         let mut session = Session::open(
             &self.hosts,
             &self.playbook,
             &self.connection,
             self.diff || self.report.is_some(),
         )?;
-        session.wait_for_others(self.lock_timeout);
-        session.aim(&self.target.target)?;
-        session.prune(self.prune.asked())?;
+        session.set_lock_timeout(self.lock_timeout);
+        session.set_targets(&self.target.target)?;
+        session.set_prune(self.prune.requested())?;
         if let Some(run) = &self.take_over {
             session.take_over(run);
         } else if self.resume {
             session.resume();
         }
         if self.check {
-            if Scope::of(&session)?.show_plan(true)? == Pending::Boot {
+            if MachineScope::for_session(&session)?.show_plan(true)? == PendingMachineChanges::Boot
+            {
                 return Ok(EXIT_DONE);
             }
         } else if !self.is_part
-            && let Some(code) = Scope::of(&session)?.bring_up(self.yes)?
+            && let Some(code) = MachineScope::for_session(&session)?.bring_up(self.yes)?
         {
             return Ok(code);
         }
         let mut reviewed = None;
         if self.check || self.needs_confirmation() {
             if !self.check {
-                session.seal(Arc::new(Fingerprinter::ephemeral(saved::random_key()?)));
+                session.set_fingerprinter(Arc::new(Fingerprinter::ephemeral(saved::random_key()?)));
             }
             let ((plan, unreported), run) =
-                observed(&session, &self.profile.only_if(self.check), |plan, extras| {
+                run_plan(&session, &self.profile.only_if(self.check), |plan, extras| {
                     print(
                         &(text::styled(&plan, Style::stdout(session.verbosity > 0))
-                            + &commit_line(&extras)),
+                            + &format_commit_line(&extras)),
                     );
                     Ok((plan, extras.unreported.unwrap_or_default()))
                 })?;
-            let code = code(&run);
+            let code = run_exit_code(&run);
             if self.check || !plan.totals().any() {
                 return Ok(code);
             }
@@ -188,7 +189,7 @@ impl Apply {
                     return Ok(code);
                 }
             };
-            if !agreed(question, &plan, &unreported)? {
+            if !confirm_plan(question, &plan, &unreported)? {
                 tell("Nothing was changed.\n");
                 return Ok(EXIT_INTERRUPTED);
             }
@@ -196,29 +197,31 @@ impl Apply {
         }
         self.warn_if_no_terminal();
         if !self.is_part {
-            session.hand_over();
+            session.record_command_for_takeover();
         }
-        let mut done = self.change(&session, reviewed.clone(), &[]);
+        let mut outcome = self.apply_and_report(&session, reviewed.clone(), &[]);
         // Hosts record their progress, so resume in case another worker can reach them. Stop if the
         // same worker is lost twice, because a task may be killing it.
-        let mut lost = BTreeSet::new();
-        while matches!(done, Ok(EXIT_UNREACHABLE)) && self.target.target.is_empty() {
-            let gone = session.take_lost_workers();
-            if gone.is_empty() || !gone.iter().all(|worker| lost.insert(worker.clone())) {
+        let mut seen_workers = BTreeSet::new();
+        while matches!(outcome, Ok(EXIT_UNREACHABLE)) && self.target.target.is_empty() {
+            let lost_workers = session.take_lost_workers();
+            if lost_workers.is_empty()
+                || !lost_workers.iter().all(|worker| seen_workers.insert(worker.clone()))
+            {
                 break;
             }
             tell(&format!(
-                "\nConnections were lost with {}. The run continues on hosts that other workers can reach.\n\n",
-                gone.join(", ")
+                "\nLost the connection to {}. The run continues on hosts that other workers can reach.\n\n",
+                lost_workers.join(", ")
             ));
             session.resume();
-            done = self.change(&session, reviewed.clone(), &[]);
+            outcome = self.apply_and_report(&session, reviewed.clone(), &[]);
         }
-        done
+        outcome
     }
 
     /// Returns true unless `--check` makes this only a plan.
-    pub(super) fn changes(&self) -> bool {
+    pub(super) fn may_change_hosts(&self) -> bool {
         !self.check
     }
 
@@ -231,7 +234,7 @@ impl Apply {
     fn warn_if_no_terminal(&self) {
         if !self.yes && Terminal::open().is_none() {
             tell(
-                "There is no terminal to ask on: applying without confirmation, as with `--yes`.\n",
+                "There is no terminal to prompt on: applying without confirmation, as with `--yes`.\n",
             );
         }
     }
@@ -249,7 +252,7 @@ impl Apply {
                     first.display()
                 ));
                 Err(vec![error.hint(
-                    "apply plans one by one: the second must be made after the first was applied",
+                    "apply one plan at a time, and create each plan after the previous one has been applied",
                 )])
             }
         }
@@ -257,9 +260,9 @@ impl Apply {
 
     /// Applies exactly the saved plan at `path`: checks that it is not stale, asks for
     /// confirmation, marks the file as applied, and stops each host that deviates from the plan.
-    fn apply_saved_plan(&self, path: &Path) -> Done {
+    fn apply_saved_plan(&self, path: &Path) -> CommandResult {
         for (option, given) in [
-            ("--prune", self.prune.asked().is_some()),
+            ("--prune", self.prune.requested().is_some()),
             ("--target", !self.target.target.is_empty()),
         ] {
             if given {
@@ -270,31 +273,31 @@ impl Apply {
                 ))]);
             }
         }
-        if let Some(doubt) = doubt(path)
-            && !confirmed(&format!(
-                "{doubt}, and it determines which changes are made. Trust it as the reviewed plan?"
+        if let Some(trust_problem) = doubt(path)
+            && !ask_confirmation(&format!(
+                "{trust_problem}, and it determines which changes are made. Trust it as the reviewed plan?"
             ))
         {
             let error = Diagnostic::input(format!(
-                "{doubt}, and it determines which changes would be made"
+                "{trust_problem}, and it determines which changes would be made"
             ))
             .note("nothing was changed");
             return Err(vec![error.hint(
                 "review it with `engine show`, then copy it with `cp` and apply your copy",
             )]);
         }
-        let ReviewedPlan { saved, extras, plan, mut session, stale } = saved::review(
+        let ReviewedPlan { saved, extras, plan, mut session, stale } = saved::load_and_validate(
             path,
             self.resume || self.take_over.is_some(),
             &self.hosts,
             &self.playbook,
             &self.connection,
         )?;
-        session.wait_for_others(self.lock_timeout);
+        session.set_lock_timeout(self.lock_timeout);
         self.take_over.iter().for_each(|run| session.take_over(run));
-        session.hand_over();
-        let prune = PruneOptions::of(&saved.command).asked();
-        session.prune(
+        session.record_command_for_takeover();
+        let prune = PruneOptions::from_saved(&saved.command).requested();
+        session.set_prune(
             prune.map(|prune| Prune { reviewed: Some(Arc::new(Prune::reviewed(&plan))), ..prune }),
         )?;
         let hosts = saved.plan.hosts().len();
@@ -302,8 +305,8 @@ impl Apply {
             return Ok(if stale.is_empty() { EXIT_DONE } else { EXIT_STALE });
         }
         if self.needs_confirmation() {
-            print(&(text::render(&plan, Paint::stdout()) + &commit_line(&extras)));
-            if !agreed(
+            print(&(text::render(&plan, Paint::stdout()) + &format_commit_line(&extras)));
+            if !confirm_plan(
                 "Apply these changes?",
                 &plan,
                 extras.unreported.as_deref().unwrap_or_default(),
@@ -315,30 +318,37 @@ impl Apply {
         // Mark the plan as applied before making any change, so that it cannot be reused whatever
         // the outcome.
         let applied_by = Some(remote::somebody());
-        let used = Saved { applied: Some(plan::saved::now()), applied_by, digest: None, ..saved };
-        used.write_with(&checkout::typed(path), &extras).map_err(|e| vec![*e])?;
+        let applied_plan =
+            Saved { applied: Some(plan::saved::now()), applied_by, digest: None, ..saved };
+        applied_plan.write_with(&checkout::typed(path), &extras).map_err(|e| vec![*e])?;
         let unreported =
-            extras.unreported.as_deref().map(|unreported| used.unreported_here(unreported));
-        let done = self.change(
+            extras.unreported.as_deref().map(|unreported| applied_plan.unreported_here(unreported));
+        let outcome = self.apply_and_report(
             &session,
             Some(Reviewed { plan, unreported, is_interactive: false }),
             &stale,
         );
-        let whole = match &done {
+        let fully_applied = match &outcome {
             Ok(code) => *code == EXIT_DONE,
             // Someone else has already applied this plan.
             Err(errors) => errors.iter().any(|error| error.kind == Kind::Applied),
         };
-        if whole {
-            used.write_with(&checkout::typed(path), &Extras { whole: true, ..extras })
+        if fully_applied {
+            applied_plan
+                .write_with(&checkout::typed(path), &Extras { whole: true, ..extras })
                 .map_err(|e| vec![*e])?;
         }
-        done
+        outcome
     }
 
     /// Runs the apply, prints its summary and returns the exit code. If there is a `reviewed` plan,
     /// only its changes are made. The `stale` hosts are skipped.
-    fn change(&self, session: &Session, reviewed: Option<Reviewed>, stale: &[String]) -> Done {
+    fn apply_and_report(
+        &self,
+        session: &Session,
+        reviewed: Option<Reviewed>,
+        stale: &[String],
+    ) -> CommandResult {
         let recorder = Arc::new(Recorder::default());
         let live = Arc::new(Live::new(session.verbosity, false));
         let guard = reviewed.map(|Reviewed { plan, unreported, is_interactive }| {
@@ -358,8 +368,8 @@ impl Apply {
         observers.extend(profiler.clone().map(|profiler| profiler as Arc<dyn Observer>));
         let timeline = self.report.as_ref().map(|_| Arc::new(Timeline::starting()));
         observers.extend(timeline.clone().map(|timeline| timeline as Arc<dyn Observer>));
-        let hearing = session.listeners().map(Arc::new);
-        observers.extend(hearing.clone().map(|hearing| hearing as Arc<dyn Observer>));
+        let listeners = session.listeners().map(Arc::new);
+        observers.extend(listeners.clone().map(|listeners| listeners as Arc<dyn Observer>));
         let run = session.run(true, Arc::new(Observers(observers)))?;
         run.claim_hosts();
         if let Some(guard) = &guard {
@@ -369,40 +379,40 @@ impl Apply {
         stale.iter().for_each(|host| run.progress.leave(host, HostExit::Stale));
         let interrupted = Arc::new(AtomicBool::new(false));
         let runtime = runtime()?;
-        let done = runtime.block_on(async {
+        let outcome = runtime.block_on(async {
             // Registering a handler makes SIGHUP harmless, so closing the terminal does not leave
             // hosts half changed.
             let _hangup = tokio::signal::unix::signal(tokio::signal::unix::SignalKind::hangup());
             let finishing = Arc::new(tokio::sync::Mutex::new(()));
-            let watch = tokio::spawn(watch(
+            let watch = tokio::spawn(handle_signals(
                 run.clone(),
                 live.clone(),
                 interrupted.clone(),
                 finishing.clone(),
             ));
-            let done = carry_out(&run, &session.playbooks).await;
+            let outcome = run_apply(&run, &session.playbooks).await;
             let _finishing = finishing.lock().await;
             watch.abort();
-            done
+            outcome
         });
         live.tell_rest();
         if self.diff {
             print(&text::changes(&recorder.plan(), Paint::stdout()));
         }
-        if let Some(so) =
+        if let Some(unnecessary_tasks) =
             guard.as_ref().and_then(|guard| settled::told(guard.saved(), &recorder.plan()))
         {
-            tell(&format!("{so}\n"));
+            tell(&format!("{unnecessary_tasks}\n"));
         }
-        if done.is_ok() || !run.progress.counts().is_empty() {
-            tell(&summary(&run, &live));
+        if outcome.is_ok() || !run.progress.counts().is_empty() {
+            tell(&final_summary(&run, &live));
         }
         guard.iter().for_each(|guard| report_deviations(guard));
         if let Some((path, timeline)) = self.report.as_deref().zip(timeline) {
-            report(path, session, &recorder.plan(), timeline.timed())?;
+            write_html_report(path, session, &recorder.plan(), timeline.timed())?;
         }
-        if let Some(hearing) = hearing {
-            hearing.end(
+        if let Some(listeners) = listeners {
+            listeners.end(
                 &run.progress
                     .counts()
                     .into_iter()
@@ -410,15 +420,15 @@ impl Apply {
                     .collect::<Vec<_>>(),
             );
         }
-        self.profile.tell(profiler.as_deref(), &run)?;
-        done?;
+        self.profile.print_profile(profiler.as_deref(), &run)?;
+        outcome?;
         if let Some(error) = run.unmatched_start() {
             return Err(vec![error]);
         }
         if interrupted.load(Ordering::Relaxed) {
             return Ok(EXIT_INTERRUPTED);
         }
-        Ok(code(&run))
+        Ok(run_exit_code(&run))
     }
 }
 
@@ -454,36 +464,36 @@ fn report_deviations(guard: &Guard) {
 /// # Errors
 /// Returns input errors, or an error for the hosts on which the run caused or would have caused a
 /// lockout.
-pub(super) async fn carry_out(
+pub(super) async fn run_apply(
     run: &Arc<Run>,
     playbooks: &[PathBuf],
 ) -> Result<(), Vec<Diagnostic>> {
-    let done = run.playbooks(playbooks).await;
+    let outcome = run.playbooks(playbooks).await;
     let mut pending = None;
-    if done.is_ok() {
+    if outcome.is_ok() {
         pending = Some(run.begin_recognising().await);
         run.prune().await;
     }
     // Check even if the run was interrupted: the task that restores login access may not have run.
-    let open = run.see_to_access().await;
+    let access_check = run.see_to_access().await;
     run.forget_on_bus().await;
-    run.write_down(done.is_ok() && open.is_ok() && run.ended_well()).await;
+    run.write_down(outcome.is_ok() && access_check.is_ok() && run.ended_well()).await;
     run.finish_recognising(pending.unwrap_or_default()).await;
     run.close().await;
-    done.and(open)
+    outcome.and(access_check)
 }
 
 /// Handles signals during an apply. After the first Ctrl-C, no further task starts. A second one,
 /// or SIGTERM, checks for a lockout, prints the summary and exits the process. The caller must lock
 /// `finishing` before it ends the run itself, or it could cut that check short.
-async fn watch(
+async fn handle_signals(
     run: Arc<Run>,
     live: Arc<Live>,
     interrupted: Arc<AtomicBool>,
     finishing: Arc<tokio::sync::Mutex<()>>,
 ) {
     let why = tokio::select! {
-        () = wait_for_sigterm() => "Ended by SIGTERM.\n",
+        () = wait_for_sigterm() => "Terminated by SIGTERM.\n",
         () = wait_for_second_ctrl_c(&run, &interrupted) => "",
     };
     let _finishing = finishing.lock().await;
@@ -498,12 +508,12 @@ async fn watch(
     }
     let skipped = "The login check was skipped: changes to SSH access stay in place, even if they lock you out.\n";
     tokio::select! {
-        checked = run.check_access_before_abort() => checked.unwrap_or_else(|lockouts| super::exit::complain(&lockouts)),
+        checked = run.check_access_before_abort() => checked.unwrap_or_else(|lockouts| super::exit::print_errors(&lockouts)),
         () = wait_for_sigterm() => tell(skipped),
         Ok(()) = tokio::signal::ctrl_c() => tell(skipped),
     }
     // The terminal may already be closed.
-    tell(&format!("{why}{}", summary(&run, &live)));
+    tell(&format!("{why}{}", final_summary(&run, &live)));
     // Agents exit when their connections close and terminate their child processes, except for
     // package managers and similar programs.
     std::process::exit(EXIT_INTERRUPTED.into());
@@ -536,13 +546,13 @@ async fn wait_for_sigterm() {
 }
 
 /// Returns the final summary: what was done, what remains, and how to resume.
-fn summary(run: &Run, live: &Live) -> String {
+fn final_summary(run: &Run, live: &Live) -> String {
     let counts: Vec<_> =
         run.progress.counts().into_iter().map(|(host, counts, _)| (host, counts)).collect();
     // With `--target`, the tasks that were not selected are not unfinished work.
     let undone = if run.settings.aims.is_empty() { run.progress.undone() } else { Vec::new() };
     let undone = resume_hint::render(&undone, Paint::stderr());
-    let way = match counts.iter().any(|(_, counts)| counts.failed > 0) {
+    let hint_text = match counts.iter().any(|(_, counts)| counts.failed > 0) {
         _ if undone.is_empty() => "",
         true => {
             "The same command with `--resume` retries the failed tasks and continues from there.\n"
@@ -552,11 +562,11 @@ fn summary(run: &Run, live: &Live) -> String {
     let left = report::plan::leftovers::told(&run.left())
         .map(|left| format!("{}\n", terminal::legible::line(&left)))
         .unwrap_or_default();
-    format!("{}{left}{undone}{way}", live.finish(&counts))
+    format!("{}{left}{undone}{hint_text}", live.finish(&counts))
 }
 
 /// Writes the HTML report of an apply, readable only by its owner.
-fn report(
+fn write_html_report(
     path: &Path,
     session: &Session,
     plan: &plan::Plan,
@@ -571,9 +581,13 @@ fn report(
         env!("CARGO_PKG_VERSION"),
         plan::saved::now()
     );
-    let page =
-        html::Page { plan, about, graph: super::graph::small(session), timeline: Some(timeline) }
-            .render();
+    let page = html::Page {
+        plan,
+        about,
+        graph: super::graph::svg_if_small(session),
+        timeline: Some(timeline),
+    }
+    .render();
     language::files::write::private(&checkout::typed(path), page.as_bytes()).map_err(|e| {
         vec![
             Diagnostic::new(Kind::System, format!("cannot write the report `{}`", path.display()))

@@ -3,7 +3,7 @@
 
 pub(super) mod enroll;
 
-use super::exit::Done;
+use super::exit::CommandResult;
 use super::setup::session::runtime;
 use language::diagnostic::EXIT_DONE;
 use std::path::PathBuf;
@@ -20,7 +20,7 @@ use transport::bus::{
 #[derive(Debug, clap::Args)]
 pub(super) struct Worker {
     #[command(flatten)]
-    place: Place,
+    place: BusOptions,
     /// Serve hosts whose `engine_site` variable has this value [default: hosts without a site]
     #[arg(long, value_name = "SITE")]
     site: Option<String>,
@@ -28,7 +28,7 @@ pub(super) struct Worker {
 
 /// Options for connecting to the message bus.
 #[derive(Debug, clap::Args)]
-pub(super) struct Place {
+pub(super) struct BusOptions {
     /// NATS server URL, such as `nats://bus.example.org:4222`; separate the servers of a cluster
     /// with commas
     #[arg(long = "bus", value_name = "URL", env = "ENGINE_BUS", hide_env_values = true)]
@@ -47,11 +47,11 @@ pub(super) struct Place {
 #[derive(Debug, clap::Args)]
 pub(super) struct Bus {
     #[command(subcommand)]
-    what: What,
+    what: BusCommand,
 }
 
 #[derive(Debug, clap::Subcommand)]
-enum What {
+enum BusCommand {
     /// Print this machine's name and public key for other machines' trust lists, generating a key
     /// if needed
     Key {
@@ -67,15 +67,15 @@ enum What {
 }
 
 impl Worker {
-    pub(super) fn run(self) -> Done {
-        work(self.place, Reach::Site(self.site))
+    pub(super) fn run(self) -> CommandResult {
+        run_worker(self.place, Reach::Site(self.site))
     }
 }
 
 /// Runs a worker on the message bus for the hosts that `reach` describes, until it is terminated.
-pub(super) fn work(place: Place, reach: Reach) -> Done {
+pub(super) fn run_worker(place: BusOptions, reach: Reach) -> CommandResult {
     let address = BusAddress { servers: place.servers, folder: BusFolder::new(place.folder) };
-    let name = place.name.unwrap_or_else(own_name);
+    let name = place.name.unwrap_or_else(local_hostname);
     let ready = {
         let name = name.clone();
         move || tell(&format!("`{name}` waits for controllers\n"))
@@ -87,12 +87,12 @@ pub(super) fn work(place: Place, reach: Reach) -> Done {
 }
 
 impl Bus {
-    pub(super) fn run(self) -> Done {
+    pub(super) fn run(self) -> CommandResult {
         match self.what {
-            What::Key { folder, name } => {
+            BusCommand::Key { folder, name } => {
                 let folder = BusFolder::new(folder);
                 let key = folder.public_key().map_err(|error| vec![*error])?;
-                let name = name.unwrap_or_else(own_name);
+                let name = name.unwrap_or_else(local_hostname);
                 print(&format!("{} {key}\n", checked_name(&name).map_err(|error| vec![*error])?));
                 tell(
                     "If this machine is a worker, add this line to the `workers` file on each controller. If it is a controller, add it to the `controllers` file on each worker.\n",
@@ -101,13 +101,13 @@ impl Bus {
                     ["workers", "controllers"].map(|file| folder.file(file).display().to_string());
                 tell(&format!("On this machine, these files are {workers} and {controllers}.\n"));
             }
-            What::Permissions => print(permissions()),
+            BusCommand::Permissions => print(permissions()),
         }
         Ok(EXIT_DONE)
     }
 }
 
 /// Returns this machine's host name.
-fn own_name() -> String {
+fn local_hostname() -> String {
     rustix::system::uname().nodename().to_string_lossy().into_owned()
 }

@@ -16,7 +16,7 @@ use terminal::prompt::Terminal;
 
 /// Asks a question on the terminal, and returns true only for the answer `yes`. Returns false if
 /// there is no terminal.
-pub(super) fn confirmed(question: &str) -> bool {
+pub(super) fn ask_confirmation(question: &str) -> bool {
     // Read from the terminal rather than stdin, because piped input may be meant for another
     // program.
     let accepted =
@@ -29,7 +29,7 @@ pub(super) fn confirmed(question: &str) -> bool {
 /// Lists the unreported actions of a plan that was printed to stdout, and asks the user to confirm
 /// the plan. Repeats the summary if stdout is not a terminal. Fails if the plan could not be
 /// printed.
-pub(super) fn agreed(
+pub(super) fn confirm_plan(
     question: &str,
     plan: &Plan,
     unreported: &[Unreported],
@@ -46,7 +46,7 @@ pub(super) fn agreed(
     } else {
         format!("{}\n", text::summary(plan))
     };
-    Ok(confirmed(&format!("{summary}{question}")))
+    Ok(ask_confirmation(&format!("{summary}{question}")))
 }
 
 /// Returns the callback that shows changes which are not in the confirmed plan, and asks whether to
@@ -54,7 +54,7 @@ pub(super) fn agreed(
 pub(super) fn unreviewed_changes(live: Arc<Live>) -> Confirm {
     let one_question_at_a_time = Mutex::new(());
     Arc::new(move |task: &PlannedTask| {
-        let _turn = lock(&one_question_at_a_time);
+        let _guard = lock(&one_question_at_a_time);
         let play = PlannedPlay {
             hosts: task.hosts.keys().cloned().collect(),
             tasks: vec![task.clone()],
@@ -67,7 +67,7 @@ pub(super) fn unreviewed_changes(live: Arc<Live>) -> Confirm {
                 "\nThis was not in the plan that you confirmed:\n\n{}\n",
                 changes.trim_end()
             ));
-            confirmed("Apply it too? Otherwise this host stops here.")
+            ask_confirmation("Apply it too? Otherwise this host stops here.")
         })
     })
 }

@@ -8,12 +8,12 @@ use terminal::output::{print, tell};
 use terminal::paint::Paint;
 
 /// Prints errors to stderr.
-pub(super) fn complain(errors: &[Diagnostic]) {
+pub(super) fn print_errors(errors: &[Diagnostic]) {
     tell(&language::diagnostic::render_all(errors, Paint::stderr().colour));
 }
 
 /// Returns an error if writing to stdout has failed, so that the output is incomplete.
-pub(super) fn unprinted() -> Option<Diagnostic> {
+pub(super) fn stdout_error() -> Option<Diagnostic> {
     let why = terminal::output::lost()?;
     Some(
         Diagnostic::new(
@@ -26,19 +26,19 @@ pub(super) fn unprinted() -> Option<Diagnostic> {
 
 /// Prints clap's help or usage error, and returns the exit code: `usage` for an error, and success
 /// for help unless it could not be printed.
-pub(super) fn explained(error: &clap::Error, usage: u8) -> ExitCode {
-    let (wrong, text) = (error.use_stderr(), error.render());
-    let paint = if wrong { Paint::stderr() } else { Paint::stdout() };
+pub(super) fn report_clap_error(error: &clap::Error, usage: u8) -> ExitCode {
+    let (is_usage_error, text) = (error.use_stderr(), error.render());
+    let paint = if is_usage_error { Paint::stderr() } else { Paint::stdout() };
     let text = if paint.colour { text.ansi().to_string() } else { text.to_string() };
-    if wrong {
+    if is_usage_error {
         tell(&text)
     } else {
         print(&text)
     }
-    let unprinted = unprinted().inspect(|error| complain(std::slice::from_ref(error)));
-    ExitCode::from(if wrong {
+    let stdout_error = stdout_error().inspect(|error| print_errors(std::slice::from_ref(error)));
+    ExitCode::from(if is_usage_error {
         usage
-    } else if unprinted.is_some() {
+    } else if stdout_error.is_some() {
         EXIT_INPUT
     } else {
         EXIT_DONE
@@ -46,7 +46,7 @@ pub(super) fn explained(error: &clap::Error, usage: u8) -> ExitCode {
 }
 
 /// The exit code for errors.
-pub(super) fn code_of(errors: &[Diagnostic]) -> u8 {
+pub(super) fn exit_code_for_errors(errors: &[Diagnostic]) -> u8 {
     match errors.first().map(|e| e.kind) {
         Some(Kind::Unreachable) => EXIT_UNREACHABLE,
         Some(Kind::Failed | Kind::NoUser) => EXIT_FAILED,
@@ -57,4 +57,4 @@ pub(super) fn code_of(errors: &[Diagnostic]) -> u8 {
 }
 
 /// The result of a command: its exit code, or its errors.
-pub(super) type Done = Result<u8, Vec<Diagnostic>>;
+pub(super) type CommandResult = Result<u8, Vec<Diagnostic>>;

@@ -13,8 +13,8 @@ mod server_roles;
 mod skeleton;
 mod verify;
 
-use super::exit::Done;
-pub(super) use requirements::{Install, places};
+use super::exit::CommandResult;
+pub(super) use requirements::{Install, install_directories};
 
 /// Manage roles and collections, like `ansible-galaxy`.
 ///
@@ -85,7 +85,7 @@ enum RoleCommand {
 }
 
 impl Galaxy {
-    pub(super) fn run(&self) -> Done {
+    pub(super) fn run(&self) -> CommandResult {
         match &self.command {
             Command::Collection { command } => match command {
                 CollectionCommand::Install(command) => command.run(),
@@ -105,7 +105,7 @@ impl Galaxy {
 impl RoleCommand {
     /// Runs a role subcommand. `plain` is true if the word `role` was left out; `install -r` then
     /// installs collections too.
-    fn run(&self, plain: bool) -> Done {
+    fn run(&self, plain: bool) -> CommandResult {
         match self {
             RoleCommand::Install(command) => command.run(plain),
             RoleCommand::List(command) => command.run(),

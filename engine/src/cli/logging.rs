@@ -50,12 +50,15 @@ pub(super) fn start() -> Result<(), Box<Diagnostic>> {
     let output = tracing_subscriber::fmt::layer().with_writer(|| EscapedStderr);
     // A program that embeds this crate may have installed its own subscriber, which then receives
     // the events.
-    let _ =
-        tracing_subscriber::registry().with(filter).with(filter_fn(is_own)).with(output).try_init();
+    let _ = tracing_subscriber::registry()
+        .with(filter)
+        .with(filter_fn(is_own_target))
+        .with(output)
+        .try_init();
     Ok(())
 }
 
-fn is_own(metadata: &Metadata<'_>) -> bool {
+fn is_own_target(metadata: &Metadata<'_>) -> bool {
     metadata.target().split("::").next().is_some_and(|name| OWN_TARGETS.contains(&name))
 }
 

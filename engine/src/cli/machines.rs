@@ -1,9 +1,9 @@
 //! `engine machines`, and the steps of `plan`, `apply` and `test` that concern virtual machines.
 
-use super::confirm::confirmed;
-use super::exit::{Done, complain};
+use super::confirm::ask_confirmation;
+use super::exit::{CommandResult, print_errors};
 use super::setup::options::InventoryOptions;
-use super::setup::session::{Session, inventory_of};
+use super::setup::session::{Session, read_inventory};
 use inventory::Inventory;
 use language::diagnostic::{Diagnostic, EXIT_DONE, EXIT_INTERRUPTED, Kind};
 use machines::{Cluster, Instance, Interrupts, Machine, Outcome, Plan, Selection, Store};
@@ -83,26 +83,28 @@ struct ChangeOptions {
 }
 
 impl Machines {
-    pub(super) fn run(&self) -> Done {
+    pub(super) fn run(&self) -> CommandResult {
         match &self.command {
             Command::List { all: true, .. } => list_all(),
-            Command::List { hosts, .. } => Scope::read(hosts)?.list(),
+            Command::List { hosts, .. } => MachineScope::read(hosts)?.list(),
             Command::Up(options) => {
-                let scope = Scope::read(&options.hosts)?;
-                change(&scope.plans(Plan::up)?, options.yes)
+                let scope = MachineScope::read(&options.hosts)?;
+                apply_machine_plans(&scope.plans(Plan::up)?, options.yes)
             }
             Command::Reset(options) => {
-                let scope = Scope::read(&options.hosts)?;
-                change(&scope.plans(Plan::reset)?, options.yes)
+                let scope = MachineScope::read(&options.hosts)?;
+                apply_machine_plans(&scope.plans(Plan::reset)?, options.yes)
             }
-            Command::Stop(hosts) => Scope::read(hosts)?.stop(),
-            Command::Ssh { hosts, machine, command } => Scope::read(hosts)?.ssh(machine, command),
+            Command::Stop(hosts) => MachineScope::read(hosts)?.stop(),
+            Command::Ssh { hosts, machine, command } => {
+                MachineScope::read(hosts)?.ssh(machine, command)
+            }
             Command::Destroy { abandoned: true, options } => destroy_abandoned(options.yes),
             Command::Destroy { options, .. } => {
-                let scope = Scope::read(&options.hosts)?;
+                let scope = MachineScope::read(&options.hosts)?;
                 let plans =
                     scope.plans(|cluster, selection| Plan::destroy(&cluster.store, selection))?;
-                change(&plans, options.yes)
+                apply_machine_plans(&plans, options.yes)
             }
         }
     }
@@ -114,33 +116,35 @@ impl Machines {
 }
 
 /// The machines that an inventory declares, and those of them that a command acts on.
-pub(super) struct Scope {
+pub(super) struct MachineScope {
     clusters: Vec<Arc<Cluster>>,
     selection: Selection,
 }
 
-impl Scope {
+impl MachineScope {
     /// Returns the scope of a run. It is empty for an inventory without virtual machines.
-    pub(super) fn of(session: &Session) -> Result<Scope, Vec<Diagnostic>> {
+    pub(super) fn for_session(session: &Session) -> Result<MachineScope, Vec<Diagnostic>> {
         let (inventory, limit) = session.inventory_and_limit();
-        Scope::new(inventory, limit)
+        MachineScope::new(inventory, limit)
     }
 
-    fn new(inventory: &Inventory, limit: Option<&str>) -> Result<Scope, Vec<Diagnostic>> {
+    fn new(inventory: &Inventory, limit: Option<&str>) -> Result<MachineScope, Vec<Diagnostic>> {
         let clusters = inventory.clusters().to_vec();
         let selection = match limit {
             Some(limit) if !clusters.is_empty() => Selection::named(inventory.select(limit)?),
             _ => Selection::all(),
         };
-        Ok(Scope { clusters, selection })
+        Ok(MachineScope { clusters, selection })
     }
 
     /// Reads the inventory, and fails unless it declares machines and `--limit` selects one.
-    fn read(hosts: &InventoryOptions) -> Result<Scope, Vec<Diagnostic>> {
-        let mut scope = Scope::new(&inventory_of(hosts)?, hosts.limit.as_deref())?;
+    fn read(hosts: &InventoryOptions) -> Result<MachineScope, Vec<Diagnostic>> {
+        let mut scope = MachineScope::new(&read_inventory(hosts)?, hosts.limit.as_deref())?;
         if scope.clusters.is_empty() {
             let error = Diagnostic::input("the inventory declares no virtual machines");
-            return Err(vec![error.hint("name a file that has `plugin: machines`: `-i vms.yaml`")]);
+            return Err(vec![error.hint(
+                "pass an inventory file that contains `plugin: machines`, such as `-i vms.yaml`",
+            )]);
         }
         let Some(limit) = &hosts.limit else { return Ok(scope) };
         let is_selected = |machine: &Machine| scope.selection.contains(&machine.name);
@@ -176,14 +180,14 @@ impl Scope {
     }
 
     /// Returns the plans that are not empty for bringing the machines up.
-    fn pending(&self) -> Result<Vec<Plan<'_>>, Vec<Diagnostic>> {
+    fn pending_plans(&self) -> Result<Vec<Plan<'_>>, Vec<Diagnostic>> {
         let mut plans = self.plans(Plan::up)?;
         plans.retain(|plan| !plan.is_empty());
         Ok(plans)
     }
 
-    fn list(&self) -> Done {
-        let mut rows = vec![header()];
+    fn list(&self) -> CommandResult {
+        let mut rows = vec![table_header()];
         for cluster in &self.clusters {
             let mut instances = cluster.store.instances()?;
             instances.retain(|instance| self.selection.contains(instance.name()));
@@ -192,7 +196,7 @@ impl Scope {
             {
                 rows.push(
                     match instances.iter().position(|instance| instance.name() == machine.name) {
-                        Some(index) => row(&instances.remove(index))?,
+                        Some(index) => table_row(&instances.remove(index))?,
                         None => vec![
                             machine.name.clone(),
                             "not created".to_owned(),
@@ -203,16 +207,16 @@ impl Scope {
                 );
             }
             for instance in &instances {
-                let mut row = row(instance)?;
+                let mut row = table_row(instance)?;
                 row[1] += ", not declared";
                 rows.push(row);
             }
         }
-        print(&table(&rows));
+        print(&format_table(&rows));
         Ok(EXIT_DONE)
     }
 
-    fn stop(&self) -> Done {
+    fn stop(&self) -> CommandResult {
         for cluster in &self.clusters {
             if machines::stop(&cluster.store, &self.selection)? == Outcome::Interrupted {
                 return Ok(EXIT_INTERRUPTED);
@@ -222,7 +226,7 @@ impl Scope {
     }
 
     /// Replaces this process with `ssh`, so that its exit code is that of the remote command.
-    fn ssh(&self, name: &str, command: &[String]) -> Done {
+    fn ssh(&self, name: &str, command: &[String]) -> CommandResult {
         let instances = self.instances()?;
         let declared = || self.clusters.iter().flat_map(|cluster| &cluster.machines);
         let error = match instances.iter().find(|instance| instance.name() == name) {
@@ -245,10 +249,13 @@ impl Scope {
     ///
     /// # Errors
     /// Fails if such a plan is requested before the machines are running as declared.
-    pub(super) fn show_plan(&self, is_printed_as_text: bool) -> Result<Pending, Vec<Diagnostic>> {
-        let plans = self.pending()?;
+    pub(super) fn show_plan(
+        &self,
+        is_printed_as_text: bool,
+    ) -> Result<PendingMachineChanges, Vec<Diagnostic>> {
+        let plans = self.pending_plans()?;
         if plans.is_empty() {
-            return Ok(Pending::Nothing);
+            return Ok(PendingMachineChanges::Nothing);
         }
         let boots = plans.iter().any(Plan::boots_machines);
         if is_printed_as_text {
@@ -258,7 +265,11 @@ impl Scope {
             } else {
                 "\n"
             });
-            return Ok(if boots { Pending::Boot } else { Pending::Removal });
+            return Ok(if boots {
+                PendingMachineChanges::Boot
+            } else {
+                PendingMachineChanges::Removal
+            });
         }
         if boots {
             tell(&render(&plans, Paint::stderr()));
@@ -273,12 +284,12 @@ impl Scope {
         )
         .hint("to remove them, run `engine machines up`");
         tell(&warning.render_warning(Paint::stderr().colour));
-        Ok(Pending::Nothing)
+        Ok(PendingMachineChanges::Nothing)
     }
 
     /// Brings the machines up before an apply. Returns an exit code if the apply must not continue.
     pub(super) fn bring_up(&self, yes: bool) -> Result<Option<u8>, Vec<Diagnostic>> {
-        let plans = self.pending()?;
+        let plans = self.pending_plans()?;
         if plans.is_empty() {
             return Ok(None);
         }
@@ -289,8 +300,12 @@ impl Scope {
 
     /// Runs `test` with the machines up. Unless `keep` is true, it then removes the machines that it
     /// created, even after a failure or an interruption.
-    pub(super) fn with_test_machines(&self, keep: bool, test: impl FnOnce() -> Done) -> Done {
-        let plans = self.pending()?;
+    pub(super) fn with_test_machines(
+        &self,
+        keep: bool,
+        test: impl FnOnce() -> CommandResult,
+    ) -> CommandResult {
+        let plans = self.pending_plans()?;
         if plans.is_empty() {
             return test();
         }
@@ -317,13 +332,13 @@ impl Scope {
         let booted = apply(&plans);
         if !matches!(booted, Ok(EXIT_DONE)) {
             if let Err(errors) = remove_new() {
-                complain(&errors);
+                print_errors(&errors);
             }
             return booted;
         }
         let (running, finished) = mpsc::channel::<()>();
         let mut removed = Ok(());
-        let done = std::thread::scope(|scope| {
+        let outcome = std::thread::scope(|scope| {
             // The test's steps cannot be cancelled, so another thread cleans up and exits.
             let (removed, remove_new) = (&mut removed, &remove_new);
             scope.spawn(move || {
@@ -334,7 +349,7 @@ impl Scope {
                 *removed = remove_new();
                 if Interrupts::received() {
                     if let Err(errors) = &*removed {
-                        complain(errors);
+                        print_errors(errors);
                     }
                     std::process::exit(EXIT_INTERRUPTED.into());
                 }
@@ -343,16 +358,16 @@ impl Scope {
             let _running = running;
             test()
         });
-        match (done, removed) {
-            (done, Ok(())) => done,
-            (done, Err(errors)) => Err([done.err().unwrap_or_default(), errors].concat()),
+        match (outcome, removed) {
+            (outcome, Ok(())) => outcome,
+            (outcome, Err(errors)) => Err([outcome.err().unwrap_or_default(), errors].concat()),
         }
     }
 }
 
 /// The changes to machines that a plan has shown.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Pending {
+pub(super) enum PendingMachineChanges {
     Nothing,
     /// Only removals, so the hosts' configuration can be planned.
     Removal,
@@ -365,7 +380,7 @@ fn render(plans: &[Plan<'_>], paint: Paint) -> String {
 }
 
 /// Applies the plans of an `engine machines` command, which asks only before it deletes disks.
-fn change(plans: &[Plan<'_>], yes: bool) -> Done {
+fn apply_machine_plans(plans: &[Plan<'_>], yes: bool) -> CommandResult {
     if plans.iter().all(Plan::is_empty) {
         print("Machines: no changes.\n");
     }
@@ -375,13 +390,13 @@ fn change(plans: &[Plan<'_>], yes: bool) -> Done {
 
 /// Prints the plans and applies them. Unless `yes` is true, a destructive plan needs confirmation,
 /// and so does any other plan if `always_asks` is true.
-fn confirm_and_apply(plans: &[Plan<'_>], yes: bool, always_asks: bool) -> Done {
+fn confirm_and_apply(plans: &[Plan<'_>], yes: bool, always_asks: bool) -> CommandResult {
     print(&render(plans, Paint::stdout()));
     let is_destructive = plans.iter().any(Plan::is_destructive);
     if !yes && (is_destructive || always_asks) {
         if Terminal::open().is_none() {
             let error = Diagnostic::input("replacing or removing a machine needs confirmation")
-                .note("there is no terminal to ask on; nothing was changed");
+                .note("there is no terminal to prompt on; nothing was changed");
             return Err(vec![error.hint("to delete the machines' disks, add `--yes`")]);
         }
         if let Some(why) = lost() {
@@ -393,7 +408,7 @@ fn confirm_and_apply(plans: &[Plan<'_>], yes: bool, always_asks: bool) -> Done {
         } else {
             "Make these changes to the machines?"
         };
-        if !confirmed(question) {
+        if !ask_confirmation(question) {
             tell("Nothing was changed.\n");
             return Ok(EXIT_INTERRUPTED);
         }
@@ -401,7 +416,7 @@ fn confirm_and_apply(plans: &[Plan<'_>], yes: bool, always_asks: bool) -> Done {
     apply(plans)
 }
 
-fn apply(plans: &[Plan<'_>]) -> Done {
+fn apply(plans: &[Plan<'_>]) -> CommandResult {
     for plan in plans {
         if plan.apply()? == Outcome::Interrupted {
             tell("Interrupted.\n");
@@ -411,7 +426,7 @@ fn apply(plans: &[Plan<'_>]) -> Done {
     Ok(EXIT_DONE)
 }
 
-fn destroy_abandoned(yes: bool) -> Done {
+fn destroy_abandoned(yes: bool) -> CommandResult {
     let stores = Store::all()?;
     let mut plans = Vec::new();
     for store in &stores {
@@ -424,25 +439,27 @@ fn destroy_abandoned(yes: bool) -> Done {
             plans.push(Plan::destroy(store, &Selection::all())?);
         }
     }
-    change(&plans, yes)
+    apply_machine_plans(&plans, yes)
 }
 
-fn list_all() -> Done {
-    let mut rows = vec![[header(), vec!["INVENTORY".to_owned()]].concat()];
+fn list_all() -> CommandResult {
+    let mut rows = vec![[table_header(), vec!["INVENTORY".to_owned()]].concat()];
     for store in Store::all()? {
         for instance in store.instances()? {
-            rows.push([row(&instance)?, vec![instance.inventory().display().to_string()]].concat());
+            rows.push(
+                [table_row(&instance)?, vec![instance.inventory().display().to_string()]].concat(),
+            );
         }
     }
-    print(&table(&rows));
+    print(&format_table(&rows));
     Ok(EXIT_DONE)
 }
 
-fn header() -> Vec<String> {
+fn table_header() -> Vec<String> {
     ["NAME", "STATE", "PRIVATE IP", "SSH"].map(str::to_owned).to_vec()
 }
 
-fn row(instance: &Instance) -> Result<Vec<String>, Vec<Diagnostic>> {
+fn table_row(instance: &Instance) -> Result<Vec<String>, Vec<Diagnostic>> {
     let (state, ssh) = match instance.ssh_port() {
         Some(port) if instance.is_running()? => ("running", format!("127.0.0.1:{port}")),
         _ => ("stopped", "-".to_owned()),
@@ -451,7 +468,7 @@ fn row(instance: &Instance) -> Result<Vec<String>, Vec<Diagnostic>> {
 }
 
 /// Aligns rows that all have the same number of cells.
-fn table(rows: &[Vec<String>]) -> String {
+fn format_table(rows: &[Vec<String>]) -> String {
     let width =
         |column: usize| rows.iter().map(|row| row[column].chars().count()).max().unwrap_or(0);
     let mut text = String::new();

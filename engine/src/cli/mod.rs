@@ -24,7 +24,7 @@ use records::{drift, history, project};
 
 use ansible::{adhoc, program_name};
 use clap::{CommandFactory, Parser, Subcommand};
-use exit::{code_of, complain, explained, unprinted};
+use exit::{exit_code_for_errors, print_errors, report_clap_error, stdout_error};
 use language::diagnostic::{Diagnostic, EXIT_DONE, EXIT_INPUT, Kind};
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -130,7 +130,7 @@ pub fn main() -> ExitCode {
     if !is_agent_for_controller()
         && let Err(error) = logging::start()
     {
-        complain(&[*error]);
+        print_errors(&[*error]);
         return ExitCode::from(EXIT_INPUT);
     }
     if let Some(code) = program_name::main() {
@@ -138,18 +138,18 @@ pub fn main() -> ExitCode {
     }
     let cli = match Cli::try_parse() {
         Ok(cli) => cli,
-        Err(error) => return explained(&error, EXIT_INPUT),
+        Err(error) => return report_clap_error(&error, EXIT_INPUT),
     };
     // For commands that change hosts, the exit code reports the outcome on the hosts even if the
     // output could not be written.
-    let tells = match &cli.command {
-        Command::Apply(command) => !command.changes(),
+    let output_is_result = match &cli.command {
+        Command::Apply(command) => !command.may_change_hosts(),
         Command::Enroll(_) => false,
         Command::Test(_) => false,
         Command::Machines(command) => command.only_prints(),
         _ => true,
     };
-    let done = match cli.command {
+    let outcome = match cli.command {
         Command::Plan(command) => command.run(),
         Command::Apply(command) => command.run(),
         Command::Run(command) => command.run(),
@@ -179,7 +179,7 @@ pub fn main() -> ExitCode {
             Ok(EXIT_DONE)
         }
         Command::Agent { bus: Some(servers), bus_folder: folder, name, .. } => {
-            bus::work(bus::Place { servers, folder, name }, Reach::ThisHost)
+            bus::run_worker(bus::BusOptions { servers, folder, name }, Reach::ThisHost)
         }
         Command::Man { folder } => match clap_mangen::generate_to(Cli::command(), &folder) {
             Ok(()) => Ok(EXIT_DONE),
@@ -196,17 +196,17 @@ pub fn main() -> ExitCode {
             return ::modules::agent::main(claim.as_deref());
         }
     };
-    let code = match done {
+    let code = match outcome {
         Ok(code) => code,
         Err(errors) => {
-            complain(&errors);
-            code_of(&errors)
+            print_errors(&errors);
+            exit_code_for_errors(&errors)
         }
     };
-    match unprinted() {
+    match stdout_error() {
         Some(error) => {
-            complain(&[error]);
-            ExitCode::from(if tells { EXIT_INPUT } else { code })
+            print_errors(&[error]);
+            ExitCode::from(if output_is_result { EXIT_INPUT } else { code })
         }
         None => ExitCode::from(code),
     }

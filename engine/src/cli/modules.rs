@@ -3,7 +3,7 @@
 
 mod markdown;
 
-use super::exit::Done;
+use super::exit::CommandResult;
 use ::contract::module::Module;
 use ::modules::registry::{MODULES, find};
 use language::diagnostic::{Diagnostic, EXIT_DONE};
@@ -39,7 +39,7 @@ enum Format {
 }
 
 impl Format {
-    fn ending(self) -> &'static str {
+    fn file_extension(self) -> &'static str {
         match self {
             Format::Text => "txt",
             Format::Json => "json",
@@ -50,73 +50,78 @@ impl Format {
 
 /// A built-in module that runs on hosts, or an action that runs on the controller.
 #[derive(Clone, Copy)]
-pub(in crate::cli) enum Known {
+pub(in crate::cli) enum BuiltinModule {
     Module(&'static Module),
     Action(&'static Action),
 }
 
-impl Known {
+impl BuiltinModule {
     /// Returns all built-in modules and documented controller actions, sorted by name.
-    pub(in crate::cli) fn all() -> Vec<Known> {
-        let mut all: Vec<Known> =
-            MODULES.iter().map(Known::Module).chain(documented().map(Known::Action)).collect();
+    pub(in crate::cli) fn all() -> Vec<BuiltinModule> {
+        let mut all: Vec<BuiltinModule> = MODULES
+            .iter()
+            .map(BuiltinModule::Module)
+            .chain(documented().map(BuiltinModule::Action))
+            .collect();
         all.sort_by_key(|known| known.name());
         all
     }
     /// Looks up a controller action or, failing that, a module by its short or fully qualified
     /// name.
-    pub(in crate::cli) fn named(name: &str) -> Option<Known> {
+    pub(in crate::cli) fn named(name: &str) -> Option<BuiltinModule> {
         let short = playbook::short_name(name);
         controller_actions::find(short)
-            .map(Known::Action)
-            .or_else(|| find(short).map(Known::Module))
+            .map(BuiltinModule::Action)
+            .or_else(|| find(short).map(BuiltinModule::Module))
     }
     pub(in crate::cli) fn name(self) -> &'static str {
         match self {
-            Known::Module(module) => module.name,
-            Known::Action(action) => action.name,
+            BuiltinModule::Module(module) => module.name,
+            BuiltinModule::Action(action) => action.name,
         }
     }
     pub(in crate::cli) fn doc(self) -> &'static str {
         match self {
-            Known::Module(module) => module.doc,
-            Known::Action(action) => action.doc,
+            BuiltinModule::Module(module) => module.doc,
+            BuiltinModule::Action(action) => action.doc,
         }
     }
     pub(in crate::cli) fn json(self) -> serde_json::Value {
         match self {
-            Known::Module(module) => json(module),
-            Known::Action(action) => json_of_action(action),
+            BuiltinModule::Module(module) => module_json(module),
+            BuiltinModule::Action(action) => action_json(action),
         }
     }
     fn page(self, format: Format) -> String {
         match (format, self) {
-            (Format::Text, Known::Module(module)) => reference(module),
-            (Format::Text, Known::Action(action)) => reference_of_action(action),
-            (Format::Json, known) => pretty(&known.json()),
+            (Format::Text, BuiltinModule::Module(module)) => module_reference(module),
+            (Format::Text, BuiltinModule::Action(action)) => action_reference(action),
+            (Format::Json, known) => to_pretty_json(&known.json()),
             (Format::Markdown, known) => markdown::page(&known.json()),
         }
     }
 }
 
-fn pretty(json: &serde_json::Value) -> String {
+fn to_pretty_json(json: &serde_json::Value) -> String {
     format!("{}\n", serde_json::to_string_pretty(json).unwrap_or_default())
 }
 
 impl Modules {
-    pub(super) fn run(&self) -> Done {
+    pub(super) fn run(&self) -> CommandResult {
         let format = if self.json { Format::Json } else { self.format };
         let named = match &self.name {
-            Some(name) => vec![Known::named(name).ok_or_else(|| vec![unknown(name)])?],
-            None => Known::all(),
+            Some(name) => {
+                vec![BuiltinModule::named(name).ok_or_else(|| vec![unknown_module_error(name)])?]
+            }
+            None => BuiltinModule::all(),
         };
         if let Some(folder) = &self.out {
-            return write(folder, &named, format);
+            return write_pages(folder, &named, format);
         }
         print(&match (&named[..], format) {
             ([known], _) => known.page(format),
-            (all, Format::Text) => list(all),
-            (all, Format::Json) => pretty(&all.iter().map(|known| known.json()).collect()),
+            (all, Format::Text) => format_list(all),
+            (all, Format::Json) => to_pretty_json(&all.iter().map(|known| known.json()).collect()),
             (all, Format::Markdown) => {
                 markdown::index(all.iter().map(|known| (known.name(), first_sentence(known.doc()))))
             }
@@ -126,7 +131,7 @@ impl Modules {
 }
 
 /// Writes a page for each module, plus an index for Markdown.
-fn write(folder: &Path, named: &[Known], format: Format) -> Done {
+fn write_pages(folder: &Path, named: &[BuiltinModule], format: Format) -> CommandResult {
     let failed = |path: &Path, why: std::io::Error| {
         vec![Diagnostic::input(format!("cannot write {}: {why}", path.display()))]
     };
@@ -134,7 +139,10 @@ fn write(folder: &Path, named: &[Known], format: Format) -> Done {
     let mut pages: Vec<(PathBuf, String)> = named
         .iter()
         .map(|known| {
-            (folder.join(format!("{}.{}", known.name(), format.ending())), known.page(format))
+            (
+                folder.join(format!("{}.{}", known.name(), format.file_extension())),
+                known.page(format),
+            )
         })
         .collect();
     if format == Format::Markdown {
@@ -149,7 +157,7 @@ fn write(folder: &Path, named: &[Known], format: Format) -> Done {
 }
 
 /// Formats one line per module: its name and the first sentence of its description.
-fn list(all: &[Known]) -> String {
+fn format_list(all: &[BuiltinModule]) -> String {
     let width = all.iter().map(|known| known.name().len()).max().unwrap_or(0);
     all.iter().fold(String::new(), |mut out, known| {
         let _ = writeln!(out, "{:width$}  {}", known.name(), first_sentence(known.doc()));
@@ -158,23 +166,27 @@ fn list(all: &[Known]) -> String {
 }
 
 /// Returns the error for a module name that does not exist, with a spelling suggestion.
-fn unknown(name: &str) -> Diagnostic {
+fn unknown_module_error(name: &str) -> Diagnostic {
     let known = MODULES.iter().map(|m| m.name).chain(documented().map(|a| a.name));
     let error = Diagnostic::input(format!("there is no module `{name}`")).nearest(name, known);
-    if error.hints.is_empty() { error.hint("`engine modules` lists all there are") } else { error }
+    if error.hints.is_empty() {
+        error.hint("run `engine modules` to list the available modules")
+    } else {
+        error
+    }
 }
 
-fn reference_of_action(action: &Action) -> String {
+fn action_reference(action: &Action) -> String {
     let mut out = format!("ansible.builtin.{}\n\n{}\n", action.name, action.doc);
     if !action.arguments.is_empty() {
         out.push_str("\nArguments:\n");
     }
-    describe(&action_arguments::described(action), 2, &mut out);
+    write_arguments(&action_arguments::described(action), 2, &mut out);
     out
 }
 
-fn json_of_action(action: &Action) -> serde_json::Value {
-    let arguments = described(&action_arguments::described(action));
+fn action_json(action: &Action) -> serde_json::Value {
+    let arguments = arguments_json(&action_arguments::described(action));
     serde_json::json!({
         "name": action.name, "collection": "ansible.builtin", "description": action.doc, "arguments": arguments,
     })
@@ -189,10 +201,10 @@ pub(in crate::cli) fn first_sentence(doc: &str) -> String {
 }
 
 /// Formats a module's reference page as text: description, arguments and examples.
-fn reference(module: &Module) -> String {
+fn module_reference(module: &Module) -> String {
     let mut out =
         format!("{}.{}\n\n{}\n\nArguments:\n", module.collection, module.name, module.doc.trim());
-    describe((module.arguments)(), 2, &mut out);
+    write_arguments((module.arguments)(), 2, &mut out);
     if !module.examples.is_empty() {
         out.push_str("\nExamples:\n");
     }
@@ -208,14 +220,14 @@ fn reference(module: &Module) -> String {
 
 /// Appends each public argument to `out` with its type, default, choices and description, and its
 /// suboptions indented below it.
-fn describe(arguments: &[Argument], indent: usize, out: &mut String) {
+fn write_arguments(arguments: &[Argument], indent: usize, out: &mut String) {
     for argument in arguments.iter().filter(|a| !a.name.starts_with('_')) {
         let mut notes = vec![argument.kind.to_string()];
         if argument.required {
             notes.push("required".into());
         }
         if let Some(written) = argument.default {
-            notes.push(format!("default {}", default(written, argument.choices)));
+            notes.push(format!("default {}", format_default(written, argument.choices)));
         }
         if !argument.choices.is_empty() {
             notes.push(format!("one of {}", argument.choices.join(", ")));
@@ -227,13 +239,13 @@ fn describe(arguments: &[Argument], indent: usize, out: &mut String) {
         for line in argument.doc.lines() {
             let _ = writeln!(out, "{:indent$}    {}", "", line.trim());
         }
-        describe(argument.kind.options(), indent + 4, out);
+        write_arguments(argument.kind.options(), indent + 4, out);
     }
 }
 
 /// Converts the Rust source of a declared default (`State::Present`, `"x".to_string()`) to the
 /// value as written in a task.
-fn default(written: &str, choices: &[&str]) -> String {
+fn format_default(written: &str, choices: &[&str]) -> String {
     let plain = |word: &str| word.to_lowercase().replace(['-', '_', '.'], "");
     // Show a single-item list as the item, which tasks may also write.
     let one = written
@@ -269,22 +281,22 @@ fn default(written: &str, choices: &[&str]) -> String {
 
 /// Converts arguments to JSON. Dictionaries with declared keys get nested `options` in the same
 /// format.
-fn described(arguments: &[Argument]) -> Vec<serde_json::Value> {
+fn arguments_json(arguments: &[Argument]) -> Vec<serde_json::Value> {
     let one = |a: &Argument| {
         let mut shown = serde_json::json!({
             "name": a.name, "aliases": a.aliases, "type": a.kind.to_string(), "required": a.required,
-            "default": a.default.map(|written| default(written, a.choices)), "choices": a.choices, "description": a.doc,
+            "default": a.default.map(|written| format_default(written, a.choices)), "choices": a.choices, "description": a.doc,
         });
         if !a.kind.options().is_empty() {
-            shown["options"] = described(a.kind.options()).into();
+            shown["options"] = arguments_json(a.kind.options()).into();
         }
         shown
     };
     arguments.iter().filter(|a| !a.name.starts_with('_')).map(one).collect()
 }
 
-fn json(module: &Module) -> serde_json::Value {
-    let arguments = described((module.arguments)());
+fn module_json(module: &Module) -> serde_json::Value {
+    let arguments = arguments_json((module.arguments)());
     let examples: Vec<serde_json::Value> =
         module.examples.iter().filter_map(|text| serde_json::from_str(text).ok()).collect();
     serde_json::json!({
@@ -314,10 +326,10 @@ mod tests {
             ("PathBuf::from(\"pacman\")", &[], "pacman"),
             ("true", &[], "true"),
         ] {
-            assert_eq!(default(written, choices), shown, "{written}");
+            assert_eq!(format_default(written, choices), shown, "{written}");
         }
         for module in MODULES {
-            let page = Known::Module(module).page(Format::Markdown);
+            let page = BuiltinModule::Module(module).page(Format::Markdown);
             assert!(!page.contains("::") || module.doc.contains("::"), "{page}");
         }
     }

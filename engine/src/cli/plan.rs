@@ -1,7 +1,7 @@
 //! `engine plan`: shows what would change.
 
-use super::exit::Done;
-use super::machines::{Pending, Scope};
+use super::exit::CommandResult;
+use super::machines::{MachineScope, PendingMachineChanges};
 use super::saved;
 use super::setup::options::{
     ConnectionOptions, InventoryOptions, PlaybookOptions, ProfileOptions, PruneOptions,
@@ -107,7 +107,7 @@ impl ShowOptions {
         print(&match self.format {
             Format::Text => {
                 text::styled(&saved.plan, Style::stdout(all))
-                    + &commit_line(extras)
+                    + &format_commit_line(extras)
                     + &unreported::text(unreported, host_count, Paint::stdout())
             }
             Format::Json => saved.text_with(extras),
@@ -123,7 +123,7 @@ impl ShowOptions {
                 markdown::render(&saved.plan, self.max_bytes.saturating_sub(footer.len())) + &footer
             }
             Format::Html => {
-                let about = saved::about(saved)
+                let about = saved::describe_origin(saved)
                     + &extras
                         .commits
                         .sentence()
@@ -136,39 +136,43 @@ impl ShowOptions {
 }
 
 /// Returns the line that names a plan's commits, or an empty string.
-pub(super) fn commit_line(extras: &Extras) -> String {
+pub(super) fn format_commit_line(extras: &Extras) -> String {
     extras.commits.sentence().map(|text| format!("{}\n", legible::line(&text))).unwrap_or_default()
 }
 
 impl Plan {
-    pub(super) fn run(&self) -> Done {
+    pub(super) fn run(&self) -> CommandResult {
         let mut session = Session::open(&self.hosts, &self.playbook, &self.connection, true)?;
-        session.aim(&self.target.target)?;
-        session.prune(self.prune.asked())?;
-        let pending = Scope::of(&session)?.show_plan(self.out.is_none() && self.show.is_text())?;
-        if pending == Pending::Boot {
+        session.set_targets(&self.target.target)?;
+        session.set_prune(self.prune.requested())?;
+        let pending = MachineScope::for_session(&session)?
+            .show_plan(self.out.is_none() && self.show.is_text())?;
+        if pending == PendingMachineChanges::Boot {
             return Ok(if self.detailed_exitcode { EXIT_PENDING } else { EXIT_DONE });
         }
-        let (key, sealer) = saved::sealer()?;
+        let (key, fingerprinter) = saved::new_fingerprinter()?;
         // Fingerprints are expensive, so compute them only for plans that can be saved.
-        let sealer = (self.out.is_some() || self.show.format == Format::Json).then_some(sealer);
-        sealer.iter().for_each(|sealer| session.seal(sealer.clone()));
-        let (plan, run) = observed(&session, &self.profile, |plan, extras| {
-            let mut command = saved::command(
+        let fingerprinter =
+            (self.out.is_some() || self.show.format == Format::Json).then_some(fingerprinter);
+        fingerprinter
+            .iter()
+            .for_each(|fingerprinter| session.set_fingerprinter(fingerprinter.clone()));
+        let (plan, run) = run_plan(&session, &self.profile, |plan, extras| {
+            let mut command = saved::recorded_command(
                 &session,
                 &self.hosts,
                 &self.playbook,
                 &self.connection,
-                sealer.as_deref(),
+                fingerprinter.as_deref(),
             )?;
             self.prune.save(&mut command);
             command.target.clone_from(&self.target.target);
             if self.out.is_some() {
                 saved::warn_about_external_files(&command);
             }
-            let saved = saved::of(plan, command, &key);
+            let saved = saved::build_saved_plan(plan, command, &key);
             self.show.print(&saved, &extras, session.verbosity > 0 || self.diff, || {
-                super::inspection::graph::small(&session)
+                super::inspection::graph::svg_if_small(&session)
             });
             self.out.as_ref().map_or(Ok(()), |path| saved.write_with(path, &extras))?;
             Ok(saved.plan)
@@ -176,8 +180,8 @@ impl Plan {
         if let Some(path) = &self.out {
             tell(&saved_message(path, &plan));
         }
-        let has_changes = plan.totals().any() || pending == Pending::Removal;
-        Ok(match code(&run) {
+        let has_changes = plan.totals().any() || pending == PendingMachineChanges::Removal;
+        Ok(match run_exit_code(&run) {
             EXIT_DONE if self.detailed_exitcode && has_changes => EXIT_PENDING,
             code => code,
         })
@@ -207,7 +211,7 @@ fn saved_message(path: &Path, plan: &plan::Plan) -> String {
 
 /// Plans the session's playbooks against the hosts' overlays, passes the plan and its extras to
 /// `show`, and prints any failures. Returns the result of `show` and the run.
-pub(super) fn observed<T>(
+pub(super) fn run_plan<T>(
     session: &Session,
     profile: &ProfileOptions,
     show: impl FnOnce(plan::Plan, Extras) -> Result<T, Vec<Diagnostic>>,
@@ -219,24 +223,24 @@ pub(super) fn observed<T>(
     observers.extend(profiler.clone().map(|profiler| profiler as Arc<dyn Observer>));
     let run = session.plan(Arc::new(Observers(observers)))?;
     let runtime = runtime()?;
-    let done = runtime.block_on(async {
-        let done = run.playbooks(&session.playbooks).await;
-        if done.is_ok() {
+    let outcome = runtime.block_on(async {
+        let outcome = run.playbooks(&session.playbooks).await;
+        if outcome.is_ok() {
             run.recognise().await;
             run.prune().await;
             run.foresee_access().await;
         }
         run.remotes.close().await;
-        done
+        outcome
     });
-    recorder.contests().into_iter().for_each(|contest| run.warn(contest));
+    recorder.contests().into_iter().for_each(|conflict| run.warn(conflict));
     let plan = plan::Plan { left: run.left(), ..recorder.take_plan() };
     let commits = Commits { commit: run.commit.get(), last_applied: run.last_commits() };
-    let shown = done.and_then(|()| {
+    let shown = outcome.and_then(|()| {
         show(plan, Extras { unreported: Some(recorder.take_unreported()), whole: false, commits })
     });
     tell(&live.failures());
-    profile.tell(profiler.as_deref(), &run)?;
+    profile.print_profile(profiler.as_deref(), &run)?;
     let plan = shown?;
     match run.unmatched_start() {
         Some(error) => Err(vec![error]),
@@ -246,11 +250,12 @@ pub(super) fn observed<T>(
 
 /// Returns the exit code for the hosts' final states. In order of precedence: stale plan, failure,
 /// unreachable host.
-pub(super) fn code(run: &Run) -> u8 {
+pub(super) fn run_exit_code(run: &Run) -> u8 {
     let counts = run.progress.counts();
-    let unreachable =
-        counts.iter().any(|(_, c, gone)| c.unreachable > 0 && *gone == Some(HostExit::Unreachable));
-    let any = |why: HostExit| counts.iter().any(|(_, _, gone)| *gone == Some(why));
+    let unreachable = counts
+        .iter()
+        .any(|(_, c, host_exit)| c.unreachable > 0 && *host_exit == Some(HostExit::Unreachable));
+    let any = |why: HostExit| counts.iter().any(|(_, _, host_exit)| *host_exit == Some(why));
     match (any(HostExit::Stale), any(HostExit::Failed), unreachable) {
         (true, ..) => EXIT_STALE,
         (false, true, _) => EXIT_FAILED,

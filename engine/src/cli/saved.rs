@@ -1,8 +1,8 @@
 //! Saved plans: recording the command line, `engine show`, and validating a saved plan before it is
 //! applied.
 
-use super::exit::Done;
-use super::plan::{ShowOptions, observed};
+use super::exit::CommandResult;
+use super::plan::{ShowOptions, run_plan};
 use super::setup::options::{
     ConnectionOptions, InventoryOptions, PlaybookOptions, ProfileOptions, PruneOptions,
     VaultOptions,
@@ -30,12 +30,12 @@ pub(super) struct Show {
     /// Also show context lines in diffs, and packages installed as dependencies
     #[arg(short = 'v', long = "verbose")]
     verbose: bool,
-    #[command(flatten, next_help_heading = "Output options")]
+    #[recorded_command(flatten, next_help_heading = "Output options")]
     show: ShowOptions,
 }
 
 impl Show {
-    pub(super) fn run(&self) -> Done {
+    pub(super) fn run(&self) -> CommandResult {
         let mut saved = Saved::read(&self.path).map_err(|e| vec![*e])?;
         if saved.is_edited() {
             // Add the warning to the plan itself, so that it appears even if only stdout is kept,
@@ -45,7 +45,7 @@ impl Show {
                 Kind::Stale,
                 format!("the plan `{}` {EDITED_MESSAGE}", self.path.display()),
             )
-            .hint("plan again, and review that");
+            .hint("plan again, and review the new plan");
             match self.show.is_text() {
                 true => print(&format!("{}\n", warning.render_warning(Paint::stdout().colour))),
                 false => tell(&warning.render_warning(Paint::stderr().colour)),
@@ -65,9 +65,9 @@ impl Show {
 const EDITED_MESSAGE: &str = "was changed after it was made: it is not what `engine plan` wrote, and `engine apply` refuses it";
 
 /// Generates a random hex key for a new plan, and returns it with the fingerprinter that uses it.
-pub(super) fn sealer() -> Result<(String, Arc<Fingerprinter>), Vec<Diagnostic>> {
+pub(super) fn new_fingerprinter() -> Result<(String, Arc<Fingerprinter>), Vec<Diagnostic>> {
     let key = random_key()?;
-    Ok((key.clone(), Arc::new(Fingerprinter::new(key).in_clone(Some(here())))))
+    Ok((key.clone(), Arc::new(Fingerprinter::new(key).in_clone(Some(checkout_root())))))
 }
 
 /// Generates a random key for the fingerprints of a plan, in hex.
@@ -76,18 +76,20 @@ pub(super) fn random_key() -> Result<String, Vec<Diagnostic>> {
     let read = std::fs::File::open("/dev/urandom")
         .and_then(|mut file| std::io::Read::read_exact(&mut file, &mut key));
     read.map_err(|e| {
-        vec![Diagnostic::new(Kind::System, "cannot make a key for the plan").note(e.to_string())]
+        vec![
+            Diagnostic::new(Kind::System, "cannot generate a key for the plan").note(e.to_string()),
+        ]
     })?;
     Ok(key.iter().map(|b| format!("{b:02x}")).collect())
 }
 
 /// Returns the path of the root of this clone of the project.
-fn here() -> String {
+fn checkout_root() -> String {
     checkout::root().display().to_string()
 }
 
 /// Wraps a plan for saving, with its command line, its key and the inputs read so far.
-pub(super) fn of(plan: plan::Plan, command: Command, key: &str) -> Saved {
+pub(super) fn build_saved_plan(plan: plan::Plan, command: Command, key: &str) -> Saved {
     Saved {
         format: FORMAT.into(),
         version: VERSION,
@@ -105,7 +107,7 @@ pub(super) fn of(plan: plan::Plan, command: Command, key: &str) -> Saved {
 }
 
 /// Describes a plan's origin in one line.
-pub(super) fn about(saved: &Saved) -> String {
+pub(super) fn describe_origin(saved: &Saved) -> String {
     let playbooks: Vec<String> =
         saved.command.playbooks.iter().map(|path| path.display().to_string()).collect();
     let limit = saved
@@ -127,17 +129,17 @@ pub(super) fn about(saved: &Saved) -> String {
 }
 
 /// Returns the parts of the command line that a saved plan records.
-pub(super) fn command(
+pub(super) fn recorded_command(
     session: &Session,
     hosts: &InventoryOptions,
     playbook: &PlaybookOptions,
     connection: &ConnectionOptions,
-    sealer: Option<&Fingerprinter>,
+    fingerprinter: Option<&Fingerprinter>,
 ) -> Result<Command, Vec<Diagnostic>> {
     let current = std::env::current_dir().unwrap_or_default();
     let folder =
         current.strip_prefix(checkout::root()).ok().filter(|folder| !folder.as_os_str().is_empty());
-    let lasting = |source: &String| {
+    let portable_path = |source: &String| {
         if Path::new(source).is_absolute() {
             checkout::short(Path::new(source)).display().to_string()
         } else {
@@ -145,9 +147,9 @@ pub(super) fn command(
         }
     };
     Ok(Command {
-        root: Some(here()),
+        root: Some(checkout_root()),
         folder: folder.map(Path::to_path_buf),
-        inventory: session.sources.iter().map(lasting).collect(),
+        inventory: session.sources.iter().map(portable_path).collect(),
         limit: hosts.limit.clone(),
         project: session.project().map(str::to_owned),
         playbooks: session.playbooks.iter().map(|path| checkout::short(path)).collect(),
@@ -159,7 +161,7 @@ pub(super) fn command(
         extra_vars: playbook
             .extra_vars
             .iter()
-            .map(|option| extra(option, sealer))
+            .map(|option| record_extra_vars(option, fingerprinter))
             .collect::<Result<_, _>>()?,
         user: connection.user.clone(),
         becomes: connection.becomes,
@@ -196,7 +198,10 @@ pub(super) fn warn_about_external_files(command: &Command) {
 
 /// Converts one `-e` option for a saved plan. `@FILE` keeps its path; inline variables keep only
 /// their names and a keyed fingerprint.
-fn extra(option: &str, sealer: Option<&Fingerprinter>) -> Result<Extra, Vec<Diagnostic>> {
+fn record_extra_vars(
+    option: &str,
+    fingerprinter: Option<&Fingerprinter>,
+) -> Result<Extra, Vec<Diagnostic>> {
     if let Some(file) = option.strip_prefix('@') {
         return Ok(Extra::File {
             file: format!("@{}", checkout::short(Path::new(file)).display()),
@@ -205,7 +210,9 @@ fn extra(option: &str, sealer: Option<&Fingerprinter>) -> Result<Extra, Vec<Diag
     let names = run::vars::extra_vars(option, &Vault::new(Vec::new())).map_err(|e| vec![*e])?;
     Ok(Extra::Sealed {
         names: names.into_keys().collect(),
-        seal: sealer.map(|sealer| sealer.secret(option.into())).unwrap_or_default(),
+        seal: fingerprinter
+            .map(|fingerprinter| fingerprinter.secret(option.into()))
+            .unwrap_or_default(),
     })
 }
 
@@ -222,7 +229,7 @@ pub(super) struct ReviewedPlan {
 
 /// Reads a saved plan, checks that its inputs are unchanged, and plans every host again. `resumes`
 /// is true if an earlier apply of the plan was interrupted.
-pub(super) fn review(
+pub(super) fn load_and_validate(
     path: &Path,
     resumes: bool,
     hosts: &InventoryOptions,
@@ -250,48 +257,51 @@ pub(super) fn review(
         )]);
     }
     enter_plan_directory(path, &saved.command);
-    let wrong = saved.stale_inputs();
-    if !wrong.is_empty() {
-        let are_missing =
-            saved.inputs.keys().filter(|path| std::fs::read(path).is_err()).count() == wrong.len();
-        let error = wrong
+    let changed_inputs = saved.stale_inputs();
+    if !changed_inputs.is_empty() {
+        let are_missing = saved.inputs.keys().filter(|path| std::fs::read(path).is_err()).count()
+            == changed_inputs.len();
+        let error = changed_inputs
             .into_iter()
-            .fold(stale("no longer fits: its inputs have changed"), Diagnostic::note);
+            .fold(stale("is stale: its inputs have changed"), Diagnostic::note);
         let hint = match are_missing {
             true => "apply it in a clone of the repository that it was made in, at the same commit",
             false => "plan again, and have it reviewed",
         };
         return Err(vec![error.hint(hint)]);
     }
-    let sealer = Arc::new(
+    let fingerprinter = Arc::new(
         Fingerprinter::new(saved.key.as_str())
-            .in_clone(saved.command.root.as_ref().map(|_| here())),
+            .in_clone(saved.command.root.as_ref().map(|_| checkout_root())),
     );
-    let hides_more = playbook.sensitive.iter().any(|name| !saved.command.sensitive.contains(name));
+    let has_new_sensitive_variables =
+        playbook.sensitive.iter().any(|name| !saved.command.sensitive.contains(name));
     let (hosts, playbook, connection) =
-        options(&saved.command, hosts, playbook, connection, &sealer)?;
+        restore_options(&saved.command, hosts, playbook, connection, &fingerprinter)?;
     let mut session = Session::open(&hosts, &playbook, &connection, true)?;
-    session.seal(sealer);
+    session.set_fingerprinter(fingerprinter);
     if resumes {
         session.resume();
     }
-    session.aim(&saved.command.target)?;
-    session.prune(PruneOptions::of(&saved.command).asked())?;
-    let (plan, run) = observed(&session, &ProfileOptions::default(), |plan, _| Ok(plan))?;
+    session.set_targets(&saved.command.target)?;
+    session.set_prune(PruneOptions::from_saved(&saved.command).requested())?;
+    let (plan, run) = run_plan(&session, &ProfileOptions::default(), |plan, _| Ok(plan))?;
     let new = saved.new_inputs(&inputs::so_far());
     if !new.is_empty() {
-        let error = new
-            .into_iter()
-            .fold(stale("no longer fits: it now has additional inputs"), Diagnostic::note);
+        let error =
+            new.into_iter().fold(stale("is stale: it now has additional inputs"), Diagnostic::note);
         return Err(vec![error.hint("plan again, and have it reviewed")]);
     }
     // If more variables are redacted now than in the saved plan, the texts cannot be compared. The
     // fingerprints still are.
     let planned = saved.here(&plan);
     let named: indexmap::IndexSet<&str> = planned.hosts().into_iter().chain(plan.hosts()).collect();
-    let mut left_out = Vec::new();
-    let comparison =
-        Comparison { resumes, compares_text: !hides_more, is_legacy: extras.unreported.is_none() };
+    let mut stale_hosts = Vec::new();
+    let comparison = Comparison {
+        resumes,
+        compares_text: !has_new_sensitive_variables,
+        is_legacy: extras.unreported.is_none(),
+    };
     let deviate = |host| comparison.deviations(&planned, &plan, host);
     let deviating: Vec<_> = named
         .into_iter()
@@ -307,7 +317,7 @@ pub(super) fn review(
         })?;
     }
     for (host, found) in deviating {
-        match staleness::reason(&planned, &plan, host, session.lists(host)) {
+        match staleness::reason(&planned, &plan, host, session.has_host(host)) {
             Some(reason) => {
                 print_deviations(host, &[], &format!("{reason}; nothing is changed there"))
             }
@@ -317,15 +327,15 @@ pub(super) fn review(
                 "no longer matches the plan; nothing is changed there",
             ),
         }
-        left_out.push(host.to_string());
+        stale_hosts.push(host.to_string());
     }
-    session.applies(reviewed);
-    Ok(ReviewedPlan { session, stale: left_out, plan: planned, saved, extras })
+    session.set_saved_plan(reviewed);
+    Ok(ReviewedPlan { session, stale: stale_hosts, plan: planned, saved, extras })
 }
 
 /// If the only error is that the plan was already applied, prints "Nothing to do" and returns exit
 /// code 0. Other errors pass through.
-pub(super) fn succeed_if_already_applied(errors: Vec<Diagnostic>) -> Done {
+pub(super) fn succeed_if_already_applied(errors: Vec<Diagnostic>) -> CommandResult {
     match errors.as_slice() {
         [only] if only.kind == Kind::Applied => {
             tell(&format!("Nothing to do: {}.\n", only.summary));
@@ -345,8 +355,8 @@ fn enter_plan_directory(path: &Path, command: &Command) {
     };
     let folder = command.folder.clone().unwrap_or_default();
     let current = std::env::current_dir().unwrap_or_default();
-    let beside = current.join(path).parent().map(Path::to_path_buf).unwrap_or_default();
-    let roots = [&current, &beside]
+    let plan_directory = current.join(path).parent().map(Path::to_path_buf).unwrap_or_default();
+    let roots = [&current, &plan_directory]
         .into_iter()
         .flat_map(|from| [checkout::repository(from).map(Path::to_path_buf), Some(from.clone())]);
     if let Some(base) =
@@ -374,12 +384,12 @@ pub(super) fn print_deviations(host: &str, found: &[Deviation], summary: &str) {
 
 /// Rebuilds the options of a saved plan. Login and vault options may be overridden. Fails on
 /// options that select hosts or tasks, and on `-e` values that differ from the plan's.
-fn options(
+fn restore_options(
     command: &Command,
     hosts: &InventoryOptions,
     playbook: &PlaybookOptions,
     connection: &ConnectionOptions,
-    sealer: &Fingerprinter,
+    fingerprinter: &Fingerprinter,
 ) -> Result<(InventoryOptions, PlaybookOptions, ConnectionOptions), Vec<Diagnostic>> {
     let given = [
         ("--inventory", !hosts.inventory.is_empty()),
@@ -396,7 +406,7 @@ fn options(
                 .hint("a saved plan keeps the options it was made with; plan again to change them"),
         ]);
     }
-    check_extra_vars(command, &playbook.extra_vars, sealer)?;
+    check_extra_vars(command, &playbook.extra_vars, fingerprinter)?;
     let typed = |file: &String| checkout::typed(Path::new(file)).display().to_string();
     let vault = VaultOptions {
         password_files: hosts.vault.password_files.iter().map(typed).collect(),
@@ -451,14 +461,14 @@ fn options(
 fn check_extra_vars(
     command: &Command,
     given: &[String],
-    sealer: &Fingerprinter,
+    fingerprinter: &Fingerprinter,
 ) -> Result<(), Vec<Diagnostic>> {
     let mut given = given.iter().filter(|option| !option.starts_with('@'));
     for extra in &command.extra_vars {
         let Extra::Sealed { names, seal } = extra else { continue };
         let names = names.join(", ");
         match given.next() {
-            Some(option) if sealer.secret(option.as_bytes().to_vec()) == *seal => {}
+            Some(option) if fingerprinter.secret(option.as_bytes().to_vec()) == *seal => {}
             Some(_) => {
                 return Err(vec![Diagnostic::new(
                     Kind::Stale,
@@ -470,7 +480,7 @@ fn check_extra_vars(
                 let error = error.note(
                     "plans do not store variables from the command line, since they may be secret",
                 );
-                return Err(vec![error.hint("give the same `-e` again")]);
+                return Err(vec![error.hint("pass the same `-e` again")]);
             }
         }
     }

@@ -4,7 +4,7 @@ mod figures;
 mod jobs;
 mod takeover;
 
-use super::exit::Done;
+use super::exit::CommandResult;
 use super::setup::session::runtime;
 use figures::Metrics;
 use jobs::{Job, Work};
@@ -55,13 +55,13 @@ struct Server {
     folder: PathBuf,
     program: PathBuf,
     bus: Option<BusAddress>,
-    figures: Mutex<Metrics>,
+    metrics: Mutex<Metrics>,
     /// True once shutdown has been requested.
-    ending: watch::Receiver<bool>,
+    shutdown_requested: watch::Receiver<bool>,
 }
 
 impl Serve {
-    pub(super) fn run(&self) -> Done {
+    pub(super) fn run(&self) -> CommandResult {
         let jobs = jobs::read(&self.file).map_err(|error| vec![*error])?;
         let folder = self
             .file
@@ -69,8 +69,8 @@ impl Serve {
             .filter(|folder| !folder.as_os_str().is_empty())
             .unwrap_or(Path::new("."))
             .to_owned();
-        let program =
-            std::env::current_exe().map_err(|e| failed("cannot find this program", &e))?;
+        let program = std::env::current_exe()
+            .map_err(|e| system_error("cannot find the path of this executable", &e))?;
         // Make the path absolute, because jobs run in a different directory.
         let keys = self
             .bus_folder
@@ -80,38 +80,44 @@ impl Serve {
             self.bus.clone().map(|servers| BusAddress { servers, folder: BusFolder::new(keys) });
         if let Some(job) = jobs.iter().find(|job| job.work == Work::TakeOver && bus.is_none()) {
             let error = Diagnostic::input(format!(
-                "the job `{}` needs a bus, on which other controllers keep their runs",
+                "the job `{}` needs a message bus to find the runs of other controllers",
                 job.name
             ));
             return Err(vec![
-                error.hint("name it: `engine serve --bus nats://bus.example.org:4222`"),
+                error.hint("pass the bus URL: `engine serve --bus nats://bus.example.org:4222`"),
             ]);
         }
         runtime()?.block_on(async {
-            let (end, ending) = watch::channel(false);
-            let server =
-                Arc::new(Server { folder, program, bus, figures: Mutex::default(), ending });
+            let (end, shutdown_requested) = watch::channel(false);
+            let server = Arc::new(Server {
+                folder,
+                program,
+                bus,
+                metrics: Mutex::default(),
+                shutdown_requested,
+            });
             if self.once {
                 let mut highest = EXIT_DONE;
                 for job in &jobs {
-                    highest = highest.max(server.once(job).await);
+                    highest = highest.max(server.run_job_once(job).await);
                 }
                 return Ok(highest);
             }
             if self.listen != "off" {
                 let listener = TcpListener::bind(&self.listen)
                     .await
-                    .map_err(|e| failed(&format!("cannot listen at {}", self.listen), &e))?;
-                let address = listener.local_addr().map_err(|e| failed("cannot listen", &e))?;
+                    .map_err(|e| system_error(&format!("cannot listen on {}", self.listen), &e))?;
+                let address =
+                    listener.local_addr().map_err(|e| system_error("cannot listen", &e))?;
                 tell(&format!("metrics are at http://{address}/metrics\n"));
                 tokio::spawn(serve_metrics(listener, server.clone()));
             }
-            let mut wished = [SignalKind::terminate(), SignalKind::interrupt()].map(signal);
+            let mut signals = [SignalKind::terminate(), SignalKind::interrupt()].map(signal);
             let running: Vec<_> = jobs
                 .into_iter()
                 .map(|job| tokio::spawn(run_on_schedule(server.clone(), job)))
                 .collect();
-            if let [Ok(terminate), Ok(interrupt)] = &mut wished {
+            if let [Ok(terminate), Ok(interrupt)] = &mut signals {
                 tokio::select! { _ = terminate.recv() => {}, _ = interrupt.recv() => {} }
             }
             let _ = end.send(true);
@@ -123,7 +129,7 @@ impl Serve {
     }
 }
 
-fn failed(what: &str, error: &std::io::Error) -> Vec<Diagnostic> {
+fn system_error(what: &str, error: &std::io::Error) -> Vec<Diagnostic> {
     vec![Diagnostic::new(Kind::System, what).note(error.to_string())]
 }
 
@@ -132,9 +138,9 @@ fn failed(what: &str, error: &std::io::Error) -> Vec<Diagnostic> {
 async fn serve_metrics(listener: TcpListener, server: Arc<Server>) {
     loop {
         match listener.accept().await {
-            Ok((stream, _)) => drop(tokio::spawn(figures::answer(stream, {
+            Ok((stream, _)) => drop(tokio::spawn(figures::handle_request(stream, {
                 let server = server.clone();
-                move || server.figures().text()
+                move || server.metrics().text()
             }))),
             // Errors such as too many open files are transient, so retry after a pause.
             Err(_) => tokio::time::sleep(std::time::Duration::from_secs(1)).await,
@@ -145,40 +151,40 @@ async fn serve_metrics(listener: TcpListener, server: Arc<Server>) {
 /// Runs a job immediately and then at its interval, until shutdown. Ticks missed while the job is
 /// running are skipped.
 async fn run_on_schedule(server: Arc<Server>, job: Job) {
-    let mut times = tokio::time::interval(job.every);
-    times.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Skip);
-    let mut ending = server.ending.clone();
+    let mut ticker = tokio::time::interval(job.every);
+    ticker.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Skip);
+    let mut shutdown_requested = server.shutdown_requested.clone();
     loop {
         tokio::select! {
-            _ = ending.wait_for(|ends| *ends) => return,
-            _ = times.tick() => {}
+            _ = shutdown_requested.wait_for(|ends| *ends) => return,
+            _ = ticker.tick() => {}
         }
-        server.once(&job).await;
+        server.run_job_once(&job).await;
     }
 }
 
 impl Server {
-    fn figures(&self) -> MutexGuard<'_, Metrics> {
-        self.figures.lock().unwrap_or_else(PoisonError::into_inner)
+    fn metrics(&self) -> MutexGuard<'_, Metrics> {
+        self.metrics.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Runs a job once and records its metrics. Returns the highest exit code of its commands.
-    async fn once(&self, job: &Job) -> u8 {
-        self.figures().begins(&job.name);
+    async fn run_job_once(&self, job: &Job) -> u8 {
+        self.metrics().record_start(&job.name);
         let began = Instant::now();
         let (done, drifted) = match &job.work {
             Work::Command(words) => {
-                let (code, drifted) = self.command(&job.name, words).await;
+                let (code, drifted) = self.run_command(&job.name, words).await;
                 (Some(code), drifted)
             }
-            Work::Plans(folder) => (Some(self.plans(&job.name, folder).await), None),
+            Work::Plans(folder) => (Some(self.apply_saved_plans(&job.name, folder).await), None),
             Work::TakeOver => (self.take_over(&job.name).await, None),
         };
         let code = done.unwrap_or(EXIT_DONE);
-        self.figures().ends(&job.name, code, began.elapsed(), drifted);
+        self.metrics().record_finish(&job.name, code, began.elapsed(), drifted);
         if done.is_some() {
             tell(&format!(
-                "{}: ended with {code} after {:.1}s\n",
+                "{}: exited with code {code} after {:.1}s\n",
                 job.name,
                 began.elapsed().as_secs_f64()
             ));
@@ -188,14 +194,18 @@ impl Server {
 
     /// Runs an `engine` command in the jobs' directory. Returns its exit code and, for `drift`
     /// without `--format`, the number of drifted resources by host.
-    async fn command(&self, job: &str, words: &[String]) -> (u8, Option<BTreeMap<String, usize>>) {
-        self.command_in(&self.folder, job, words).await
+    async fn run_command(
+        &self,
+        job: &str,
+        words: &[String],
+    ) -> (u8, Option<BTreeMap<String, usize>>) {
+        self.run_command_in(&self.folder, job, words).await
     }
 
     /// Runs an `engine` command as a child process in `folder`, and prints its output prefixed with
     /// the job's name. Returns its exit code and, for `drift` without `--format`, the number of
     /// drifted resources by host.
-    async fn command_in(
+    async fn run_command_in(
         &self,
         folder: &Path,
         job: &str,
@@ -232,8 +242,8 @@ impl Server {
         };
         let (out, err) = (child.stdout.take(), child.stderr.take());
         let (printed, _, status) = tokio::join!(
-            lines(out, |line| print_job_line(job, line, !counts)),
-            lines(err, |line| print_job_line(job, line, true)),
+            read_lines(out, |line| print_job_line(job, line, !counts)),
+            read_lines(err, |line| print_job_line(job, line, true)),
             child.wait()
         );
         let code = status
@@ -241,7 +251,7 @@ impl Server {
             .and_then(|status| status.code())
             .and_then(|code| u8::try_from(code).ok())
             .unwrap_or(language::diagnostic::EXIT_FAILED);
-        let drifted = counts.then(|| drifted(&printed));
+        let drifted = counts.then(|| count_drifted_resources(&printed));
         for (host, count) in drifted.iter().flatten() {
             tell(&format!(
                 "{job}: {count} resource{} of {host} drifted\n",
@@ -253,7 +263,7 @@ impl Server {
 
     /// Applies each saved plan in a directory and moves it to `applied`, `stale` or `failed`. A
     /// plan with an unreachable host is left in place. Returns the highest exit code.
-    async fn plans(&self, job: &str, folder: &Path) -> u8 {
+    async fn apply_saved_plans(&self, job: &str, folder: &Path) -> u8 {
         let folder = self.folder.join(folder);
         let found = std::fs::read_dir(&folder)
             .map(|entries| entries.flatten().map(|entry| entry.path()).collect::<Vec<_>>());
@@ -270,26 +280,26 @@ impl Server {
         plans.sort();
         let mut highest = EXIT_DONE;
         for plan in plans {
-            if *self.ending.borrow() {
+            if *self.shutdown_requested.borrow() {
                 break;
             }
             let path = std::path::absolute(&plan).unwrap_or_else(|_| plan.clone());
             let (code, _) =
-                self.command(job, &["apply".to_owned(), path.display().to_string()]).await;
+                self.run_command(job, &["apply".to_owned(), path.display().to_string()]).await;
             highest = highest.max(code);
-            let became = match code {
+            let subdirectory = match code {
                 EXIT_DONE => "applied",
                 EXIT_UNREACHABLE => continue,
                 EXIT_STALE => "stale",
                 _ => "failed",
             };
-            let target = folder.join(became);
+            let target = folder.join(subdirectory);
             let moved = std::fs::create_dir_all(&target).and_then(|()| {
                 std::fs::rename(&plan, target.join(plan.file_name().unwrap_or_default()))
             });
             if let Err(error) = moved {
                 tell(&format!(
-                    "{job}: cannot put {} into {}: {error}\n",
+                    "{job}: cannot move {} to {}: {error}\n",
                     plan.display(),
                     target.display()
                 ));
@@ -307,7 +317,7 @@ fn print_job_line(job: &str, line: &str, shown: bool) {
 }
 
 /// Calls `each` for every line of a child's output as it arrives, and returns the whole text.
-async fn lines(from: Option<impl AsyncRead + Unpin>, each: impl Fn(&str)) -> String {
+async fn read_lines(from: Option<impl AsyncRead + Unpin>, each: impl Fn(&str)) -> String {
     let Some(from) = from else { return String::new() };
     let (mut reader, mut all, mut line) = (BufReader::new(from), String::new(), Vec::new());
     while reader.read_until(b'\n', &mut line).await.is_ok_and(|count| count > 0) {
@@ -320,7 +330,7 @@ async fn lines(from: Option<impl AsyncRead + Unpin>, each: impl Fn(&str)) -> Str
 }
 
 /// Counts the drifted resources per host in the output of `drift --format json`.
-fn drifted(printed: &str) -> BTreeMap<String, usize> {
+fn count_drifted_resources(printed: &str) -> BTreeMap<String, usize> {
     let plan: Json = serde_json::from_str(printed).unwrap_or_default();
     let lists =
         |of: &Json, name: &str| of.get(name).and_then(Json::as_array).cloned().unwrap_or_default();

@@ -1,9 +1,9 @@
 //! `engine test`: checks idempotence, drift repair and removal of playbooks on disposable hosts.
 
 use super::apply;
-use super::exit::Done;
-use super::machines::Scope;
-use super::plan::{code, observed};
+use super::exit::CommandResult;
+use super::machines::MachineScope;
+use super::plan::{run_exit_code, run_plan};
 use super::setup::options::{ConnectionOptions, InventoryOptions, PlaybookOptions, ProfileOptions};
 use super::setup::session::{Session, runtime};
 use language::diagnostic::{Diagnostic, EXIT_DONE, EXIT_FAILED, EXIT_INTERRUPTED};
@@ -45,13 +45,13 @@ pub(super) struct Test {
 }
 
 /// A step's result: `Ok` with extra detail if it passed, or `Err` with the reason if it failed.
-type Verdict = Result<String, String>;
+type StepResult = Result<String, String>;
 
 /// One step of the test.
-type Step<'a> = fn(&mut Trial<'a>) -> Result<Verdict, Vec<Diagnostic>>;
+type Step<'a> = fn(&mut TestRun<'a>) -> Result<StepResult, Vec<Diagnostic>>;
 
 /// The state shared by the test's steps.
-struct Trial<'a> {
+struct TestRun<'a> {
     test: &'a Test,
     connection: ConnectionOptions,
     session: Session,
@@ -59,30 +59,35 @@ struct Trial<'a> {
 }
 
 impl Test {
-    pub(super) fn run(&self) -> Done {
+    pub(super) fn run(&self) -> CommandResult {
         let session = Session::open(&self.hosts, &self.playbook, &self.connection, true)?;
-        let hosts = session.some_selected("all")?;
+        let hosts = session.require_selected_hosts("all")?;
         if !self.confirm_destructive_test(&hosts)? {
             tell("Nothing was changed.\n");
             return Ok(EXIT_INTERRUPTED);
         }
-        Scope::of(&session)?.with_test_machines(self.keep, || self.run_steps(session, hosts))
+        MachineScope::for_session(&session)?
+            .with_test_machines(self.keep, || self.run_steps(session, hosts))
     }
 
-    fn run_steps(&self, session: Session, hosts: Vec<String>) -> Done {
-        let mut trial = Trial { test: self, connection: self.connection.clone(), session, hosts };
+    fn run_steps(&self, session: Session, hosts: Vec<String>) -> CommandResult {
+        let mut test_run =
+            TestRun { test: self, connection: self.connection.clone(), session, hosts };
         let steps: [(&str, Step<'_>); 4] = [
-            ("an apply succeeds", Trial::applies),
-            ("a plan has nothing more to do", Trial::is_settled),
-            ("drift detects deliberate changes, and an apply repairs them", Trial::is_mended),
-            ("created resources can be removed", Trial::is_removed),
+            ("an apply succeeds", TestRun::check_apply),
+            ("a plan has nothing more to do", TestRun::check_idempotence),
+            (
+                "drift detects deliberate changes, and an apply repairs them",
+                TestRun::check_drift_repair,
+            ),
+            ("created resources can be removed", TestRun::check_removal),
         ];
         let paint = Paint::stdout();
-        for (promise, step) in steps.into_iter().take(if self.keep { 3 } else { 4 }) {
-            match step(&mut trial)? {
-                Ok(more) => print(&format!("{}  {promise}{more}\n", paint.green("kept  "))),
+        for (description, step) in steps.into_iter().take(if self.keep { 3 } else { 4 }) {
+            match step(&mut test_run)? {
+                Ok(more) => print(&format!("{}  {description}{more}\n", paint.green("kept  "))),
                 Err(why) => {
-                    print(&format!("{}  {promise}\n{why}\n", paint.red("broken")));
+                    print(&format!("{}  {description}\n{why}\n", paint.red("broken")));
                     return Ok(EXIT_FAILED);
                 }
             }
@@ -111,11 +116,11 @@ impl Test {
             ]);
         }
         tell(&Diagnostic::input(warning).render_warning(Paint::stderr().colour));
-        Ok(super::confirm::confirmed("Go on?"))
+        Ok(super::confirm::ask_confirmation("Continue?"))
     }
 }
 
-impl Trial<'_> {
+impl TestRun<'_> {
     /// Opens a new session for the same hosts and playbooks, with `become` if the first apply used
     /// it.
     fn new_session(&self) -> Result<Session, Vec<Diagnostic>> {
@@ -123,11 +128,11 @@ impl Trial<'_> {
     }
 
     /// Applies the playbooks. The verdict contains a summary of the changes, or the failures.
-    fn applies(&mut self) -> Result<Verdict, Vec<Diagnostic>> {
+    fn check_apply(&mut self) -> Result<StepResult, Vec<Diagnostic>> {
         let (plan, run, failures) = apply_quietly(&self.session)?;
         // Each become user has a separate ledger, so later steps need `become` too.
         self.connection.becomes |= run.became_somebody();
-        Ok(match code(&run) {
+        Ok(match run_exit_code(&run) {
             EXIT_DONE => Ok(format!(
                 " ({})",
                 text::summary(&plan).trim_start_matches("Plan: ").trim_end_matches('.')
@@ -137,16 +142,16 @@ impl Trial<'_> {
     }
 
     /// Checks idempotence: a new plan must succeed and have no changes.
-    fn is_settled(&mut self) -> Result<Verdict, Vec<Diagnostic>> {
+    fn check_idempotence(&mut self) -> Result<StepResult, Vec<Diagnostic>> {
         let (plan, run) =
-            observed(&self.new_session()?, &ProfileOptions::default(), |plan, _| Ok(plan))?;
-        let settled = code(&run) == EXIT_DONE && !plan.totals().any();
+            run_plan(&self.new_session()?, &ProfileOptions::default(), |plan, _| Ok(plan))?;
+        let settled = run_exit_code(&run) == EXIT_DONE && !plan.totals().any();
         Ok(if settled { Ok(String::new()) } else { Err(text::render(&plan, Paint::stdout())) })
     }
 
     /// Tampers with managed resources on the hosts, then checks that drift reports all of them and
     /// that an apply repairs them.
-    fn is_mended(&mut self) -> Result<Verdict, Vec<Diagnostic>> {
+    fn check_drift_repair(&mut self) -> Result<StepResult, Vec<Diagnostic>> {
         let session = self.new_session()?;
         let run = session.run(true, Arc::new(Observers(Vec::new())))?;
         run.claim_hosts();
@@ -156,12 +161,13 @@ impl Trial<'_> {
             disturbed
         });
         let drift = self.drift()?;
-        let missed: Vec<String> = disturbed.iter().flat_map(|of| missed(of, &drift)).collect();
+        let missed: Vec<String> =
+            disturbed.iter().flat_map(|of| undetected_changes(of, &drift)).collect();
         if !missed.is_empty() {
             return Ok(Err(format!("drift did not detect:\n  {}", missed.join("\n  "))));
         }
         let (_, run, failures) = apply_quietly(&self.new_session()?)?;
-        if code(&run) != EXIT_DONE {
+        if run_exit_code(&run) != EXIT_DONE {
             return Ok(Err(failures));
         }
         let left = self.drift()?;
@@ -177,7 +183,7 @@ impl Trial<'_> {
         let troubles = if troubles.is_empty() {
             String::new()
         } else {
-            format!("; not disturbed: {}", troubles.join(", "))
+            format!("; could not be modified: {}", troubles.join(", "))
         };
         Ok(Ok(format!(" ({count} resources{troubles})")))
     }
@@ -196,23 +202,27 @@ impl Trial<'_> {
 
     /// Checks that the created resources can be removed, by applying an empty playbook for the same
     /// project with pruning.
-    fn is_removed(&mut self) -> Result<Verdict, Vec<Diagnostic>> {
+    fn check_removal(&mut self) -> Result<StepResult, Vec<Diagnostic>> {
         let nothing = (
             PathBuf::from("nothing.yaml"),
             "- hosts: all\n  gather_facts: false\n  tasks: []\n".to_owned(),
         );
         let project = self.session.project().map(str::to_owned);
-        let mut session = Session::of_text(
+        let mut session = Session::for_inline_playbook(
             &self.test.hosts,
             &PlaybookOptions::default(),
             &self.connection,
             true,
             nothing,
         )?;
-        session.is_for(project);
-        session.prune(Some(Prune { most: Some(usize::MAX), packages: false, reviewed: None }))?;
+        session.set_project(project);
+        session.set_prune(Some(Prune {
+            most: Some(usize::MAX),
+            packages: false,
+            reviewed: None,
+        }))?;
         let (plan, run, failures) = apply_quietly(&session)?;
-        if code(&run) != EXIT_DONE {
+        if run_exit_code(&run) != EXIT_DONE {
             return Ok(Err(failures));
         }
         // Resources that are kept are reported as warnings.
@@ -228,12 +238,12 @@ fn apply_quietly(session: &Session) -> Result<(Plan, Arc<Run>, String), Vec<Diag
     let observers: Vec<Arc<dyn Observer>> = vec![recorder.clone(), live.clone()];
     let run = session.run(true, Arc::new(Observers(observers)))?;
     run.claim_hosts();
-    runtime()?.block_on(apply::carry_out(&run, &session.playbooks))?;
+    runtime()?.block_on(apply::run_apply(&run, &session.playbooks))?;
     Ok((recorder.plan(), run, live.failures()))
 }
 
 /// Returns the tampered resources on a host that drift did not report.
-fn missed(disturbed: &Disturbed, drift: &Plan) -> Vec<String> {
+fn undetected_changes(disturbed: &Disturbed, drift: &Plan) -> Vec<String> {
     let rows = || drift.of_host(&disturbed.host).map(|(_, row)| row);
     let is_named = |name: &str| {
         rows().any(|row| {

@@ -9,7 +9,7 @@ mod private;
 mod rekey;
 mod view;
 
-use super::exit::Done;
+use super::exit::CommandResult;
 use super::setup::config::Config;
 use super::setup::options::VaultOptions;
 use super::setup::passwords::ask;
@@ -49,7 +49,7 @@ enum Command {
 }
 
 impl Vault {
-    pub(super) fn run(&self) -> Done {
+    pub(super) fn run(&self) -> CommandResult {
         match &self.command {
             Command::Encrypt(command) => command.run(),
             Command::Decrypt(command) => command.run(),
@@ -64,7 +64,7 @@ impl Vault {
 
 /// Vault passwords, and the vault ID to encrypt with.
 #[derive(Debug, clap::Args)]
-struct Sealing {
+struct EncryptOptions {
     #[command(flatten)]
     vault: VaultOptions,
     /// Vault ID to encrypt with; required if several passwords are available
@@ -72,7 +72,7 @@ struct Sealing {
     encrypt_vault_id: Option<String>,
 }
 
-impl Sealing {
+impl EncryptOptions {
     /// Returns the password to encrypt with. If none was given, prompts for a new one twice.
     fn secret(&self) -> Result<Secret, Vec<Diagnostic>> {
         let config = Config::read();
@@ -84,12 +84,12 @@ impl Sealing {
             let id = id.unwrap_or_else(|| DEFAULT_ID.to_owned());
             return Ok(Secret { id, password: new_password()? });
         }
-        Ok(chosen(&vault, id.as_deref())?.clone())
+        Ok(select_secret(&vault, id.as_deref())?.clone())
     }
 }
 
 /// Returns the password for the vault ID `id`, or the only available password if `id` is `None`.
-fn chosen<'a>(vault: &'a Secrets, id: Option<&str>) -> Result<&'a Secret> {
+fn select_secret<'a>(vault: &'a Secrets, id: Option<&str>) -> Result<&'a Secret> {
     let ids = || vault.secrets().iter().map(|s| s.id.as_str());
     let Some(id) = id.or_else(|| ids().next().filter(|_| vault.secrets().len() == 1)) else {
         let known = ids().map(|id| format!("`{id}`")).collect::<Vec<_>>().join(", ");
@@ -107,7 +107,7 @@ fn chosen<'a>(vault: &'a Secrets, id: Option<&str>) -> Result<&'a Secret> {
 }
 
 /// Returns the passwords to decrypt with, prompting if none was given.
-fn opening(options: &VaultOptions) -> Result<Arc<Secrets>, Vec<Diagnostic>> {
+fn decryption_secrets(options: &VaultOptions) -> Result<Arc<Secrets>, Vec<Diagnostic>> {
     let vault = options.open(&Config::read())?;
     if !vault.secrets().is_empty() {
         return Ok(vault);
@@ -128,7 +128,7 @@ fn new_password() -> Result<Vec<u8>> {
 }
 
 /// Returns the given files, or `-` for stdin if there are none.
-fn named(files: &[PathBuf]) -> Vec<PathBuf> {
+fn files_or_stdin(files: &[PathBuf]) -> Vec<PathBuf> {
     if files.is_empty() { vec![PathBuf::from("-")] } else { files.to_vec() }
 }
 
@@ -147,7 +147,7 @@ fn read(path: &Path) -> Result<Vec<u8>> {
 
 /// Reads a vault-encrypted file without decrypting it. Returns its text and its start position for
 /// error messages. Fails if the file is not encrypted.
-fn encrypted(path: &Path) -> Result<(String, Place)> {
+fn read_encrypted(path: &Path) -> Result<(String, Place)> {
     let bytes = read(path)?;
     if !language::vault::is_encrypted(&bytes) {
         return Err(Box::new(Diagnostic::input(format!("`{}` is not encrypted", path.display()))));
@@ -165,7 +165,7 @@ fn write(path: &Path, bytes: &[u8]) -> Result<()> {
             print_bytes(bytes);
             Ok(())
         }
-        false => replace(path, bytes),
+        false => replace_atomically(path, bytes),
     };
     written.map_err(|e| {
         Box::new(
@@ -177,7 +177,7 @@ fn write(path: &Path, bytes: &[u8]) -> Result<()> {
 
 /// Replaces a file atomically through a temporary file, following symbolic links. Only encrypted
 /// content keeps the old mode. Devices and pipes are written to directly.
-fn replace(path: &Path, bytes: &[u8]) -> std::io::Result<()> {
+fn replace_atomically(path: &Path, bytes: &[u8]) -> std::io::Result<()> {
     // Preserve a symlink and replace its target.
     let path = std::fs::canonicalize(path).unwrap_or_else(|_| path.to_owned());
     // Devices and pipes (`/dev/null`, `/dev/stdout`) are written to, never replaced.
@@ -200,7 +200,7 @@ fn replace(path: &Path, bytes: &[u8]) -> std::io::Result<()> {
 }
 
 /// Returns the output path: the input file itself, or `--output`, which allows only one input file.
-fn target(file: &Path, files: &[PathBuf], output: Option<&PathBuf>) -> Result<PathBuf> {
+fn output_path(file: &Path, files: &[PathBuf], output: Option<&PathBuf>) -> Result<PathBuf> {
     match output {
         Some(_) if files.len() > 1 => Err(Box::new(
             Diagnostic::input("`--output` takes one input file")

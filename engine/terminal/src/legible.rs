@@ -17,14 +17,15 @@ pub(super) fn escape_controls(text: &str, colours: bool) -> Cow<'_, str> {
     let mut out = String::with_capacity(text.len() + 16);
     let (mut rest, mut before) = (text, None);
     while let Some(c) = rest.chars().next() {
-        let own = if colours && c == '\u{1b}' { super::paint::own(rest) } else { 0 };
-        let sign = own == 0 && is_hidden(before, c);
-        match own {
+        let code_len =
+            if colours && c == '\u{1b}' { super::paint::own_colour_code_len(rest) } else { 0 };
+        let sign = code_len == 0 && is_hidden(before, c);
+        match code_len {
             0 if sign => write_sign(&mut out, c),
             0 => out.push(c),
-            own => out.push_str(&rest[..own]),
+            code_len => out.push_str(&rest[..code_len]),
         }
-        (before, rest) = (Some(c).filter(|_| !sign), &rest[own.max(c.len_utf8())..]);
+        (before, rest) = (Some(c).filter(|_| !sign), &rest[code_len.max(c.len_utf8())..]);
     }
     Cow::Owned(out)
 }

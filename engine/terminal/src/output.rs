@@ -15,18 +15,18 @@ static STDOUT_ERROR: OnceLock<String> = OnceLock::new();
 /// silently discard all output.
 static STDOUT_WAS_CLOSED: AtomicBool = AtomicBool::new(false);
 
-extern "C" fn look() {
+extern "C" fn record_whether_stdout_is_closed() {
     // SAFETY: the descriptor is only queried with `fcntl`; it is never read, written or closed.
     let stdout = unsafe { BorrowedFd::borrow_raw(1) };
     STDOUT_WAS_CLOSED.store(rustix::io::fcntl_getfd(stdout).is_err(), Ordering::Relaxed);
 }
 
 // SAFETY: functions in this section run once before `main`, after the C library is initialised, and
-// `look` only makes a system call.
+// `record_whether_stdout_is_closed` only makes a system call.
 #[cfg_attr(target_os = "linux", unsafe(link_section = ".init_array"))]
 #[cfg_attr(target_os = "macos", unsafe(link_section = "__DATA,__mod_init_func"))]
 #[used]
-static CHECK_STDOUT_AT_STARTUP: extern "C" fn() = look;
+static CHECK_STDOUT_AT_STARTUP: extern "C" fn() = record_whether_stdout_is_closed;
 
 /// Prints part of a result to stdout.
 pub fn print(text: &str) {

@@ -24,38 +24,38 @@ impl Paint {
             colour: use_colour(std::io::stderr().is_terminal(), |name| std::env::var(name).ok()),
         }
     }
-    fn with(self, style: Style, text: &str) -> String {
+    fn apply_style(self, style: Style, text: &str) -> String {
         if self.colour { format!("{style}{text}{style:#}") } else { text.to_string() }
     }
     /// Colours text green, used for creations.
     pub fn green(self, text: &str) -> String {
-        self.with(AnsiColor::Green.on_default(), text)
+        self.apply_style(AnsiColor::Green.on_default(), text)
     }
     /// Colours text yellow, used for changes.
     pub fn yellow(self, text: &str) -> String {
-        self.with(AnsiColor::Yellow.on_default(), text)
+        self.apply_style(AnsiColor::Yellow.on_default(), text)
     }
     /// Colours text red, used for removals and failures.
     pub fn red(self, text: &str) -> String {
-        self.with(AnsiColor::Red.on_default(), text)
+        self.apply_style(AnsiColor::Red.on_default(), text)
     }
     /// Colours text cyan, used for commands and diff hunk headers.
     pub fn cyan(self, text: &str) -> String {
-        self.with(AnsiColor::Cyan.on_default(), text)
+        self.apply_style(AnsiColor::Cyan.on_default(), text)
     }
     /// Dims text that is less important.
     pub fn dim(self, text: &str) -> String {
-        self.with(Style::new().dimmed(), text)
+        self.apply_style(Style::new().dimmed(), text)
     }
     /// Makes text bold, used for headings.
     pub fn bold(self, text: &str) -> String {
-        self.with(Style::new().bold(), text)
+        self.apply_style(Style::new().bold(), text)
     }
 }
 
 /// Returns the length in bytes of the ANSI code that `text` begins with, if it is one that this
 /// program emits, else 0.
-pub(super) fn own(text: &str) -> usize {
+pub(super) fn own_colour_code_len(text: &str) -> usize {
     // Underline is for the headings of clap's help.
     let colours = "[0m [1m [2m [4m [31m [32m [33m [34m [36m".split(' ');
     let sequence = text

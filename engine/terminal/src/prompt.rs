@@ -34,18 +34,18 @@ impl Terminal {
     }
 
     /// Writes text to the terminal, with control characters escaped.
-    pub(crate) fn say(&self, text: &str) -> Result<()> {
+    pub(crate) fn write_escaped(&self, text: &str) -> Result<()> {
         (&self.0).write_all(escape_controls(text, true).as_bytes())
     }
 
     /// Prints a question and returns the line typed in answer, without its line end. Returns an
     /// empty string at the end of input.
     pub fn ask(&self, question: &str) -> Result<String> {
-        self.say(question)?;
+        self.write_escaped(question)?;
         let mut line = String::new();
         if BufReader::new(&self.0).read_line(&mut line)? == 0 {
             // End of input does not echo a newline, so end the prompt's line here.
-            self.say("\n")?;
+            self.write_escaped("\n")?;
         }
         Ok(line.trim_end_matches(['\r', '\n']).to_owned())
     }
@@ -58,15 +58,15 @@ pub struct Screen(Mutex<String>);
 
 impl Screen {
     /// Appends formatted text to the buffer that `flush` writes to stderr.
-    fn put(&self, text: std::fmt::Arguments<'_>) -> Result<()> {
+    fn buffer(&self, text: std::fmt::Arguments<'_>) -> Result<()> {
         // Writing to a `String` cannot fail.
         let _ = lock(&self.0).write_fmt(text);
         Ok(())
     }
 
-    /// Buffers a cursor movement by `by` lines or columns, in the direction of ECMA-48's `letter`.
-    fn move_cursor(&self, by: usize, letter: char) -> Result<()> {
-        if by > 0 { self.put(format_args!("\u{1b}[{by}{letter}")) } else { Ok(()) }
+    /// Buffers a cursor movement by `count` lines or columns, in the direction of ECMA-48's `letter`.
+    fn move_cursor(&self, count: usize, letter: char) -> Result<()> {
+        if count > 0 { self.buffer(format_args!("\u{1b}[{count}{letter}")) } else { Ok(()) }
     }
 }
 
@@ -87,32 +87,32 @@ impl TermLike for Screen {
             .unwrap_or(24)
     }
 
-    fn move_cursor_up(&self, by: usize) -> Result<()> {
-        self.move_cursor(by, 'A')
+    fn move_cursor_up(&self, count: usize) -> Result<()> {
+        self.move_cursor(count, 'A')
     }
 
-    fn move_cursor_down(&self, by: usize) -> Result<()> {
-        self.move_cursor(by, 'B')
+    fn move_cursor_down(&self, count: usize) -> Result<()> {
+        self.move_cursor(count, 'B')
     }
 
-    fn move_cursor_right(&self, by: usize) -> Result<()> {
-        self.move_cursor(by, 'C')
+    fn move_cursor_right(&self, count: usize) -> Result<()> {
+        self.move_cursor(count, 'C')
     }
 
-    fn move_cursor_left(&self, by: usize) -> Result<()> {
-        self.move_cursor(by, 'D')
+    fn move_cursor_left(&self, count: usize) -> Result<()> {
+        self.move_cursor(count, 'D')
     }
 
     fn write_line(&self, text: &str) -> Result<()> {
-        self.put(format_args!("{text}\n"))
+        self.buffer(format_args!("{text}\n"))
     }
 
     fn write_str(&self, text: &str) -> Result<()> {
-        self.put(format_args!("{text}"))
+        self.buffer(format_args!("{text}"))
     }
 
     fn clear_line(&self) -> Result<()> {
-        self.put(format_args!("\r\u{1b}[2K"))
+        self.buffer(format_args!("\r\u{1b}[2K"))
     }
 
     fn flush(&self) -> Result<()> {
@@ -125,7 +125,7 @@ impl TermLike for Screen {
 
 /// Shows a prompt on the terminal, or on stderr if there is no terminal.
 pub fn prompt(text: &str) {
-    if Terminal::open().is_none_or(|terminal| terminal.say(text).is_err()) {
+    if Terminal::open().is_none_or(|terminal| terminal.write_escaped(text).is_err()) {
         super::output::tell(text);
     }
 }
@@ -135,19 +135,19 @@ pub fn prompt(text: &str) {
 pub fn read_line(text: &str, hidden: bool) -> std::io::Result<String> {
     use rustix::termios::{LocalModes, OptionalActions, tcgetattr, tcsetattr};
     let stdin = std::io::stdin();
-    let shown = tcgetattr(&stdin).ok();
-    if let Some(shown) = &shown {
-        let mut quiet = shown.clone();
+    let original_mode = tcgetattr(&stdin).ok();
+    if let Some(original_mode) = &original_mode {
+        let mut prompt_mode = original_mode.clone();
         if hidden {
-            quiet.local_modes.remove(LocalModes::ECHO);
+            prompt_mode.local_modes.remove(LocalModes::ECHO);
         }
-        tcsetattr(&stdin, OptionalActions::Now, &quiet)?;
+        tcsetattr(&stdin, OptionalActions::Now, &prompt_mode)?;
         prompt(text);
     }
     let mut line = String::new();
     let read = stdin.read_line(&mut line);
-    if let Some(shown) = &shown {
-        tcsetattr(&stdin, OptionalActions::Now, shown)?;
+    if let Some(original_mode) = &original_mode {
+        tcsetattr(&stdin, OptionalActions::Now, original_mode)?;
         if hidden {
             prompt("\n");
         }

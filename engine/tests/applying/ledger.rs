@@ -75,7 +75,7 @@ fn what_differs_from_what_was_declared_is_told() {
     let said = site.engine(0, &["drift"]);
     assert!(
         said.contains("no recorded state for web: nothing was applied there")
-            && said.contains("Drift: not known of 1 host."),
+            && said.contains("Drift: not known for 1 host."),
         "{said}"
     );
     site.engine(2, &["plan", "--detailed-exitcode", "-e", "words=x", "-e", "password=c4nary-4711"]);

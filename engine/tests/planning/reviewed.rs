@@ -318,7 +318,7 @@ fn tasks_that_undo_each_other_are_named_and_are_no_drift() {
         "{said}"
     );
     let (_, said) = site.shell("engine check -i hosts");
-    assert!(said.contains("this and copy (site.yaml:5) undo each other"), "{said}");
+    assert!(said.contains("this task and copy (site.yaml:5) undo each other"), "{said}");
     site.write("out", "theirs\n");
     let (code, said) = site.shell("engine drift -i hosts");
     assert!(code == 2 && said.contains("-theirs"), "{said}");

@@ -238,7 +238,7 @@ fn changed_inputs_are_refused_before_anything() {
     site.write("words", "two\n");
     assert_snapshot!(site.engine(&["apply", "plan.json"]), @r"
     exit 5
-    error: the plan `plan.json` no longer fits: its inputs have changed
+    error: the plan `plan.json` is stale: its inputs have changed
     note: `words` has changed since
     hint: plan again, and have it reviewed
     ");
@@ -247,7 +247,7 @@ fn changed_inputs_are_refused_before_anything() {
     site.write("group_vars/all.yaml", "unused: 1\n");
     assert_snapshot!(site.engine(&["apply", "plan.json"]), @r"
     exit 5
-    error: the plan `plan.json` no longer fits: it now has additional inputs
+    error: the plan `plan.json` is stale: it now has additional inputs
     note: `group_vars/all.yaml` was not there
     hint: plan again, and have it reviewed
     ");
@@ -284,7 +284,7 @@ fn what_stands_on_the_command_line_is_not_kept() {
     exit 1
     error: the plan was made with `-e` for secret
     note: plans do not store variables from the command line, since they may be secret
-    hint: give the same `-e` again
+    hint: pass the same `-e` again
     ");
     assert_snapshot!(site.engine(&["apply", "plan.json", "-e", "secret=other"]), @r"
     exit 5

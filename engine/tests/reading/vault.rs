@@ -94,7 +94,7 @@ fn files_go_there_and_back() {
     assert!(
         folder
             .refused(&["vault", "encrypt", "--vault-password-file", "pass", "a.yml"])
-            .contains("encrypted already")
+            .contains("already encrypted")
     );
     assert!(
         folder

@@ -50,7 +50,7 @@ fn a_package_manager_comes_to_its_end_whatever_ends_the_run() {
         if signal == "-TERM" {
             assert_eq!(code, Some(130), "{said}");
             let wanted =
-                ["Ended by SIGTERM", "Not done:", "from `Packages` on", "`--resume` continues"];
+                ["Terminated by SIGTERM", "Not done:", "from `Packages` on", "`--resume` continues"];
             assert!(wanted.iter().all(|part| said.contains(part)), "{said}");
         }
         assert_eq!(folder.read("log"), "", "it is at work");

@@ -30,7 +30,7 @@ fn approved_plans_are_applied_once_and_drift_is_told() {
     let said = folder.engine(5, &["serve", "--once"]);
     assert!(
         said.contains("look: 1 resource of web drifted\n")
-            && said.contains("look: ended with 2 after"),
+            && said.contains("look: exited with code 2 after"),
         "{said}"
     );
     assert!(
@@ -40,7 +40,7 @@ fn approved_plans_are_applied_once_and_drift_is_told() {
     assert!(folder.path("approved/applied/b.json").exists(), "{said}");
     assert_eq!(folder.read("out"), "two\n");
     assert!(
-        folder.engine(0, &["serve", "--once"]).contains("approved: ended with 0"),
+        folder.engine(0, &["serve", "--once"]).contains("approved: exited with code 0"),
         "there is no plan left"
     );
 }
@@ -102,6 +102,6 @@ fn what_runs_comes_to_its_end_before_the_program_does() {
     .unwrap();
     let rest: Vec<String> = said.map(Result::unwrap).collect();
     assert!(server.wait().unwrap().success());
-    assert!(rest.iter().any(|line| line.starts_with("slow: ended with 0")), "{rest:?}");
+    assert!(rest.iter().any(|line| line.starts_with("slow: exited with code 0")), "{rest:?}");
     assert_eq!(folder.read("out"), "two\n");
 }

@@ -106,7 +106,7 @@ impl Fleet {
         loop {
             let said = self.bus.said(CONTROLLERS[1])[heard.len()..].to_owned();
             let code = said
-                .split_once("others: ended with ")
+                .split_once("others: exited with code ")
                 .and_then(|(_, rest)| rest.split(' ').next()?.parse().ok());
             if code.is_some() || began.elapsed() > Duration::from_secs(300) {
                 return (code, said);

@@ -342,7 +342,7 @@ fn seventeen_days_of_a_small_team() {
     hosts.replace(1).unwrap();
     assert_output_contains(
         &team.look(&["drift"]).expect(0),
-        &["no recorded state for web-2", "Drift: none on 2 hosts. Not known of 1 host."],
+        &["no recorded state for web-2", "Drift: none on 2 hosts. Not known for 1 host."],
     );
     team.day(&["+ file /srv/motd", "no changes: web-1, data-1"]);
 

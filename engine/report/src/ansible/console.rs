@@ -29,20 +29,20 @@ impl Console {
     }
 
     /// Prints a line to stdout and adds it to the log.
-    pub(super) fn say(&self, text: &str) {
+    pub(super) fn print_line(&self, text: &str) {
         print_painted(&format!("{text}\n"), true);
-        self.note("INFO", text);
+        self.append_to_log("INFO", text);
     }
 
     /// Prints a line to stderr and adds it to the log at `level`.
-    pub(super) fn complain(&self, level: &str, text: &str) {
+    pub(super) fn print_error(&self, level: &str, text: &str) {
         tell_painted(&format!("{text}\n"), true);
-        self.note(level, text);
+        self.append_to_log(level, text);
     }
 
     /// Appends `text` to the log file, if there is one, in Ansible's log format and without
     /// colours.
-    fn note(&self, level: &str, text: &str) {
+    fn append_to_log(&self, level: &str, text: &str) {
         let text = text.trim_matches('\n');
         let Some(log) = self.log.as_ref().filter(|_| !text.is_empty()) else { return };
         let now = language::template::local_time("%Y-%m-%d %H:%M:%S,%f");
@@ -73,8 +73,8 @@ mod tests {
     fn the_log_has_what_was_said() {
         let file = tempfile::NamedTempFile::new().unwrap();
         let console = Console { user: "me".into(), ..Console::logging(file.path()).unwrap() };
-        console.note("INFO", "\n\x1b[32mok: [h]\x1b[0m\n");
-        console.note("INFO", "");
+        console.append_to_log("INFO", "\n\x1b[32mok: [h]\x1b[0m\n");
+        console.append_to_log("INFO", "");
         let text = std::fs::read_to_string(file.path()).unwrap();
         let (time, rest) = text.split_at(23);
         assert_eq!((time.as_bytes()[10], time.as_bytes()[19]), (b' ', b','));

@@ -53,7 +53,7 @@ impl ResultLayout {
 
 /// Formats the result as ` => …` for the end of a status line: for failures, `debug`, `assert`, and
 /// everything with `-v`. Otherwise returns an empty string.
-pub(super) fn details(
+pub(super) fn format_result_suffix(
     style: &Style,
     layout: ResultLayout,
     task: &TaskName,
@@ -63,10 +63,10 @@ pub(super) fn details(
     let failed = matches!(result.status, Status::Failed | Status::Unreachable);
     let debug = module == "debug";
     // These modules print their results even without `-v`.
-    let open = (debug || module == "assert" && !result.quiet)
+    let is_always_shown = (debug || module == "assert" && !result.quiet)
         && result.status != Status::Skipped
         && !result.hidden;
-    if !failed && !open && style.verbosity == 0 {
+    if !failed && !is_always_shown && style.verbosity == 0 {
         return String::new();
     }
     let mut map = result.value.as_map().cloned().unwrap_or_default();
@@ -78,7 +78,7 @@ pub(super) fn details(
     if matches!(module, "include_tasks" | "include_role" | "include") {
         map.shift_remove("reason");
     }
-    let of_loop = result.item.is_none() && map.contains_key("results");
+    let is_loop_result = result.item.is_none() && map.contains_key("results");
     if debug {
         let message = map.get("msg").cloned().filter(|_| result.status != Status::Skipped);
         match message {
@@ -90,20 +90,21 @@ pub(super) fn details(
     if style.verbosity < 3 {
         map.shift_remove("diff");
     }
-    let broken = result.problem.is_some();
-    let spread = open && !of_loop && !(debug && broken) || style.verbosity > 2;
-    format!(" => {}", style.result(layout, map, spread))
+    let has_diagnostic = result.problem.is_some();
+    let multiline =
+        is_always_shown && !is_loop_result && !(debug && has_diagnostic) || style.verbosity > 2;
+    format!(" => {}", style.format_result(layout, map, multiline))
 }
 
 impl Style {
-    /// Formats a result as configured; `spread` selects multi-line JSON.
-    fn result(&self, layout: ResultLayout, mut map: Map, spread: bool) -> String {
+    /// Formats a result as configured; `multiline` selects multi-line JSON.
+    fn format_result(&self, layout: ResultLayout, mut map: Map, multiline: bool) -> String {
         if !self.yaml {
             let json = Value::from(map).to_json();
-            let text = if spread || self.pretty == Some(true) {
-                indented(&sorted(&json), layout.indentation)
+            let text = if multiline || self.pretty == Some(true) {
+                to_json_with_indent(&sort_keys(&json), layout.indentation)
             } else {
-                one_line(&json)
+                to_one_line_json(&json)
             };
             return terminal::legible::json(&text).into_owned();
         }
@@ -130,26 +131,26 @@ impl Style {
 }
 
 /// Returns a copy with the keys of all objects sorted, recursively.
-pub(super) fn sorted(json: &serde_json::Value) -> serde_json::Value {
+pub(super) fn sort_keys(json: &serde_json::Value) -> serde_json::Value {
     use serde_json::Value as J;
     match json {
         J::Object(map) => {
             let mut entries: Vec<_> = map.iter().collect();
             entries.sort_by_key(|(name, _)| name.as_str());
-            entries.into_iter().map(|(name, value)| (name.clone(), sorted(value))).collect()
+            entries.into_iter().map(|(name, value)| (name.clone(), sort_keys(value))).collect()
         }
-        J::Array(items) => items.iter().map(sorted).collect(),
+        J::Array(items) => items.iter().map(sort_keys).collect(),
         other => other.clone(),
     }
 }
 
 /// Formats JSON indented by four spaces.
-pub(crate) fn four_spaces(json: &serde_json::Value) -> String {
-    indented(json, 4)
+pub(crate) fn to_indented_json(json: &serde_json::Value) -> String {
+    to_json_with_indent(json, 4)
 }
 
 /// Formats JSON indented by `spaces` per level.
-fn indented(json: &serde_json::Value, spaces: usize) -> String {
+fn to_json_with_indent(json: &serde_json::Value, spaces: usize) -> String {
     let (mut out, indent) = (Vec::new(), " ".repeat(spaces));
     let format = serde_json::ser::PrettyFormatter::with_indent(indent.as_bytes());
     let written = json.serialize(&mut serde_json::Serializer::with_formatter(&mut out, format));
@@ -159,7 +160,7 @@ fn indented(json: &serde_json::Value, spaces: usize) -> String {
 }
 
 /// Formats JSON on one line, with sorted keys and a space after commas and colons.
-pub(crate) fn one_line(json: &serde_json::Value) -> String {
+pub(crate) fn to_one_line_json(json: &serde_json::Value) -> String {
     use serde_json::Value as J;
     match json {
         J::Object(map) => {
@@ -167,12 +168,12 @@ pub(crate) fn one_line(json: &serde_json::Value) -> String {
             entries.sort_by_key(|(k, _)| k.as_str());
             let entries: Vec<String> = entries
                 .iter()
-                .map(|(k, v)| format!("{}: {}", J::from(k.as_str()), one_line(v)))
+                .map(|(k, v)| format!("{}: {}", J::from(k.as_str()), to_one_line_json(v)))
                 .collect();
             format!("{{{}}}", entries.join(", "))
         }
         J::Array(items) => {
-            format!("[{}]", items.iter().map(one_line).collect::<Vec<_>>().join(", "))
+            format!("[{}]", items.iter().map(to_one_line_json).collect::<Vec<_>>().join(", "))
         }
         other => other.to_string(),
     }
@@ -180,8 +181,8 @@ pub(crate) fn one_line(json: &serde_json::Value) -> String {
 
 /// Formats JSON on one line with sorted keys, as `set_stats` data is printed: indented by one space
 /// per level, with the newlines removed.
-pub(super) fn narrow(json: &serde_json::Value) -> String {
-    indented(&sorted(json), 1).replace('\n', "")
+pub(super) fn to_stats_json(json: &serde_json::Value) -> String {
+    to_json_with_indent(&sort_keys(json), 1).replace('\n', "")
 }
 
 #[cfg(test)]
@@ -205,7 +206,7 @@ mod tests {
             register: None,
             task: None,
         };
-        details(style, ResultLayout::default(), &name, result)
+        format_result_suffix(style, ResultLayout::default(), &name, result)
     }
 
     #[test]
@@ -261,19 +262,22 @@ mod tests {
             )])
         };
         let yaml = Style { yaml: true, ..Style::default() };
-        let two = yaml.result(ResultLayout::new(2, Some(60)), map(), true);
+        let two = yaml.format_result(ResultLayout::new(2, Some(60)), map(), true);
         let words = |count: usize| "word ".repeat(count).trim_end().to_owned();
         assert_eq!(two, format!("\n  a:\n  - b: {}\n      {}", words(12), words(8)));
-        let twelve = yaml.result(ResultLayout::new(12, None), map(), true);
+        let twelve = yaml.format_result(ResultLayout::new(12, None), map(), true);
         assert_eq!(twelve, format!("\n{0}a:\n{0}- b: {1}", " ".repeat(12), words(20)));
-        let json = Style::default().result(ResultLayout::new(1, None), map(), true);
+        let json = Style::default().format_result(ResultLayout::new(1, None), map(), true);
         assert_eq!(json, format!("{{\n \"a\": [\n  {{\n   \"b\": \"{}\"\n  }}\n ]\n}}", words(20)));
     }
 
     #[test]
     fn json_reads_as_users_know_it() {
         let json = serde_json::json!({"b": [1, true], "a": "x\"y"});
-        assert_eq!(one_line(&json), r#"{"a": "x\"y", "b": [1, true]}"#);
-        assert_eq!(four_spaces(&serde_json::json!({"msg": "hi"})), "{\n    \"msg\": \"hi\"\n}");
+        assert_eq!(to_one_line_json(&json), r#"{"a": "x\"y", "b": [1, true]}"#);
+        assert_eq!(
+            to_indented_json(&serde_json::json!({"msg": "hi"})),
+            "{\n    \"msg\": \"hi\"\n}"
+        );
     }
 }

@@ -1,6 +1,6 @@
 //! Renders a result's `diff` field as Ansible does.
 
-use super::details::four_spaces;
+use super::details::to_indented_json;
 use crate::plan::text::paint_line;
 use plan::event::TaskResult;
 use plan::unified_diff;
@@ -9,19 +9,23 @@ use terminal::legible::lines;
 use terminal::paint::Paint;
 
 /// Returns a result's rendered diffs, each followed by an empty line.
-pub(crate) fn of_result(result: &TaskResult, paint: Paint, context_lines: usize) -> Vec<String> {
+pub(crate) fn render_result_diffs(
+    result: &TaskResult,
+    paint: Paint,
+    context_lines: usize,
+) -> Vec<String> {
     let Some(diff) = result.value.get("diff") else { return Vec::new() };
     let one = || std::slice::from_ref(diff);
     diff.as_list()
         .unwrap_or_else(one)
         .iter()
-        .filter_map(|entry| shown(entry, paint, context_lines))
+        .filter_map(|entry| render_diff_entry(entry, paint, context_lines))
         .collect()
 }
 
 /// Renders one `diff` entry in colour: its `prepared` text, else a unified diff. Returns `None` if
 /// `before` equals `after`.
-fn shown(entry: &Value, paint: Paint, context_lines: usize) -> Option<String> {
+fn render_diff_entry(entry: &Value, paint: Paint, context_lines: usize) -> Option<String> {
     let painted = |text: &str| {
         lines(text)
             .split_terminator('\n')
@@ -34,7 +38,7 @@ fn shown(entry: &Value, paint: Paint, context_lines: usize) -> Option<String> {
     let text = |name: &str| match entry.get(name) {
         Some(Value::Str(text)) => text.to_string(),
         Some(Value::Null) | None => String::new(),
-        Some(value) => four_spaces(&value.to_json()) + "\n",
+        Some(value) => to_indented_json(&value.to_json()) + "\n",
     };
     let (before, after) = (text("before"), text("after"));
     if before == after {
@@ -62,23 +66,28 @@ mod tests {
 
     #[test]
     fn texts_and_states() {
-        let shown = |entry: Value| crate::ansible::diff::shown(&entry, Paint { colour: false }, 3);
+        let render_diff_entry = |entry: Value| {
+            crate::ansible::diff::render_diff_entry(&entry, Paint { colour: false }, 3)
+        };
         let text = Value::map(
             [("before", "a\nb\n"), ("after", "a\nc\n"), ("after_header", "/x")]
                 .map(|(k, v)| (k, Value::str(v))),
         );
         assert_eq!(
-            shown(text).unwrap(),
+            render_diff_entry(text).unwrap(),
             "--- before\n+++ after: /x\n@@ -1,2 +1,2 @@\n a\n-b\n+c\n"
         );
         let state = |state: &str| Value::map([("state", Value::str(state))]);
         let changed = Value::map([("before", state("file")), ("after", state("absent"))]);
         assert_eq!(
-            shown(changed).unwrap(),
+            render_diff_entry(changed).unwrap(),
             "--- before\n+++ after\n@@ -1,3 +1,3 @@\n {\n-    \"state\": \"file\"\n+    \"state\": \"absent\"\n }\n"
         );
         assert_eq!(
-            shown(Value::map([("before", Value::str("a")), ("after", Value::str("a"))])),
+            render_diff_entry(Value::map([
+                ("before", Value::str("a")),
+                ("after", Value::str("a"))
+            ])),
             None
         );
     }

@@ -43,7 +43,7 @@ impl IncludedFiles {
 }
 
 /// Returns true if a result lists included files.
-pub(super) fn includes(task: &TaskName, result: &TaskResult) -> bool {
+pub(super) fn has_included_files(task: &TaskName, result: &TaskResult) -> bool {
     matches!(short_name(&task.module), "include_tasks" | "include_role" | "include")
         && result.status == Status::Ok
 }

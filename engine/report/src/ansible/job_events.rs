@@ -20,8 +20,8 @@ pub struct JobEvent {
 
 /// A receiver of job events.
 pub trait Listener: Send + Sync {
-    /// Handles an event. Calling `say` prints the event's normal output, at most once.
-    fn hear(&self, event: &JobEvent, say: &mut dyn FnMut());
+    /// Handles an event. Calling `print_output` prints the event's normal output, at most once.
+    fn hear(&self, event: &JobEvent, print_output: &mut dyn FnMut());
 }
 
 /// Dispatches job events to listeners.
@@ -31,14 +31,14 @@ pub struct JobEvents {
     playbook: String,
     state: Mutex<State>,
     /// Keeps the output of different events from interleaving.
-    turn: Mutex<()>,
+    output_lock: Mutex<()>,
 }
 
 #[derive(Default)]
 struct State {
     /// The random seed for UUIDs, and the number generated from it.
     seed: [u8; 16],
-    names: u64,
+    uuid_count: u64,
     playbook: String,
     /// The host patterns of plays, by play name.
     patterns: HashMap<String, String>,
@@ -46,9 +46,9 @@ struct State {
     play: Map<String, Json>,
     /// The UUIDs of the current play's tasks, and the tasks that have started.
     tasks: HashMap<u32, String>,
-    begun: HashSet<u32>,
+    started_tasks: HashSet<u32>,
     /// The start time of each host's current task.
-    began: HashMap<String, String>,
+    task_start_times: HashMap<String, String>,
 }
 
 pub(super) fn now() -> String {
@@ -64,7 +64,7 @@ impl JobEvents {
 
     /// Returns the listener that writes events for ansible-runner, if that started this program.
     pub fn runner() -> Option<Box<dyn Listener>> {
-        JobFiles::wanted().map(|files| Box::new(files) as Box<dyn Listener>)
+        JobFiles::from_environment().map(|files| Box::new(files) as Box<dyn Listener>)
     }
 
     /// Starts job events for this playbook and emits `playbook_on_start`. Returns `None` without
@@ -81,9 +81,9 @@ impl JobEvents {
             listeners,
             playbook: playbook.to_owned(),
             state: Mutex::new(state),
-            turn: Mutex::default(),
+            output_lock: Mutex::default(),
         };
-        let name = events.name();
+        let name = events.new_uuid();
         lock(&events.state).playbook.clone_from(&name);
         events.emit_event("playbook_on_start", json!({"uuid": name}), || {});
         Some(events)
@@ -91,17 +91,17 @@ impl JobEvents {
 
     /// Stores the host pattern of each play, keyed by play name, for the `play_pattern` field of
     /// events.
-    pub(super) fn know_patterns(&self, patterns: HashMap<String, String>) {
+    pub(super) fn set_play_patterns(&self, patterns: HashMap<String, String>) {
         lock(&self.state).patterns = patterns;
     }
 
     /// Returns a new version 4 UUID.
-    fn name(&self) -> String {
+    fn new_uuid(&self) -> String {
         let mut state = lock(&self.state);
-        state.names += 1;
+        state.uuid_count += 1;
         let digest = Sha256::new()
             .chain_update(state.seed)
-            .chain_update(state.names.to_le_bytes())
+            .chain_update(state.uuid_count.to_le_bytes())
             .finalize();
         let mut bytes: [u8; 16] = std::array::from_fn(|at| digest[at]);
         bytes[6] = bytes[6] & 0x0f | 0x40;
@@ -110,12 +110,12 @@ impl JobEvents {
         format!("{}-{}-{}-{}-{}", &hex[..8], &hex[8..12], &hex[12..16], &hex[16..20], &hex[20..])
     }
 
-    /// Emits an event to all listeners, adding the playbook's and play's fields and a UUID. `say`
+    /// Emits an event to all listeners, adding the playbook's and play's fields and a UUID. `print_output`
     /// prints the event's output and runs at most once.
-    fn emit_event(&self, event: &str, data: Json, say: impl FnOnce()) {
+    fn emit_event(&self, event: &str, data: Json, print_output: impl FnOnce()) {
         let Json::Object(own) = data else { return };
         let uuid =
-            own.get("uuid").and_then(Json::as_str).map_or_else(|| self.name(), str::to_owned);
+            own.get("uuid").and_then(Json::as_str).map_or_else(|| self.new_uuid(), str::to_owned);
         let mut data = Map::from_iter([
             ("playbook".to_owned(), json!(self.playbook)),
             ("playbook_uuid".into(), json!(lock(&self.state).playbook)),
@@ -125,13 +125,17 @@ impl JobEvents {
         }
         data.extend(own);
         data.insert("uuid".into(), json!(uuid));
-        let mut say = Some(say);
-        let mut once = || {
-            if let Some(say) = say.take() {
-                say();
+        let mut print_output = Some(print_output);
+        let mut print_once = || {
+            if let Some(print_output) = print_output.take() {
+                print_output();
             }
         };
-        around(&self.listeners, &JobEvent { name: event.to_owned(), data }, &mut once);
+        dispatch_nested(
+            &self.listeners,
+            &JobEvent { name: event.to_owned(), data },
+            &mut print_once,
+        );
     }
 
     /// Returns the event fields that describe a task (name, UUID, action, arguments, path, role),
@@ -139,7 +143,7 @@ impl JobEvents {
     fn task_fields(&self, task: &TaskName) -> Map<String, Json> {
         let known = lock(&self.state).tasks.get(&task.id).cloned();
         let uuid = known.unwrap_or_else(|| {
-            let uuid = self.name();
+            let uuid = self.new_uuid();
             lock(&self.state).tasks.insert(task.id, uuid.clone());
             uuid
         });
@@ -164,33 +168,33 @@ impl JobEvents {
         data
     }
 
-    /// Emits `playbook_on_task_start`; `say` prints the task's heading.
-    pub(crate) fn begin_task(&self, task: &TaskName, say: impl FnOnce()) {
+    /// Emits `playbook_on_task_start`; `print_output` prints the task's heading.
+    pub(crate) fn begin_task(&self, task: &TaskName, print_output: impl FnOnce()) {
         let mut data = self.task_fields(task);
         // Under the `free` strategy, a task can start more than once.
-        let is_first = lock(&self.state).begun.insert(task.id);
-        let uuid = if is_first { data["task_uuid"].clone() } else { json!(self.name()) };
+        let is_first = lock(&self.state).started_tasks.insert(task.id);
+        let uuid = if is_first { data["task_uuid"].clone() } else { json!(self.new_uuid()) };
         data.insert("uuid".into(), uuid);
         data.insert("name".into(), json!(task.name));
         data.insert("is_conditional".into(), json!(task.handler));
-        self.emit_event("playbook_on_task_start", Json::Object(data), say);
+        self.emit_event("playbook_on_task_start", Json::Object(data), print_output);
     }
 
-    /// Emits `playbook_on_include` for a file; `say` prints its line.
-    pub(super) fn include(&self, file: &str, say: impl FnOnce()) {
-        self.emit_event("playbook_on_include", json!({"included_file": file}), say);
+    /// Emits `playbook_on_include` for a file; `print_output` prints its line.
+    pub(super) fn emit_include(&self, file: &str, print_output: impl FnOnce()) {
+        self.emit_event("playbook_on_include", json!({"included_file": file}), print_output);
     }
 
     /// Resets the per-play state and emits `playbook_on_play_start`, also for a play that matches
     /// no hosts.
-    fn begin_play(&self, play: &str, say: impl FnOnce()) {
-        let uuid = self.name();
+    fn begin_play(&self, play: &str, print_output: impl FnOnce()) {
+        let uuid = self.new_uuid();
         // An unnamed play uses its host pattern as its name.
         let pattern = lock(&self.state).patterns.get(play).map_or(play, String::as_str).to_owned();
         {
             let mut state = lock(&self.state);
             state.tasks.clear();
-            state.begun.clear();
+            state.started_tasks.clear();
             let play = [
                 ("play", json!(play)),
                 ("play_uuid", json!(uuid)),
@@ -201,40 +205,45 @@ impl JobEvents {
         self.emit_event(
             "playbook_on_play_start",
             json!({"uuid": uuid, "name": play, "pattern": pattern}),
-            say,
+            print_output,
         );
     }
 
-    /// Translates an event of the run into job events and emits them around `say`, which prints its
-    /// output. `head` prints the heading of its task, if that is still to come.
-    pub(crate) fn around(&self, event: &Event, head: impl FnOnce(&TaskName), say: impl FnOnce()) {
-        let _turn = lock(&self.turn);
+    /// Translates an event of the run into job events and emits them around `print_output`, which prints its
+    /// output. `print_heading` prints the heading of its task, if that is still to come.
+    pub(crate) fn emit_around(
+        &self,
+        event: &Event,
+        print_heading: impl FnOnce(&TaskName),
+        print_output: impl FnOnce(),
+    ) {
+        let _output_guard = lock(&self.output_lock);
         match event {
-            Event::PlayStarted { play, .. } => self.begin_play(play, say),
+            Event::PlayStarted { play, .. } => self.begin_play(play, print_output),
             Event::PlayEmpty { play, .. } => {
                 self.begin_play(play, || {});
-                self.emit_event("playbook_on_no_hosts_matched", json!({}), say);
+                self.emit_event("playbook_on_no_hosts_matched", json!({}), print_output);
             }
             Event::TaskStarted { task, host } if short_name(&task.module) != "meta" => {
-                head(task);
-                lock(&self.state).began.insert(host.clone(), now());
-                self.emit_host_event("runner_on_start", task, host, Map::new(), say);
+                print_heading(task);
+                lock(&self.state).task_start_times.insert(host.clone(), now());
+                self.emit_host_event("runner_on_start", task, host, Map::new(), print_output);
             }
             Event::ItemDone { task, host, result } => {
-                head(task);
+                print_heading(task);
                 self.emit_host_event(
-                    &format!("runner_item_on_{}", ending(result)),
+                    &format!("runner_item_on_{}", status_suffix(result)),
                     task,
                     host,
                     result_fields(result),
-                    say,
+                    print_output,
                 );
             }
             Event::Retry { task, host, .. } => {
-                self.emit_host_event("runner_retry", task, host, Map::new(), say)
+                self.emit_host_event("runner_retry", task, host, Map::new(), print_output)
             }
             Event::TaskDone { task, host, result } if short_name(&task.module) != "meta" => {
-                head(task);
+                print_heading(task);
                 if result.status == Status::Failed
                     && short_name(&task.module).starts_with("include")
                     && result.value.get("reason").is_some()
@@ -251,7 +260,7 @@ impl JobEvents {
                 }
                 let mut data = result_fields(result);
                 data.insert("remote_addr".into(), json!(host));
-                data.insert("start".into(), json!(lock(&self.state).began.remove(host)));
+                data.insert("start".into(), json!(lock(&self.state).task_start_times.remove(host)));
                 data.insert("end".into(), json!(now()));
                 data.insert("event_loop".into(), Json::Null);
                 data.insert("duration".into(), json!(result.elapsed.as_secs_f64()));
@@ -259,52 +268,52 @@ impl JobEvents {
                     data.insert("ignore_errors".into(), json!(result.ignored));
                 }
                 self.emit_host_event(
-                    &format!("runner_on_{}", ending(result)),
+                    &format!("runner_on_{}", status_suffix(result)),
                     task,
                     host,
                     data,
-                    say,
+                    print_output,
                 );
             }
             // Anything else is plain output without a job event.
-            _ => say(),
+            _ => print_output(),
         }
     }
 
     /// Emits the job event for a notice (handler notified, prompt, async poll, no hosts left);
-    /// `say` prints its output.
-    pub(crate) fn notice(&self, notice: &Notice, say: impl FnOnce()) {
-        let _turn = lock(&self.turn);
+    /// `print_output` prints its output.
+    pub(crate) fn notice(&self, notice: &Notice, print_output: impl FnOnce()) {
+        let _output_guard = lock(&self.output_lock);
         match notice {
             Notice::Notified { handler, host } => self.emit_event(
                 "playbook_on_notify",
                 json!({"handler": handler, "host": host}),
-                say,
+                print_output,
             ),
             Notice::Asked { variable, question, private } => {
                 self.emit_event(
                     "playbook_on_vars_prompt",
                     json!({"varname": variable, "prompt": question, "private": private}),
-                    say,
+                    print_output,
                 );
             }
             Notice::Background { task, host, job, status } => {
-                let (ending, finished) = match status {
+                let (suffix, finished) = match status {
                     None => ("poll", false),
                     Some(Status::Failed | Status::Unreachable) => ("failed", true),
                     Some(_) => ("ok", true),
                 };
                 let result = json!({"ansible_job_id": job, "started": true, "finished": finished});
                 self.emit_host_event(
-                    &format!("runner_on_async_{ending}"),
+                    &format!("runner_on_async_{suffix}"),
                     task,
                     host,
                     Map::from_iter([("res".to_owned(), result)]),
-                    say,
+                    print_output,
                 );
             }
             Notice::TooManyFailed => {
-                self.emit_event("playbook_on_no_hosts_remaining", json!({}), say)
+                self.emit_event("playbook_on_no_hosts_remaining", json!({}), print_output)
             }
             _ => {}
         }
@@ -317,36 +326,41 @@ impl JobEvents {
         task: &TaskName,
         host: &str,
         data: Map<String, Json>,
-        say: impl FnOnce(),
+        print_output: impl FnOnce(),
     ) {
         let mut all = self.task_fields(task);
         all.insert("host".into(), json!(host));
         all.extend(data);
-        self.emit_event(event, Json::Object(all), say);
+        self.emit_event(event, Json::Object(all), print_output);
     }
 
     /// Emits `playbook_on_stats` with the counts per host; `artifacts` is the data of `set_stats`,
-    /// and `say` prints the recap.
-    pub(crate) fn end(&self, counts: &[(String, Counts)], artifacts: &Json, say: impl FnOnce()) {
-        let _turn = lock(&self.turn);
-        let of = |count: fn(&Counts) -> usize| -> Json {
+    /// and `print_output` prints the recap.
+    pub(crate) fn emit_stats(
+        &self,
+        counts: &[(String, Counts)],
+        artifacts: &Json,
+        print_output: impl FnOnce(),
+    ) {
+        let _output_guard = lock(&self.output_lock);
+        let counts_by_host = |count: fn(&Counts) -> usize| -> Json {
             let counted = counts.iter().filter(|(_, counts)| count(counts) > 0);
             Json::Object(
                 counted.map(|(host, counts)| (host.clone(), json!(count(counts)))).collect(),
             )
         };
         let data = json!({
-            "changed": of(|c| c.changed), "dark": of(|c| c.unreachable), "failures": of(|c| c.failed), "ignored": of(|c| c.ignored),
-            "ok": of(|c| c.ok), "processed": of(|c| usize::from(*c != Counts::default())), "rescued": of(|c| c.rescued),
-            "skipped": of(|c| c.skipped), "artifact_data": artifacts,
+            "changed": counts_by_host(|c| c.changed), "dark": counts_by_host(|c| c.unreachable), "failures": counts_by_host(|c| c.failed), "ignored": counts_by_host(|c| c.ignored),
+            "ok": counts_by_host(|c| c.ok), "processed": counts_by_host(|c| usize::from(*c != Counts::default())), "rescued": counts_by_host(|c| c.rescued),
+            "skipped": counts_by_host(|c| c.skipped), "artifact_data": artifacts,
         });
-        self.emit_event("playbook_on_stats", data, say);
+        self.emit_event("playbook_on_stats", data, print_output);
     }
 }
 
 /// Returns the suffix of the event name for a result's status, such as `failed` in
 /// `runner_on_failed`.
-fn ending(result: &TaskResult) -> &'static str {
+fn status_suffix(result: &TaskResult) -> &'static str {
     match result.status {
         Status::Failed => "failed",
         Status::Unreachable => "unreachable",
@@ -360,11 +374,17 @@ fn result_fields(result: &TaskResult) -> Map<String, Json> {
     Map::from_iter([("res".to_owned(), result.value.to_json())])
 }
 
-/// Passes an event to all listeners, nested so that the first wraps the others and `say` runs
+/// Passes an event to all listeners, nested so that the first wraps the others and `print_output` runs
 /// innermost.
-fn around(listeners: &[Box<dyn Listener>], event: &JobEvent, say: &mut dyn FnMut()) {
+fn dispatch_nested(
+    listeners: &[Box<dyn Listener>],
+    event: &JobEvent,
+    print_output: &mut dyn FnMut(),
+) {
     match listeners.split_first() {
-        Some((first, others)) => first.hear(event, &mut || around(others, event, say)),
-        None => say(),
+        Some((first, others)) => {
+            first.hear(event, &mut || dispatch_nested(others, event, print_output))
+        }
+        None => print_output(),
     }
 }

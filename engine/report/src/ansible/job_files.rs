@@ -22,16 +22,16 @@ pub(super) struct JobFiles {
 }
 
 /// Returns an environment variable, or `None` if it is unset or empty.
-fn variable(name: &str) -> Option<String> {
+fn env_var(name: &str) -> Option<String> {
     std::env::var(name).ok().filter(|value| !value.is_empty())
 }
 
 impl JobFiles {
     /// Creates ansible-runner's `job_events` directory and returns a writer for it. Returns `None`
     /// if ansible-runner did not start this program, or the directory cannot be created.
-    pub(super) fn wanted() -> Option<JobFiles> {
-        let folder = PathBuf::from(variable("AWX_ISOLATED_DATA_DIR")?).join("job_events");
-        if variable("ANSIBLE_STDOUT_CALLBACK").as_deref() != Some("awx_display") {
+    pub(super) fn from_environment() -> Option<JobFiles> {
+        let folder = PathBuf::from(env_var("AWX_ISOLATED_DATA_DIR")?).join("job_events");
+        if env_var("ANSIBLE_STDOUT_CALLBACK").as_deref() != Some("awx_display") {
             return None;
         }
         std::fs::create_dir_all(&folder).ok()?;
@@ -50,7 +50,7 @@ impl JobFiles {
 }
 
 impl Listener for JobFiles {
-    fn hear(&self, event: &JobEvent, say: &mut dyn FnMut()) {
+    fn hear(&self, event: &JobEvent, print_output: &mut dyn FnMut()) {
         let mut data = event.data.clone();
         let uuid = data.get("uuid").cloned().unwrap_or_default();
         let parent = ["task_uuid", "play_uuid", "playbook_uuid"]
@@ -68,34 +68,34 @@ impl Listener for JobFiles {
             [("job_id", "JOB_ID"), ("project_update_id", "PROJECT_UPDATE_ID")]
         {
             all.extend(
-                variable(variable_name)
+                env_var(variable_name)
                     .and_then(|id| id.parse::<i64>().ok())
                     .map(|id| (name.to_owned(), json!(id))),
             );
         }
-        let is_on = |name| variable(name).is_some_and(|value| value.eq_ignore_ascii_case("true"));
-        let leaves_out = is_on("RUNNER_OMIT_EVENTS")
+        let is_on = |name| env_var(name).is_some_and(|value| value.eq_ignore_ascii_case("true"));
+        let omits_data = is_on("RUNNER_OMIT_EVENTS")
             || is_on("RUNNER_ONLY_FAILED_EVENTS") && !event.name.ends_with("failed");
-        let largest = variable("MAX_EVENT_RES")
+        let max_result_bytes = env_var("MAX_EVENT_RES")
             .and_then(|size| size.parse().ok())
             .unwrap_or(DEFAULT_MAX_RESULT_BYTES);
-        if data.get("res").is_some_and(|result| result.to_string().len() > largest) {
+        if data.get("res").is_some_and(|result| result.to_string().len() > max_result_bytes) {
             data.insert("res".into(), json!({}));
         }
-        all.insert("event_data".into(), if leaves_out { json!({}) } else { Json::Object(data) });
+        all.insert("event_data".into(), if omits_data { json!({}) } else { Json::Object(data) });
         self.write(uuid.as_str().unwrap_or_default(), &Json::Object(all));
-        print_bytes(mark(&json!({"uuid": uuid})).as_bytes());
-        say();
-        print_bytes(mark(&json!({})).as_bytes());
+        print_bytes(encode_marker(&json!({"uuid": uuid})).as_bytes());
+        print_output();
+        print_bytes(encode_marker(&json!({})).as_bytes());
     }
 }
 
 /// Encodes `data` in base64 between ANSI codes that hide it on a terminal: ansible-runner's
 /// delimiter of an event's output.
-fn mark(data: &Json) -> String {
-    let coded = STANDARD.encode(data.to_string());
+fn encode_marker(data: &Json) -> String {
+    let encoded = STANDARD.encode(data.to_string());
     let mut out = String::from("\x1b[K");
-    for chunk in coded.as_bytes().chunks(MARKER_CHUNK_WIDTH) {
+    for chunk in encoded.as_bytes().chunks(MARKER_CHUNK_WIDTH) {
         let _ = write!(out, "{}\x1b[{}D", String::from_utf8_lossy(chunk), chunk.len());
     }
     out + "\x1b[K"
@@ -107,8 +107,8 @@ mod tests {
 
     #[test]
     fn marks_are_as_ansible_runner_reads_them() {
-        assert_eq!(mark(&json!({})), "\x1b[Ke30=\x1b[4D\x1b[K");
-        let long = mark(&json!({"uuid": "x".repeat(80)}));
+        assert_eq!(encode_marker(&json!({})), "\x1b[Ke30=\x1b[4D\x1b[K");
+        let long = encode_marker(&json!({"uuid": "x".repeat(80)}));
         assert!(
             long.starts_with("\x1b[KeyJ1dWlkIjoi")
                 && long.contains("\x1b[78D")

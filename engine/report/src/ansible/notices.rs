@@ -6,7 +6,7 @@ use terminal::legible::line;
 
 /// Returns Ansible's output for a notice (`ASYNC …`, `NO MORE HOSTS LEFT`), or `None` if it prints
 /// nothing for it.
-pub(super) fn told(notice: &Notice) -> Option<String> {
+pub(super) fn format_notice(notice: &Notice) -> Option<String> {
     match notice {
         Notice::Background { host, job, status, .. } => {
             let state = match status {

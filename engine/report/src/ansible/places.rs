@@ -7,7 +7,7 @@ use std::fmt::Write;
 use terminal::legible::{line, lines};
 
 /// Returns Ansible's `task path: <file>:<line>` line for a task.
-pub(super) fn path_line(task: &TaskName) -> String {
+pub(super) fn task_path_line(task: &TaskName) -> String {
     match task
         .at
         .as_ref()
@@ -22,15 +22,15 @@ pub(super) fn path_line(task: &TaskName) -> String {
 
 /// Formats an error as Ansible's `[ERROR]` block, with source excerpt, notes and hints.
 pub fn complaint(error: &Diagnostic) -> String {
-    let place = error.place.as_ref().map(|place| excerpt(place, true)).unwrap_or_default();
+    let place = error.place.as_ref().map(|place| source_excerpt(place, true)).unwrap_or_default();
     let more: String =
         error.notes.iter().chain(&error.hints).map(|more| format!("{}\n", lines(more))).collect();
     format!("[ERROR]: {}\n{place}{more}", lines(error.words()))
 }
 
 /// Formats `Origin: <file>:<line>:<column>`, followed by that source line and the two before it if
-/// `quotes` is true and the source is not secret.
-pub(super) fn excerpt(place: &Place, quotes: bool) -> String {
+/// `shows_source` is true and the source is not secret.
+pub(super) fn source_excerpt(place: &Place, shows_source: bool) -> String {
     let path = std::path::absolute(place.source.path())
         .unwrap_or_else(|_| place.source.path().to_path_buf());
     let mut text = format!(
@@ -39,7 +39,7 @@ pub(super) fn excerpt(place: &Place, quotes: bool) -> String {
         place.line,
         place.column
     );
-    if place.source.is_secret() || !quotes {
+    if place.source.is_secret() || !shows_source {
         return text;
     }
     let width = place.line.to_string().len();

@@ -1,6 +1,6 @@
 //! The `json` output: the whole run as one machine-readable document.
 
-use super::{JobEvent, Listener, task, text};
+use super::{JobEvent, Listener, qualified_task_name, string_field};
 use crate::ansible::familiar_json;
 use language::locks::lock;
 use serde_json::{Map, Value as Json, json};
@@ -24,40 +24,40 @@ fn started_entry(name: &str, id: &str, path: &str) -> Json {
 }
 
 impl JsonOutput {
-    /// Records a host's result under its task in the current play, with each flag in `more` (such
+    /// Records a host's result under its task in the current play, with each flag in `flags` (such
     /// as `failed`) set to true.
-    fn result(&self, data: &Map<String, Json>, more: &[&str]) {
+    fn record_result(&self, data: &Map<String, Json>, flags: &[&str]) {
         let mut plays = lock(&self.plays);
         let tasks = plays.last_mut().and_then(|play| play["tasks"].as_array_mut());
-        let uuid = text(data, "task_uuid");
+        let uuid = string_field(data, "task_uuid");
         let Some(task) =
             tasks.and_then(|tasks| tasks.iter_mut().rev().find(|task| task["task"]["id"] == uuid))
         else {
             return;
         };
         let mut result = data.get("res").and_then(Json::as_object).cloned().unwrap_or_default();
-        more.iter().for_each(|name| _ = result.insert((*name).to_owned(), true.into()));
-        result.insert("action".into(), text(data, "task_action").into());
-        task["hosts"][text(data, "host")] = Json::Object(result);
+        flags.iter().for_each(|name| _ = result.insert((*name).to_owned(), true.into()));
+        result.insert("action".into(), string_field(data, "task_action").into());
+        task["hosts"][string_field(data, "host")] = Json::Object(result);
         task["task"]["duration"]["end"] = now().into();
     }
 }
 
 /// Builds the final JSON document from the plays, the counts per host and the data of `set_stats`.
-fn summary(plays: Vec<Json>, data: &Map<String, Json>) -> Json {
+fn build_document(plays: Vec<Json>, data: &Map<String, Json>) -> Json {
     let hosts =
         data.get("processed").and_then(Json::as_object).into_iter().flatten().map(|(host, _)| host);
     let count = |name: &str, host: &str| {
         data.get(name).and_then(|of| of.get(host)).cloned().unwrap_or_else(|| json!(0))
     };
-    let of_host = |host: &String| {
+    let host_stats = |host: &String| {
         let words = ["ok", "changed", "failures", "skipped", "rescued", "ignored"];
         let mut all: Map<String, Json> =
             words.iter().map(|word| ((*word).to_owned(), count(word, host))).collect();
         all.insert("unreachable".into(), count("dark", host));
         (host.clone(), Json::Object(all))
     };
-    let stats: Map<String, Json> = hosts.map(of_host).collect();
+    let stats: Map<String, Json> = hosts.map(host_stats).collect();
     let custom = data.get("artifact_data").cloned().unwrap_or_else(|| json!({}));
     json!({"plays": plays, "stats": stats, "custom_stats": {}, "global_custom_stats": custom})
 }
@@ -68,14 +68,14 @@ impl Listener for JsonOutput {
         match event.name.as_str() {
             "playbook_on_play_start" => {
                 let play = started_entry(
-                    text(data, "name"),
-                    text(data, "play_uuid"),
-                    text(data, "playbook"),
+                    string_field(data, "name"),
+                    string_field(data, "play_uuid"),
+                    string_field(data, "playbook"),
                 );
                 lock(&self.plays).push(json!({"play": play, "tasks": []}));
             }
             "playbook_on_task_start" => {
-                let new = json!({"task": started_entry(&task(data), text(data, "task_uuid"), text(data, "task_path")), "hosts": {}});
+                let new = json!({"task": started_entry(&qualified_task_name(data), string_field(data, "task_uuid"), string_field(data, "task_path")), "hosts": {}});
                 if let Some(tasks) =
                     lock(&self.plays).last_mut().and_then(|play| play["tasks"].as_array_mut())
                     && !tasks.iter().any(|known| known["task"]["id"] == new["task"]["id"])
@@ -83,13 +83,13 @@ impl Listener for JsonOutput {
                     tasks.push(new);
                 }
             }
-            "runner_on_ok" => self.result(data, &[]),
-            "runner_on_failed" => self.result(data, &["failed"]),
-            "runner_on_skipped" => self.result(data, &["skipped"]),
-            "runner_on_unreachable" => self.result(data, &["unreachable"]),
+            "runner_on_ok" => self.record_result(data, &[]),
+            "runner_on_failed" => self.record_result(data, &["failed"]),
+            "runner_on_skipped" => self.record_result(data, &["skipped"]),
+            "runner_on_unreachable" => self.record_result(data, &["unreachable"]),
             "playbook_on_stats" => {
                 let plays = std::mem::take(&mut *lock(&self.plays));
-                print(&familiar_json(&summary(plays, data)));
+                print(&familiar_json(&build_document(plays, data)));
             }
             _ => {}
         }
@@ -103,22 +103,22 @@ mod tests {
     #[test]
     fn results_stand_below_their_tasks() {
         let output = JsonOutput::default();
-        let tell = |name: &str, data: Json| {
+        let send_event = |name: &str, data: Json| {
             let Json::Object(data) = data else { return };
             output.hear(&JobEvent { name: name.into(), data }, &mut || {
                 panic!("nothing else is printed")
             });
         };
-        tell("playbook_on_play_start", json!({"name": "p", "play_uuid": "1"}));
+        send_event("playbook_on_play_start", json!({"name": "p", "play_uuid": "1"}));
         for id in ["2", "3", "3"] {
-            tell("playbook_on_task_start", json!({"task": "t", "task_uuid": id}));
+            send_event("playbook_on_task_start", json!({"task": "t", "task_uuid": id}));
         }
-        tell(
+        send_event(
             "runner_on_failed",
             json!({"task": "t", "task_uuid": "2", "task_action": "command", "host": "h", "res": {"rc": 1}}),
         );
         let plays = std::mem::take(&mut *lock(&output.plays));
-        let all = summary(
+        let all = build_document(
             plays,
             json!({"processed": {"h": 1}, "failures": {"h": 1}}).as_object().expect("a dictionary"),
         );

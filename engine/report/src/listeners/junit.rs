@@ -1,7 +1,7 @@
 //! The `junit` callback: writes a run as JUnit XML, with one test case per task and host. Options
 //! and names follow Ansible's documentation for this callback.
 
-use super::{JobEvent, Listener, regret, task, text};
+use super::{JobEvent, Listener, qualified_task_name, string_field, warn_failure};
 use crate::ansible::familiar_json;
 use language::locks::lock;
 use serde_json::{Map, Value as Json};
@@ -36,12 +36,12 @@ pub struct JunitOptions {
 /// Writes a report file at the end of the run.
 pub struct Junit {
     options: JunitOptions,
-    cases: Mutex<Vec<Case>>,
+    cases: Mutex<Vec<TestCase>>,
 }
 
 /// The outcome of a task on a host.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Verdict {
+enum Outcome {
     Passed,
     Skipped,
     /// The task made a change while `fail_on_change` is set.
@@ -49,11 +49,11 @@ enum Verdict {
     Error,
 }
 
-struct Case {
+struct TestCase {
     class: String,
     name: String,
     seconds: f64,
-    verdict: Verdict,
+    outcome: Outcome,
     /// Why it failed or was skipped.
     message: String,
     output: String,
@@ -67,10 +67,10 @@ impl Junit {
 
     /// Returns the JUnit `classname` for a task at `PATH:LINE`, as `task_class` and
     /// `task_relative_path` shape it.
-    fn class(&self, place: &str) -> String {
+    fn class_name(&self, place: &str) -> String {
         let (path, number) = place.rsplit_once(':').unwrap_or((place, ""));
         let path = match &self.options.task_relative_path {
-            Some(base) => self.relative(
+            Some(base) => self.relative_path(
                 Path::new(path),
                 &std::path::absolute(base).unwrap_or_else(|_| base.clone()),
             ),
@@ -84,7 +84,7 @@ impl Junit {
 
     /// Returns `path` relative to `base`. A file outside `base` goes under
     /// `replace_out_of_tree_path`, if that is set.
-    fn relative(&self, path: &Path, base: &Path) -> PathBuf {
+    fn relative_path(&self, path: &Path, base: &Path) -> PathBuf {
         let shared = path
             .components()
             .zip(base.components())
@@ -93,8 +93,8 @@ impl Junit {
         let up = base.components().count() - shared;
         let rest: PathBuf = path.components().skip(shared).collect();
         match &self.options.replace_out_of_tree_path {
-            Some(instead) if up > 0 => {
-                Path::new(instead).join(path.file_name().unwrap_or_default())
+            Some(replacement) if up > 0 => {
+                Path::new(replacement).join(path.file_name().unwrap_or_default())
             }
             _ => std::iter::repeat_n(Component::ParentDir, up).collect::<PathBuf>().join(rest),
         }
@@ -102,12 +102,14 @@ impl Junit {
 
     /// Records a task's result as a test case, unless the options exclude it (setup tasks,
     /// `test_case_prefix`).
-    fn add_case(&self, data: &Map<String, Json>, verdict: Verdict) {
+    fn add_case(&self, data: &Map<String, Json>, outcome: Outcome) {
         let options = &self.options;
-        let named = task(data);
-        let is_setup =
-            matches!(text(data, "task_action").rsplit('.').next(), Some("setup" | "gather_facts"));
-        let is_case = verdict == Verdict::Error || named.starts_with(&options.test_case_prefix);
+        let named = qualified_task_name(data);
+        let is_setup = matches!(
+            string_field(data, "task_action").rsplit('.').next(),
+            Some("setup" | "gather_facts")
+        );
+        let is_case = outcome == Outcome::Error || named.starts_with(&options.test_case_prefix);
         if is_setup && !options.include_setup_tasks_in_report || !is_case {
             return;
         }
@@ -115,14 +117,19 @@ impl Junit {
         if let Json::Object(result) = &mut result {
             result.retain(|name, _| !matches!(name.as_str(), "failed" | "exception"));
         }
-        let arguments = if options.hide_task_arguments { "" } else { text(data, "task_args") };
-        let name = format!("[{}] {}: {named} {arguments}", text(data, "host"), text(data, "play"));
-        let why = if verdict == Verdict::Skipped { "skip_reason" } else { "msg" };
-        lock(&self.cases).push(Case {
-            class: self.class(text(data, "task_path")),
+        let arguments =
+            if options.hide_task_arguments { "" } else { string_field(data, "task_args") };
+        let name = format!(
+            "[{}] {}: {named} {arguments}",
+            string_field(data, "host"),
+            string_field(data, "play")
+        );
+        let why = if outcome == Outcome::Skipped { "skip_reason" } else { "msg" };
+        lock(&self.cases).push(TestCase {
+            class: self.class_name(string_field(data, "task_path")),
             name: name.trim_end().to_owned(),
             seconds: data.get("duration").and_then(Json::as_f64).unwrap_or_default(),
-            verdict,
+            outcome,
             message: result[why].as_str().unwrap_or_default().to_owned(),
             output: familiar_json(&result).trim_end().to_owned(),
         });
@@ -130,7 +137,7 @@ impl Junit {
 
     /// Writes the report to `<output_dir>/<playbook>-<timestamp>.xml`, and only warns if that
     /// fails.
-    fn write(&self, playbook: &str) {
+    fn write_report(&self, playbook: &str) {
         let name =
             Path::new(playbook).file_stem().unwrap_or_default().to_string_lossy().into_owned();
         let folder = &self.options.output_dir;
@@ -139,15 +146,15 @@ impl Junit {
         if let Err(error) =
             written.and_then(|()| std::fs::write(&path, render(&name, &lock(&self.cases))))
         {
-            regret(&format!("`junit` cannot write {}", path.display()), &error.to_string());
+            warn_failure(&format!("`junit` cannot write {}", path.display()), &error.to_string());
         }
     }
 }
 
-fn render(name: &str, cases: &[Case]) -> String {
-    let count = |verdict: Verdict| cases.iter().filter(|case| case.verdict == verdict).count();
+fn render(name: &str, cases: &[TestCase]) -> String {
+    let count = |outcome: Outcome| cases.iter().filter(|case| case.outcome == outcome).count();
     let (errors, failures, skipped) =
-        (count(Verdict::Error), count(Verdict::Failure), count(Verdict::Skipped));
+        (count(Outcome::Error), count(Outcome::Failure), count(Outcome::Skipped));
     let seconds: f64 = cases.iter().map(|case| case.seconds).sum();
     let sums = format!("disabled=\"0\" errors=\"{errors}\" failures=\"{failures}\"");
     let tests = format!("tests=\"{}\" time=\"{seconds:.6}\"", cases.len());
@@ -164,14 +171,14 @@ fn render(name: &str, cases: &[Case]) -> String {
         );
         // Only attribute values need line breaks escaped.
         let (message, output) = (xml(&case.message), xml(&case.output).replace("&#10;", "\n"));
-        let _ = match case.verdict {
-            Verdict::Passed => writeln!(out, "\t\t\t<system-out>{output}</system-out>"),
-            Verdict::Skipped => writeln!(out, "\t\t\t<skipped>{message}</skipped>"),
-            Verdict::Failure => writeln!(
+        let _ = match case.outcome {
+            Outcome::Passed => writeln!(out, "\t\t\t<system-out>{output}</system-out>"),
+            Outcome::Skipped => writeln!(out, "\t\t\t<skipped>{message}</skipped>"),
+            Outcome::Failure => writeln!(
                 out,
                 "\t\t\t<failure message=\"{message}\" type=\"failure\">{output}</failure>"
             ),
-            Verdict::Error => {
+            Outcome::Error => {
                 writeln!(out, "\t\t\t<error message=\"{message}\" type=\"error\">{output}</error>")
             }
         };
@@ -181,23 +188,23 @@ fn render(name: &str, cases: &[Case]) -> String {
 }
 
 impl Listener for Junit {
-    fn hear(&self, event: &JobEvent, say: &mut dyn FnMut()) {
-        say();
+    fn hear(&self, event: &JobEvent, print_output: &mut dyn FnMut()) {
+        print_output();
         let data = &event.data;
         let is = |name: &str| data.get(name).is_some_and(|value| *value == Json::Bool(true));
         match event.name.as_str() {
             "runner_on_ok"
                 if self.options.fail_on_change && data["res"]["changed"] == Json::Bool(true) =>
             {
-                self.add_case(data, Verdict::Failure)
+                self.add_case(data, Outcome::Failure)
             }
-            "runner_on_ok" => self.add_case(data, Verdict::Passed),
-            "runner_on_skipped" => self.add_case(data, Verdict::Skipped),
+            "runner_on_ok" => self.add_case(data, Outcome::Passed),
+            "runner_on_skipped" => self.add_case(data, Outcome::Skipped),
             "runner_on_failed" if is("ignore_errors") && !self.options.fail_on_ignore => {
-                self.add_case(data, Verdict::Passed)
+                self.add_case(data, Outcome::Passed)
             }
-            "runner_on_failed" | "runner_on_unreachable" => self.add_case(data, Verdict::Error),
-            "playbook_on_stats" => self.write(text(data, "playbook")),
+            "runner_on_failed" | "runner_on_unreachable" => self.add_case(data, Outcome::Error),
+            "playbook_on_stats" => self.write_report(string_field(data, "playbook")),
             _ => {}
         }
     }
@@ -211,7 +218,7 @@ mod tests {
     fn report_with(options: JunitOptions) -> String {
         let folder = tempfile::tempdir().expect("a folder");
         let junit = Junit::new(JunitOptions { output_dir: folder.path().join("out"), ..options });
-        let tell = |name: &str, data: Json| {
+        let send_event = |name: &str, data: Json| {
             let Json::Object(data) = data else { return };
             junit.hear(&JobEvent { name: name.into(), data }, &mut || {});
         };
@@ -219,10 +226,10 @@ mod tests {
             let (place, action) = (format!("/p/roles/r/main.yml:{line}"), "command");
             json!({"task": task, "task_path": place, "task_action": action, "task_args": "a=1", "play": "P", "host": "h", "res": res})
         };
-        tell("runner_on_ok", event("one", 1, json!({"changed": true, "msg": "done"})));
-        tell("runner_on_failed", event("two", 2, json!({"msg": "a<b"})));
-        tell("runner_on_skipped", event("three", 3, json!({"skip_reason": "no"})));
-        tell("playbook_on_stats", json!({"playbook": "/p/site.yml"}));
+        send_event("runner_on_ok", event("one", 1, json!({"changed": true, "msg": "done"})));
+        send_event("runner_on_failed", event("two", 2, json!({"msg": "a<b"})));
+        send_event("runner_on_skipped", event("three", 3, json!({"skip_reason": "no"})));
+        send_event("playbook_on_stats", json!({"playbook": "/p/site.yml"}));
         let file = std::fs::read_dir(folder.path().join("out"))
             .expect("it was made")
             .next()

@@ -1,7 +1,7 @@
 //! The `log_plays` callback: logs all results to one file per host.
 
-use super::{JobEvent, Listener, regret, text};
-use crate::ansible::one_line;
+use super::{JobEvent, Listener, string_field, warn_failure};
+use crate::ansible::to_one_line_json;
 use serde_json::Value as Json;
 use std::fs::OpenOptions;
 use std::io::Write;
@@ -20,7 +20,7 @@ impl LogPlays {
         match std::fs::create_dir_all(&folder) {
             Ok(()) => Some(LogPlays { folder }),
             Err(error) => {
-                regret(
+                warn_failure(
                     &format!("`log_plays` cannot write to {}", folder.display()),
                     &error.to_string(),
                 );
@@ -31,26 +31,26 @@ impl LogPlays {
 }
 
 /// Formats a result as a timestamped log line.
-fn entry(event: &JobEvent, category: &str) -> String {
+fn format_log_line(event: &JobEvent, category: &str) -> String {
     let now = language::template::local_time("%b %d %Y %H:%M:%S");
-    let playbook = text(&event.data, "playbook");
+    let playbook = string_field(&event.data, "playbook");
     let playbook = playbook.rsplit('/').next().unwrap_or(playbook);
     let result = event.data.get("res").cloned().unwrap_or(Json::Null);
     let words = [
         &now,
         playbook,
-        text(&event.data, "task"),
-        text(&event.data, "task_action"),
+        string_field(&event.data, "task"),
+        string_field(&event.data, "task_action"),
         category,
-        &one_line(&result),
+        &to_one_line_json(&result),
     ]
     .join(" - ");
     format!("{}\n\n", terminal::legible::line(&words))
 }
 
 impl Listener for LogPlays {
-    fn hear(&self, event: &JobEvent, say: &mut dyn FnMut()) {
-        say();
+    fn hear(&self, event: &JobEvent, print_output: &mut dyn FnMut()) {
+        print_output();
         let category = match event.name.as_str() {
             "runner_on_ok" => "OK",
             "runner_on_failed" => "FAILED",
@@ -58,7 +58,7 @@ impl Listener for LogPlays {
             "runner_on_unreachable" => "UNREACHABLE",
             _ => return,
         };
-        let host = text(&event.data, "host");
+        let host = string_field(&event.data, "host");
         // Reject host names that could escape the directory.
         if host.is_empty() || host.contains('/') || host.starts_with('.') {
             return;
@@ -67,9 +67,12 @@ impl Listener for LogPlays {
         // Results may contain sensitive data.
         let written = OpenOptions::new().create(true).append(true).mode(0o600).open(&path);
         if let Err(error) =
-            written.and_then(|mut file| file.write_all(entry(event, category).as_bytes()))
+            written.and_then(|mut file| file.write_all(format_log_line(event, category).as_bytes()))
         {
-            regret(&format!("`log_plays` cannot write {}", path.display()), &error.to_string());
+            warn_failure(
+                &format!("`log_plays` cannot write {}", path.display()),
+                &error.to_string(),
+            );
         }
     }
 }

@@ -1,8 +1,8 @@
 //! Sends email: one per failed task for the `mail` callback, and one per run for notifications.
 
 use super::smtp::{self, Login};
-use super::{JobEvent, Listener, regret, task, text};
-use crate::ansible::four_spaces;
+use super::{JobEvent, Listener, qualified_task_name, string_field, warn_failure};
+use crate::ansible::to_indented_json;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use jiff::Timestamp;
@@ -35,7 +35,7 @@ pub struct Letter {
 }
 
 /// Extracts the address from `Name <address>`.
-pub(super) fn address(written: &str) -> &str {
+pub(super) fn extract_address(written: &str) -> &str {
     written
         .rsplit_once('<')
         .map_or(written, |(_, rest)| rest.trim_end().trim_end_matches('>'))
@@ -51,7 +51,7 @@ fn is_unsafe_address(address: &str) -> bool {
 }
 
 /// Formats a header value without control characters, encoding non-ASCII text (RFC 2047).
-fn header(text: &str) -> String {
+fn encode_header(text: &str) -> String {
     let line: String =
         text.chars().map(|letter| if letter.is_control() { ' ' } else { letter }).collect();
     if line.is_ascii() {
@@ -76,16 +76,18 @@ fn header(text: &str) -> String {
 }
 
 /// Formats a time for an email's `Date` header.
-fn date(time: Timestamp) -> String {
+fn format_date(time: Timestamp) -> String {
     time.strftime("%d %b %Y %H:%M:%S +0000").to_string()
 }
 
 /// Formats addresses for a `From`, `To` or `Cc` header, encoding display names (RFC 2047) apart
 /// from the addresses.
-fn addresses(all: &[String]) -> String {
+fn format_addresses(all: &[String]) -> String {
     let one = |written: &String| match written.rsplit_once('<') {
-        Some((name, _)) => format!("{} <{}>", header(name.trim()), header(address(written))),
-        None => header(written.trim()),
+        Some((name, _)) => {
+            format!("{} <{}>", encode_header(name.trim()), encode_header(extract_address(written)))
+        }
+        None => encode_header(written.trim()),
     };
     all.iter().map(one).collect::<Vec<_>>().join(", ")
 }
@@ -93,18 +95,18 @@ fn addresses(all: &[String]) -> String {
 impl Letter {
     /// Builds the whole message (RFC 5322). The body is base64-encoded, so that no line of it has a
     /// special meaning.
-    fn text(&self, subject: &str, body: &str) -> String {
+    fn build_message(&self, subject: &str, body: &str) -> String {
         let mut head = format!(
             "From: {}\r\nTo: {}\r\n",
-            addresses(std::slice::from_ref(&self.from)),
-            addresses(&self.to)
+            format_addresses(std::slice::from_ref(&self.from)),
+            format_addresses(&self.to)
         );
         if !self.cc.is_empty() {
-            head.push_str(&format!("Cc: {}\r\n", addresses(&self.cc)));
+            head.push_str(&format!("Cc: {}\r\n", format_addresses(&self.cc)));
         }
-        let date = date(Timestamp::now());
-        let coded = STANDARD.encode(body);
-        let lines: Vec<&str> = coded
+        let date = format_date(Timestamp::now());
+        let encoded = STANDARD.encode(body);
+        let lines: Vec<&str> = encoded
             .as_bytes()
             .chunks(76)
             .map(|line| std::str::from_utf8(line).unwrap_or_default())
@@ -112,7 +114,7 @@ impl Letter {
         format!(
             "{head}Subject: {}\r\nDate: {date}\r\nAuto-Submitted: auto-generated\r\nMIME-Version: 1.0\r\n\
              Content-Type: text/plain; charset=utf-8\r\nContent-Transfer-Encoding: base64\r\n\r\n{}\r\n",
-            header(subject),
+            encode_header(subject),
             lines.join("\r\n")
         )
     }
@@ -122,27 +124,35 @@ impl Letter {
     /// # Errors
     /// An address is invalid, or delivery fails; the message is the server's or that of `sendmail`.
     pub(super) fn send(&self, subject: &str, body: &str) -> Result<(), String> {
-        let all: Vec<&str> =
-            self.to.iter().chain(&self.cc).chain(&self.bcc).map(|one| address(one)).collect();
-        if let Some(wrong) =
-            all.iter().copied().chain([address(&self.from)]).find(|one| is_unsafe_address(one))
+        let all: Vec<&str> = self
+            .to
+            .iter()
+            .chain(&self.cc)
+            .chain(&self.bcc)
+            .map(|one| extract_address(one))
+            .collect();
+        if let Some(invalid) = all
+            .iter()
+            .copied()
+            .chain([extract_address(&self.from)])
+            .find(|one| is_unsafe_address(one))
         {
-            return Err(format!("{wrong:?} is not a valid email address"));
+            return Err(format!("{invalid:?} is not a valid email address"));
         }
-        let text = self.text(subject, body);
+        let text = self.build_message(subject, body);
         match &self.way {
             Way::Server(server, port, login) => {
-                smtp::send(server, *port, login.as_ref(), address(&self.from), &all, &text)
+                smtp::send(server, *port, login.as_ref(), extract_address(&self.from), &all, &text)
             }
-            Way::Sendmail => sendmail(address(&self.from), &all, &text),
+            Way::Sendmail => sendmail(extract_address(&self.from), &all, &text),
         }
     }
 }
 
 /// Passes an email to the system's `sendmail`, which every mail server provides.
 fn sendmail(from: &str, to: &[&str], text: &str) -> Result<(), String> {
-    let usual = ["/usr/sbin/sendmail", "/usr/lib/sendmail"];
-    let program = usual
+    let candidates = ["/usr/sbin/sendmail", "/usr/lib/sendmail"];
+    let program = candidates
         .iter()
         .find(|path| std::path::Path::new(path).exists())
         .ok_or("`sendmail` was not found: configure an SMTP server")?;
@@ -171,8 +181,8 @@ fn sendmail(from: &str, to: &[&str], text: &str) -> Result<(), String> {
 pub struct Mail(pub Letter);
 
 impl Listener for Mail {
-    fn hear(&self, event: &JobEvent, say: &mut dyn FnMut()) {
-        say();
+    fn hear(&self, event: &JobEvent, print_output: &mut dyn FnMut()) {
+        print_output();
         let word = match event.name.as_str() {
             "runner_on_failed" if event.data.get("ignore_errors") != Some(&Json::Bool(true)) => {
                 "Failed"
@@ -186,14 +196,14 @@ impl Listener for Mail {
         let subject = format!("{word}: {}", message.lines().next().unwrap_or_default());
         let body = format!(
             "Playbook: {}\nTask: {}\nModule: {}\nHost: {}\n\n{message}\n\n{word}: {}\n",
-            text(data, "playbook"),
-            task(data),
-            text(data, "task_action"),
-            text(data, "host"),
-            four_spaces(&result)
+            string_field(data, "playbook"),
+            qualified_task_name(data),
+            string_field(data, "task_action"),
+            string_field(data, "host"),
+            to_indented_json(&result)
         );
         if let Err(why) = self.0.send(&subject, &body) {
-            regret("the email about a failed task could not be sent", &why);
+            warn_failure("the email about a failed task could not be sent", &why);
         }
     }
 }
@@ -211,7 +221,7 @@ mod tests {
             cc: Vec::new(),
             bcc: Vec::new(),
         };
-        let text = letter.text("Failed: x\r\nBcc: c@example.org", ".\r\nQUIT\r\n");
+        let text = letter.build_message("Failed: x\r\nBcc: c@example.org", ".\r\nQUIT\r\n");
         assert!(
             text.contains("\r\nSubject: Failed: x  Bcc: c@example.org\r\n")
                 && !text.contains("\r\nBcc:"),
@@ -224,9 +234,14 @@ mod tests {
             "{text}"
         );
         assert!(text.ends_with("\r\n\r\nLg0KUVVJVA0K\r\n"), "{text}");
-        let wrong = Letter { to: vec!["b@example.org\r\nRCPT TO: c".into()], ..letter };
-        assert!(wrong.send("s", "b").is_err_and(|why| why.contains("no address")));
-        assert_eq!(date("2026-12-22T13:41:57Z".parse().unwrap()), "22 Dec 2026 13:41:57 +0000");
-        assert!(header(&"ä".repeat(40)).lines().all(|line| line.trim().len() <= 75));
+        let invalid = Letter { to: vec!["b@example.org\r\nRCPT TO: c".into()], ..letter };
+        assert!(
+            invalid.send("s", "b").is_err_and(|why| why.contains("is not a valid email address"))
+        );
+        assert_eq!(
+            format_date("2026-12-22T13:41:57Z".parse().unwrap()),
+            "22 Dec 2026 13:41:57 +0000"
+        );
+        assert!(encode_header(&"ä".repeat(40)).lines().all(|line| line.trim().len() <= 75));
     }
 }

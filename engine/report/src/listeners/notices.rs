@@ -1,8 +1,8 @@
 //! End-of-run notifications by webhook, Slack or email.
 
 use super::mail::Letter;
-use super::slack::{escaped, has_failed, table};
-use super::{JobEvent, Listener, post, regret, task, text};
+use super::slack::{escape_for_slack, format_stats_table, has_failed};
+use super::{JobEvent, Listener, post_json, qualified_task_name, string_field, warn_failure};
 use language::locks::lock;
 use serde_json::{Map, Value as Json, json};
 use std::sync::Mutex;
@@ -40,7 +40,7 @@ pub struct Notices {
 }
 
 /// Returns the run's status: `failed`, `changed` or `ok`.
-fn status(data: &Map<String, Json>) -> &'static str {
+fn run_status(data: &Map<String, Json>) -> &'static str {
     let changed =
         data.get("changed").and_then(Json::as_object).is_some_and(|hosts| !hosts.is_empty());
     match (has_failed(data), changed) {
@@ -53,7 +53,7 @@ fn status(data: &Map<String, Json>) -> &'static str {
 impl Notices {
     /// Builds the JSON summary of the run for the webhook: status, times, user, counts per host and
     /// the first failures.
-    fn document(&self, data: &Map<String, Json>) -> Json {
+    fn build_summary(&self, data: &Map<String, Json>) -> Json {
         let hosts = data.get("processed").and_then(Json::as_object).into_iter().flatten().map(|(host, _)| {
             let count = |name: &str| data.get(name).and_then(|of| of.get(host)).cloned().unwrap_or_else(|| json!(0));
             let counts = json!({
@@ -64,19 +64,19 @@ impl Notices {
         });
         let hosts: Map<String, Json> = hosts.collect();
         // Omit failures that a `rescue` block handled.
-        let is_lost = |failure: &&Json| {
+        let host_still_failed = |failure: &&Json| {
             hosts
                 .get(failure["host"].as_str().unwrap_or_default())
                 .is_some_and(|counts| counts["failed"] != 0 || counts["unreachable"] != 0)
         };
         let failures: Vec<Json> = lock(&self.failures)
             .iter()
-            .filter(is_lost)
+            .filter(host_still_failed)
             .take(MAX_LISTED_FAILURES)
             .cloned()
             .collect();
         json!({
-            "playbook": text(data, "playbook"), "status": status(data), "started": self.started, "ended": plan::saved::now(),
+            "playbook": string_field(data, "playbook"), "status": run_status(data), "started": self.started, "ended": plan::saved::now(),
             "user": remote::somebody(), "hosts": hosts, "failures": failures,
         })
     }
@@ -84,12 +84,12 @@ impl Notices {
     /// Sends the run's summary to each configured target (webhook, Slack, mail), and only warns if
     /// one fails.
     fn send(&self, data: &Map<String, Json>) {
-        let document = self.document(data);
+        let document = self.build_summary(data);
         let agent = concat!("engine/", env!("CARGO_PKG_VERSION"));
         let title = format!(
             "{} {}",
-            text(data, "playbook"),
-            if status(data) == "ok" { "changed nothing" } else { status(data) }
+            string_field(data, "playbook"),
+            if run_status(data) == "ok" { "changed nothing" } else { run_status(data) }
         );
         let failures = document["failures"].as_array().into_iter().flatten();
         let failures: String = failures
@@ -100,47 +100,51 @@ impl Notices {
                     + "\n"
             })
             .collect();
-        if let Some(Err(why)) = self.webhook.as_ref().map(|url| post(url, &document, agent, true)) {
-            regret("the webhook notification could not be sent", &why);
+        if let Some(Err(why)) =
+            self.webhook.as_ref().map(|url| post_json(url, &document, agent, true))
+        {
+            warn_failure("the webhook notification could not be sent", &why);
         }
-        let message = || json!({"text": format!("*{}*\n```\n{}{}```", escaped(&title), escaped(&table(data)), escaped(&failures))});
-        if let Some(Err(why)) = self.slack.as_ref().map(|url| post(url, &message(), agent, true)) {
-            regret("the chat notification could not be sent", &why);
+        let message = || json!({"text": format!("*{}*\n```\n{}{}```", escape_for_slack(&title), escape_for_slack(&format_stats_table(data)), escape_for_slack(&failures))});
+        if let Some(Err(why)) =
+            self.slack.as_ref().map(|url| post_json(url, &message(), agent, true))
+        {
+            warn_failure("the chat notification could not be sent", &why);
         }
         if let Some(Err(why)) = self
             .mail
             .as_ref()
-            .map(|letter| letter.send(&title, &format!("{}\n{failures}", table(data))))
+            .map(|letter| letter.send(&title, &format!("{}\n{failures}", format_stats_table(data))))
         {
-            regret("the email notification could not be sent", &why);
+            warn_failure("the email notification could not be sent", &why);
         }
     }
 }
 
 impl Listener for Notices {
-    fn hear(&self, event: &JobEvent, say: &mut dyn FnMut()) {
-        say();
+    fn hear(&self, event: &JobEvent, print_output: &mut dyn FnMut()) {
+        print_output();
         let data = &event.data;
         match event.name.as_str() {
             "runner_on_failed" | "runner_on_unreachable"
                 if data.get("ignore_errors") != Some(&Json::Bool(true)) =>
             {
-                let said = data.get("res").map(|result| &result["msg"]);
-                let message: String = said
+                let msg = data.get("res").map(|result| &result["msg"]);
+                let message: String = msg
                     .and_then(Json::as_str)
                     .unwrap_or_default()
                     .chars()
                     .take(MAX_MESSAGE_CHARS)
                     .collect();
                 lock(&self.failures).push(
-                    json!({"host": text(data, "host"), "task": task(data), "message": message}),
+                    json!({"host": string_field(data, "host"), "task": qualified_task_name(data), "message": message}),
                 );
             }
             "playbook_on_stats" => {
                 let is_due = match self.when {
                     When::Always => true,
-                    When::Change => status(data) != "ok",
-                    When::Failure => status(data) == "failed",
+                    When::Change => run_status(data) != "ok",
+                    When::Failure => run_status(data) == "failed",
                 };
                 if is_due {
                     self.send(data);
@@ -177,7 +181,7 @@ mod tests {
         else {
             return;
         };
-        let document = notices.document(&data);
+        let document = notices.build_summary(&data);
         assert_eq!(
             document["failures"],
             json!([{"host": "lost", "task": "r : t", "message": "no"}])

@@ -1,6 +1,6 @@
 //! Runs custom callback plugins written in Python.
 
-use super::{JobEvent, Listener, regret};
+use super::{JobEvent, Listener, warn_failure};
 use language::locks::lock;
 use language::plugins::callbacks::{Callbacks, Said};
 use serde_json::{Value as Json, json};
@@ -23,25 +23,31 @@ pub struct Callback {
 pub struct PythonCallbacks {
     process: Mutex<Option<Callbacks>>,
     /// Whether the first plugin is the stdout callback.
-    speaks: bool,
+    has_stdout_callback: bool,
 }
 
 impl PythonCallbacks {
-    /// Starts the Python process for these callback plugins; `speaks` means that the first is the
+    /// Starts the Python process for these callback plugins; `has_stdout_callback` means that the first is the
     /// stdout callback. Returns `None` if there are no plugins, or, with a warning, if they cannot
     /// be started.
-    pub fn start(callbacks: &[Callback], speaks: bool, about: &Json) -> Option<PythonCallbacks> {
-        let near = &callbacks.first()?.path;
+    pub fn start(
+        callbacks: &[Callback],
+        has_stdout_callback: bool,
+        about: &Json,
+    ) -> Option<PythonCallbacks> {
+        let first_plugin_path = &callbacks.first()?.path;
         let all: Vec<Json> = callbacks
             .iter()
             .map(|one| json!({"name": one.name, "path": one.path, "options": one.options}))
             .collect();
         let mut given = about.clone();
         given["plugins"] = all.into();
-        match Callbacks::start(near, &given, &mut said) {
-            Ok(process) => Some(PythonCallbacks { process: Mutex::new(Some(process)), speaks }),
+        match Callbacks::start(first_plugin_path, &given, &mut print_plugin_output) {
+            Ok(process) => {
+                Some(PythonCallbacks { process: Mutex::new(Some(process)), has_stdout_callback })
+            }
             Err(error) => {
-                regret(
+                warn_failure(
                     "callback plugins are disabled",
                     &[vec![error.summary.clone()], error.notes.clone()].concat().join(": "),
                 );
@@ -52,8 +58,8 @@ impl PythonCallbacks {
 }
 
 /// Prints a plugin's output to stdout or stderr.
-fn said(said: Said<'_>) {
-    match said {
+fn print_plugin_output(output: Said<'_>) {
+    match output {
         Said::Text(text) => print_painted(text, true),
         Said::Complaint(text) => tell_painted(text, true),
         Said::Usual => {}
@@ -61,18 +67,18 @@ fn said(said: Said<'_>) {
 }
 
 impl Listener for PythonCallbacks {
-    fn hear(&self, event: &JobEvent, say: &mut dyn FnMut()) {
-        if !self.speaks {
-            say();
+    fn hear(&self, event: &JobEvent, print_output: &mut dyn FnMut()) {
+        if !self.has_stdout_callback {
+            print_output();
         }
         let mut process = lock(&self.process);
         let Some(callbacks) = process.as_mut() else { return };
-        let mut hear = |heard: Said<'_>| match heard {
-            Said::Usual if self.speaks => say(),
-            other => said(other),
+        let mut on_output = |output: Said<'_>| match output {
+            Said::Usual if self.has_stdout_callback => print_output(),
+            other => print_plugin_output(other),
         };
-        if let Err(error) = callbacks.tell(&event.name, &event.data, &mut hear) {
-            regret("callback plugins will receive no more events", &error.notes.join(": "));
+        if let Err(error) = callbacks.tell(&event.name, &event.data, &mut on_output) {
+            warn_failure("callback plugins will receive no more events", &error.notes.join(": "));
             *process = None;
         }
     }

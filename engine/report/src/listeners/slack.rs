@@ -1,6 +1,6 @@
 //! The `slack` callback: posts a message when the run starts, for each play, and when the run ends.
 
-use super::{JobEvent, Listener, post, regret, text};
+use super::{JobEvent, Listener, post_json, string_field, warn_failure};
 use serde_json::{Map, Value as Json, json};
 use std::fmt::Write;
 
@@ -19,12 +19,12 @@ pub struct Slack {
 }
 
 /// Escapes `&`, `<` and `>` for a Slack message (Slack's documentation, "Escaping text").
-pub(super) fn escaped(text: &str) -> String {
+pub(super) fn escape_for_slack(text: &str) -> String {
     text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;")
 }
 
 /// Formats the counts per host of a `playbook_on_stats` event as a plain-text table.
-pub(super) fn table(data: &Map<String, Json>) -> String {
+pub(super) fn format_stats_table(data: &Map<String, Json>) -> String {
     let hosts: Vec<&String> = data
         .get("processed")
         .and_then(Json::as_object)
@@ -62,16 +62,16 @@ impl Slack {
             "channel": self.channel, "username": self.username, "parse": "none",
             "attachments": [{"fallback": message, "text": message, "color": colour, "mrkdwn_in": ["text", "fallback"]}],
         });
-        if let Err(why) = post(&self.url, &message, &self.agent, self.validate_certs) {
-            regret("Could not submit message to Slack", &why);
+        if let Err(why) = post_json(&self.url, &message, &self.agent, self.validate_certs) {
+            warn_failure("Could not submit message to Slack", &why);
         }
     }
 }
 
 impl Listener for Slack {
-    fn hear(&self, event: &JobEvent, say: &mut dyn FnMut()) {
-        say();
-        let name = |name: &str| escaped(text(&event.data, name));
+    fn hear(&self, event: &JobEvent, print_output: &mut dyn FnMut()) {
+        print_output();
+        let name = |name: &str| escape_for_slack(string_field(&event.data, name));
         match event.name.as_str() {
             "playbook_on_start" => {
                 self.send(&format!("*Playbook initiated*\n\n*{}*", name("playbook")), "warning")
@@ -88,7 +88,7 @@ impl Listener for Slack {
                 self.send(
                     &format!(
                         "*Playbook Complete*\n\n*{word}*\n```\n{}```",
-                        escaped(&table(&event.data))
+                        escape_for_slack(&format_stats_table(&event.data))
                     ),
                     colour,
                 );

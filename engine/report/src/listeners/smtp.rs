@@ -1,6 +1,6 @@
 //! Sends email by SMTP (RFC 5321), over TLS if the server supports it (RFC 3207).
 
-use super::PATIENCE;
+use super::DELIVERY_TIMEOUT;
 use host::clients::http::{Request, verify_certificate_chain};
 use lettre::transport::smtp::authentication::{Credentials, Mechanism};
 use lettre::transport::smtp::client::{CertificateStore, SmtpConnection, TlsParameters};
@@ -62,8 +62,13 @@ fn connect(
         .build()?;
     let client = client_id();
     let implicit_tls = (port == IMPLICIT_TLS_PORT).then_some(&tls);
-    let mut connection =
-        SmtpConnection::connect((server, port), Some(PATIENCE), &client, implicit_tls, None)?;
+    let mut connection = SmtpConnection::connect(
+        (server, port),
+        Some(DELIVERY_TIMEOUT),
+        &client,
+        implicit_tls,
+        None,
+    )?;
     if connection.can_starttls() {
         connection.starttls(&tls, &client)?;
     }
@@ -89,10 +94,10 @@ fn deliver(
     to: &[&str],
     text: &str,
 ) -> Result<(), Box<dyn Error>> {
-    let completed = |reply: Response| require(&reply, Severity::PositiveCompletion);
+    let completed = |reply: Response| require_severity(&reply, Severity::PositiveCompletion);
     if let Some(Login { user, password }) = login {
         if !connection.is_encrypted() {
-            return Err("the server offers no TLS: the password is not sent".into());
+            return Err("the server does not support TLS, so the password was not sent".into());
         }
         let credentials = Credentials::new(user.clone(), password.clone());
         completed(connection.command(Auth::new(Mechanism::Plain, credentials, None)?)?)?;
@@ -102,7 +107,7 @@ fn deliver(
     for recipient in to {
         completed(connection.command(format!("RCPT TO:<{recipient}>\r\n"))?)?;
     }
-    require(&connection.command(Data)?, Severity::PositiveIntermediate)?;
+    require_severity(&connection.command(Data)?, Severity::PositiveIntermediate)?;
     completed(connection.message(text.as_bytes())?)?;
     // The server has accepted the message, so the reply to `QUIT` does not matter.
     let _ = connection.quit();
@@ -110,7 +115,7 @@ fn deliver(
 }
 
 /// Fails with the reply's code and text unless it has the `expected` severity.
-fn require(reply: &Response, expected: Severity) -> Result<(), String> {
+fn require_severity(reply: &Response, expected: Severity) -> Result<(), String> {
     if reply.code().severity == expected {
         return Ok(());
     }
@@ -222,21 +227,21 @@ mod tests {
         let server = std::thread::spawn(move || {
             let (mut stream, _) = listener.accept().expect("a client");
             let mut lines = BufReader::new(stream.try_clone().expect("the same")).lines();
-            let mut heard = Vec::new();
+            let mut received = Vec::new();
             stream.write_all(b"220-here\r\n220 ready\r\n").expect("sent");
             while let Some(Ok(line)) = lines.next() {
-                let in_letter = heard.last().is_some_and(|last: &String| last != ".")
-                    && heard.contains(&"DATA".to_owned())
-                    && !heard.contains(&".".to_owned());
+                let in_message = received.last().is_some_and(|last: &String| last != ".")
+                    && received.contains(&"DATA".to_owned())
+                    && !received.contains(&".".to_owned());
                 let answer: &[u8] = match line.as_str() {
                     "DATA" => b"354 go on\r\n",
-                    _ if in_letter && line != "." => b"",
+                    _ if in_message && line != "." => b"",
                     _ => b"250 yes\r\n",
                 };
-                heard.push(line);
+                received.push(line);
                 stream.write_all(answer).expect("sent");
             }
-            heard
+            received
         });
         send(
             "127.0.0.1",
@@ -247,9 +252,9 @@ mod tests {
             "Subject: x\r\n\r\n.hidden\r\n",
         )
         .expect("it is taken");
-        let heard = server.join().expect("it ends");
+        let received = server.join().expect("it ends");
         assert_eq!(
-            heard[1..],
+            received[1..],
             [
                 "MAIL FROM:<a@example.org>",
                 "RCPT TO:<b@example.org>",

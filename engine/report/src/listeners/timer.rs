@@ -8,7 +8,7 @@ use terminal::output::print;
 pub struct Timer(pub Instant);
 
 /// Formats a duration as the `timer` callback does.
-fn words(seconds: u64) -> String {
+fn format_run_time(seconds: u64) -> String {
     let (days, hours, minutes) = (seconds / 86_400, seconds / 3600 % 24, seconds / 60 % 60);
     format!(
         "Playbook run took {days} days, {hours} hours, {minutes} minutes, {} seconds",
@@ -17,10 +17,10 @@ fn words(seconds: u64) -> String {
 }
 
 impl Listener for Timer {
-    fn hear(&self, event: &JobEvent, say: &mut dyn FnMut()) {
-        say();
+    fn hear(&self, event: &JobEvent, print_output: &mut dyn FnMut()) {
+        print_output();
         if event.name == "playbook_on_stats" {
-            print(&format!("{}\n", words(self.0.elapsed().as_secs())));
+            print(&format!("{}\n", format_run_time(self.0.elapsed().as_secs())));
         }
     }
 }
@@ -29,6 +29,9 @@ impl Listener for Timer {
 mod tests {
     #[test]
     fn time_is_told_in_parts() {
-        assert_eq!(super::words(93_784), "Playbook run took 1 days, 2 hours, 3 minutes, 4 seconds");
+        assert_eq!(
+            super::format_run_time(93_784),
+            "Playbook run took 1 days, 2 hours, 3 minutes, 4 seconds"
+        );
     }
 }

@@ -1,7 +1,7 @@
 //! The final report of a run: failures grouped by cause, and totals per host.
 
-use super::indented;
-use crate::alike::common;
+use super::indent_lines;
+use crate::alike::normalize_for_grouping;
 use crate::plan::text::names;
 use indexmap::{IndexMap, IndexSet};
 use language::printable::brief;
@@ -19,7 +19,7 @@ const MAX_HOST_LIST_WIDTH: usize = 50;
 const MAX_SUMMARY_LINES: usize = 10;
 
 /// The start of the hint to fetch a host's key.
-const KEYSCAN: &str = "ssh-keyscan ";
+const KEYSCAN_HINT_PREFIX: &str = "ssh-keyscan ";
 
 /// A host, its failed task and the result.
 pub(super) type Failure = (String, Arc<TaskName>, Arc<TaskResult>);
@@ -33,14 +33,17 @@ pub(super) fn failures(mut failures: Vec<Failure>, p: Paint) -> String {
     // Sort by task, since hosts finish in any order.
     failures
         .sort_by(|(a, one, _), (b, other, _)| (one.id, a.len(), a).cmp(&(other.id, b.len(), b)));
-    let mut alike: IndexMap<(u32, String), Vec<RenderedFailure<'_>>> = IndexMap::new();
+    let mut groups: IndexMap<(u32, String), Vec<RenderedFailure<'_>>> = IndexMap::new();
     for failure in &failures {
         let (host, task, result) = failure;
         let text = failure_text(task, result, p);
-        alike.entry((task.id, common(&text, host))).or_default().push((host, failure, text));
+        groups
+            .entry((task.id, normalize_for_grouping(&text, host)))
+            .or_default()
+            .push((host, failure, text));
     }
     let mut out = String::new();
-    for all in alike.values() {
+    for all in groups.values() {
         let hosts: Vec<&str> = all.iter().map(|(host, ..)| *host).collect();
         let (first, (_, task, result), text) = &all[0];
         let what = if result.status == Status::Unreachable { "unreachable" } else { "failed" };
@@ -59,15 +62,20 @@ pub(super) fn failures(mut failures: Vec<Failure>, p: Paint) -> String {
 /// Rewrites the `ssh-keyscan` hint in `text` to list the addresses from all the messages, so that
 /// one command fixes every host. Leaves `text` unchanged if a hint has a port option.
 fn with_all_addresses<'a>(text: &str, all: impl Iterator<Item = &'a str>) -> String {
-    let asked = |text: &'a str| Some(text.split_once(KEYSCAN)?.1.split_once(" >> ")?.0);
-    let addresses: IndexSet<&str> = all.filter_map(asked).collect();
+    let scanned_address =
+        |text: &'a str| Some(text.split_once(KEYSCAN_HINT_PREFIX)?.1.split_once(" >> ")?.0);
+    let addresses: IndexSet<&str> = all.filter_map(scanned_address).collect();
     // Non-default ports would each need their own option.
     if addresses.len() < 2 || addresses.iter().any(|address| address.starts_with('-')) {
         return text.to_owned();
     }
     let one = addresses[0];
     let every = addresses.into_iter().collect::<Vec<_>>().join(" ");
-    text.replacen(&format!("{KEYSCAN}{one} "), &format!("{KEYSCAN}{every} "), 1)
+    text.replacen(
+        &format!("{KEYSCAN_HINT_PREFIX}{one} "),
+        &format!("{KEYSCAN_HINT_PREFIX}{every} "),
+        1,
+    )
 }
 
 fn failure_text(task: &TaskName, result: &TaskResult, p: Paint) -> String {
@@ -82,8 +90,11 @@ fn failure_text(task: &TaskName, result: &TaskResult, p: Paint) -> String {
         }
         None => {
             let _ = writeln!(out, "  --> {}", task.place);
-            let _ =
-                writeln!(out, "{}", indented(result.message.as_deref().unwrap_or("no message")));
+            let _ = writeln!(
+                out,
+                "{}",
+                indent_lines(result.message.as_deref().unwrap_or("no message"))
+            );
             append_last_output(&mut out, &result.value);
             if let Some(hint) = &result.hint {
                 let _ = writeln!(out, "hint: {hint}");
@@ -98,20 +109,20 @@ fn failure_text(task: &TaskName, result: &TaskResult, p: Paint) -> String {
 pub(super) fn totals(counts: &[(String, Counts)], elapsed: Duration, p: Paint) -> String {
     let mut groups: IndexMap<String, Vec<(&str, &Counts)>> = IndexMap::new();
     for (host, c) in counts.iter().filter(|(_, c)| c.changed + c.failed + c.unreachable > 0) {
-        groups.entry(done(c, p)).or_default().push((host, c));
+        groups.entry(format_counts(c, p)).or_default().push((host, c));
     }
-    let is_calm =
+    let have_no_failures =
         |hosts: &[(&str, &Counts)]| hosts.iter().all(|(_, c)| c.failed + c.unreachable == 0);
     if groups.len() > MAX_SUMMARY_LINES {
-        let (calm, others): (Vec<_>, Vec<_>) =
-            groups.into_iter().partition(|(_, hosts)| is_calm(hosts));
-        let calm: Vec<_> = calm.into_iter().flat_map(|(_, hosts)| hosts).collect();
-        let changed = || calm.iter().map(|(_, c)| c.changed);
+        let (successful, others): (Vec<_>, Vec<_>) =
+            groups.into_iter().partition(|(_, hosts)| have_no_failures(hosts));
+        let successful: Vec<_> = successful.into_iter().flat_map(|(_, hosts)| hosts).collect();
+        let changed = || successful.iter().map(|(_, c)| c.changed);
         let range = changed()
             .min()
             .zip(changed().max())
             .map(|(least, most)| format!("{least} to {most} changed"));
-        groups = range.map(|range| (range, calm)).into_iter().chain(others).collect();
+        groups = range.map(|range| (range, successful)).into_iter().chain(others).collect();
     }
     let label = |hosts: &[(&str, &Counts)]| {
         let names = names(&hosts.iter().map(|(host, _)| *host).collect::<Vec<_>>());
@@ -124,28 +135,28 @@ pub(super) fn totals(counts: &[(String, Counts)], elapsed: Duration, p: Paint) -
     let each = |hosts: &[(&str, &Counts)]| if hosts.len() > 1 { " each" } else { "" };
     let rows: Vec<(String, String)> = groups
         .iter()
-        .map(|(done, hosts)| (label(hosts), format!("{done}{}", each(hosts))))
+        .map(|(counts_text, hosts)| (label(hosts), format!("{counts_text}{}", each(hosts))))
         .collect();
     let width = rows.iter().map(|(hosts, _)| hosts.chars().count()).max().unwrap_or(0);
     let mut out = String::new();
-    for (hosts, done) in rows {
-        let _ = writeln!(out, "  {hosts:width$}  {done}");
+    for (hosts, counts_text) in rows {
+        let _ = writeln!(out, "  {hosts:width$}  {counts_text}");
     }
     let sum = |f: fn(&Counts) -> usize| counts.iter().map(|(_, c)| f(c)).sum::<usize>();
-    let (changed, lost) = (
+    let (changed, failure_counts) = (
         sum(|c| c.changed),
         [(sum(|c| c.failed), "failed"), (sum(|c| c.unreachable), "unreachable")],
     );
     let hosts = counts.len();
-    let lost: Vec<String> = lost
+    let failure_counts: Vec<String> = failure_counts
         .iter()
         .filter(|(n, _)| *n > 0)
         .map(|(n, what)| p.red(&format!("{n} {what}")))
         .collect();
-    let verdict = match (lost.is_empty(), changed) {
+    let verdict = match (failure_counts.is_empty(), changed) {
         (true, 0) => p.green("no changes"),
         (true, changed) => p.green(&format!("{changed} changed")),
-        (false, changed) => format!("{changed} changed, {}", lost.join(", ")),
+        (false, changed) => format!("{changed} changed, {}", failure_counts.join(", ")),
     };
     let _ = write!(
         out,
@@ -157,23 +168,23 @@ pub(super) fn totals(counts: &[(String, Counts)], elapsed: Duration, p: Paint) -
 }
 
 /// Formats one host's counts, such as `5 ok (2 changed), 1 failed`, with failures in red.
-fn done(c: &Counts, p: Paint) -> String {
+fn format_counts(c: &Counts, p: Paint) -> String {
     let numbers = [
         (c.failed, "failed", true),
         (c.unreachable, "unreachable", true),
         (c.rescued, "rescued", false),
         (c.ignored, "ignored", false),
     ];
-    let told = numbers.iter().filter(|(n, ..)| *n > 0).map(|(n, what, wrong)| {
+    let labels = numbers.iter().filter(|(n, ..)| *n > 0).map(|(n, what, is_failure)| {
         let text = format!("{n} {what}");
-        if *wrong { p.red(&text) } else { text }
+        if *is_failure { p.red(&text) } else { text }
     });
     let changed = if c.changed > 0 { format!(" ({} changed)", c.changed) } else { String::new() };
-    [format!("{} ok{changed}", c.ok)].into_iter().chain(told).collect::<Vec<_>>().join(", ")
+    [format!("{} ok{changed}", c.ok)].into_iter().chain(labels).collect::<Vec<_>>().join(", ")
 }
 
 /// Returns the failed items of a loop's result or, without a loop, the result itself if it failed.
-fn failed(value: &Value) -> Vec<Value> {
+fn failed_items(value: &Value) -> Vec<Value> {
     let results = value.get("results").and_then(Value::as_list).map(<[Value]>::to_vec);
     let results = results.unwrap_or_else(|| vec![value.clone()]);
     results.into_iter().filter(|v| v.get("failed").is_some_and(Value::truthy)).collect()
@@ -181,7 +192,7 @@ fn failed(value: &Value) -> Vec<Value> {
 
 /// Appends a `note: failed for the item …` line for each failed loop item.
 fn note_failed_items(out: &mut String, value: &Value) {
-    for label in failed(value).iter().filter_map(|item| item.get("item")) {
+    for label in failed_items(value).iter().filter_map(|item| item.get("item")) {
         let _ = writeln!(out, "note: failed for the item {}", brief(label, 60));
     }
 }
@@ -189,7 +200,7 @@ fn note_failed_items(out: &mut String, value: &Value) {
 /// Appends, for each failed item or result, the last ten lines of stdout and of stderr that its
 /// message does not already hold.
 fn append_last_output(out: &mut String, value: &Value) {
-    for item in failed(value) {
+    for item in failed_items(value) {
         if let Some(label) = item.get("item") {
             let _ = writeln!(
                 out,

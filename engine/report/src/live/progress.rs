@@ -22,16 +22,16 @@ pub(super) struct Progress {
     terminal: bool,
     /// The number of hosts in the play.
     hosts: usize,
-    active: HashMap<String, Active>,
+    active: HashMap<String, ActiveHost>,
     /// The shared progress line, used if there are many hosts.
-    all: Option<ProgressBar>,
+    shared_bar: Option<ProgressBar>,
     refreshed: Instant,
     /// The time of the last output, and the delay before the next `running` line.
     last_output: Instant,
     silence_limit: Duration,
 }
 
-struct Active {
+struct ActiveHost {
     task: String,
     began: Instant,
     bar: Option<ProgressBar>,
@@ -54,7 +54,7 @@ impl Progress {
             terminal,
             hosts: 0,
             active: HashMap::new(),
-            all: None,
+            shared_bar: None,
             refreshed: now,
             last_output: now,
             silence_limit: INITIAL_SILENCE_LIMIT,
@@ -72,7 +72,7 @@ impl Progress {
     }
 
     /// Sets the number of hosts in the current play.
-    pub(super) fn expect(&mut self, hosts: usize) {
+    pub(super) fn set_host_count(&mut self, hosts: usize) {
         self.hosts = hosts;
     }
 
@@ -80,11 +80,11 @@ impl Progress {
     pub(super) fn begin(&mut self, host: &str, task: &str, tally: &Tally) {
         let many = self.hosts > MAX_HOST_SPINNERS;
         let bars = &self.bars;
-        let own = self.terminal && !many;
-        let active = self.active.entry(host.to_owned()).or_insert_with(|| Active {
+        let has_own_spinner = self.terminal && !many;
+        let active = self.active.entry(host.to_owned()).or_insert_with(|| ActiveHost {
             task: String::new(),
             began: Instant::now(),
-            bar: own.then(|| {
+            bar: has_own_spinner.then(|| {
                 let bar = spinner(bars);
                 bar.set_prefix(host.to_owned());
                 bar
@@ -106,14 +106,14 @@ impl Progress {
             bar.finish_and_clear();
             self.bars.remove(&bar);
         }
-        if self.all.is_some() {
+        if self.shared_bar.is_some() {
             self.refresh(tally);
         }
     }
 
     /// Removes the shared progress line.
     pub(super) fn finish(&mut self) {
-        if let Some(bar) = self.all.take() {
+        if let Some(bar) = self.shared_bar.take() {
             bar.finish_and_clear();
             self.bars.remove(&bar);
         }
@@ -122,14 +122,16 @@ impl Progress {
     /// Updates the shared progress line: how many hosts have finished the oldest open task, and
     /// which have not.
     fn refresh(&mut self, tally: &Tally) {
-        let Some((task, passed, hosts, behind)) =
+        let Some((task, finished_count, hosts, behind)) =
             tally.progress().or_else(|| self.initial_progress())
         else {
             return;
         };
-        let left = hosts - passed;
+        let left = hosts - finished_count;
         // Never throttle the update that names the last remaining hosts.
-        if self.all.is_some() && left > behind.len() && self.refreshed.elapsed() < REFRESH_INTERVAL
+        if self.shared_bar.is_some()
+            && left > behind.len()
+            && self.refreshed.elapsed() < REFRESH_INTERVAL
         {
             return;
         }
@@ -139,8 +141,8 @@ impl Progress {
         } else {
             format!(", waiting for {}{more}", behind.join(", "))
         };
-        let text = format!("{task}  {passed} of {hosts} hosts{waiting}");
-        let bar = self.all.get_or_insert_with(|| spinner(&self.bars));
+        let text = format!("{task}  {finished_count} of {hosts} hosts{waiting}");
+        let bar = self.shared_bar.get_or_insert_with(|| spinner(&self.bars));
         bar.set_message(text);
         self.refreshed = Instant::now();
     }
@@ -154,23 +156,24 @@ impl Progress {
 
     /// Returns a `running` line for logs that names the hosts and the task being waited for, after
     /// a long silence, else `None`. Each such line doubles the silence needed for the next.
-    pub(super) fn waits(&mut self, tally: &Tally, p: Paint) -> Option<String> {
+    pub(super) fn waiting_line(&mut self, tally: &Tally, p: Paint) -> Option<String> {
         let silent = self.last_output.elapsed();
         if silent < self.silence_limit || self.active.is_empty() {
             return None;
         }
         self.silence_limit *= 2;
         let text = match tally.progress() {
-            Some((task, passed, hosts, behind)) if passed > 0 => {
-                let left = hosts - passed;
+            Some((task, finished_count, hosts, behind)) if finished_count > 0 => {
+                let left = hosts - finished_count;
                 let behind =
                     if left > behind.len() { format!("{left} hosts") } else { behind.join(", ") };
                 format!("{behind}  {task}")
             }
             _ => {
                 let slowest = self.active.values().min_by_key(|active| active.began)?;
-                let at_it = self.active.iter().filter(|(_, active)| active.task == slowest.task);
-                let mut hosts: Vec<&str> = at_it.map(|(host, _)| host.as_str()).collect();
+                let on_same_task =
+                    self.active.iter().filter(|(_, active)| active.task == slowest.task);
+                let mut hosts: Vec<&str> = on_same_task.map(|(host, _)| host.as_str()).collect();
                 hosts.sort_unstable();
                 let hosts = if hosts.len() > 3 {
                     format!("{} hosts", hosts.len())
@@ -205,25 +208,25 @@ mod tests {
     #[test]
     fn logs_tell_whom_a_run_waits_for() {
         let (mut progress, mut tally) = (Progress::new(false), Tally::default());
-        progress.expect(2);
+        progress.set_host_count(2);
         for (host, task) in [("a", "Install"), ("b", "Install"), ("c", "Copy")] {
             progress.begin(host, task, &tally);
         }
         let p = Paint { colour: false };
-        assert_eq!(progress.waits(&tally, p), None);
+        assert_eq!(progress.waiting_line(&tally, p), None);
         progress.silence_limit = Duration::ZERO;
         progress.end("b", &tally);
         assert_eq!(
-            progress.waits(&tally, p).as_deref(),
+            progress.waiting_line(&tally, p).as_deref(),
             Some("    running  a  Install  0s so far")
         );
         tally.begin(&["a", "b", "c"].map(str::to_owned));
-        tally.pass("b", 1, "Install", None, false);
+        tally.record_task_done("b", 1, "Install", None, false);
         assert_eq!(
-            progress.waits(&tally, p).as_deref(),
+            progress.waiting_line(&tally, p).as_deref(),
             Some("    running  a, c  Install  0s so far")
         );
         progress.reset_silence_timer();
-        assert_eq!(progress.waits(&tally, p), None);
+        assert_eq!(progress.waiting_line(&tally, p), None);
     }
 }

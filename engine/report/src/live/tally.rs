@@ -1,7 +1,7 @@
 //! Groups results by task. Hosts with the same result share a line, which is printed once all hosts
 //! have finished the task.
 
-use crate::alike::common;
+use crate::alike::normalize_for_grouping;
 use indexmap::IndexMap;
 use std::collections::{HashMap, HashSet, VecDeque};
 use std::time::Duration;
@@ -35,13 +35,13 @@ impl ResultLine {
 
 /// Hosts that share a result line.
 #[derive(Debug)]
-struct Line {
+struct HostGroup {
     hosts: Vec<String>,
-    told: ResultLine,
+    result: ResultLine,
 }
 
 /// A task's result lines, keyed by status, task and normalised details.
-type Lines = IndexMap<(String, String, String), Line>;
+type HostGroups = IndexMap<(String, String, String), HostGroup>;
 
 /// The tasks of a play that some of its hosts have not finished yet.
 #[derive(Debug, Default)]
@@ -49,10 +49,10 @@ pub(super) struct Tally {
     /// The play's hosts, each with the number of the last task that it finished.
     hosts: HashMap<String, usize>,
     /// Sequence numbers of tasks, in order of first appearance.
-    numbers: HashMap<u32, usize>,
-    /// The unprinted tasks and their names. The first has the number `told`.
-    open: VecDeque<(String, Lines)>,
-    told: usize,
+    task_numbers: HashMap<u32, usize>,
+    /// The unprinted tasks and their names. The first has the number `printed_count`.
+    unprinted_tasks: VecDeque<(String, HostGroups)>,
+    printed_count: usize,
     /// The hosts that have not finished the first unprinted task.
     behind: HashSet<String>,
 }
@@ -71,52 +71,55 @@ impl Tally {
 
     /// Drains and returns all pending result lines, without waiting for the remaining hosts.
     pub(super) fn end(&mut self) -> Vec<String> {
-        self.told += self.open.len();
+        self.printed_count += self.unprinted_tasks.len();
         self.behind.clear();
-        self.open.drain(..).flat_map(|(_, lines)| render_lines(lines)).collect()
+        self.unprinted_tasks.drain(..).flat_map(|(_, lines)| render_lines(lines)).collect()
     }
 
-    /// Records that a host has finished a task, with its result line if it has one; `leaves` means
+    /// Records that a host has finished a task, with its result line if it has one; `host_leaves` means
     /// that it takes no further part. Returns the lines of the tasks that all hosts have finished.
-    pub(super) fn pass(
+    pub(super) fn record_task_done(
         &mut self,
         host: &str,
         task: u32,
         name: &str,
-        told: Option<ResultLine>,
-        leaves: bool,
+        result: Option<ResultLine>,
+        host_leaves: bool,
     ) -> Vec<String> {
-        let next = self.told + self.open.len();
-        let number = *self.numbers.entry(task).or_insert(next);
+        let next = self.printed_count + self.unprinted_tasks.len();
+        let number = *self.task_numbers.entry(task).or_insert(next);
         if number == next {
-            self.open.push_back((name.to_owned(), Lines::new()));
-            if self.open.len() == 1 {
+            self.unprinted_tasks.push_back((name.to_owned(), HostGroups::new()));
+            if self.unprinted_tasks.len() == 1 {
                 self.update_behind();
             }
         }
         let mut lines = Vec::new();
-        match (told, number.checked_sub(self.told)) {
-            (Some(told), Some(at)) => add(&mut self.open[at].1, host, told),
+        match (result, number.checked_sub(self.printed_count)) {
+            (Some(result), Some(at)) => add_result(&mut self.unprinted_tasks[at].1, host, result),
             // The task was already printed without this host.
-            (Some(told), None) => {
-                let mut alone = Lines::new();
-                add(&mut alone, host, told);
+            (Some(result), None) => {
+                let mut alone = HostGroups::new();
+                add_result(&mut alone, host, result);
                 lines = render_lines(alone);
             }
             (None, _) => {}
         }
-        match leaves {
+        match host_leaves {
             true => drop(self.hosts.remove(host)),
             false => drop(self.hosts.get_mut(host).map(|last| *last = (*last).max(number + 1))),
         }
-        if leaves || number >= self.told {
+        if host_leaves || number >= self.printed_count {
             self.behind.remove(host);
         }
-        while self.behind.is_empty() && !self.open.is_empty() {
+        while self.behind.is_empty() && !self.unprinted_tasks.is_empty() {
             lines.extend(
-                self.open.pop_front().into_iter().flat_map(|(_, lines)| render_lines(lines)),
+                self.unprinted_tasks
+                    .pop_front()
+                    .into_iter()
+                    .flat_map(|(_, lines)| render_lines(lines)),
             );
-            self.told += 1;
+            self.printed_count += 1;
             self.update_behind();
         }
         lines
@@ -124,13 +127,13 @@ impl Tally {
 
     /// Recomputes `behind`: the hosts that have not finished the oldest unprinted task.
     fn update_behind(&mut self) {
-        let told = self.told;
-        self.behind = match self.open.is_empty() {
+        let printed_count = self.printed_count;
+        self.behind = match self.unprinted_tasks.is_empty() {
             true => HashSet::new(),
             false => self
                 .hosts
                 .iter()
-                .filter(|(_, last)| **last <= told)
+                .filter(|(_, last)| **last <= printed_count)
                 .map(|(host, _)| host.clone())
                 .collect(),
         };
@@ -139,7 +142,7 @@ impl Tally {
     /// Returns the oldest unprinted task's name, how many hosts have finished it, the number of
     /// hosts, and a few that have not finished it. Returns `None` if no task is pending.
     pub(super) fn progress(&self) -> Option<(&str, usize, usize, Vec<&str>)> {
-        let (name, _) = self.open.front()?;
+        let (name, _) = self.unprinted_tasks.front()?;
         let mut behind: Vec<&str> =
             self.behind.iter().map(String::as_str).take(MAX_NAMED_HOSTS).collect();
         behind.sort_unstable();
@@ -149,15 +152,17 @@ impl Tally {
 
 /// Adds a host's result to the line of hosts with the same status, task and message, or starts a
 /// new line. A line keeps the longest duration.
-fn add(lines: &mut Lines, host: &str, told: ResultLine) {
-    let key = (told.mark.clone(), told.task.clone(), common(&told.text, host));
-    let line = lines.entry(key).or_insert_with(|| Line { hosts: Vec::new(), told: told.clone() });
-    let elapsed = line.told.elapsed.max(told.elapsed);
+fn add_result(lines: &mut HostGroups, host: &str, result: ResultLine) {
+    let key =
+        (result.mark.clone(), result.task.clone(), normalize_for_grouping(&result.text, host));
+    let line =
+        lines.entry(key).or_insert_with(|| HostGroup { hosts: Vec::new(), result: result.clone() });
+    let elapsed = line.result.elapsed.max(result.elapsed);
     // Hosts finish in any order, so use the text of the first host by name.
     if line.hosts.iter().all(|other| compare_host_names(host, other).is_lt()) {
-        line.told = told;
+        line.result = result;
     }
-    line.told.elapsed = elapsed;
+    line.result.elapsed = elapsed;
     line.hosts.push(host.to_owned());
 }
 
@@ -167,23 +172,23 @@ fn compare_host_names(a: &str, b: &str) -> std::cmp::Ordering {
 }
 
 /// Formats a task's grouped results, one line per group, with failures last.
-fn render_lines(lines: Lines) -> Vec<String> {
-    let line = |Line { mut hosts, told }: Line| {
+fn render_lines(lines: HostGroups) -> Vec<String> {
+    let line = |HostGroup { mut hosts, result }: HostGroup| {
         let count = hosts.len();
         hosts.sort_by(|a, b| compare_host_names(a, b));
-        told.line(&if count > MAX_NAMED_HOSTS {
+        result.line(&if count > MAX_NAMED_HOSTS {
             format!("{count} hosts")
         } else {
             hosts.join(", ")
         })
     };
-    let mut lines: Vec<Line> = lines.into_values().collect();
+    let mut lines: Vec<HostGroup> = lines.into_values().collect();
     // Sort for stable output, since hosts finish in any order.
     lines.sort_by(|a, b| {
-        (a.told.is_failure, &a.told.mark, &a.told.text).cmp(&(
-            b.told.is_failure,
-            &b.told.mark,
-            &b.told.text,
+        (a.result.is_failure, &a.result.mark, &a.result.text).cmp(&(
+            b.result.is_failure,
+            &b.result.mark,
+            &b.result.text,
         ))
     });
     lines.into_iter().map(line).collect()
@@ -193,7 +198,7 @@ fn render_lines(lines: Lines) -> Vec<String> {
 mod tests {
     use super::*;
 
-    fn told(mark: &str, text: &str) -> Option<ResultLine> {
+    fn result_line(mark: &str, text: &str) -> Option<ResultLine> {
         Some(ResultLine {
             is_failure: mark == "failed",
             mark: mark.into(),
@@ -213,14 +218,20 @@ mod tests {
         assert_eq!(tally.begin(&hosts(5)), Vec::<String>::new());
         for host in ["h5", "h1", "h3", "h2"] {
             assert_eq!(
-                tally.pass(host, 7, "Copy", told("changed", ""), false),
+                tally.record_task_done(host, 7, "Copy", result_line("changed", ""), false),
                 Vec::<String>::new()
             );
         }
         assert_eq!(tally.progress(), Some(("Copy", 4, 5, vec!["h4"])));
         // A host that is ahead does not delay the others.
-        assert_eq!(tally.pass("h1", 8, "Next", None, false), Vec::<String>::new());
-        let lines = tally.pass("h4", 7, "Copy", told("failed", "\nh4 has no room"), true);
+        assert_eq!(tally.record_task_done("h1", 8, "Next", None, false), Vec::<String>::new());
+        let lines = tally.record_task_done(
+            "h4",
+            7,
+            "Copy",
+            result_line("failed", "\nh4 has no room"),
+            true,
+        );
         assert_eq!(
             lines,
             ["changed  4 hosts  Copy  0.0s", "failed  h4  Copy  0.0s\nh4 has no room"]
@@ -232,13 +243,19 @@ mod tests {
     fn a_task_that_a_host_does_not_take_part_in_waits_for_nobody() {
         let mut tally = Tally::default();
         tally.begin(&hosts(2));
-        assert_eq!(tally.pass("h1", 1, "Copy", told("changed", ""), false), Vec::<String>::new());
         assert_eq!(
-            tally.pass("h2", 2, "Later", told("changed", ""), false),
+            tally.record_task_done("h1", 1, "Copy", result_line("changed", ""), false),
+            Vec::<String>::new()
+        );
+        assert_eq!(
+            tally.record_task_done("h2", 2, "Later", result_line("changed", ""), false),
             ["changed  h1  Copy  0.0s"]
         );
         // A late result is still printed.
-        assert_eq!(tally.pass("h2", 1, "Copy", told("ok", ""), false), ["ok  h2  Copy  0.0s"]);
+        assert_eq!(
+            tally.record_task_done("h2", 1, "Copy", result_line("ok", ""), false),
+            ["ok  h2  Copy  0.0s"]
+        );
         assert_eq!(tally.end(), ["changed  h2  Copy  0.0s"]);
         assert_eq!(tally.end(), Vec::<String>::new());
     }
@@ -248,9 +265,9 @@ mod tests {
         let mut tally = Tally::default();
         tally.begin(&hosts(1));
         assert_eq!(
-            tally.pass("h1", 1, "Copy", told("changed", ""), false),
+            tally.record_task_done("h1", 1, "Copy", result_line("changed", ""), false),
             ["changed  h1  Copy  0.0s"]
         );
-        assert_eq!(tally.pass("h1", 2, "Copy", None, false), Vec::<String>::new());
+        assert_eq!(tally.record_task_done("h1", 2, "Copy", None, false), Vec::<String>::new());
     }
 }

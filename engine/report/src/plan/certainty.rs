@@ -3,7 +3,7 @@
 //! The reason for an unknown names a registered result, package or command from an earlier task on
 //! the host. If that task is also unknown, both are attributed to its cause.
 
-use super::outline::Source;
+use super::outline::TaskLabel;
 use indexmap::IndexMap;
 use plan::{Plan, PlannedChange, PlannedTask, Row};
 use protocol::change::Action;
@@ -16,70 +16,73 @@ const MAX_LISTED_CAUSES: usize = 5;
 pub(crate) struct Certainty<'a> {
     /// The numbers of known and unknown entries.
     known: usize,
-    open: usize,
+    unknown: usize,
     /// Entries whose result is known, but which an earlier task may have made unnecessary.
     tentative: usize,
     /// The tasks that cause unknown entries, with their counts, in descending order.
-    deciding: Vec<(Source<'a>, usize)>,
+    causes: Vec<(TaskLabel<'a>, usize)>,
     /// The cause of each unknown row, keyed by the row's address.
-    decided: HashMap<*const Row, Source<'a>>,
+    cause_by_row: HashMap<*const Row, TaskLabel<'a>>,
 }
 
 impl<'a> Certainty<'a> {
     /// Counts a plan's known and unknown entries, and traces each unknown one to the task that
     /// causes it. Task locations are relative to `folder`.
     pub(crate) fn of(plan: &'a Plan, folder: &str) -> Certainty<'a> {
-        let mut counts: IndexMap<Source<'a>, usize> = IndexMap::new();
-        let mut decided = HashMap::new();
+        let mut counts: IndexMap<TaskLabel<'a>, usize> = IndexMap::new();
+        let mut cause_by_row = HashMap::new();
         for host in plan.hosts() {
             let mut earlier = EarlierEffects::default();
             for (task, row) in plan.of_host(host) {
-                let own = Source::of(task, folder);
+                let own = TaskLabel::of(task, folder);
                 let source = if row.is_unknown() {
-                    row.reason.as_deref().and_then(|why| earlier.named(why)).unwrap_or(own)
+                    row.reason
+                        .as_deref()
+                        .and_then(|why| earlier.cause_mentioned_in(why))
+                        .unwrap_or(own)
                 } else {
                     own
                 };
                 if row.is_unknown() {
                     *counts.entry(source).or_default() += 1;
-                    decided.insert(std::ptr::from_ref(row), source);
+                    cause_by_row.insert(std::ptr::from_ref(row), source);
                 }
                 earlier.add(task, row, source);
             }
         }
-        let mut deciding: Vec<_> = counts.into_iter().collect();
-        deciding.sort_by_key(|(_, count)| std::cmp::Reverse(*count));
+        let mut causes: Vec<_> = counts.into_iter().collect();
+        causes.sort_by_key(|(_, count)| std::cmp::Reverse(*count));
         let totals = plan.totals();
         let rows =
             plan.plays.iter().flat_map(|play| &play.tasks).flat_map(|task| task.hosts.values());
         let tentative: usize = rows.filter(|row| !row.is_unknown()).map(count_tentative).sum();
         let known = totals.create + totals.update + totals.delete + totals.run - tentative;
-        Certainty { known, open: totals.unknown, tentative, deciding, decided }
+        Certainty { known, unknown: totals.unknown, tentative, causes, cause_by_row }
     }
 
     /// Returns the earlier task that makes this row unknown until apply, or `None` if the row is
     /// known or `task` itself is the cause.
-    pub(crate) fn decides(&self, task: Source<'a>, row: &Row) -> Option<Source<'a>> {
-        self.decided.get(&std::ptr::from_ref(row)).copied().filter(|source| *source != task)
+    pub(crate) fn cause_of(&self, task: TaskLabel<'a>, row: &Row) -> Option<TaskLabel<'a>> {
+        self.cause_by_row.get(&std::ptr::from_ref(row)).copied().filter(|source| *source != task)
     }
 
     /// Returns a sentence on the share of certain entries, and a line for each task that causes the
     /// most unknowns, named by `source`. Returns `None` if the whole plan is certain.
-    pub(crate) fn told(
+    pub(crate) fn summarize(
         &self,
-        source: impl Fn(Source<'a>) -> String,
+        source: impl Fn(TaskLabel<'a>) -> String,
     ) -> Option<(String, Vec<String>)> {
-        let Certainty { known, open, tentative, deciding, .. } = self;
-        let all = known + open + tentative;
-        let line = |(task, count): &(Source<'a>, usize)| {
-            format!("{} decides {count} of {open}", source(*task))
+        let Certainty { known, unknown, tentative, causes, .. } = self;
+        let all = known + unknown + tentative;
+        let line = |(task, count): &(TaskLabel<'a>, usize)| {
+            format!("{} decides {count} of {unknown}", source(*task))
         };
-        let mut lines: Vec<String> = deciding.iter().take(MAX_LISTED_CAUSES).map(line).collect();
-        let others = deciding.get(MAX_LISTED_CAUSES..).unwrap_or_default();
+        let mut lines: Vec<String> = causes.iter().take(MAX_LISTED_CAUSES).map(line).collect();
+        let others = causes.get(MAX_LISTED_CAUSES..).unwrap_or_default();
         if !others.is_empty() {
             let count: usize = others.iter().map(|(_, count)| count).sum();
             lines.push(format!(
-                "{} more task{} {count} of {open}",
+                "{} more task{} {count} of {unknown}",
                 others.len(),
                 if others.len() == 1 { " decides" } else { "s decide" }
             ));
@@ -116,31 +119,31 @@ fn count_tentative(row: &Row) -> usize {
 /// determines it.
 #[derive(Default)]
 struct EarlierEffects<'a> {
-    results: HashMap<&'a str, Source<'a>>,
-    packages: HashMap<&'a str, Source<'a>>,
-    commands: HashMap<&'a str, Source<'a>>,
+    results: HashMap<&'a str, TaskLabel<'a>>,
+    packages: HashMap<&'a str, TaskLabel<'a>>,
+    commands: HashMap<&'a str, TaskLabel<'a>>,
 }
 
 impl<'a> EarlierEffects<'a> {
     /// Records `source` as the origin of the task's registered variable, installed packages and
     /// commands.
-    fn add(&mut self, task: &'a PlannedTask, row: &'a Row, source: Source<'a>) {
+    fn add(&mut self, task: &'a PlannedTask, row: &'a Row, source: TaskLabel<'a>) {
         if let Some(name) = &task.register {
             self.results.insert(name, source);
         }
         for change in &row.changes {
-            let made = match change.action {
+            let sources = match change.action {
                 Action::Create if change.kind == "package" => &mut self.packages,
                 Action::Run => &mut self.commands,
                 _ => continue,
             };
-            made.insert(&change.name, source);
+            sources.insert(&change.name, source);
         }
     }
 
     /// Returns the task behind the registered variable, package or command that the reason `why`
     /// mentions, if any.
-    fn named(&self, why: &str) -> Option<Source<'a>> {
+    fn cause_mentioned_in(&self, why: &str) -> Option<TaskLabel<'a>> {
         let after = |word: &str| why.rsplit_once(word).map(|(_, rest)| rest);
         let result = after("depends on ").or_else(|| after("depend on ")).map(|rest| {
             rest.split(|c: char| !c.is_alphanumeric() && c != '_').next().unwrap_or_default()
@@ -195,29 +198,29 @@ mod tests {
 
     #[test]
     fn the_tasks_that_leave_others_open_are_counted() {
-        let open = |name, register, reason| task(name, register, Status::Unknown, reason, &[]);
+        let unknown = |name, register, reason| task(name, register, Status::Unknown, reason, &[]);
         let tasks = vec![
             task("Ask", Some("answer"), Status::Ok, "", &[(Action::Run, "command", "curl `x`")]),
             task("Install", None, Status::Ok, "", &[(Action::Create, "package", "nginx")]),
-            open("Write it", Some("written"), "runs for items that depend on answer.stdout"),
-            open(
+            unknown("Write it", Some("written"), "runs for items that depend on answer.stdout"),
+            unknown(
                 "Look at what was written",
                 None,
                 "may run: its condition depends on written.changed",
             ),
-            open("Edit", None, "/etc/x may be made by the package nginx or one that it needs"),
-            open("Change", None, "/srv may be made by `curl `x``"),
-            open("Send", None, "the answer to POST http://example.org"),
+            unknown("Edit", None, "/etc/x may be made by the package nginx or one that it needs"),
+            unknown("Change", None, "/srv may be made by `curl `x``"),
+            unknown("Send", None, "the answer to POST http://example.org"),
         ];
         let play =
             PlannedPlay { hosts: vec!["a".into(), "b".into()], tasks, ..PlannedPlay::default() };
         let plan = Plan { plays: vec![play], ..Plan::default() };
         let told =
-            Certainty::of(&plan, "").told(|task| format!("`{}` ({})", task.name, task.place));
-        let (certain, deciding) = told.unwrap();
+            Certainty::of(&plan, "").summarize(|task| format!("`{}` ({})", task.name, task.place));
+        let (certain, causes) = told.unwrap();
         assert_eq!(certain, "4 of 14 entries are certain (28 %).");
         assert_eq!(
-            deciding,
+            causes,
             [
                 "`Ask` (site.yaml:3) decides 6 of 10",
                 "`Install` (site.yaml:7) decides 2 of 10",

@@ -39,19 +39,20 @@ impl Page<'_> {
     pub fn render(&self) -> String {
         let summary = match self.timeline {
             None => summary(self.plan),
-            Some(_) => done(&summary(self.plan)),
+            Some(_) => to_past_tense(&summary(self.plan)),
         };
         let outline = Outline::of(self.plan);
-        let certain = outline.certainty.told(|task| format!("{} ({})", task.name, task.place)).map(
-            |(certain, deciding)| {
+        let certain = outline
+            .certainty
+            .summarize(|task| format!("{} ({})", task.name, task.place))
+            .map(|(certain, causes)| {
                 let items: String =
-                    deciding.iter().map(|line| format!("<li>{}</li>", html(line))).collect();
+                    causes.iter().map(|line| format!("<li>{}</li>", html(line))).collect();
                 format!(
                     "<details id=\"certain\" open><summary>{}</summary><ul>{items}</ul></details>",
                     html(&certain)
                 )
-            },
-        );
+            });
         let mut environment = Environment::empty();
         environment.set_auto_escape_callback(|_| minijinja::AutoEscape::None);
         let graph =
@@ -63,13 +64,13 @@ impl Page<'_> {
                 summary => html(&summary),
                 about => html(&self.about),
                 certain => certain.unwrap_or_default(),
-                waves => rolling_update::of(self.plan).iter().map(rollout).collect::<String>(),
+                waves => rolling_update::find_rollouts(self.plan).iter().map(render_rollout).collect::<String>(),
                 graph => graph.unwrap_or_default(),
-                data => data::block(self.plan, &outline, self.timeline.as_ref()),
+                data => data::to_embedded_json(self.plan, &outline, self.timeline.as_ref()),
                 style => STYLE,
                 script => SCRIPT,
-                style_digest => digest(STYLE),
-                script_digest => digest(SCRIPT),
+                style_digest => sha256_base64(STYLE),
+                script_digest => sha256_base64(SCRIPT),
             },
         );
         // The template is built in and all its variables are set, so rendering should not fail.
@@ -78,7 +79,7 @@ impl Page<'_> {
 }
 
 /// Renders the waves of a play's rolling update as an HTML `<details>` block.
-fn rollout(rollout: &Rollout) -> String {
+fn render_rollout(rollout: &Rollout) -> String {
     let Rollout { waves, rule, .. } = rollout;
     let hosts: String = waves.iter().map(|hosts| format!("<li>{}</li>", html(hosts))).collect();
     let (title, rule) = (html(&rollout.title()), html(rule));
@@ -89,7 +90,7 @@ fn rollout(rollout: &Rollout) -> String {
 
 /// Rewrites a plan's summary for a finished apply: `Plan:` becomes `Applied:`, `to create` becomes
 /// `created`, and so on.
-fn done(summary: &str) -> String {
+fn to_past_tense(summary: &str) -> String {
     let words = [
         ("Plan:", "Applied:"),
         ("to create", "created"),
@@ -101,7 +102,7 @@ fn done(summary: &str) -> String {
 }
 
 /// Returns the SHA-256 of `text` in base64, for the page's Content Security Policy.
-fn digest(text: &str) -> String {
+fn sha256_base64(text: &str) -> String {
     base64::engine::general_purpose::STANDARD.encode(Sha256::digest(text))
 }
 
@@ -183,7 +184,7 @@ mod tests {
             "and yet it is all there"
         );
         assert_eq!(data["unchanged"], "quiet");
-        assert!(page.contains(&format!("script-src 'sha256-{}'", digest(SCRIPT))));
+        assert!(page.contains(&format!("script-src 'sha256-{}'", sha256_base64(SCRIPT))));
     }
 
     #[test]

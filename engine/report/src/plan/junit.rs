@@ -28,11 +28,11 @@ pub fn render(plan: &Plan) -> String {
             for (host, row) in &task.hosts {
                 let (name, host, place) = (xml(&task.name), xml(host), xml(&task.place));
                 let _ = write!(out, "    <testcase name=\"{name} ({place})\" classname=\"{host}\"");
-                let inside = inside(row);
-                let _ = if inside.is_empty() {
+                let body = testcase_body(row);
+                let _ = if body.is_empty() {
                     writeln!(out, "/>")
                 } else {
-                    writeln!(out, ">{inside}</testcase>")
+                    writeln!(out, ">{body}</testcase>")
                 };
             }
         }
@@ -44,7 +44,7 @@ pub fn render(plan: &Plan) -> String {
 
 /// Returns the XML inside a row's `<testcase>`: a failure, a skip, or its changes as
 /// `<system-out>`. Is empty if there is nothing to report.
-fn inside(row: &Row) -> String {
+fn testcase_body(row: &Row) -> String {
     let reason = xml(row.reason.as_deref().unwrap_or_default());
     if row.failed {
         return format!("<failure message=\"{reason}\"/>");

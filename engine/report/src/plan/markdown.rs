@@ -1,11 +1,11 @@
 //! Renders a plan as Markdown for a pull request comment. Hosts with the same changes are grouped,
 //! and details are collapsed.
 
-use super::outline::{Entry, Group, Outline, Source, TaskSummary};
+use super::outline::{Entry, Group, Outline, TaskLabel, TaskSummary};
 use super::rolling_update::Rollout;
 use super::text::summary;
 use super::{outline, rolling_update};
-use crate::alike::OWN_NAME;
+use crate::alike::HOSTNAME_PLACEHOLDER;
 use plan::{Plan, PlannedChange, PlannedTask, Row};
 use protocol::change::Action;
 use std::fmt::Write;
@@ -17,25 +17,26 @@ pub const MARKER: &str = "<!-- engine plan -->";
 /// The maximum number of waves listed per play.
 const MAX_LISTED_WAVES: usize = 20;
 
-/// Renders the plan in at most `most` bytes. Every host is named; details that do not fit are only
+/// Renders the plan in at most `max_bytes` bytes. Every host is named; details that do not fit are only
 /// counted.
-pub fn render(plan: &Plan, most: usize) -> String {
+pub fn render(plan: &Plan, max_bytes: usize) -> String {
     let outline = Outline::of(plan);
-    let all = outline.sections(|told, task, row| render_task(&outline, told, task, row));
+    let all =
+        outline.sections(|task_summary, task, row| render_task(&outline, task_summary, task, row));
     let mut head = format!("{MARKER}\n### {}\n", summary(plan));
     if let Some(left) = super::leftovers::told(&plan.left) {
         let _ = writeln!(head, "\n{}", words(&left));
     }
-    if let Some((certain, deciding)) = outline.certainty.told(from) {
+    if let Some((certain, causes)) = outline.certainty.summarize(format_task_label) {
         let _ = writeln!(head, "\n{certain}\n");
-        for line in deciding {
+        for line in causes {
             let _ = writeln!(head, "- {line}");
         }
     }
     for warning in &plan.warnings {
         let _ = writeln!(head, "\n> {}", words(warning.lines().next().unwrap_or_default()));
     }
-    for rollout in rolling_update::of(plan) {
+    for rollout in rolling_update::find_rollouts(plan) {
         let _ = writeln!(head, "\n**{}**. {}\n", words(&rollout.title()), words(&rollout.rule));
         let Rollout { waves, .. } = rollout;
         let more = waves.len().saturating_sub(MAX_LISTED_WAVES);
@@ -47,29 +48,32 @@ pub fn render(plan: &Plan, most: usize) -> String {
         }
     }
     let body = |section| {
-        outline::grouped(all.entries_in(section))
+        outline::group_by_heading(all.entries_in(section))
             .iter()
             .enumerate()
-            .map(|(at, (group, told))| render_group(at, *group, told))
+            .map(|(at, (group, summaries))| render_group(at, *group, summaries))
             .collect()
     };
     let sections: Vec<Section> =
         all.sections.iter().map(|section| Section::new(&section.hosts, body(section))).collect();
-    let own_names = sections
-        .iter()
-        .any(|section| section.body.contains(OWN_NAME) || section.body.contains(&words(OWN_NAME)));
-    let own_names =
-        own_names.then(|| format!("\n{} stands for the name of each host\n", code(OWN_NAME)));
-    let notes: String = own_names
+    let placeholder_note = sections.iter().any(|section| {
+        section.body.contains(HOSTNAME_PLACEHOLDER)
+            || section.body.contains(&words(HOSTNAME_PLACEHOLDER))
+    });
+    let placeholder_note = placeholder_note
+        .then(|| format!("\n{} stands for the name of each host\n", code(HOSTNAME_PLACEHOLDER)));
+    let notes: String = placeholder_note
         .into_iter()
-        .chain(outline.notes().map(|note| format!("\n{}\n", words(&note))))
+        .chain(outline.footnotes().map(|note| format!("\n{}\n", words(&note))))
         .collect();
-    let tail = match all.silent.is_empty() {
+    let tail = match all.unchanged_hosts.is_empty() {
         true => notes,
-        false => format!("{notes}\nNo changes: {}\n", words(&ranges(&all.silent))),
+        false => {
+            format!("{notes}\nNo changes: {}\n", words(&format_host_ranges(&all.unchanged_hosts)))
+        }
     };
     // Reserve space for the headings, then fill the rest with details in order.
-    let mut left = most.saturating_sub(
+    let mut left = max_bytes.saturating_sub(
         head.len() + tail.len() + sections.iter().map(Section::min_bytes).sum::<usize>(),
     );
     // Failures and removals get space first, whichever section they are in.
@@ -107,7 +111,10 @@ impl Section {
     fn new(hosts: &[&str], body: String) -> Section {
         let count =
             if hosts.len() > 1 { format!(" ({} hosts)", hosts.len()) } else { String::new() };
-        Section { title: format!("<b>{}</b>{count}", within_html(&ranges(hosts))), body }
+        Section {
+            title: format!("<b>{}</b>{count}", within_html(&format_host_ranges(hosts))),
+            body,
+        }
     }
 
     /// Returns the bytes that the section takes even when all its details are left out.
@@ -117,7 +124,7 @@ impl Section {
 
     /// Returns the size in bytes of the section's failures and removals.
     fn failure_and_removal_bytes(&self) -> usize {
-        resources(&self.body)
+        split_into_resources(&self.body)
             .into_iter()
             .filter(|resource| fails_or_removes(resource))
             .map(str::len)
@@ -127,21 +134,21 @@ impl Section {
     /// Returns the section's body cut to `left` bytes of whole resources, plus a note on how many
     /// are left out. Failures and removals are kept first.
     fn body_within(&self, left: usize) -> String {
-        let room = left + MAX_OMISSION_NOTE_BYTES.min(self.body.len());
-        if self.body.len() <= room {
+        let budget = left + MAX_OMISSION_NOTE_BYTES.min(self.body.len());
+        if self.body.len() <= budget {
             return self.body.trim_end().to_string();
         }
-        let resources = resources(&self.body);
+        let resources = split_into_resources(&self.body);
         let mut chosen = vec![false; resources.len()];
-        let mut room = room.saturating_sub(MAX_OMISSION_NOTE_BYTES);
+        let mut budget = budget.saturating_sub(MAX_OMISSION_NOTE_BYTES);
         for first in [true, false] {
             for (at, resource) in resources
                 .iter()
                 .enumerate()
                 .filter(|(_, resource)| fails_or_removes(resource) == first)
             {
-                let Some(left) = room.checked_sub(resource.len()) else { break };
-                (room, chosen[at]) = (left, true);
+                let Some(left) = budget.checked_sub(resource.len()) else { break };
+                (budget, chosen[at]) = (left, true);
             }
         }
         let count = chosen.iter().filter(|chosen| **chosen).count();
@@ -162,18 +169,18 @@ fn fails_or_removes(resource: &str) -> bool {
 }
 
 /// Splits a body into one part per resource. A heading stays with the resource that follows it.
-fn resources(body: &str) -> Vec<&str> {
+fn split_into_resources(body: &str) -> Vec<&str> {
     let (mut parts, mut start, mut at) = (Vec::new(), 0, 0);
-    let (mut has_item, mut is_over) = (false, false);
+    let (mut has_item, mut after_blank_line) = (false, false);
     for line in body.split_inclusive('\n') {
         // An item's continuation lines are indented.
         let is_item = line.starts_with("- ");
-        if at > start && (is_item && has_item || is_over) {
+        if at > start && (is_item && has_item || after_blank_line) {
             parts.push(&body[start..at]);
             (start, has_item) = (at, false);
         }
         has_item |= is_item;
-        is_over = line == "\n";
+        after_blank_line = line == "\n";
         at += line.len();
     }
     parts.push(&body[start..]);
@@ -182,42 +189,42 @@ fn resources(body: &str) -> Vec<&str> {
 
 /// Renders a group of tasks (of a role, undeclared, or unknown for one reason) under its heading.
 /// `at` is the group's index in its section.
-fn render_group(at: usize, group: Group<'_>, told: &[&TaskSummary<'_>]) -> String {
+fn render_group(at: usize, group: Group<'_>, summaries: &[&TaskSummary<'_>]) -> String {
     let mut heading = match group {
         Group::Play if at == 0 => String::new(),
         Group::Play => "**of no role**".to_owned(),
         Group::Role(role) => format!("**role {}**", words(role)),
         Group::Undeclared => "**No longer declared:**".to_owned(),
-        Group::Open("", _) => "**Known after apply:**".to_owned(),
-        Group::Open(why, None) => format!("**Known after apply:** {}", words(why)),
-        Group::Open(why, Some(task)) => {
-            format!("**Known after apply:** {} — {}", words(why), from(task))
+        Group::KnownAfterApply("", _) => "**Known after apply:**".to_owned(),
+        Group::KnownAfterApply(why, None) => format!("**Known after apply:** {}", words(why)),
+        Group::KnownAfterApply(why, Some(task)) => {
+            format!("**Known after apply:** {} — {}", words(why), format_task_label(task))
         }
     };
-    if matches!(group, Group::Open(..)) {
-        return told.iter().fold(heading + "\n", |out, one| out + &one.said) + "\n";
+    if matches!(group, Group::KnownAfterApply(..)) {
+        return summaries.iter().fold(heading + "\n", |out, one| out + &one.rendered) + "\n";
     }
     let mut out = String::new();
-    for one in told {
+    for one in summaries {
         if !heading.is_empty() {
             // A hard line break keeps the heading in the same paragraph, so truncation cannot
             // separate it from its resource.
             let _ = writeln!(out, "{}\\", std::mem::take(&mut heading));
         }
-        let _ = writeln!(out, "{}\n{}", from(one.task), one.said);
+        let _ = writeln!(out, "{}\n{}", format_task_label(one.task), one.rendered);
     }
     out
 }
 
 /// Formats a task's name and `file:line` as Markdown.
-fn from(task: Source<'_>) -> String {
+fn format_task_label(task: TaskLabel<'_>) -> String {
     format!("{} ({})", words(task.name), code(task.place))
 }
 
 /// Renders a task's failure and changes on one host as Markdown list items.
 fn render_task(
     outline: &Outline<'_>,
-    told: &TaskSummary<'_>,
+    task_summary: &TaskSummary<'_>,
     task: &PlannedTask,
     row: &Row,
 ) -> String {
@@ -231,38 +238,43 @@ fn render_task(
         return out;
     }
     // Unknown results have no task heading, so the task is appended to their first line.
-    let mut from =
-        if row.is_unknown() { format!(" — {}", from(told.task)) } else { String::new() };
+    let mut suffix = if row.is_unknown() {
+        format!(" — {}", format_task_label(task_summary.task))
+    } else {
+        String::new()
+    };
     if row.is_unknown() && row.changes.is_empty() {
-        let about = outline::split(reason).0;
+        let about = outline::split_reason(reason).0;
         let about = if about.is_empty() { String::new() } else { format!(" {}", code(about)) };
-        let _ = writeln!(out, "- {}{about}{from}", words(&task.module));
+        let _ = writeln!(out, "- {}{about}{suffix}", words(&task.module));
     }
-    for entry in outline::entries(&row.changes, false) {
+    for entry in outline::display_entries(&row.changes, false) {
         match entry {
-            Entry::Change(change) => resource(&mut out, outline, change, row, &from),
+            Entry::Change(change) => write_resource(&mut out, outline, change, row, &suffix),
             Entry::Packages(action, packages, needed) => {
-                let names: Vec<String> =
-                    packages.iter().map(|package| code(&outline::package(package))).collect();
-                let needed = outline::needed(packages.len(), needed)
+                let names: Vec<String> = packages
+                    .iter()
+                    .map(|package| code(&outline::format_package(package)))
+                    .collect();
+                let needed = outline::dependency_note(packages.len(), needed)
                     .map(|needed| format!(", {needed}"))
                     .unwrap_or_default();
                 let _ = writeln!(
                     out,
-                    "- {}package {}{needed}{from}",
-                    verb(action, row),
+                    "- {}package {}{needed}{suffix}",
+                    action_verb(action, row),
                     names.join(", ")
                 );
             }
             Entry::More(rest) => drop(writeln!(out, "- {}", words(&rest))),
         }
-        from.clear();
+        suffix.clear();
     }
     out
 }
 
 /// Returns the bold verb for an action, or an empty string if the row is known only after apply.
-fn verb(action: Action, row: &Row) -> &'static str {
+fn action_verb(action: Action, row: &Row) -> &'static str {
     match action {
         _ if row.is_unknown() => "",
         Action::Create => "**create** ",
@@ -272,22 +284,22 @@ fn verb(action: Action, row: &Row) -> &'static str {
     }
 }
 
-/// Appends one change as a Markdown list item with its attributes and diffs. `from` is text for the
+/// Appends one change as a Markdown list item with its attributes and diffs. `suffix` is text for the
 /// end of its first line.
-fn resource(
+fn write_resource(
     out: &mut String,
     outline: &Outline<'_>,
     change: &PlannedChange,
     row: &Row,
-    from: &str,
+    suffix: &str,
 ) {
     let (mut short, mut long, mut texts) = (Vec::new(), String::new(), String::new());
     for field in change.telling() {
-        if let Some(text) = outline::text(field) {
+        if let Some(text) = outline::changed_lines(field) {
             texts.push_str(&fenced("diff", &text));
             continue;
         }
-        let (before, after) = outline::values(change.action, field);
+        let (before, after) = outline::format_values(change.action, field);
         let is_long = before
             .iter()
             .chain([&after])
@@ -299,7 +311,7 @@ fn resource(
             false => short.push(format!("{} {value}", words(&field.name))),
         }
     }
-    let script = outline::script(change).map(|script| fenced("", script));
+    let script = outline::multiline_script(change).map(|script| fenced("", script));
     let name = if script.is_some() || change.name.is_empty() {
         String::new()
     } else {
@@ -307,19 +319,20 @@ fn resource(
     };
     let script = script.unwrap_or_default();
     let short = if short.is_empty() { String::new() } else { format!(": {}", short.join(", ")) };
-    let doubt = change.doubt().map(|doubt| format!(" ({doubt})")).unwrap_or_default();
-    let note = outline.note(change).map(|note| format!(" {}", words(&note))).unwrap_or_default();
+    let caveat = change.doubt().map(|caveat| format!(" ({caveat})")).unwrap_or_default();
+    let note =
+        outline.footnote_mark(change).map(|note| format!(" {}", words(&note))).unwrap_or_default();
     let _ = write!(
         out,
-        "- {}{}{name}{doubt}{note}{short}{from}\n{script}{texts}{long}",
-        verb(change.action, row),
+        "- {}{}{name}{caveat}{note}{short}{suffix}\n{script}{texts}{long}",
+        action_verb(change.action, row),
         words(&change.kind)
     );
 }
 
 /// Joins host names, collapsing consecutively numbered names into inventory ranges such as
 /// `node[1:9]`.
-pub(crate) fn ranges(hosts: &[&str]) -> String {
+pub(crate) fn format_host_ranges(hosts: &[&str]) -> String {
     let mut parts: Vec<String> = Vec::new();
     let mut rest = hosts;
     while let Some((first, more)) = rest.split_first() {
@@ -413,8 +426,8 @@ mod tests {
             register: None,
             hosts: hosts.iter().map(|host| (host.clone(), row.clone())).collect(),
         };
-        let silent = ["quiet".to_string()];
-        let hosts = hosts.iter().chain(&silent).cloned().collect();
+        let unchanged_hosts = ["quiet".to_string()];
+        let hosts = hosts.iter().chain(&unchanged_hosts).cloned().collect();
         Plan {
             plays: vec![PlannedPlay {
                 name: "p".into(),
@@ -489,7 +502,7 @@ mod tests {
             (&["n09", "n10", "n011"], "n09, n10, n011"),
             (&["x", "y", "z"], "x, y, z"),
         ] {
-            assert_eq!(ranges(hosts), expected);
+            assert_eq!(format_host_ranges(hosts), expected);
         }
     }
 }

@@ -3,7 +3,7 @@
 //! under their reason.
 
 use super::certainty::Certainty;
-use crate::alike::{common, without_name};
+use crate::alike::{normalize_for_grouping, replace_host_name};
 use host::files::content::wanted::{AS_DECLARED, is_shown_digest};
 use indexmap::{IndexMap, IndexSet};
 use plan::unified_diff::unified;
@@ -30,26 +30,29 @@ pub(crate) struct TaskSummary<'a> {
     /// The heading it appears under.
     pub(crate) group: Group<'a>,
     /// The task.
-    pub(crate) task: Source<'a>,
+    pub(crate) task: TaskLabel<'a>,
     /// True if the task failed on the host.
     pub(crate) failed: bool,
     /// The rendered changes.
-    pub(crate) said: String,
+    pub(crate) rendered: String,
 }
 
 /// A task's name and location, for display.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub(crate) struct Source<'a> {
+pub(crate) struct TaskLabel<'a> {
     /// The task's name, without its role.
     pub(crate) name: &'a str,
     /// The shortened `file:line`.
     pub(crate) place: &'a str,
 }
 
-impl<'a> Source<'a> {
+impl<'a> TaskLabel<'a> {
     /// Returns a task's name without its role, and its location with the prefix `folder` removed.
-    pub(crate) fn of(task: &'a PlannedTask, folder: &str) -> Source<'a> {
-        Source { name: role(task).1, place: task.place.strip_prefix(folder).unwrap_or(&task.place) }
+    pub(crate) fn of(task: &'a PlannedTask, folder: &str) -> TaskLabel<'a> {
+        TaskLabel {
+            name: split_role(task).1,
+            place: task.place.strip_prefix(folder).unwrap_or(&task.place),
+        }
     }
 }
 
@@ -63,37 +66,37 @@ pub(crate) enum Group<'a> {
     /// Resources that the project no longer declares.
     Undeclared,
     /// Tasks that are known only after apply: the reason, and the task that causes it.
-    Open(&'a str, Option<Source<'a>>),
+    KnownAfterApply(&'a str, Option<TaskLabel<'a>>),
 }
 
 /// A set of hosts, and the indices of the entries that exactly these hosts share.
 pub(crate) struct Section<'a> {
     pub(crate) hosts: Vec<&'a str>,
-    pub(crate) told: Vec<usize>,
+    pub(crate) entry_indices: Vec<usize>,
 }
 
 /// The deduplicated entries of all hosts, grouped into sections.
 pub(crate) struct Sections<'a, T> {
-    pub(crate) told: IndexSet<T>,
+    pub(crate) unique_entries: IndexSet<T>,
     pub(crate) sections: Vec<Section<'a>>,
     /// Hosts with nothing to report.
-    pub(crate) silent: Vec<&'a str>,
+    pub(crate) unchanged_hosts: Vec<&'a str>,
 }
 
 impl<'a, T: Hash + Eq> Sections<'a, T> {
     /// Groups the entries of hosts into sections, one for each set of hosts that shares entries.
-    /// Hosts without entries go to `silent`.
+    /// Hosts without entries go to `unchanged_hosts`.
     pub(crate) fn of(hosts: impl IntoIterator<Item = (&'a str, Vec<T>)>) -> Sections<'a, T> {
-        let (mut told, mut silent) = (IndexSet::new(), Vec::new());
+        let (mut unique_entries, mut unchanged_hosts) = (IndexSet::new(), Vec::new());
         let mut shared: IndexMap<(usize, usize), Vec<&str>> = IndexMap::new();
         for (host, all) in hosts {
             if all.is_empty() {
-                silent.push(host);
+                unchanged_hosts.push(host);
             }
             // An entry that occurs twice on a host is listed twice.
             let mut times: HashMap<usize, usize> = HashMap::new();
             for one in all {
-                let (number, _) = told.insert_full(one);
+                let (number, _) = unique_entries.insert_full(one);
                 let time = times.entry(number).or_default();
                 shared.entry((number, *time)).or_default().push(host);
                 *time += 1;
@@ -104,15 +107,22 @@ impl<'a, T: Hash + Eq> Sections<'a, T> {
             .into_iter()
             .for_each(|((number, _), hosts)| sections.entry(hosts).or_default().push(number));
         Sections {
-            told,
-            sections: sections.into_iter().map(|(hosts, told)| Section { hosts, told }).collect(),
-            silent,
+            unique_entries,
+            sections: sections
+                .into_iter()
+                .map(|(hosts, entry_indices)| Section { hosts, entry_indices })
+                .collect(),
+            unchanged_hosts,
         }
     }
 
     /// Returns the entries of a section, in order.
     pub(crate) fn entries_in(&self, section: &Section<'_>) -> Vec<&T> {
-        section.told.iter().filter_map(|number| self.told.get_index(*number)).collect()
+        section
+            .entry_indices
+            .iter()
+            .filter_map(|number| self.unique_entries.get_index(*number))
+            .collect()
     }
 }
 
@@ -124,87 +134,90 @@ pub(crate) struct Outline<'a> {
     pub(crate) certainty: Certainty<'a>,
     /// Things that may create a resource before its task does. Each is printed once, as a numbered
     /// footnote.
-    bringing: IndexSet<&'a str>,
+    footnote_sources: IndexSet<&'a str>,
 }
 
 impl<'a> Outline<'a> {
     /// Prepares a plan for rendering, with task locations relative to the project directory.
     pub(crate) fn of(plan: &'a Plan) -> Outline<'a> {
-        Outline::from(plan, folder(plan))
+        Outline::with_prefix(plan, common_directory(plan))
     }
 
     /// Prepares a plan for rendering with task locations unshortened, since its entries may come
     /// from several projects.
-    pub(crate) fn of_several(plan: &'a Plan) -> Outline<'a> {
-        Outline::from(plan, "")
+    pub(crate) fn for_several_projects(plan: &'a Plan) -> Outline<'a> {
+        Outline::with_prefix(plan, "")
     }
 
-    fn from(plan: &'a Plan, folder: &'a str) -> Outline<'a> {
+    fn with_prefix(plan: &'a Plan, folder: &'a str) -> Outline<'a> {
         let rows =
             plan.plays.iter().flat_map(|play| &play.tasks).flat_map(|task| task.hosts.values());
-        let bringing = rows
+        let footnote_sources = rows
             .flat_map(|row| &row.changes)
             .filter_map(|change| change.brought_by.as_deref())
             .collect();
-        Outline { plan, folder, certainty: Certainty::of(plan, folder), bringing }
+        Outline { plan, folder, certainty: Certainty::of(plan, folder), footnote_sources }
     }
 
     /// Returns the footnote mark, such as `[1]`, of a change that something else may make before
     /// its task does.
-    pub(crate) fn note(&self, change: &PlannedChange) -> Option<String> {
-        let number = self.bringing.get_index_of(change.brought_by.as_deref()?)?;
+    pub(crate) fn footnote_mark(&self, change: &PlannedChange) -> Option<String> {
+        let number = self.footnote_sources.get_index_of(change.brought_by.as_deref()?)?;
         Some(format!("[{}]", number + 1))
     }
 
-    /// Returns the footnotes that the marks of `note` refer to.
-    pub(crate) fn notes(&self) -> impl Iterator<Item = String> {
+    /// Returns the footnotes that the marks of `footnote_mark` refer to.
+    pub(crate) fn footnotes(&self) -> impl Iterator<Item = String> {
         let note = |(number, by): (usize, &&str)| {
             format!(
                 "[{}] {by} may do this already; apply then changes only what differs",
                 number + 1
             )
         };
-        self.bringing.iter().enumerate().map(note)
+        self.footnote_sources.iter().enumerate().map(note)
     }
 
     /// Returns a task's name and short `file:line`, for display.
-    pub(crate) fn source(&self, task: &'a PlannedTask) -> Source<'a> {
-        Source::of(task, self.folder)
+    pub(crate) fn source(&self, task: &'a PlannedTask) -> TaskLabel<'a> {
+        TaskLabel::of(task, self.folder)
     }
 
     /// Summarises each task that has something to report on each host, and groups the hosts that
-    /// share summaries. `say` renders the changes of one task on one host.
+    /// share summaries. `render` renders the changes of one task on one host.
     pub(crate) fn sections(
         &self,
-        say: impl Fn(&TaskSummary<'a>, &'a PlannedTask, &'a Row) -> String,
+        render: impl Fn(&TaskSummary<'a>, &'a PlannedTask, &'a Row) -> String,
     ) -> Sections<'a, TaskSummary<'a>> {
         let Outline { plan, folder, certainty, .. } = self;
-        let of_row = |undeclared: bool, task: &'a PlannedTask, row: &'a Row| {
-            let source = Source::of(task, folder);
-            let group = match (undeclared, role(task).0) {
-                _ if row.is_unknown() => Group::Open(
-                    split(row.reason.as_deref().unwrap_or_default()).1,
-                    certainty.decides(source, row),
+        let summarize_row = |undeclared: bool, task: &'a PlannedTask, row: &'a Row| {
+            let source = TaskLabel::of(task, folder);
+            let group = match (undeclared, split_role(task).0) {
+                _ if row.is_unknown() => Group::KnownAfterApply(
+                    split_reason(row.reason.as_deref().unwrap_or_default()).1,
+                    certainty.cause_of(source, row),
                 ),
                 (true, _) => Group::Undeclared,
                 (false, Some(role)) => Group::Role(role),
                 (false, None) => Group::Play,
             };
-            let mut told =
-                TaskSummary { group, task: source, failed: row.failed, said: String::new() };
-            told.said = say(&told, task, row);
-            told
+            let mut summary =
+                TaskSummary { group, task: source, failed: row.failed, rendered: String::new() };
+            summary.rendered = render(&summary, task, row);
+            summary
         };
-        let of_host = |host| {
+        let summarize_host = |host| {
             let rows = plan.plays_of(host).flat_map(|(undeclared, rows)| {
                 rows.into_iter().map(move |(task, row)| (undeclared, task, row))
             });
             let rows = rows.filter(|(.., row)| {
                 row.says_anything() || row.is_forgiven() && row.reason.is_some()
             });
-            (host, rows.map(|(undeclared, task, row)| of_row(undeclared, task, row)).collect())
+            (
+                host,
+                rows.map(|(undeclared, task, row)| summarize_row(undeclared, task, row)).collect(),
+            )
         };
-        Sections::of(share_names(plan.hosts().into_iter().map(of_host)))
+        Sections::of(generalize_host_names(plan.hosts().into_iter().map(summarize_host)))
     }
 }
 
@@ -213,29 +226,31 @@ type SummaryIndices = (usize, Option<usize>);
 
 /// Replaces each host's name with `{{ inventory_hostname }}` if that lets more hosts share a
 /// summary.
-fn share_names<'a>(
+fn generalize_host_names<'a>(
     all: impl Iterator<Item = (&'a str, Vec<TaskSummary<'a>>)>,
 ) -> impl Iterator<Item = (&'a str, Vec<TaskSummary<'a>>)> {
     // Store each summary once with its host count, since there may be thousands of hosts.
     let mut texts: IndexMap<TaskSummary<'a>, usize> = IndexMap::new();
-    let mut keep = |told: TaskSummary<'a>| {
-        let entry = texts.entry(told);
+    let mut keep = |summary: TaskSummary<'a>| {
+        let entry = texts.entry(summary);
         let number = entry.index();
         *entry.or_default() += 1;
         number
     };
-    let mut number = |host: &str, told: TaskSummary<'a>| {
+    let mut number = |host: &str, summary: TaskSummary<'a>| {
         // In failures, such as for unreachable hosts, IP addresses are normalised too.
-        let said = if told.failed {
-            Some(common(&told.said, host))
+        let rendered = if summary.failed {
+            Some(normalize_for_grouping(&summary.rendered, host))
         } else {
-            without_name(&told.said, host)
+            replace_host_name(&summary.rendered, host)
         };
-        let named = said.map(|said| keep(TaskSummary { said, ..told }));
-        (keep(told), named)
+        let named = rendered.map(|rendered| keep(TaskSummary { rendered, ..summary }));
+        (keep(summary), named)
     };
     let hosts: Vec<(&str, Vec<SummaryIndices>)> = all
-        .map(|(host, tasks)| (host, tasks.into_iter().map(|told| number(host, told)).collect()))
+        .map(|(host, tasks)| {
+            (host, tasks.into_iter().map(|summary| number(host, summary)).collect())
+        })
         .collect();
     hosts.into_iter().map(move |(host, tasks)| {
         let chosen = |(own, named): SummaryIndices| {
@@ -245,7 +260,9 @@ fn share_names<'a>(
             host,
             tasks
                 .into_iter()
-                .filter_map(|task| texts.get_index(chosen(task)).map(|(told, _)| told.clone()))
+                .filter_map(|task| {
+                    texts.get_index(chosen(task)).map(|(summary, _)| summary.clone())
+                })
                 .collect(),
         )
     })
@@ -253,11 +270,12 @@ fn share_names<'a>(
 
 /// Groups task summaries under their headings: known ones in their order, then those known only
 /// after apply, by reason.
-pub(crate) fn grouped<'t, 'a>(
-    told: Vec<&'t TaskSummary<'a>>,
+pub(crate) fn group_by_heading<'t, 'a>(
+    summaries: Vec<&'t TaskSummary<'a>>,
 ) -> Vec<(Group<'a>, Vec<&'t TaskSummary<'a>>)> {
-    let (open, known): (Vec<_>, Vec<_>) =
-        told.into_iter().partition(|told| matches!(told.group, Group::Open(..)));
+    let (unknown, known): (Vec<_>, Vec<_>) = summaries
+        .into_iter()
+        .partition(|summary| matches!(summary.group, Group::KnownAfterApply(..)));
     let mut groups: Vec<(Group<'a>, Vec<&TaskSummary<'a>>)> = Vec::new();
     for one in known {
         match groups.last_mut().filter(|(group, _)| *group == one.group) {
@@ -266,14 +284,14 @@ pub(crate) fn grouped<'t, 'a>(
         }
     }
     let mut reasons: IndexMap<Group<'a>, Vec<&TaskSummary<'a>>> = IndexMap::new();
-    open.into_iter().for_each(|one| reasons.entry(one.group).or_default().push(one));
+    unknown.into_iter().for_each(|one| reasons.entry(one.group).or_default().push(one));
     groups.extend(reasons);
     groups
 }
 
 /// Splits a task's name into role and name. A name can itself contain a colon, so the prefix is
 /// only a role if it appears in the task's path.
-pub(crate) fn role(task: &PlannedTask) -> (Option<&str>, &str) {
+pub(crate) fn split_role(task: &PlannedTask) -> (Option<&str>, &str) {
     let named = task.name.split_once(" : ").filter(|(role, _)| {
         let last = role.rsplit(['/', '.']).next().unwrap_or(role);
         task.place.split('/').any(|part| part == last)
@@ -283,7 +301,7 @@ pub(crate) fn role(task: &PlannedTask) -> (Option<&str>, &str) {
 
 /// Returns the directory common to all task locations, which is the project's, if they are
 /// absolute. Relative locations are already short.
-fn folder(plan: &Plan) -> &str {
+fn common_directory(plan: &Plan) -> &str {
     let places = || plan.plays.iter().flat_map(|play| &play.tasks).map(|task| task.place.as_str());
     if places().any(|place| !place.starts_with('/')) {
         return "";
@@ -302,7 +320,7 @@ fn folder(plan: &Plan) -> &str {
 
 /// Splits the reason why a result is unknown into its subject (such as a path; possibly empty) and
 /// the general cause that other rows may share.
-pub(crate) fn split(reason: &str) -> (&str, &str) {
+pub(crate) fn split_reason(reason: &str) -> (&str, &str) {
     if let Some(at) = reason.find(" may be made by ") {
         return (&reason[..at], &reason[at + 1..]);
     }
@@ -323,17 +341,17 @@ pub(crate) enum Entry<'a> {
 
 /// Arranges a task's changes on a host for display, with packages merged into one entry per action.
 /// Unless `all` is set, dependencies and very long lists of new resources are only counted.
-pub(crate) fn entries(changes: &[PlannedChange], all: bool) -> Vec<Entry<'_>> {
+pub(crate) fn display_entries(changes: &[PlannedChange], all: bool) -> Vec<Entry<'_>> {
     let mut entries: Vec<Entry<'_>> = Vec::new();
     // Always show removals, updates and text content. A digest does not count as text.
     let is_digest = |field: &PlannedField| {
         matches!(field.before, Value::Null) && field.after.as_str().is_some_and(is_shown_digest)
     };
-    let is_text = |field: &PlannedField| text(field).is_some() && !is_digest(field);
-    let counts = |change: &PlannedChange| {
+    let is_text = |field: &PlannedField| changed_lines(field).is_some() && !is_digest(field);
+    let is_truncatable = |change: &PlannedChange| {
         change.action == Action::Create && !change.fields.iter().any(is_text)
     };
-    let (mut made, mut left) = (0, IndexMap::<&str, usize>::new());
+    let (mut shown_creations, mut left) = (0, IndexMap::<&str, usize>::new());
     for change in changes {
         if is_package_version_change(change) {
             let same = entries.iter().position(
@@ -350,12 +368,12 @@ pub(crate) fn entries(changes: &[PlannedChange], all: bool) -> Vec<Entry<'_>> {
             }
         } else if !all
             && changes.len() > TRUNCATE_ABOVE
-            && counts(change)
-            && made >= SHOWN_WHEN_TRUNCATED
+            && is_truncatable(change)
+            && shown_creations >= SHOWN_WHEN_TRUNCATED
         {
             *left.entry(&change.kind).or_default() += 1;
         } else {
-            made += usize::from(counts(change));
+            shown_creations += usize::from(is_truncatable(change));
             entries.push(Entry::Change(change));
         }
     }
@@ -382,13 +400,13 @@ fn is_package_version_change(change: &PlannedChange) -> bool {
 
 /// Returns the script of a `Run` change if it has several lines. No other name is rendered on
 /// multiple lines.
-pub(crate) fn script(change: &PlannedChange) -> Option<&str> {
+pub(crate) fn multiline_script(change: &PlannedChange) -> Option<&str> {
     Some(change.name.as_str())
         .filter(|name| change.action == Action::Run && name.trim_end().contains('\n'))
 }
 
 /// Formats a package with its version.
-pub(crate) fn package(change: &PlannedChange) -> String {
+pub(crate) fn format_package(change: &PlannedChange) -> String {
     let Some(PlannedField { before, after, .. }) = change.fields.first() else {
         return change.name.clone();
     };
@@ -400,15 +418,15 @@ pub(crate) fn package(change: &PlannedChange) -> String {
 
 /// Returns `with N it needs` (or `they need`) for the dependencies of a package entry, or `None` if
 /// there are none.
-pub(crate) fn needed(packages: usize, needed: usize) -> Option<String> {
+pub(crate) fn dependency_note(packages: usize, needed: usize) -> Option<String> {
     (needed > 0)
         .then(|| format!("with {needed} {}", if packages > 1 { "they need" } else { "it needs" }))
 }
 
 /// Formats a field as (before, after). The first is `Some` only for an update with a known old
 /// value; for a deletion, the second is the old value.
-pub(crate) fn values(action: Action, field: &PlannedField) -> (Option<String>, String) {
-    let told = |value: &Value| match value {
+pub(crate) fn format_values(action: Action, field: &PlannedField) -> (Option<String>, String) {
+    let format_value = |value: &Value| match value {
         Value::Null => "(none)".to_owned(),
         value if value.as_str() == Some("") => "(empty)".to_owned(),
         // Use playbook syntax rather than Python's.
@@ -416,17 +434,17 @@ pub(crate) fn values(action: Action, field: &PlannedField) -> (Option<String>, S
         value => value.to_string(),
     };
     match action {
-        Action::Delete => (None, told(&field.before)),
-        Action::Update if !is_open(&field.before) => {
-            (Some(told(&field.before)), told(&field.after))
+        Action::Delete => (None, format_value(&field.before)),
+        Action::Update if !is_unknown_value(&field.before) => {
+            (Some(format_value(&field.before)), format_value(&field.after))
         }
-        _ => (None, told(&field.after)),
+        _ => (None, format_value(&field.after)),
     }
 }
 
 /// Returns the unified diff of a multi-line string attribute, or of a long list or dictionary
 /// rendered as YAML under the attribute's name.
-pub(crate) fn diff(field: &PlannedField) -> Option<Cow<'_, str>> {
+pub(crate) fn field_diff(field: &PlannedField) -> Option<Cow<'_, str>> {
     if let Some(diff) = &field.diff {
         return Some(diff.into());
     }
@@ -440,7 +458,7 @@ pub(crate) fn diff(field: &PlannedField) -> Option<Cow<'_, str>> {
         }
         _ => None,
     };
-    let before = if is_open(&field.before) { &Value::Null } else { &field.before };
+    let before = if is_unknown_value(&field.before) { &Value::Null } else { &field.before };
     if !is_long(before) && !is_long(&field.after) {
         return None;
     }
@@ -453,8 +471,8 @@ pub(crate) fn diff(field: &PlannedField) -> Option<Cow<'_, str>> {
 /// Returns a field's diff, or a file's `content`, as `+` and `-` lines. Content that is added or
 /// removed entirely has no hunk header. Returns `None` if the field should be shown as plain
 /// values.
-pub(crate) fn text(field: &PlannedField) -> Option<String> {
-    if let Some(diff) = diff(field) {
+pub(crate) fn changed_lines(field: &PlannedField) -> Option<String> {
+    if let Some(diff) = field_diff(field) {
         let (head, lines) = diff.split_once('\n').unwrap_or(("", &diff));
         let is_whole =
             head.starts_with("@@ -0,0 ") || field.diff.is_none() && head.ends_with(" +0,0 @@");
@@ -466,20 +484,21 @@ pub(crate) fn text(field: &PlannedField) -> Option<String> {
         _ => None,
     };
     // Changes to lines of unknown content are described in words instead.
-    let is_told = field.partial == Some(Partial::Lines);
+    let is_partial = field.partial == Some(Partial::Lines);
     if field.name != "content"
-        || is_told
-        || is_open(&field.after)
+        || is_partial
+        || is_unknown_value(&field.after)
         || field.after.as_str() == Some(AS_DECLARED)
     {
         return None;
     }
-    let before = if is_open(&field.before) { String::new() } else { line('-', &field.before)? };
+    let before =
+        if is_unknown_value(&field.before) { String::new() } else { line('-', &field.before)? };
     Some(before + &line('+', &field.after)?).filter(|text| !text.is_empty())
 }
 
 /// Returns true if a value is unknown until apply.
-pub(crate) fn is_open(value: &Value) -> bool {
+pub(crate) fn is_unknown_value(value: &Value) -> bool {
     matches!(value, Value::Unknown(_)) || value.as_str() == Some(KNOWN_AFTER_APPLY)
 }
 

@@ -36,7 +36,7 @@ impl Attributes {
         let mut attributes = Attributes::default();
         for field in change.telling() {
             let name = legible::line(&field.name);
-            if let Some(text) = outline::text(field) {
+            if let Some(text) = outline::changed_lines(field) {
                 match if all { None } else { shorten_content_diff(field, change.action, &text) } {
                     None => attributes.texts.push_str(&text),
                     Some((place, lines)) => {
@@ -46,7 +46,7 @@ impl Attributes {
                 }
                 continue;
             }
-            let value = match outline::values(change.action, field) {
+            let value = match outline::format_values(change.action, field) {
                 (Some(before), after) => {
                     format!("{} -> {}", legible::line(&before), legible::line(&after))
                 }
@@ -78,14 +78,14 @@ impl Attributes {
 
 /// Appends a change to `lines`. It is merged into the last line if it concerns the same resource,
 /// or differs from it only by name.
-pub(super) fn add<'a>(
+pub(super) fn add_change<'a>(
     lines: &mut Vec<ResourceLine<'a>>,
     change: &'a PlannedChange,
     notes: Vec<String>,
     all: bool,
 ) {
     let attributes = Attributes::of(change, all);
-    let script = outline::script(change);
+    let script = outline::multiline_script(change);
     if let Some(last) = lines.last_mut()
         && (last.action, last.kind, &last.notes) == (change.action, change.kind.as_str(), &notes)
         && script.is_none()
@@ -123,7 +123,7 @@ fn shorten_content_diff(
     if field.name != "content" {
         return None;
     }
-    let hunks = hunks(text);
+    let hunks = split_into_hunks(text);
     let lines = || hunks.iter().flat_map(|(_, lines)| lines).copied();
     if let [(number, own)] = hunks.as_slice() {
         let place = number.map(|number| format!("line {number}"));
@@ -154,9 +154,9 @@ fn shorten_content_diff(
 
 /// Splits a unified diff into runs of changed lines, each with its first line number. Content that
 /// is added or removed entirely has no line numbers.
-fn hunks(text: &str) -> Vec<(Option<usize>, Vec<&str>)> {
+fn split_into_hunks(text: &str) -> Vec<(Option<usize>, Vec<&str>)> {
     let mut hunks: Vec<(Option<usize>, Vec<&str>)> = Vec::new();
-    let (mut number, mut is_within) = (None, false);
+    let (mut number, mut in_hunk) = (None, false);
     for line in text.split_terminator('\n') {
         if let Some((old, new)) = line.strip_prefix("@@ -").and_then(|range| range.split_once(" +"))
         {
@@ -166,18 +166,18 @@ fn hunks(text: &str) -> Vec<(Option<usize>, Vec<&str>)> {
             // If the content is removed entirely, there are no new line numbers, so use the old
             // ones.
             number = first(new).filter(|first| *first > 0).or_else(|| first(old));
-            is_within = false;
+            in_hunk = false;
         } else if line.starts_with(['+', '-']) {
-            match hunks.last_mut().filter(|_| is_within) {
+            match hunks.last_mut().filter(|_| in_hunk) {
                 Some((_, lines)) => lines.push(line),
                 None => hunks.push((number, vec![line])),
             }
-            is_within = true;
+            in_hunk = true;
             number = number.map(|number| number + usize::from(line.starts_with('+')));
         } else {
             // `\ No newline at end of file` does not count as a line.
             let is_line = !line.starts_with('\\');
-            is_within &= !is_line;
+            in_hunk &= !is_line;
             number = number.map(|number| number + usize::from(is_line));
         }
     }
@@ -189,7 +189,7 @@ mod tests {
     use super::*;
     use protocol::value::Value;
 
-    fn told(action: Action, text: &str) -> Option<(Option<String>, String)> {
+    fn shortened(action: Action, text: &str) -> Option<(Option<String>, String)> {
         let field = PlannedField {
             name: "content".into(),
             before: Value::Null,
@@ -220,13 +220,13 @@ mod tests {
             ("@@ -1 +0,0 @@\n-a\n", Some("removes line 1 \"a\""), ""),
         ] {
             assert_eq!(
-                told(Action::Update, text),
+                shortened(Action::Update, text),
                 Some((place.map(str::to_owned), lines.to_owned())),
                 "{text}"
             );
         }
         assert_eq!(
-            told(Action::Create, "+a\n"),
+            shortened(Action::Create, "+a\n"),
             Some((Some("content \"a\"".into()), String::new()))
         );
     }

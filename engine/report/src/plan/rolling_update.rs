@@ -1,6 +1,6 @@
 //! Describes rolling updates: the hosts in each wave, and the condition that stops the rollout.
 
-use super::markdown::ranges;
+use super::markdown::format_host_ranges;
 use plan::{Plan, PlannedPlay};
 use playbook::short_name;
 
@@ -27,7 +27,7 @@ impl Rollout {
 }
 
 /// Returns the plays of a plan that run in waves.
-pub(crate) fn of(plan: &Plan) -> Vec<Rollout> {
+pub(crate) fn find_rollouts(plan: &Plan) -> Vec<Rollout> {
     let mut found = Vec::new();
     let mut rest = plan.plays.as_slice();
     while let Some((first, more)) = rest.split_first() {
@@ -36,7 +36,7 @@ pub(crate) fn of(plan: &Plan) -> Vec<Rollout> {
             continue;
         };
         let count = wave.of.min(rest.len());
-        found.push(rollout(&rest[..count]));
+        found.push(describe_rollout(&rest[..count]));
         rest = &rest[count..];
     }
     found
@@ -44,10 +44,10 @@ pub(crate) fn of(plan: &Plan) -> Vec<Rollout> {
 
 /// Describes the waves of one play, given one `PlannedPlay` per wave: their hosts, the canary, the
 /// stop rule and the health checks.
-fn rollout(plays: &[PlannedPlay]) -> Rollout {
+fn describe_rollout(plays: &[PlannedPlay]) -> Rollout {
     let hosts = |play: &PlannedPlay| {
         let names: Vec<&str> = play.hosts.iter().map(String::as_str).collect();
-        match (ranges(&names), names.as_slice()) {
+        match (format_host_ranges(&names), names.as_slice()) {
             (all, [first, .., last]) if all.len() > MAX_HOST_LIST_LEN => {
                 format!("{first} … {last} ({} hosts)", names.len())
             }
@@ -68,10 +68,12 @@ fn rollout(plays: &[PlannedPlay]) -> Rollout {
             checks.push(&task.name);
         }
     }
-    let most = plays[0].wave.as_ref().and_then(|wave| wave.most_failed);
-    let lost = match most {
+    let max_failed_percent = plays[0].wave.as_ref().and_then(|wave| wave.most_failed);
+    let stop_condition = match max_failed_percent {
         Some(0.0) => "a host fails or cannot be reached".to_owned(),
-        Some(most) => format!("more than {most} % of the hosts fail or cannot be reached"),
+        Some(max_failed_percent) => {
+            format!("more than {max_failed_percent} % of the hosts fail or cannot be reached")
+        }
         None => "all hosts fail or cannot be reached".to_owned(),
     };
     let checks = if checks.is_empty() {
@@ -79,7 +81,7 @@ fn rollout(plays: &[PlannedPlay]) -> Rollout {
     } else {
         format!(" Checked by: {}.", checks.join(", "))
     };
-    let rule = format!("The run stops after a wave in which {lost}.{checks}");
+    let rule = format!("The run stops after a wave in which {stop_condition}.{checks}");
     Rollout { play: plays[0].name.clone(), waves, rule }
 }
 
@@ -103,12 +105,12 @@ mod tests {
             play(1, &["db"], None),
             play(2, &["other"], None),
         ];
-        let told: Vec<String> = of(&Plan { plays, ..Plan::default() })
+        let descriptions: Vec<String> = find_rollouts(&Plan { plays, ..Plan::default() })
             .iter()
             .map(|r| format!("{}: {} {}", r.play, r.waves.join("; "), r.rule))
             .collect();
         assert_eq!(
-            told,
+            descriptions,
             [
                 "Deploy: web1 (canary); web[2:4] The run stops after a wave in which more than 20 % of the hosts fail or cannot be reached.",
                 "Deploy: db; other The run stops after a wave in which all hosts fail or cannot be reached.",

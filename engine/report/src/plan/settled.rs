@@ -16,19 +16,20 @@ pub fn told(planned: &Plan, done: &Plan) -> Option<String> {
         plan.plays.iter().flat_map(|play| &play.tasks)
     }
     // By task path: whether every host was already in the declared state.
-    let mut so: HashMap<&str, bool> = HashMap::default();
+    let mut unchanged_by_path: HashMap<&str, bool> = HashMap::default();
     for task in tasks(done) {
-        let is_so =
+        let is_unchanged =
             task.hosts.values().all(|row| row.status == Status::Ok && row.changes.is_empty());
-        *so.entry(&task.path).or_insert(true) &= is_so;
+        *unchanged_by_path.entry(&task.path).or_insert(true) &= is_unchanged;
     }
-    let is_marked = |row: &Row| {
+    let is_tentative = |row: &Row| {
         row.changes.iter().any(|change| change.mark().is_some() || change.doubt().is_some())
     };
-    let settled = tasks(planned)
-        .filter(|task| so.get(&*task.path) == Some(&true) && task.hosts.values().any(is_marked));
+    let unnecessary = tasks(planned).filter(|task| {
+        unchanged_by_path.get(&*task.path) == Some(&true) && task.hosts.values().any(is_tentative)
+    });
     let names: IndexSet<String> =
-        settled.map(|task| legible::line(&task.name).to_string()).collect();
+        unnecessary.map(|task| legible::line(&task.name).to_string()).collect();
     let more = names.len().saturating_sub(MAX_LISTED_TASKS);
     let more = if more > 0 { format!(" and {more} more") } else { String::new() };
     let named: Vec<&str> = names.iter().take(MAX_LISTED_TASKS).map(String::as_str).collect();

@@ -1,12 +1,12 @@
 //! Renders a plan as text. Hosts with the same changes are grouped, and each change appears under
 //! its role, followed by its task.
 
-use super::outline::{Entry, Group, Outline, Source, TaskSummary};
+use super::outline::{Entry, Group, Outline, TaskLabel, TaskSummary};
 use super::resource::{self, ResourceLine};
 use super::rolling_update::Rollout;
 use super::wrapping::WrappedLine;
 use super::{outline, rolling_update};
-use crate::alike::OWN_NAME;
+use crate::alike::HOSTNAME_PLACEHOLDER;
 use plan::{Plan, PlannedChange, PlannedTask, Row};
 use protocol::change::Action;
 use std::fmt::Write;
@@ -52,7 +52,7 @@ pub fn styled(plan: &Plan, style: Style) -> String {
     let paint = style.paint;
     let outline = Outline::of(plan);
     let mut out = render_changes(&outline, style);
-    for rollout in rolling_update::of(plan) {
+    for rollout in rolling_update::find_rollouts(plan) {
         let _ = writeln!(out, "{}", paint.bold(&legible::line(&rollout.title())));
         let Rollout { waves, rule, .. } = rollout;
         for (number, hosts) in waves.iter().enumerate() {
@@ -64,11 +64,11 @@ pub fn styled(plan: &Plan, style: Style) -> String {
     if let Some(left) = super::leftovers::told(&plan.left) {
         let _ = writeln!(out, "{}", legible::line(&left));
     }
-    if let Some((certain, deciding)) =
-        outline.certainty.told(|task| format!("`{}` ({})", task.name, task.place))
+    if let Some((certain, causes)) =
+        outline.certainty.summarize(|task| format!("`{}` ({})", task.name, task.place))
     {
         let _ = writeln!(out, "{certain}");
-        for line in deciding {
+        for line in causes {
             let mut flow = WrappedLine::new(2, "", str::to_owned, 4, style.width);
             flow.add_sentence("", &legible::line(&line), str::to_owned);
             out.push_str(&flow.end());
@@ -85,52 +85,58 @@ pub fn changes(plan: &Plan, paint: Paint) -> String {
 /// Renders changes host by host like `changes`, but with unshortened task locations, since what
 /// hosts report may come from several projects.
 pub fn found(plan: &Plan, paint: Paint) -> String {
-    render_changes(&Outline::of_several(plan), Style::of(paint))
+    render_changes(&Outline::for_several_projects(plan), Style::of(paint))
 }
 
 /// Renders the changes in sections of hosts that share them, followed by footnotes and the hosts
 /// without changes.
 fn render_changes(outline: &Outline<'_>, style: Style) -> String {
-    let all = outline.sections(|told, task, row| render_task(outline, told, task, row, style));
+    let all = outline
+        .sections(|task_summary, task, row| render_task(outline, task_summary, task, row, style));
     let mut out = String::new();
     for section in &all.sections {
         let _ = writeln!(out, "{}", style.paint.bold(&names(&section.hosts)));
-        for (at, (group, told)) in outline::grouped(all.entries_in(section)).into_iter().enumerate()
+        for (at, (group, summaries)) in
+            outline::group_by_heading(all.entries_in(section)).into_iter().enumerate()
         {
             if at > 0 {
                 out.push('\n');
             }
-            write_group(&mut out, group, &told, style);
+            write_group(&mut out, group, &summaries, style);
         }
         out.push('\n');
     }
-    let own_names =
-        out.contains(OWN_NAME).then(|| format!("{OWN_NAME} stands for the name of each host"));
-    for note in own_names.iter().cloned().chain(outline.notes()) {
+    let placeholder_note = out
+        .contains(HOSTNAME_PLACEHOLDER)
+        .then(|| format!("{HOSTNAME_PLACEHOLDER} stands for the name of each host"));
+    for note in placeholder_note.iter().cloned().chain(outline.footnotes()) {
         let _ = writeln!(out, "{}", style.paint.dim(&legible::line(&note)));
     }
-    if own_names.is_some() || outline.notes().next().is_some() {
+    if placeholder_note.is_some() || outline.footnotes().next().is_some() {
         out.push('\n');
     }
-    if !all.silent.is_empty() {
-        let _ =
-            writeln!(out, "{}\n", style.paint.dim(&format!("no changes: {}", names(&all.silent))));
+    if !all.unchanged_hosts.is_empty() {
+        let _ = writeln!(
+            out,
+            "{}\n",
+            style.paint.dim(&format!("no changes: {}", names(&all.unchanged_hosts)))
+        );
     }
     out
 }
 
 /// Appends a group of tasks (of a role, undeclared, or unknown for one reason) under its heading.
-fn write_group(out: &mut String, group: Group<'_>, told: &[&TaskSummary<'_>], style: Style) {
+fn write_group(out: &mut String, group: Group<'_>, summaries: &[&TaskSummary<'_>], style: Style) {
     let paint = style.paint;
     let heading = match group {
         Group::Play => "",
         Group::Role(role) => &format!("role {}", legible::line(role)),
         Group::Undeclared => "no longer declared:",
-        Group::Open(..) => "known after apply",
+        Group::KnownAfterApply(..) => "known after apply",
     };
     let mut line =
         WrappedLine::new(2, heading, |text| paint.bold(text), 2 + DETAIL_INDENT, style.width);
-    if let Group::Open(why, by) = group {
+    if let Group::KnownAfterApply(why, by) = group {
         if !why.is_empty() {
             line.add_sentence(" ", &format!("({})", legible::line(why)), |text| paint.bold(text));
         }
@@ -141,25 +147,25 @@ fn write_group(out: &mut String, group: Group<'_>, told: &[&TaskSummary<'_>], st
     if !heading.is_empty() {
         out.push_str(&line.end());
     }
-    for one in told {
-        out.push_str(&one.said);
+    for one in summaries {
+        out.push_str(&one.rendered);
     }
 }
 
 /// Formats the trailing comment `# <task> (<file:line>)`.
-fn task_comment(task: Source<'_>) -> String {
+fn task_comment(task: TaskLabel<'_>) -> String {
     format!("# {} ({})", legible::line(task.name), legible::line(task.place))
 }
 
 /// Returns the indentation of a group's changes, which is larger under a heading.
-fn margin(group: Group<'_>) -> usize {
+fn group_margin(group: Group<'_>) -> usize {
     if matches!(group, Group::Play) { 2 } else { 4 }
 }
 
 /// Formats host names for display: a short list in full, and a long one as inventory ranges.
 pub fn names(hosts: &[&str]) -> String {
     let names = if hosts.len() > MAX_HOSTS_WITHOUT_RANGES {
-        super::markdown::ranges(hosts)
+        super::markdown::format_host_ranges(hosts)
     } else {
         hosts.join(", ")
     };
@@ -211,41 +217,49 @@ struct Writer<'a> {
     margin: usize,
     style: Style,
     /// The task comment, until it has been appended to the first change.
-    from: Option<String>,
+    pending_comment: Option<String>,
 }
 
 /// Renders a task's failure and changes on one host as indented lines.
 fn render_task<'a>(
     outline: &'a Outline<'a>,
-    told: &TaskSummary<'_>,
+    task_summary: &TaskSummary<'_>,
     task: &PlannedTask,
     row: &'a Row,
     style: Style,
 ) -> String {
-    let from = Some(task_comment(told.task));
-    let mut writer =
-        Writer { outline, out: String::new(), row, margin: margin(told.group), style, from };
+    let pending_comment = Some(task_comment(task_summary.task));
+    let mut writer = Writer {
+        outline,
+        out: String::new(),
+        row,
+        margin: group_margin(task_summary.group),
+        style,
+        pending_comment,
+    };
     // For an ignored or rescued failure, the changes made before it follow below.
     if row.failed || row.is_forgiven() && row.reason.is_some() {
-        writer.failure(&task.module);
+        writer.write_failure(&task.module);
     }
     if row.failed {
         return writer.out;
     }
     if row.is_unknown() && row.changes.is_empty() {
-        let about = outline::split(row.reason.as_deref().unwrap_or_default()).0;
-        let line = writer.begin(Action::Run, &format!("{} {}", task.module, about));
-        writer.end(line);
+        let about = outline::split_reason(row.reason.as_deref().unwrap_or_default()).0;
+        let line = writer.begin_line(Action::Run, &format!("{} {}", task.module, about));
+        writer.end_line(line);
     }
     let mut lines = Vec::new();
-    for entry in outline::entries(&row.changes, style.all) {
+    for entry in outline::display_entries(&row.changes, style.all) {
         if let Entry::Change(change) = entry {
-            resource::add(&mut lines, change, writer.notes(change), style.all);
+            resource::add_change(&mut lines, change, writer.notes(change), style.all);
             continue;
         }
-        lines.drain(..).for_each(|line| writer.resource(line));
+        lines.drain(..).for_each(|line| writer.write_resource(line));
         match entry {
-            Entry::Packages(action, packages, needed) => writer.packages(action, &packages, needed),
+            Entry::Packages(action, packages, needed) => {
+                writer.write_packages(action, &packages, needed)
+            }
             Entry::More(rest) => {
                 let margin = writer.margin + DETAIL_INDENT;
                 let _ = writeln!(
@@ -258,14 +272,14 @@ fn render_task<'a>(
             Entry::Change(_) => {}
         }
     }
-    lines.into_iter().for_each(|line| writer.resource(line));
+    lines.into_iter().for_each(|line| writer.write_resource(line));
     writer.out
 }
 
 impl Writer<'_> {
     /// Writes the `x <module>` line and the failure's reason: red, or yellow if the playbook
     /// continues.
-    fn failure(&mut self, module: &str) {
+    fn write_failure(&mut self, module: &str) {
         let (colour, paint) =
             (if self.row.failed { Paint::red } else { Paint::yellow }, self.style.paint);
         let mut line = WrappedLine::new(
@@ -276,7 +290,7 @@ impl Writer<'_> {
             self.style.width,
         );
         line.add(" ", &legible::line(module));
-        self.end(line);
+        self.end_line(line);
         let below = self.margin + DETAIL_INDENT;
         for text in legible::lines(self.row.reason.as_deref().unwrap_or_default()).lines() {
             let _ = writeln!(self.out, "{:below$}{}", "", colour(paint, text));
@@ -285,7 +299,7 @@ impl Writer<'_> {
 
     /// Starts a line with the action's coloured sign (`+`, `~`, `-`, `!`, or `?` if unknown) and
     /// `what`.
-    fn begin(&self, action: Action, what: &str) -> WrappedLine {
+    fn begin_line(&self, action: Action, what: &str) -> WrappedLine {
         let paint = self.style.paint;
         let (sign, colour): (_, fn(Paint, &str) -> String) = match action {
             _ if self.row.is_unknown() => ("?", Paint::cyan),
@@ -306,23 +320,26 @@ impl Writer<'_> {
     }
 
     /// Writes a finished line, with the task's comment appended if it is the task's first.
-    fn end(&mut self, mut line: WrappedLine) {
-        if let Some(from) = self.from.take() {
-            line.add_sentence("  ", &from, |text| self.style.paint.dim(text));
+    fn end_line(&mut self, mut line: WrappedLine) {
+        if let Some(pending_comment) = self.pending_comment.take() {
+            line.add_sentence("  ", &pending_comment, |text| self.style.paint.dim(text));
         }
         self.out.push_str(&line.end());
     }
 
     /// Writes the packages that are installed or changed together.
-    fn packages(&mut self, action: Action, packages: &[&PlannedChange], needed: usize) {
-        let mut line = self.begin(action, "package");
+    fn write_packages(&mut self, action: Action, packages: &[&PlannedChange], needed: usize) {
+        let mut line = self.begin_line(action, "package");
         for (at, package) in packages.iter().enumerate() {
-            line.add(if at == 0 { " " } else { ", " }, &legible::line(&outline::package(package)));
+            line.add(
+                if at == 0 { " " } else { ", " },
+                &legible::line(&outline::format_package(package)),
+            );
         }
-        if let Some(needed) = outline::needed(packages.len(), needed) {
+        if let Some(needed) = outline::dependency_note(packages.len(), needed) {
             line.add(", ", &needed);
         }
-        self.end(line);
+        self.end_line(line);
     }
 
     /// Returns the remarks that follow a change's name: `(will run)`, a doubt, and a footnote mark.
@@ -330,37 +347,38 @@ impl Writer<'_> {
         let runs = change.action == Action::Run
             && matches!(change.kind.as_str(), "command" | "module")
             && !self.row.is_unknown();
-        let doubt = change.doubt().map(|doubt| format!("({doubt})"));
+        let caveat = change.doubt().map(|caveat| format!("({caveat})"));
         runs.then(|| "(will run)".to_owned())
             .into_iter()
-            .chain(doubt)
-            .chain(self.outline.note(change))
+            .chain(caveat)
+            .chain(self.outline.footnote_mark(change))
             .collect()
     }
 
     /// Writes a resource's line with names, notes and short attributes, and below it its script,
     /// long attributes and diff.
-    fn resource(&mut self, told: ResourceLine<'_>) {
-        let (first, others) = told.names.split_first().unwrap_or((&"", &[]));
-        let mut line = self.begin(told.action, &format!("{} {first}", told.kind));
+    fn write_resource(&mut self, resource_line: ResourceLine<'_>) {
+        let (first, others) = resource_line.names.split_first().unwrap_or((&"", &[]));
+        let mut line =
+            self.begin_line(resource_line.action, &format!("{} {first}", resource_line.kind));
         for name in others {
             line.add(", ", &legible::line(name.trim_end()));
         }
-        for note in &told.notes {
+        for note in &resource_line.notes {
             line.add(if note.starts_with('[') { " " } else { "  " }, note);
         }
-        for (at, attribute) in told.attributes.short.iter().enumerate() {
+        for (at, attribute) in resource_line.attributes.short.iter().enumerate() {
             line.add(if at == 0 { "  " } else { ", " }, attribute);
         }
-        self.end(line);
+        self.end_line(line);
         let below = self.margin + DETAIL_INDENT;
-        for text in legible::lines(told.script.unwrap_or_default())
+        for text in legible::lines(resource_line.script.unwrap_or_default())
             .split_terminator('\n')
-            .chain(told.attributes.long.iter().map(String::as_str))
+            .chain(resource_line.attributes.long.iter().map(String::as_str))
         {
             let _ = writeln!(self.out, "{:below$}{text}", "");
         }
-        self.out.push_str(&painted_diff(&told.attributes.texts, self.style.paint, below));
+        self.out.push_str(&painted_diff(&resource_line.attributes.texts, self.style.paint, below));
     }
 }
 

@@ -11,7 +11,7 @@ const HEADING: &str = "Also runs, without reporting a change (`changed_when`)";
 
 /// Returns the sign, the action, and its task and hosts. The hosts are left out if they are all
 /// `host_count` hosts of the plan.
-fn parts(entry: &Unreported, host_count: usize) -> (&'static str, String, String) {
+fn describe_entry(entry: &Unreported, host_count: usize) -> (&'static str, String, String) {
     let action = &entry.action;
     let hosts: Vec<&str> = entry.hosts.iter().map(String::as_str).collect();
     let hosts =
@@ -32,7 +32,7 @@ pub fn text(all: &[Unreported], host_count: usize, paint: Paint) -> String {
         format!("\n{}\n", paint.bold(&format!("{HEADING}:")))
     };
     for entry in all {
-        let (sign, action, task) = parts(entry, host_count);
+        let (sign, action, task) = describe_entry(entry, host_count);
         let action = legible::lines(action.trim_end());
         let mut lines = action.lines();
         let comment = paint.dim(&format!("# {}", legible::line(&task)));
@@ -51,7 +51,7 @@ pub fn markdown(all: &[Unreported], host_count: usize, max_bytes: usize) -> Stri
     }
     let mut list = String::new();
     for (listed, entry) in all.iter().enumerate() {
-        let (sign, action, task) = parts(entry, host_count);
+        let (sign, action, task) = describe_entry(entry, host_count);
         let line =
             format!("- {}: {}\n", code(&format!("{sign} {}", action.trim_end())), words(&task));
         if list.len() + line.len() > max_bytes {

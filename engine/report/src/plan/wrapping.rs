@@ -5,49 +5,51 @@ pub(crate) struct WrappedLine {
     text: String,
     column: usize,
     /// The indentation of continuation lines.
-    inside: usize,
+    continuation_indent: usize,
     width: usize,
 }
 
 impl WrappedLine {
     /// Starts a line with `words`, coloured by `paint` and indented by `margin`. It wraps at
-    /// `width`, and continuation lines are indented by `inside`.
+    /// `width`, and continuation lines are indented by `continuation_indent`.
     pub(crate) fn new(
         margin: usize,
         words: &str,
         paint: impl Fn(&str) -> String,
-        inside: usize,
+        continuation_indent: usize,
         width: usize,
     ) -> WrappedLine {
         WrappedLine {
             text: format!("{:margin$}{}", "", paint(words)),
             column: margin + words.chars().count(),
-            inside,
+            continuation_indent,
             width,
         }
     }
 
-    /// Appends the separator `between` and `words`, which are never split. If they do not fit, the
+    /// Appends `separator` and `words`, which are never split. If they do not fit, the
     /// line wraps after the separator.
-    pub(crate) fn add(&mut self, between: &str, words: &str) {
-        self.add_painted(between, words, str::to_owned);
+    pub(crate) fn add(&mut self, separator: &str, words: &str) {
+        self.add_painted(separator, words, str::to_owned);
     }
 
     /// Appends a separator and unbreakable words like `add`, with the words coloured by `paint`.
     pub(crate) fn add_painted(
         &mut self,
-        between: &str,
+        separator: &str,
         words: &str,
         paint: impl Fn(&str) -> String,
     ) {
         let length = words.chars().count();
         // Leave room for a trailing comma.
-        if self.column + between.len() + length >= self.width && self.column > self.inside {
-            self.text.push_str(between.trim_end());
+        if self.column + separator.len() + length >= self.width
+            && self.column > self.continuation_indent
+        {
+            self.text.push_str(separator.trim_end());
             self.wrap();
         } else {
-            self.text.push_str(between);
-            self.column += between.len();
+            self.text.push_str(separator);
+            self.column += separator.len();
         }
         self.text.push_str(&paint(words));
         self.column += length;
@@ -56,28 +58,28 @@ impl WrappedLine {
     /// Starts an indented continuation line.
     fn wrap(&mut self) {
         self.text.push('\n');
-        self.text.extend(std::iter::repeat_n(' ', self.inside));
-        self.column = self.inside;
+        self.text.extend(std::iter::repeat_n(' ', self.continuation_indent));
+        self.column = self.continuation_indent;
     }
 
     /// Appends a sentence, breaking it only if it does not fit on a line of its own.
     pub(crate) fn add_sentence(
         &mut self,
-        between: &str,
+        separator: &str,
         sentence: &str,
         paint: impl Fn(&str) -> String,
     ) {
-        if self.inside + sentence.chars().count() < self.width {
-            return self.add_painted(between, sentence, paint);
+        if self.continuation_indent + sentence.chars().count() < self.width {
+            return self.add_painted(separator, sentence, paint);
         }
-        let mut between = between;
-        if self.column > self.inside {
+        let mut separator = separator;
+        if self.column > self.continuation_indent {
             self.wrap();
-            between = "";
+            separator = "";
         }
         for word in sentence.split(' ') {
-            self.add_painted(between, word, &paint);
-            between = " ";
+            self.add_painted(separator, word, &paint);
+            separator = " ";
         }
     }
 

@@ -1,7 +1,7 @@
 //! Suggests playbook changes that would save time, such as passing a list to a module instead of
 //! calling it repeatedly.
 
-use super::{MAX_ROWS, Profile, Span, by_host, seconds};
+use super::{MAX_ROWS, Profile, Span, format_seconds, group_by_host};
 use indexmap::IndexMap;
 use std::fmt::Write;
 use std::time::Duration;
@@ -24,7 +24,7 @@ const BATCHED_MODULES: [&str; 8] =
 #[derive(Debug, PartialEq)]
 pub(super) struct Advice {
     /// The maximum saving on any one host.
-    saves: Duration,
+    max_saving: Duration,
     what: String,
 }
 
@@ -32,20 +32,20 @@ impl Profile {
     /// Returns the possible savings, largest first.
     pub(super) fn advice(&self) -> Vec<Advice> {
         let mut all: IndexMap<String, Advice> = IndexMap::new();
-        let mut add = |key: String, saves: Duration, what: String| {
-            let known = all.get(&key).map_or(Duration::ZERO, |advice| advice.saves);
-            if saves >= MIN_SAVING && saves > known {
-                all.insert(key, Advice { saves, what });
+        let mut add = |key: String, max_saving: Duration, what: String| {
+            let known = all.get(&key).map_or(Duration::ZERO, |advice| advice.max_saving);
+            if max_saving >= MIN_SAVING && max_saving > known {
+                all.insert(key, Advice { max_saving, what });
             }
         };
-        for spans in by_host(&self.tasks).values() {
+        for spans in group_by_host(&self.tasks).values() {
             let spans: Vec<&Span> = spans.iter().copied().filter(|span| !span.is_skipped).collect();
             for module in LIST_MODULES.into_iter().chain(BATCHED_MODULES) {
                 let own: Vec<&Span> =
                     spans.iter().copied().filter(|span| span.module() == module).collect();
-                let joins = BATCHED_MODULES.contains(&module);
+                let is_batched = BATCHED_MODULES.contains(&module);
                 let calls: usize =
-                    own.iter().map(|span| if joins { 1 } else { span.items.max(1) }).sum();
+                    own.iter().map(|span| if is_batched { 1 } else { span.items.max(1) }).sum();
                 if calls >= MIN_REPEATED_CALLS {
                     let place = own
                         .iter()
@@ -53,11 +53,14 @@ impl Profile {
                         .and_then(|span| span.place.as_deref())
                         .unwrap_or_default();
                     let what = format!(
-                        "`{module}` runs {calls} times, as in {place}: its `name` takes a list, which is done at once"
+                        "`{module}` runs {calls} times, as in {place}: pass a list as its `name` to make a single call"
                     );
-                    let saves =
-                        if joins { all_but_longest(&own) } else { all_but_one(&own, calls) };
-                    add(module.to_owned(), saves, what);
+                    let max_saving = if is_batched {
+                        total_without_longest(&own)
+                    } else {
+                        total_without_one_call(&own, calls)
+                    };
+                    add(module.to_owned(), max_saving, what);
                 }
             }
             let facts: Vec<&Span> = spans
@@ -67,10 +70,10 @@ impl Profile {
                 .collect();
             if let [_, again @ ..] = &facts[..] {
                 let what = format!(
-                    "facts are gathered {} times: `gathering = smart` gathers them once, `gather_facts: false` never",
+                    "facts are gathered {} times: `gathering = smart` gathers them once, and `gather_facts: false` skips them",
                     facts.len()
                 );
-                add("facts".to_owned(), again.iter().map(|span| span.length()).sum(), what);
+                add("facts".to_owned(), again.iter().map(|span| span.duration()).sum(), what);
             }
             for span in spans.iter().filter(|span| {
                 span.items >= MIN_REPEATED_CALLS
@@ -80,17 +83,17 @@ impl Profile {
                 let (module, items, place) =
                     (span.module(), span.items, span.place.as_deref().unwrap_or_default());
                 let what = format!(
-                    "{place} runs `{module}` for each of {items} items: a module that takes a list, or one script, does it at once"
+                    "{place} runs `{module}` for each of {items} items: use one script, or a module that accepts a list"
                 );
-                add(place.to_owned(), all_but_one(&[span], items), what);
+                add(place.to_owned(), total_without_one_call(&[span], items), what);
             }
         }
         let mut all: Vec<Advice> = all.into_values().collect();
-        all.sort_by_key(|advice| std::cmp::Reverse(advice.saves));
+        all.sort_by_key(|advice| std::cmp::Reverse(advice.max_saving));
         all
     }
 
-    pub(super) fn advice_text(&self, out: &mut String, paint: Paint) {
+    pub(super) fn write_advice(&self, out: &mut String, paint: Paint) {
         let all = self.advice();
         if !all.is_empty() {
             let _ = writeln!(
@@ -99,24 +102,24 @@ impl Profile {
                 paint.dim("  at most  could be saved by changing the playbook")
             );
         }
-        for Advice { saves, what } in all.iter().take(MAX_ROWS) {
-            let _ = writeln!(out, "  {:>7}  {}", seconds(*saves), line(what));
+        for Advice { max_saving, what } in all.iter().take(MAX_ROWS) {
+            let _ = writeln!(out, "  {:>7}  {}", format_seconds(*max_saving), line(what));
         }
     }
 }
 
 /// Returns the total time of the spans minus the longest, which may have done the others' work in
 /// one batch.
-fn all_but_longest(spans: &[&Span]) -> Duration {
-    let lengths = || spans.iter().map(|span| span.length());
+fn total_without_longest(spans: &[&Span]) -> Duration {
+    let lengths = || spans.iter().map(|span| span.duration());
     lengths().sum::<Duration>().saturating_sub(lengths().max().unwrap_or_default())
 }
 
 /// Returns the total time of the spans minus one average call: the saving if `calls` calls became
 /// one.
-fn all_but_one(spans: &[&Span], calls: usize) -> Duration {
-    let whole: Duration = spans.iter().map(|span| span.length()).sum();
-    whole.mul_f64((calls.saturating_sub(1)) as f64 / calls.max(1) as f64)
+fn total_without_one_call(spans: &[&Span], calls: usize) -> Duration {
+    let total: Duration = spans.iter().map(|span| span.duration()).sum();
+    total.mul_f64((calls.saturating_sub(1)) as f64 / calls.max(1) as f64)
 }
 
 #[cfg(test)]
@@ -139,15 +142,15 @@ mod tests {
 
     fn advice_for(tasks: Vec<Span>) -> Vec<String> {
         let profile = Profile {
-            whole: Duration::ZERO,
-            reading: Duration::ZERO,
+            total: Duration::ZERO,
+            load_time: Duration::ZERO,
             tasks,
             connections: Vec::new(),
         };
         profile
             .advice()
             .iter()
-            .map(|advice| format!("{} {}", seconds(advice.saves), advice.what))
+            .map(|advice| format!("{} {}", format_seconds(advice.max_saving), advice.what))
             .collect()
     }
 
@@ -161,14 +164,18 @@ mod tests {
         let mut tasks = [slow("a", 200), slow("b", 1000)].concat();
         tasks.push(span("a", "shell", 10, 0, 1000));
         tasks.extend([span("a", "gather_facts", 0, 0, 1000), span("a", "setup", 0, 1000, 2500)]);
-        let said = advice_for(tasks);
-        assert_eq!(said.len(), 3, "{said:#?}");
-        assert!(said[0].starts_with("4.00s `apt` runs 5 times"), "{}", said[0]);
-        assert!(said[1].starts_with("1.50s facts are gathered 2 times"), "{}", said[1]);
+        let advice_lines = advice_for(tasks);
+        assert_eq!(advice_lines.len(), 3, "{advice_lines:#?}");
+        assert!(advice_lines[0].starts_with("4.00s `apt` runs 5 times"), "{}", advice_lines[0]);
         assert!(
-            said[2].starts_with("0.900s site.yaml:0 runs `shell` for each of 10 items"),
+            advice_lines[1].starts_with("1.50s facts are gathered 2 times"),
             "{}",
-            said[2]
+            advice_lines[1]
+        );
+        assert!(
+            advice_lines[2].starts_with("0.900s site.yaml:0 runs `shell` for each of 10 items"),
+            "{}",
+            advice_lines[2]
         );
     }
 

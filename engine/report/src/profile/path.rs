@@ -1,6 +1,6 @@
 //! The critical path: the chain of steps that determined a run's duration.
 
-use super::{Profile, Span, by_host};
+use super::{Profile, Span, group_by_host};
 use std::borrow::Cow;
 use std::time::Duration;
 
@@ -11,13 +11,13 @@ impl Profile {
         let mut by_end: Vec<&Span> =
             self.tasks.iter().chain(self.standalone_connections()).collect();
         by_end.sort_by_key(|span| span.ended);
-        let connections = by_host(&self.connections);
+        let connections = group_by_host(&self.connections);
         let mut path = Vec::new();
         let mut until = Duration::MAX;
         while let Some(at) = by_end.iter().rposition(|span| span.ended <= until) {
             let span = by_end[at];
             by_end.truncate(at);
-            push(&mut path, span, connections.get(&*span.host).map_or(&[], Vec::as_slice));
+            push_span(&mut path, span, connections.get(&*span.host).map_or(&[], Vec::as_slice));
             until = span.began;
         }
         path.reverse();
@@ -27,7 +27,7 @@ impl Profile {
 
 /// Appends a span to the critical path, which is built backwards. A task that overlaps connections
 /// is split into the part after them and those connections.
-fn push<'a>(path: &mut Vec<Cow<'a, Span>>, span: &'a Span, connections: &[&'a Span]) {
+fn push_span<'a>(path: &mut Vec<Cow<'a, Span>>, span: &'a Span, connections: &[&'a Span]) {
     let mut own: Vec<&Span> = connections
         .iter()
         .copied()

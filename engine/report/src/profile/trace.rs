@@ -19,19 +19,19 @@ impl Profile {
         let name = |thread: usize, name: &str| json!({"ph": "M", "name": "thread_name", "pid": 1, "tid": thread, "args": {"name": name}});
         let mut events = vec![name(0, "engine")];
         events.extend(hosts.iter().map(|host| name(thread(host), host)));
-        events.push(json!({"ph": "X", "name": "read", "cat": "engine", "pid": 1, "tid": 0, "ts": 0, "dur": micros(self.reading)}));
-        events.extend(self.tasks.iter().map(|span| event(span, "task", thread(&span.host))));
+        events.push(json!({"ph": "X", "name": "read", "cat": "engine", "pid": 1, "tid": 0, "ts": 0, "dur": micros(self.load_time)}));
+        events.extend(self.tasks.iter().map(|span| trace_event(span, "task", thread(&span.host))));
         events.extend(
-            self.connections.iter().map(|span| event(span, "connection", thread(&span.host))),
+            self.connections.iter().map(|span| trace_event(span, "connection", thread(&span.host))),
         );
         json!({"traceEvents": events, "displayTimeUnit": "ms"}).to_string()
     }
 }
 
-fn event(span: &Span, category: &str, thread: usize) -> Value {
+fn trace_event(span: &Span, category: &str, thread: usize) -> Value {
     let mut event = json!({
         "ph": "X", "name": span.what, "cat": category, "pid": 1, "tid": thread,
-        "ts": micros(span.began), "dur": micros(span.length()),
+        "ts": micros(span.began), "dur": micros(span.duration()),
     });
     if let Some(place) = &span.place {
         event["args"] = json!({"place": place});

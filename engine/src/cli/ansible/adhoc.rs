@@ -1,7 +1,7 @@
 //! Ad hoc commands (`engine run` and `ansible`): runs one task on the hosts that match a pattern.
 
-use super::OPTIONS;
-use crate::cli::exit::Done;
+use super::EXIT_OPTIONS_ERROR;
+use crate::cli::exit::CommandResult;
 use crate::cli::setup::config::Config;
 use crate::cli::setup::options::{ConnectionOptions, InventoryOptions, PlaybookOptions};
 use crate::cli::setup::session::{Session, runtime};
@@ -19,7 +19,7 @@ use terminal::output::{print, tell};
 
 /// Options shared by the commands that run ad hoc tasks.
 #[derive(Debug, Clone, clap::Args)]
-pub(super) struct Where {
+pub(super) struct AdHocOptions {
     #[command(flatten)]
     pub(super) hosts: InventoryOptions,
     #[command(flatten)]
@@ -61,7 +61,7 @@ pub(super) struct Where {
 #[derive(Debug, clap::Args)]
 pub(crate) struct RunTask {
     #[command(flatten)]
-    at: Where,
+    at: AdHocOptions,
     /// Run this module instead of a command
     #[arg(short = 'm', long, value_name = "MODULE")]
     module: Option<String>,
@@ -84,7 +84,7 @@ pub(crate) struct RunTask {
 #[command(name = "ansible", version = super::VERSION, max_term_width = 100)]
 pub(crate) struct AdHoc {
     #[command(flatten)]
-    at: Where,
+    at: AdHocOptions,
     /// Module to run [default: the `module_name` setting, or `command`]
     #[arg(short = 'm', long = "module-name", value_name = "MODULE")]
     module: Option<String>,
@@ -115,9 +115,9 @@ pub(crate) struct AdHoc {
     flush_cache: bool,
 }
 
-impl Where {
+impl AdHocOptions {
     /// Opens a session whose only playbook is a single play containing this task.
-    fn session(
+    fn open_session(
         &self,
         name: &str,
         folder: Option<&std::path::Path>,
@@ -130,16 +130,18 @@ impl Where {
         let play = json!([{ "name": name, "hosts": self.pattern, "gather_facts": false, "tasks": [task] }]);
         let playbook =
             PlaybookOptions { extra_vars: self.extra_vars.clone(), ..PlaybookOptions::default() };
-        let text =
-            (crate::cli::setup::session::base_folder(folder).join("adhoc"), play.to_string());
+        let text = (
+            crate::cli::setup::session::playbook_directory(folder).join("adhoc"),
+            play.to_string(),
+        );
         let hosts =
             InventoryOptions { lenient: lenient || self.hosts.lenient, ..self.hosts.clone() };
-        Session::of_text(&hosts, &playbook, &self.connection, self.diff, text)
+        Session::for_inline_playbook(&hosts, &playbook, &self.connection, self.diff, text)
     }
 
     /// Runs the task and returns the finished run. With `--list-hosts`, prints the hosts instead
     /// and returns `None`.
-    fn perform(
+    fn execute(
         &self,
         session: &Session,
         one_line: bool,
@@ -153,28 +155,28 @@ impl Where {
         }
         let run = session.run(!self.check, Arc::new(Observers(observers)))?;
         if self.list_hosts {
-            let hosts = session.selected(&self.pattern)?;
+            let hosts = session.selected_hosts(&self.pattern)?;
             let lines: String = hosts.iter().map(|h| format!("    {h}\n")).collect();
             print(&format!("  hosts ({}):\n{lines}", hosts.len()));
             return Ok(None);
         }
         runtime()?.block_on(async {
-            let done = run.playbooks(&session.playbooks).await;
+            let outcome = run.playbooks(&session.playbooks).await;
             run.remotes.close().await;
-            done
+            outcome
         })?;
         Ok(Some(run))
     }
 }
 
 impl RunTask {
-    pub(crate) fn run(&self) -> Done {
+    pub(crate) fn run(&self) -> CommandResult {
         let task = match (&self.module, self.words.as_slice()) {
             (module, []) if self.args.is_some() => {
                 json!({ module.as_deref().unwrap_or("command"): self.args })
             }
             (Some(module), []) => json!({ module: null }),
-            (Some(module), words) => json!({ module: arguments(module, words) }),
+            (Some(module), words) => json!({ module: parse_module_arguments(module, words) }),
             (None, []) if self.at.list_hosts => json!({ "ping": null }),
             (None, []) => {
                 let error =
@@ -186,19 +188,19 @@ impl RunTask {
             (None, [line]) => json!({ "shell": { "cmd": line } }),
             (None, words) => json!({ "command": { "argv": words, "expand_argument_vars": false } }),
         };
-        let mut session = self.at.session("engine run", None, task, false)?;
+        let mut session = self.at.open_session("engine run", None, task, false)?;
         session.disable_ledger();
         Ok(self
             .at
-            .perform(&session, false, None)?
-            .map_or(language::diagnostic::EXIT_DONE, |run| crate::cli::plan::code(&run)))
+            .execute(&session, false, None)?
+            .map_or(language::diagnostic::EXIT_DONE, |run| crate::cli::plan::run_exit_code(&run)))
     }
 }
 
 /// Converts command-line words to module arguments. Returns a dictionary if every word is
 /// `name=value` (values may contain spaces) and the module takes no free-form argument, and
 /// otherwise a single string.
-fn arguments(module: &str, words: &[String]) -> Json {
+fn parse_module_arguments(module: &str, words: &[String]) -> Json {
     let pair = |word: &String| {
         word.split_once('=').map(|(name, value)| (name.to_owned(), Json::from(value)))
     };
@@ -211,7 +213,12 @@ fn arguments(module: &str, words: &[String]) -> Json {
 
 impl AdHoc {
     /// Creates the command from a module and its arguments, as given by `-m` and `-a`.
-    pub(super) fn of(at: Where, module: &str, args: &str, playbook_dir: Option<PathBuf>) -> AdHoc {
+    pub(super) fn for_module(
+        at: AdHocOptions,
+        module: &str,
+        args: &str,
+        playbook_dir: Option<PathBuf>,
+    ) -> AdHoc {
         let module = Some(module.to_owned());
         AdHoc {
             at,
@@ -250,33 +257,33 @@ impl AdHoc {
             && !self.at.list_hosts
         {
             tell(&format!("[ERROR]: No argument passed to {module} module\n"));
-            return Ok(OPTIONS);
+            return Ok(EXIT_OPTIONS_ERROR);
         }
-        Ok(self.perform()?.map_or(0, |run| super::playbook::code(&run)))
+        Ok(self.execute()?.map_or(0, |run| super::playbook::ansible_exit_code(&run)))
     }
 
     /// Runs the task and returns the finished run. With `--list-hosts`, prints the hosts instead
     /// and returns `None`.
-    pub(super) fn perform(&self) -> Result<Option<Arc<Run>>, Vec<Diagnostic>> {
+    pub(super) fn execute(&self) -> Result<Option<Arc<Run>>, Vec<Diagnostic>> {
         let config = Config::read();
         let module = self.module(&config);
-        let mut session = self.at.session(
+        let mut session = self.at.open_session(
             "Ansible Ad-Hoc",
             self.playbook_dir.as_deref(),
-            self.task(&module, &self.args(&config)),
+            self.build_task(&module, &self.args(&config)),
             true,
         )?;
-        session.familiar(false);
+        session.use_ansible_behaviour(false);
         if self.flush_cache {
             session.flush_cache();
         }
         let setting = config.text("ANSIBLE_STDOUT_CALLBACK", "defaults", "stdout_callback");
-        self.at.perform(&session, setting.as_deref() == Some("oneline"), self.tree.as_deref())
+        self.at.execute(&session, setting.as_deref() == Some("oneline"), self.tree.as_deref())
     }
 
     /// Builds the playbook task as JSON from a module and its `-a` string, adding `async` and
     /// `poll` if `-B` is given.
-    fn task(&self, module: &str, args: &str) -> Json {
+    fn build_task(&self, module: &str, args: &str) -> Json {
         let args: Json = match serde_json::from_str(args) {
             Ok(map @ Json::Object(_)) => map,
             _ => Json::from(args),

@@ -22,7 +22,7 @@ const BUILTIN_STDOUT_CALLBACKS: [&str; 7] =
 const DEFAULT_SMTP_PORT: u16 = 25;
 
 /// Information about the run that is passed to callbacks.
-pub(crate) struct About {
+pub(crate) struct RunInfo {
     /// The playbook's path.
     pub(crate) playbook: PathBuf,
     /// The number of `-v` flags.
@@ -37,29 +37,29 @@ pub(crate) struct About {
 
 /// Sets up the callbacks and notifications that are configured or found next to the playbook.
 /// Returns the event stream that feeds them, or `None` if there are none.
-pub(crate) fn events(config: &Config, about: &About) -> Option<JobEvents> {
+pub(crate) fn start_callbacks(config: &Config, about: &RunInfo) -> Option<JobEvents> {
     let mut all: Vec<Box<dyn Listener>> =
         JobEvents::runner().filter(|_| about.output).into_iter().collect();
     let output = config
         .text("ANSIBLE_STDOUT_CALLBACK", "defaults", "stdout_callback")
         .filter(|_| about.output);
-    let enabled = enabled(config);
-    let files = files(config, &about.playbook);
-    let named = |name: &str| files.iter().find(|file| file.is(name));
+    let enabled = enabled_callbacks(config);
+    let files = find_callback_files(config, &about.playbook);
+    let named = |name: &str| files.iter().find(|file| file.has_name(name));
     let mut python = Vec::new();
-    let (mut speaks, mut json) = (false, None);
+    let (mut is_stdout_callback, mut json) = (false, None);
     if let Some(name) = &output {
         match named(name)
             .filter(|_| name != "awx_display")
             .map(|file| file.path.clone())
             .or_else(|| find_in_collection(name, about))
         {
-            Some(path) if !is_own_output(name) || named(name).is_some() => {
-                python.push(callback(config, name, path));
-                speaks = true;
+            Some(path) if !is_builtin_stdout_callback(name) || named(name).is_some() => {
+                python.push(python_callback(config, name, path));
+                is_stdout_callback = true;
             }
-            _ if short(name) == "json" => json = Some(JsonOutput::default()),
-            _ if is_own_output(name) => {}
+            _ if short_name(name) == "json" => json = Some(JsonOutput::default()),
+            _ if is_builtin_stdout_callback(name) => {}
             _ => tell(&format!(
                 "[WARNING]: the stdout callback `{name}` was not found; using the default\n"
             )),
@@ -67,26 +67,30 @@ pub(crate) fn events(config: &Config, about: &About) -> Option<JobEvents> {
     }
     for name in &enabled {
         if let Some(file) = named(name) {
-            python.push(callback(config, name, file.path.clone()));
-        } else if let Some(own) = own(config, name) {
+            python.push(python_callback(config, name, file.path.clone()));
+        } else if let Some(own) = builtin_callback(config, name) {
             all.extend(own);
         } else if let Some(path) = find_in_collection(name, about) {
-            python.push(callback(config, name, path));
-        } else if !is_own_output(name) {
+            python.push(python_callback(config, name, path));
+        } else if !is_builtin_stdout_callback(name) {
             tell(&format!("[WARNING]: Skipping callback plugin '{name}', unable to load\n"));
         }
     }
-    let unasked = files
-        .iter()
-        .filter(|file| !file.speaks && !file.waits && !enabled.iter().any(|name| file.is(name)));
-    python.extend(unasked.map(|file| callback(config, &file.name, file.path.clone())));
-    all.extend(notices(config).map(|notices| Box::new(notices) as Box<dyn Listener>));
+    let auto_enabled = files.iter().filter(|file| {
+        !file.is_stdout_callback
+            && !file.needs_enabling
+            && !enabled.iter().any(|name| file.has_name(name))
+    });
+    python.extend(auto_enabled.map(|file| python_callback(config, &file.name, file.path.clone())));
+    all.extend(
+        configured_notifications(config).map(|notices| Box::new(notices) as Box<dyn Listener>),
+    );
     let given = json!({
         "verbosity": about.verbosity, "colour": about.colour, "playbook": about.playbook, "arguments": about.arguments,
     });
     // Added last, so that their output appears where the built-in output would.
     all.extend(
-        PythonCallbacks::start(&python, speaks, &given)
+        PythonCallbacks::start(&python, is_stdout_callback, &given)
             .map(|callbacks| Box::new(callbacks) as Box<dyn Listener>),
     );
     all.extend(json.map(|json| Box::new(json) as Box<dyn Listener>));
@@ -94,23 +98,25 @@ pub(crate) fn events(config: &Config, about: &About) -> Option<JobEvents> {
 }
 
 /// Returns a callback's name without its collection.
-fn short(name: &str) -> &str {
+fn short_name(name: &str) -> &str {
     name.rsplit('.').next().unwrap_or(name)
 }
 
 /// Returns true if a name is unqualified or in a collection bundled with Ansible. Other collections
 /// may use the same short name for a different plugin.
 fn is_bundled_name(name: &str) -> bool {
-    name == short(name) || name.starts_with("ansible.") || name.starts_with("community.general.")
+    name == short_name(name)
+        || name.starts_with("ansible.")
+        || name.starts_with("community.general.")
 }
 
 /// Returns true if `name` is a built-in stdout callback.
-pub(super) fn is_own_output(name: &str) -> bool {
-    is_bundled_name(name) && BUILTIN_STDOUT_CALLBACKS.contains(&short(name))
+pub(super) fn is_builtin_stdout_callback(name: &str) -> bool {
+    is_bundled_name(name) && BUILTIN_STDOUT_CALLBACKS.contains(&short_name(name))
 }
 
 /// Returns the names of the enabled callbacks.
-fn enabled(config: &Config) -> Vec<String> {
+fn enabled_callbacks(config: &Config) -> Vec<String> {
     let list = config.list("ANSIBLE_CALLBACKS_ENABLED", "defaults", "callbacks_enabled");
     // The legacy name of the setting.
     if list.is_empty() {
@@ -121,17 +127,17 @@ fn enabled(config: &Config) -> Vec<String> {
 }
 
 /// A callback plugin file, with the metadata that can be read without running it.
-struct File {
+struct CallbackFile {
     name: String,
     path: PathBuf,
     /// True for a stdout callback.
-    speaks: bool,
+    is_stdout_callback: bool,
     /// True if the callback must be enabled explicitly.
-    waits: bool,
+    needs_enabling: bool,
 }
 
-impl File {
-    fn is(&self, name: &str) -> bool {
+impl CallbackFile {
+    fn has_name(&self, name: &str) -> bool {
         self.name == name || self.path.file_stem().is_some_and(|stem| stem == name)
     }
 }
@@ -139,14 +145,14 @@ impl File {
 /// Finds the Python callback plugins next to the playbook and in the configured and default
 /// directories. As in Ansible, they run automatically unless they declare that they must be
 /// enabled.
-fn files(config: &Config, playbook: &Path) -> Vec<File> {
+fn find_callback_files(config: &Config, playbook: &Path) -> Vec<CallbackFile> {
     let mut folders = vec![playbook.parent().unwrap_or(Path::new("")).join("callback_plugins")];
     folders.extend(config.paths("ANSIBLE_CALLBACK_PLUGINS", "defaults", "callback_plugins"));
     folders.extend(
         language::collections::installed::home().map(|home| home.join(".ansible/plugins/callback")),
     );
     folders.push("/usr/share/ansible/plugins/callback".into());
-    let mut found: Vec<File> = Vec::new();
+    let mut found: Vec<CallbackFile> = Vec::new();
     for folder in folders {
         let mut paths: Vec<PathBuf> = std::fs::read_dir(folder)
             .into_iter()
@@ -162,21 +168,22 @@ fn files(config: &Config, playbook: &Path) -> Vec<File> {
             let text = std::fs::read_to_string(&path).unwrap_or_default();
             if stem.starts_with('_')
                 || !text.contains("CallbackModule")
-                || found.iter().any(|file| file.is(&stem))
+                || found.iter().any(|file| file.has_name(&stem))
             {
                 continue;
             }
-            let says = |name: &str| super::doc::python_text(&text, name);
+            let string_constant = |name: &str| super::doc::python_text(&text, name);
             let is_set = |name: &str| {
                 text.lines().any(|line| {
                     line.split_once('=')
                         .is_some_and(|(key, value)| key.trim() == name && value.trim() == "True")
                 })
             };
-            found.push(File {
-                name: says("CALLBACK_NAME").unwrap_or(stem),
-                speaks: says("CALLBACK_TYPE").as_deref() == Some("stdout"),
-                waits: is_set("CALLBACK_NEEDS_ENABLED") || is_set("CALLBACK_NEEDS_WHITELIST"),
+            found.push(CallbackFile {
+                name: string_constant("CALLBACK_NAME").unwrap_or(stem),
+                is_stdout_callback: string_constant("CALLBACK_TYPE").as_deref() == Some("stdout"),
+                needs_enabling: is_set("CALLBACK_NEEDS_ENABLED")
+                    || is_set("CALLBACK_NEEDS_WHITELIST"),
                 path,
             });
         }
@@ -185,7 +192,7 @@ fn files(config: &Config, playbook: &Path) -> Vec<File> {
 }
 
 /// Returns the path of a callback in an installed collection.
-fn find_in_collection(name: &str, about: &About) -> Option<PathBuf> {
+fn find_in_collection(name: &str, about: &RunInfo) -> Option<PathBuf> {
     let (collection, last) =
         name.rsplit_once('.').filter(|(collection, _)| collection.contains('.'))?;
     let below = Path::new("plugins/callback").join(last).with_extension("py");
@@ -197,21 +204,21 @@ fn find_in_collection(name: &str, about: &About) -> Option<PathBuf> {
 }
 
 /// Describes a Python callback, with the values of its documented options.
-fn callback(config: &Config, name: &str, path: PathBuf) -> Callback {
+fn python_callback(config: &Config, name: &str, path: PathBuf) -> Callback {
     let documented = plugin_options(&path);
     let options: Map<String, Json> = documented
         .as_object()
         .into_iter()
         .flatten()
         .map(|(option, about)| {
-            (option.clone(), json!({"type": about["type"], "value": value(config, about)}))
+            (option.clone(), json!({"type": about["type"], "value": option_value(config, about)}))
         })
         .collect();
     Callback { name: name.to_owned(), path, options: options.into() }
 }
 
 /// Returns an option's value from the environment, the configuration file or its default.
-fn value(config: &Config, about: &Json) -> Json {
+fn option_value(config: &Config, about: &Json) -> Json {
     let text = |value: &Json, name: &str| value[name].as_str().unwrap_or_default().to_owned();
     let all = |name: &str| about[name].as_array().cloned().unwrap_or_default();
     let from_environment =
@@ -226,27 +233,27 @@ fn value(config: &Config, about: &Json) -> Json {
 
 /// Creates the named built-in callback with its documented options. Returns `None` if there is no
 /// such callback, and `Some(None)` if it is misconfigured.
-fn own(config: &Config, name: &str) -> Option<Option<Box<dyn Listener>>> {
+fn builtin_callback(config: &Config, name: &str) -> Option<Option<Box<dyn Listener>>> {
     let is_on = |variable: &str, section: &str, key: &str, other: bool| {
         config.flag(variable, section, key).unwrap_or(other)
     };
-    Some(match short(name) {
+    Some(match short_name(name) {
         _ if !is_bundled_name(name) => return None,
         "timer" => Some(Box::new(Timer(Instant::now()))),
         "profile_tasks" => {
-            let of =
+            let setting =
                 |variable: &str, key: &str| config.text(variable, "callback_profile_tasks", key);
-            let most = of("PROFILE_TASKS_TASK_OUTPUT_LIMIT", "task_output_limit")
+            let max_rows = setting("PROFILE_TASKS_TASK_OUTPUT_LIMIT", "task_output_limit")
                 .map_or(Some(20), |text| text.parse().ok());
-            let order =
-                of("PROFILE_TASKS_SORT_ORDER", "sort_order").unwrap_or_else(|| "descending".into());
+            let order = setting("PROFILE_TASKS_SORT_ORDER", "sort_order")
+                .unwrap_or_else(|| "descending".into());
             let summary_only = is_on(
                 "PROFILE_TASKS_SUMMARY_ONLY",
                 "callback_profile_tasks",
                 "summary_only",
                 false,
             );
-            Some(Box::new(ProfileTasks::new(most, order, summary_only)))
+            Some(Box::new(ProfileTasks::new(max_rows, order, summary_only)))
         }
         "log_plays" => {
             let folder = config
@@ -256,7 +263,7 @@ fn own(config: &Config, name: &str) -> Option<Option<Box<dyn Listener>>> {
             LogPlays::new(folder.unwrap_or_else(|| "/var/log/ansible/hosts".into()))
                 .map(|log| Box::new(log) as Box<dyn Listener>)
         }
-        "junit" => Some(Box::new(Junit::new(junit(config)))),
+        "junit" => Some(Box::new(Junit::new(junit_options(config)))),
         "tree" => {
             let folder = config
                 .paths("ANSIBLE_CALLBACK_TREE_DIR", "callback_tree", "directory")
@@ -271,8 +278,8 @@ fn own(config: &Config, name: &str) -> Option<Option<Box<dyn Listener>>> {
             }
         }
         "slack" => {
-            let of = |variable: &str, key: &str| config.text(variable, "callback_slack", key);
-            let Some(url) = of("SLACK_WEBHOOK_URL", "webhook_url") else {
+            let setting = |variable: &str, key: &str| config.text(variable, "callback_slack", key);
+            let Some(url) = setting("SLACK_WEBHOOK_URL", "webhook_url") else {
                 tell(
                     "[WARNING]: Slack Webhook URL was not provided. The Slack Webhook URL can be provided using the `SLACK_WEBHOOK_URL` environment variable.\n",
                 );
@@ -280,9 +287,9 @@ fn own(config: &Config, name: &str) -> Option<Option<Box<dyn Listener>>> {
             };
             Some(Box::new(Slack {
                 url,
-                channel: of("SLACK_CHANNEL", "channel").unwrap_or_else(|| "#ansible".into()),
-                username: of("SLACK_USERNAME", "username").unwrap_or_else(|| "ansible".into()),
-                agent: of("", "http_agent")
+                channel: setting("SLACK_CHANNEL", "channel").unwrap_or_else(|| "#ansible".into()),
+                username: setting("SLACK_USERNAME", "username").unwrap_or_else(|| "ansible".into()),
+                agent: setting("", "http_agent")
                     .unwrap_or_else(|| concat!("engine/", env!("CARGO_PKG_VERSION")).into()),
                 validate_certs: is_on(
                     "SLACK_VALIDATE_CERTS",
@@ -321,7 +328,7 @@ fn own(config: &Config, name: &str) -> Option<Option<Box<dyn Listener>>> {
 }
 
 /// Reads the `junit` options, which can only be set in the environment.
-fn junit(config: &Config) -> JunitOptions {
+fn junit_options(config: &Config) -> JunitOptions {
     let text = |name: &str| config.text(&format!("JUNIT_{name}"), "", "");
     let is_on = |name: &str| text(name).is_some_and(|text| text.eq_ignore_ascii_case("true"));
     JunitOptions {
@@ -339,18 +346,18 @@ fn junit(config: &Config) -> JunitOptions {
 }
 
 /// Returns the end-of-run notifications, if any are configured.
-fn notices(config: &Config) -> Option<Notices> {
-    let of = |key: &str| {
+fn configured_notifications(config: &Config) -> Option<Notices> {
+    let setting = |key: &str| {
         config
             .text(&format!("ENGINE_NOTIFY_{}", key.to_uppercase()), "notify", key)
             .filter(|text| !text.is_empty())
     };
     let to = config.list("ENGINE_NOTIFY_MAIL", "notify", "mail");
-    let (webhook, slack) = (of("webhook"), of("slack"));
+    let (webhook, slack) = (setting("webhook"), setting("slack"));
     if webhook.is_none() && slack.is_none() && to.is_empty() {
         return None;
     }
-    let when = match of("on").as_deref() {
+    let when = match setting("on").as_deref() {
         None | Some("always") => When::Always,
         Some("change") => When::Change,
         Some("failure") => When::Failure,
@@ -361,21 +368,21 @@ fn notices(config: &Config) -> Option<Notices> {
             When::Always
         }
     };
-    let way = of("smtp").map_or(Way::Sendmail, |server| {
+    let way = setting("smtp").map_or(Way::Sendmail, |server| {
         let (name, port) = server
             .rsplit_once(':')
             .and_then(|(name, port)| Some((name, port.parse().ok()?)))
             .unwrap_or((&server, DEFAULT_SMTP_PORT));
-        let password = of("smtp_password_file")
+        let password = setting("smtp_password_file")
             .and_then(|path| std::fs::read_to_string(config.path(&path)).ok())
             .unwrap_or_default();
-        let login = of("smtp_user").map(|user| Login {
+        let login = setting("smtp_user").map(|user| Login {
             user,
             password: password.trim_end_matches(['\r', '\n']).to_owned(),
         });
         Way::Server(name.to_owned(), port, login)
     });
-    let from = of("mail_from").unwrap_or_else(|| {
+    let from = setting("mail_from").unwrap_or_else(|| {
         format!("engine@{}", rustix::system::uname().nodename().to_string_lossy())
     });
     let mail = (!to.is_empty()).then(|| Letter { way, from, to, cc: Vec::new(), bcc: Vec::new() });

@@ -1,7 +1,7 @@
 //! `ansible-console`: an interactive shell that runs one task per line on a changeable selection of
 //! hosts.
 
-use super::adhoc::{AdHoc, Where};
+use super::adhoc::{AdHoc, AdHocOptions};
 use super::doc;
 use crate::cli::setup::passwords;
 use crate::cli::setup::session::Session;
@@ -17,7 +17,7 @@ use terminal::output::{print, tell};
 #[command(name = "ansible-console", version = super::VERSION, max_term_width = 100, after_help = HELP)]
 pub(crate) struct ConsoleProgram {
     #[command(flatten)]
-    at: Where,
+    at: AdHocOptions,
     /// Directory to treat as the playbook directory [default: the `playbook_dir` setting, or the
     /// current directory]
     #[arg(long, value_name = "DIR")]
@@ -54,16 +54,16 @@ pub(super) fn options() -> Result<ConsoleProgram, clap::Error> {
 
 /// Whether the console reads another line or exits.
 enum Next {
-    Line,
-    End,
+    Continue,
+    Exit,
 }
 
 impl ConsoleProgram {
     pub(crate) fn run(mut self) -> Result<u8, Vec<Diagnostic>> {
         // Each line opens a new session, so cache passwords to avoid prompting again.
-        passwords::keep_answers();
+        passwords::enable_answer_cache();
         if self.at.list_hosts {
-            self.list(None)?;
+            self.print_hosts_or_groups(None)?;
             return Ok(EXIT_DONE);
         }
         let stdin = std::io::stdin();
@@ -88,8 +88,8 @@ impl ConsoleProgram {
                 _ => return Ok(EXIT_DONE),
             }
             match self.execute_line(line.trim()) {
-                Ok(Next::Line) => {}
-                Ok(Next::End) => return Ok(EXIT_DONE),
+                Ok(Next::Continue) => {}
+                Ok(Next::Exit) => return Ok(EXIT_DONE),
                 Err(errors) => errors.iter().for_each(|error| {
                     tell(&format!("[ERROR]: {}\n", super::program_name::format_error(error)))
                 }),
@@ -102,7 +102,7 @@ impl ConsoleProgram {
     fn execute_line(&mut self, line: &str) -> Result<Next, Vec<Diagnostic>> {
         let (word, rest) = line.split_once(char::is_whitespace).unwrap_or((line, ""));
         let rest = rest.trim();
-        let wrong = |what: String| Err(vec![Diagnostic::input(what)]);
+        let input_error = |what: String| Err(vec![Diagnostic::input(what)]);
         let flag = |before: bool| match rest.to_lowercase().as_str() {
             "" => Some(!before),
             "yes" | "true" | "on" | "1" => Some(true),
@@ -113,14 +113,14 @@ impl ConsoleProgram {
         let named = (!rest.is_empty()).then(|| rest.to_owned());
         match word {
             _ if line.is_empty() || line.starts_with('#') => {}
-            "exit" | "quit" | "EOF" => return Ok(Next::End),
+            "exit" | "quit" | "EOF" => return Ok(Next::Exit),
             "help" | "?" if rest.is_empty() => print(HELP),
             "help" | "?" => {
                 let page = doc::DocProgram::try_parse_from(["ansible-doc", "--", rest]);
                 page.map_err(|error| vec![Diagnostic::input(error.to_string())])?.run()?;
             }
             "cd" => self.at.pattern = named.unwrap_or_else(|| "all".into()),
-            "list" => self.list(named.as_deref())?,
+            "list" => self.print_hosts_or_groups(named.as_deref())?,
             "become_user" => connection.become_user = named,
             "become_method" => connection.become_method = named,
             "remote_user" => connection.user = named,
@@ -128,7 +128,7 @@ impl ConsoleProgram {
                 ("forks", Ok(number @ 1..)) => connection.forks = Some(number as usize),
                 ("timeout", Ok(number)) => connection.timeout = Some(number.into()),
                 ("verbosity", Ok(number)) => connection.verbose = u8::try_from(number).unwrap_or(6),
-                _ => return wrong(format!("`{word}` takes a number")),
+                _ => return input_error(format!("`{word}` requires a number")),
             },
             "become" | "check" | "diff" => {
                 let setting = match word {
@@ -138,42 +138,43 @@ impl ConsoleProgram {
                 };
                 match flag(*setting) {
                     Some(value) => *setting = value,
-                    None => return wrong(format!("`{word}` takes yes or no")),
+                    None => return input_error(format!("`{word}` requires yes or no")),
                 }
                 print(&format!("{word}: {}\n", if *setting { "yes" } else { "no" }));
             }
-            _ if line.starts_with('!') => self.task("shell", line[1..].trim())?,
+            _ if line.starts_with('!') => self.run_module("shell", line[1..].trim())?,
             _ if known_module(word)
-                || library::find(word, &[], &self.base().join("site.yml")).is_some() =>
+                || library::find(word, &[], &self.playbook_directory().join("site.yml"))
+                    .is_some() =>
             {
-                self.task(word, rest)?
+                self.run_module(word, rest)?
             }
             _ => {
-                return wrong(format!(
+                return input_error(format!(
                     "there is no command or module `{word}`: `help` lists the commands, `ansible-doc -l` the modules"
                 ));
             }
         }
-        Ok(Next::Line)
+        Ok(Next::Continue)
     }
 
     /// Runs a module ad hoc on the selected hosts, and discards the exit code.
-    fn task(&self, module: &str, args: &str) -> Result<(), Vec<Diagnostic>> {
-        AdHoc::of(self.at.clone(), module, args, self.playbook_dir.clone()).run().map(drop)
+    fn run_module(&self, module: &str, args: &str) -> Result<(), Vec<Diagnostic>> {
+        AdHoc::for_module(self.at.clone(), module, args, self.playbook_dir.clone()).run().map(drop)
     }
 
     /// Returns the directory used as the playbook directory.
-    fn base(&self) -> PathBuf {
-        crate::cli::setup::session::base_folder(self.playbook_dir.as_deref())
+    fn playbook_directory(&self) -> PathBuf {
+        crate::cli::setup::session::playbook_directory(self.playbook_dir.as_deref())
     }
 
     /// Lists the selected hosts, or the inventory's groups.
-    fn list(&self, what: Option<&str>) -> Result<(), Vec<Diagnostic>> {
+    fn print_hosts_or_groups(&self, what: Option<&str>) -> Result<(), Vec<Diagnostic>> {
         let session = Session::without_playbook(&self.at.hosts, &self.at.connection)?;
         let names = if what == Some("groups") {
             session.groups()
         } else {
-            session.selected(&self.at.pattern)?
+            session.selected_hosts(&self.at.pattern)?
         };
         print(
             &names

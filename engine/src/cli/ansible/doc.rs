@@ -9,12 +9,12 @@ mod python;
 mod roles;
 mod snippet;
 
-use super::OPTIONS;
+use super::EXIT_OPTIONS_ERROR;
 use crate::cli::setup::config::Config;
-use catalog::{Catalog, Entry, KINDS};
+use catalog::{Catalog, Entry, PLUGIN_TYPES};
 use clap::Parser;
 use language::diagnostic::{Diagnostic, EXIT_DONE};
-pub(super) use python::text as python_text;
+pub(super) use python::string_constant as python_text;
 use report::ansible::familiar_json;
 use serde_json::{Map, Value as Json, json};
 use std::fmt::Write;
@@ -31,7 +31,7 @@ pub(crate) struct DocProgram {
     #[arg(value_name = "NAME")]
     names: Vec<String>,
     /// Type of item to show or list
-    #[arg(short = 't', long = "type", value_name = "TYPE", default_value = "module", value_parser = KINDS)]
+    #[arg(short = 't', long = "type", value_name = "TYPE", default_value = "module", value_parser = PLUGIN_TYPES)]
     kind: String,
     /// List the available items with a one-line summary of each
     #[arg(short = 'l', long)]
@@ -70,22 +70,26 @@ pub(crate) struct DocProgram {
 }
 
 /// Splits the colon-separated values of a repeatable option into directories.
-fn folders(given: &[String]) -> Vec<PathBuf> {
+fn split_directories(given: &[String]) -> Vec<PathBuf> {
     given.iter().flat_map(|text| std::env::split_paths(text).collect::<Vec<_>>()).collect()
 }
 
 impl DocProgram {
     pub(crate) fn run(&self) -> Result<u8, Vec<Diagnostic>> {
         let config = Config::read();
-        let base = crate::cli::setup::session::base_folder(self.playbook_dir.as_deref());
+        let base = crate::cli::setup::session::playbook_directory(self.playbook_dir.as_deref());
         if self.kind == "role" && !self.metadata_dump {
-            return Ok(self.roles(&roles::Roles::of(&config, &folders(&self.roles), &base)));
+            return Ok(self.print_roles(&roles::Roles::discover(
+                &config,
+                &split_directories(&self.roles),
+                &base,
+            )));
         }
-        let mut modules = folders(&self.module_path);
+        let mut modules = split_directories(&self.module_path);
         modules.extend(config.paths("ANSIBLE_LIBRARY", "defaults", "library"));
         let catalog = Catalog { modules, base };
         if self.metadata_dump {
-            return Ok(self.dump(&catalog));
+            return Ok(self.print_metadata_dump(&catalog));
         }
         if self.list || self.files {
             self.print_list(&catalog);
@@ -106,11 +110,13 @@ impl DocProgram {
         if self.json {
             print(&familiar_json(&Json::Object(found)));
         } else if self.snippet {
-            found
-                .iter()
-                .for_each(|(name, documented)| print(&snippet::of(&self.kind, name, documented)));
+            found.iter().for_each(|(name, documented)| {
+                print(&snippet::render(&self.kind, name, documented))
+            });
         } else {
-            found.values().for_each(|documented| print(&page::of(&self.kind, documented)));
+            found
+                .values()
+                .for_each(|documented| print(&page::render_plugin(&self.kind, documented)));
         }
         Ok(EXIT_DONE)
     }
@@ -119,11 +125,13 @@ impl DocProgram {
     /// namespaces, collections and search words.
     fn print_list(&self, catalog: &Catalog) {
         let mut all = catalog.all(&self.kind);
-        let is_place = |word: &String| all.keys().any(|name| catalog::is_within(name, word));
-        let (places, words): (Vec<&String>, Vec<&String>) =
-            self.names.iter().partition(|word| is_place(word));
+        let is_namespace =
+            |word: &String| all.keys().any(|name| catalog::is_in_namespace(name, word));
+        let (namespaces, words): (Vec<&String>, Vec<&String>) =
+            self.names.iter().partition(|word| is_namespace(word));
         all.retain(|name, _| {
-            places.is_empty() || places.iter().any(|place| catalog::is_within(name, place))
+            namespaces.is_empty()
+                || namespaces.iter().any(|namespace| catalog::is_in_namespace(name, namespace))
         });
         let mut summaries: Vec<(String, String)> = all
             .into_iter()
@@ -133,9 +141,11 @@ impl DocProgram {
                 Some((name, text))
             })
             .collect();
-        let holds = |text: &str, word: &str| text.to_lowercase().contains(&word.to_lowercase());
-        summaries
-            .retain(|(name, text)| words.iter().all(|word| holds(name, word) || holds(text, word)));
+        let contains_word =
+            |text: &str, word: &str| text.to_lowercase().contains(&word.to_lowercase());
+        summaries.retain(|(name, text)| {
+            words.iter().all(|word| contains_word(name, word) || contains_word(text, word))
+        });
         if self.json {
             let all: Map<String, Json> =
                 summaries.into_iter().map(|(name, text)| (name, text.into())).collect();
@@ -144,17 +154,17 @@ impl DocProgram {
         let width =
             summaries.iter().map(|(name, _)| name.chars().count()).max().unwrap_or_default();
         let rows = summaries.iter().fold(String::new(), |mut out, (name, text)| {
-            let _ = writeln!(out, "{:width$} {}", line(name), line(&markup::plain(text)));
+            let _ = writeln!(out, "{:width$} {}", line(name), line(&markup::strip_markup(text)));
             out
         });
         print(&rows);
     }
 
     /// Prints the list or the documentation of roles, for `--type role`, and returns the exit code.
-    fn roles(&self, roles: &roles::Roles) -> u8 {
+    fn print_roles(&self, roles: &roles::Roles) -> u8 {
         if self.list || self.files {
-            let all = roles.listed(&self.names);
-            print(&if self.json { familiar_json(&all) } else { roles::list(&all) });
+            let all = roles.summaries(&self.names);
+            print(&if self.json { familiar_json(&all) } else { roles::format_list(&all) });
             return EXIT_DONE;
         }
         if self.names.is_empty() {
@@ -174,20 +184,20 @@ impl DocProgram {
         if self.json {
             print(&familiar_json(&Json::Object(found)));
         } else {
-            found.iter().for_each(|(name, documented)| print(&page::of_role(name, documented)));
+            found.iter().for_each(|(name, documented)| print(&page::render_role(name, documented)));
         }
         EXIT_DONE
     }
 
     /// Prints the documentation of all plugins by type as JSON, for `--metadata-dump`, and returns
     /// the exit code.
-    fn dump(&self, catalog: &Catalog) -> u8 {
+    fn print_metadata_dump(&self, catalog: &Catalog) -> u8 {
         let mut all = Map::new();
-        for kind in KINDS.iter().filter(|kind| !matches!(**kind, "role" | "keyword")) {
+        for kind in PLUGIN_TYPES.iter().filter(|kind| !matches!(**kind, "role" | "keyword")) {
             let entries = catalog.all(kind).into_iter();
             let wanted = entries.filter(|(name, _)| {
                 self.names.is_empty()
-                    || self.names.iter().any(|place| catalog::is_within(name, place))
+                    || self.names.iter().any(|namespace| catalog::is_in_namespace(name, namespace))
             });
             let of_kind: Map<String, Json> =
                 wanted.map(|(name, entry)| (name, catalog.documentation(kind, &entry))).collect();
@@ -208,7 +218,7 @@ pub(super) fn plugin_options(path: &Path) -> Json {
 /// Prints the error for a missing name and returns its exit code.
 fn report_missing_name() -> u8 {
     tell("[ERROR]: Missing name(s), incorrect options passed for detailed documentation.\n");
-    OPTIONS
+    EXIT_OPTIONS_ERROR
 }
 
 /// Converts a string or list of strings to paragraphs without markup.
@@ -216,9 +226,10 @@ fn paragraphs(value: &Json) -> Vec<String> {
     let text = |value: &Json| value.as_str().map_or_else(|| value.to_string(), str::to_owned);
     match value {
         Json::Null => Vec::new(),
-        Json::Array(items) => {
-            items.iter().map(|item| lines(&markup::plain(&text(item))).into_owned()).collect()
-        }
-        one => vec![lines(&markup::plain(&text(one))).into_owned()],
+        Json::Array(items) => items
+            .iter()
+            .map(|item| lines(&markup::strip_markup(&text(item))).into_owned())
+            .collect(),
+        one => vec![lines(&markup::strip_markup(&text(one))).into_owned()],
     }
 }

@@ -1,7 +1,7 @@
 //! `ansible-inventory`: prints hosts, groups and variables as JSON, YAML or a tree.
 
 use crate::cli::setup::options::InventoryOptions;
-use crate::cli::setup::session::{base_folder, inventory_with};
+use crate::cli::setup::session::{playbook_directory, read_inventory_with_extra_vars};
 use clap::Parser;
 use inventory::{Inventory, LOCAL_NAMES, View};
 use language::diagnostic::Diagnostic;
@@ -75,8 +75,8 @@ impl Listing {
             return Ok(report_option_error(text));
         }
         let options = InventoryOptions { lenient: true, ..self.hosts.clone() };
-        let inventory = inventory_with(&options, &self.extra_vars)?
-            .beside_dir(&base_folder(self.playbook_dir.as_deref()))?;
+        let inventory = read_inventory_with_extra_vars(&options, &self.extra_vars)?
+            .beside_dir(&playbook_directory(self.playbook_dir.as_deref()))?;
         inventory.warnings.iter().for_each(|warning| tell(&format!("[WARNING]: {warning}\n")));
         let hosts = match self.hosts.limit.as_deref().filter(|limit| !limit.is_empty()) {
             Some(limit) => Some(inventory.select(limit)?.into_iter().collect::<HashSet<String>>()),
@@ -117,7 +117,7 @@ impl Listing {
             None => {
                 let mut list = inventory.to_json_view(&view);
                 list["_meta"]["profile"] = json!("inventory_legacy");
-                pretty(&list)
+                to_pretty_json(&list)
             }
         };
         match &self.output {
@@ -158,7 +158,7 @@ impl Listing {
         Ok(Some(if self.yaml {
             language::template::to_yaml(&variables)
         } else {
-            pretty(&variables.to_json())
+            to_pretty_json(&variables.to_json())
         }))
     }
 }
@@ -166,28 +166,28 @@ impl Listing {
 /// Prints an error about the options to stderr, and returns its exit code.
 fn report_option_error(text: &str) -> u8 {
     tell(&format!("[ERROR]: {text}\n"));
-    super::OPTIONS
+    super::EXIT_OPTIONS_ERROR
 }
 
 /// Formats JSON with sorted keys, four-space indentation and a trailing newline.
-fn pretty(json: &Json) -> String {
+fn to_pretty_json(json: &Json) -> String {
     let mut out = Vec::new();
     let formatter = serde_json::ser::PrettyFormatter::with_indent(b"    ");
     let mut serializer = serde_json::Serializer::with_formatter(&mut out, formatter);
     // Writing into memory cannot fail.
-    let _ = serde::Serialize::serialize(&sorted(json), &mut serializer);
+    let _ = serde::Serialize::serialize(&sort_keys(json), &mut serializer);
     format!("{}\n", terminal::legible::json(&String::from_utf8_lossy(&out)))
 }
 
 /// Returns the JSON with the keys of all objects sorted, at any depth.
-fn sorted(json: &Json) -> Json {
+fn sort_keys(json: &Json) -> Json {
     match json {
         Json::Object(map) => {
             let mut entries: Vec<(&String, &Json)> = map.iter().collect();
             entries.sort_by_key(|(name, _)| name.as_str());
-            entries.into_iter().map(|(name, value)| (name.clone(), sorted(value))).collect()
+            entries.into_iter().map(|(name, value)| (name.clone(), sort_keys(value))).collect()
         }
-        Json::Array(items) => items.iter().map(sorted).collect(),
+        Json::Array(items) => items.iter().map(sort_keys).collect(),
         other => other.clone(),
     }
 }

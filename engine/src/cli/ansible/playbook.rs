@@ -1,7 +1,7 @@
 //! `ansible-playbook`: runs playbooks with that program's options, output and exit codes.
 
-use super::USAGE;
-use super::callbacks::{self, About};
+use super::EXIT_USAGE;
+use super::callbacks::{self, RunInfo};
 use crate::cli::setup::config::Config;
 use crate::cli::setup::options::{ConnectionOptions, InventoryOptions, PlaybookOptions};
 use crate::cli::setup::session::{Session, runtime};
@@ -55,46 +55,47 @@ pub(super) struct Options {
 }
 
 /// Exit codes of `ansible-playbook`.
-const FAILED: u8 = 2;
-const UNREACHABLE: u8 = 4;
-const PARSE: u8 = 4;
-const ERROR: u8 = 1;
+const EXIT_HOST_FAILED: u8 = 2;
+const EXIT_HOST_UNREACHABLE: u8 = 4;
+const EXIT_PARSE_ERROR: u8 = 4;
+const EXIT_ERROR: u8 = 1;
 /// Parses the command line as `ansible-playbook` does, runs it, and returns that program's exit
 /// code.
 pub(crate) fn main() -> ExitCode {
     match Options::try_parse() {
-        Ok(options) => ExitCode::from(options.start()),
-        Err(error) => crate::cli::exit::explained(&error, USAGE),
+        Ok(options) => ExitCode::from(options.run_and_report()),
+        Err(error) => crate::cli::exit::report_clap_error(&error, EXIT_USAGE),
     }
 }
 
 impl Options {
     /// Runs the playbooks, prints any errors, and returns the exit code.
-    pub(super) fn start(mut self) -> u8 {
+    pub(super) fn run_and_report(mut self) -> u8 {
         self.connection.verbose += super::configured_verbosity(&Config::read());
         if self.playbook.playbooks.is_empty() {
             tell("ERROR! You must specify a playbook file to run\n");
-            return USAGE;
+            return EXIT_USAGE;
         }
         match self.run() {
-            Ok(code) => match crate::cli::exit::unprinted().filter(|_| !self.changes()) {
+            Ok(code) => match crate::cli::exit::stdout_error().filter(|_| !self.may_change_hosts())
+            {
                 Some(error) => {
-                    crate::cli::exit::complain(&[error]);
-                    ERROR
+                    crate::cli::exit::print_errors(&[error]);
+                    EXIT_ERROR
                 }
                 None => code,
             },
             Err(errors) => {
                 errors.iter().for_each(|error| tell(&Paint::stderr().red(&complaint(error))));
-                let missing = errors.iter().any(is_missing);
-                if missing { ERROR } else { PARSE }
+                let missing = errors.iter().any(is_missing_file_error);
+                if missing { EXIT_ERROR } else { EXIT_PARSE_ERROR }
             }
         }
     }
 
     /// Returns true if the run may change hosts, that is, without `--check`, `--syntax-check` or a
     /// `--list-…` option.
-    fn changes(&self) -> bool {
+    fn may_change_hosts(&self) -> bool {
         !(self.check || self.list_hosts || self.list_tasks || self.list_tags || self.syntax_check)
     }
 
@@ -105,9 +106,9 @@ impl Options {
             session.select_all_tags_by_default();
         }
         let config = Config::read();
-        let keeps_ledger = self.changes()
+        let keeps_ledger = self.may_change_hosts()
             && config.flag("ENGINE_KEEP_LEDGER", "engine", "keep_ledger") == Some(true);
-        session.familiar(keeps_ledger);
+        session.use_ansible_behaviour(keeps_ledger);
         if self.step {
             session.confirm_steps();
         }
@@ -118,23 +119,28 @@ impl Options {
             session.disable_prompts();
         }
         let layout = result_layout(&config)?;
-        let lists = self.list_hosts || self.list_tasks || self.list_tags || self.syntax_check;
-        let events = if lists { None } else { callbacks::events(&config, &self.about(&config)) };
-        let familiar = AnsibleOutput::new(self.style(&config), console(&config), paint(&config))
-            .with_result_layout(layout)
-            .with_events(events);
+        let only_lists = self.list_hosts || self.list_tasks || self.list_tags || self.syntax_check;
+        let events = if only_lists {
+            None
+        } else {
+            callbacks::start_callbacks(&config, &self.run_info(&config))
+        };
+        let ansible_output =
+            AnsibleOutput::new(self.style(&config), open_console(&config), colour_mode(&config))
+                .with_result_layout(layout)
+                .with_events(events);
         let output = config
             .text("ANSIBLE_STDOUT_CALLBACK", "defaults", "stdout_callback")
-            .filter(|name| callbacks::is_own_output(name));
-        let familiar = Arc::new(match output.as_deref().map(playbook::short_name) {
-            Some(name @ ("minimal" | "oneline")) => familiar.with_results_alone(
+            .filter(|name| callbacks::is_builtin_stdout_callback(name));
+        let ansible_output = Arc::new(match output.as_deref().map(playbook::short_name) {
+            Some(name @ ("minimal" | "oneline")) => ansible_output.with_results_alone(
                 Minimal::new(name == "oneline", self.diff).with_diff_context(config.diff_context()),
             ),
-            _ => familiar,
+            _ => ansible_output,
         });
-        let run = session.run(!self.check, Arc::new(Observers(vec![familiar.clone()])))?;
+        let run = session.run(!self.check, Arc::new(Observers(vec![ansible_output.clone()])))?;
         if self.list_hosts || self.list_tasks || self.list_tags || self.syntax_check {
-            return self.list(&run, &session);
+            return self.print_listing(&run, &session);
         }
         if self.connection.verbose > 1 {
             for path in &session.playbooks {
@@ -146,54 +152,54 @@ impl Options {
                 ));
             }
         }
-        familiar.know_patterns(|| {
+        ansible_output.know_patterns(|| {
             let used = session.playbooks.iter().filter_map(|path| {
                 Some(run.flatten(path, &[], 0).ok()?.into_iter().zip(run.listings(path).ok()?))
             });
             used.flatten()
-                .map(|(used, listing)| (listing.name, pattern(&used.play.hosts)))
+                .map(|(used, listing)| (listing.name, host_pattern(&used.play.hosts)))
                 .collect()
         });
         run.claim_hosts();
-        let done = runtime()?.block_on(async {
-            let done = run.playbooks(&session.playbooks).await;
+        let outcome = runtime()?.block_on(async {
+            let outcome = run.playbooks(&session.playbooks).await;
             if keeps_ledger {
                 run.recognise().await;
-                run.write_down(done.is_ok() && run.ended_well()).await;
+                run.write_down(outcome.is_ok() && run.ended_well()).await;
             }
             run.remotes.close().await;
-            done
+            outcome
         });
         let counts: Vec<_> =
             run.progress.counts().into_iter().map(|(host, counts, _)| (host, counts)).collect();
-        if done.is_ok() || !counts.is_empty() {
-            familiar.recap_with(&counts, &language::locks::lock(&run.stats));
+        if outcome.is_ok() || !counts.is_empty() {
+            ansible_output.recap_with(&counts, &language::locks::lock(&run.stats));
             if session.shows_statistics {
-                familiar.statistics(&language::locks::lock(&run.stats));
+                ansible_output.statistics(&language::locks::lock(&run.stats));
             }
-            familiar.end();
+            ansible_output.end();
         }
-        done?;
+        outcome?;
         // As in Ansible, an unmatched `--start-at-task` does not fail the run.
         run.unmatched_start()
             .iter()
             .for_each(|error| tell(&Paint::stderr().red(&complaint(error))));
         self.write_retry_file(&config, &run);
-        Ok(code(&run))
+        Ok(ansible_exit_code(&run))
     }
 
     /// Returns the command-line information that is passed to callbacks.
-    fn about(&self, config: &Config) -> About {
+    fn run_info(&self, config: &Config) -> RunInfo {
         let arguments = serde_json::json!({
             "args": self.playbook.playbooks, "check": self.check, "diff": self.diff, "verbosity": self.connection.verbose,
             "tags": self.playbook.tags, "skip_tags": self.playbook.skip_tags, "subset": self.hosts.limit, "inventory": self.hosts.inventory,
             "forks": self.connection.forks, "become": self.connection.becomes, "remote_user": self.connection.user,
         });
         let playbook = self.playbook.playbooks.first().cloned().unwrap_or_default();
-        About {
+        RunInfo {
             playbook,
             verbosity: self.connection.verbose,
-            colour: paint(config).colour,
+            colour: colour_mode(config).colour,
             arguments,
             output: true,
         }
@@ -215,15 +221,16 @@ impl Options {
         {
             return;
         }
-        let beside = std::path::absolute(playbook)
+        let next_to_playbook = std::path::absolute(playbook)
             .unwrap_or_else(|_| playbook.clone())
             .with_extension("retry");
         let folder = config
             .paths("ANSIBLE_RETRY_FILES_SAVE_PATH", "defaults", "retry_files_save_path")
             .into_iter()
             .next();
-        let path =
-            folder.and_then(|folder| Some(folder.join(beside.file_name()?))).unwrap_or(beside);
+        let path = folder
+            .and_then(|folder| Some(folder.join(next_to_playbook.file_name()?)))
+            .unwrap_or(next_to_playbook);
         let created = path.parent().map_or(Ok(()), std::fs::create_dir_all);
         match created.and_then(|()| {
             language::files::write::shared(&path, format!("{}\n", failed.join("\n")).as_bytes())
@@ -265,21 +272,21 @@ impl Options {
 
     /// Prints each playbook's plays for `--list-hosts`, `--list-tasks` and `--list-tags`. For
     /// `--syntax-check` it only compiles them.
-    fn list(&self, run: &Arc<Run>, session: &Session) -> Result<u8, Vec<Diagnostic>> {
+    fn print_listing(&self, run: &Arc<Run>, session: &Session) -> Result<u8, Vec<Diagnostic>> {
         for path in &session.playbooks {
             print(&format!("\nplaybook: {}\n", path.display()));
             let plays = run.flatten(path, &[], 0)?;
             let listings = run.listings(path)?;
             for (number, (used, listing)) in plays.iter().zip(&listings).enumerate() {
                 if !self.syntax_check {
-                    self.list_play(number + 1, used, listing);
+                    self.print_play_listing(number + 1, used, listing);
                 }
             }
         }
         Ok(0)
     }
 
-    fn list_play(&self, number: usize, used: &PlayUse, listing: &run::apply::Listing) {
+    fn print_play_listing(&self, number: usize, used: &PlayUse, listing: &run::apply::Listing) {
         let tags = |tags: &[String]| {
             let mut tags = tags.to_vec();
             tags.sort();
@@ -315,7 +322,7 @@ impl Options {
 ///
 /// The released `Kind` enum cannot get another variant. This therefore uses Ansible's wording of
 /// the error, which never changes because playbooks match on it.
-fn is_missing(error: &Diagnostic) -> bool {
+fn is_missing_file_error(error: &Diagnostic) -> bool {
     let phrases = [
         "was not found in",
         "Could not find or access",
@@ -326,7 +333,7 @@ fn is_missing(error: &Diagnostic) -> bool {
 }
 
 /// Returns a play's `hosts` as one unrendered pattern; a list is joined with commas.
-fn pattern(hosts: &language::yaml::Node) -> String {
+fn host_pattern(hosts: &language::yaml::Node) -> String {
     let several = hosts
         .as_list()
         .map(|all| all.iter().map(|one| one.raw().to_string()).collect::<Vec<_>>().join(","));
@@ -334,7 +341,7 @@ fn pattern(hosts: &language::yaml::Node) -> String {
 }
 
 /// Returns the console, logging to the configured `log_path` if there is one.
-fn console(config: &Config) -> Console {
+fn open_console(config: &Config) -> Console {
     let Some(path) = config.text("ANSIBLE_LOG_PATH", "defaults", "log_path") else {
         return Console::default();
     };
@@ -347,30 +354,33 @@ fn console(config: &Config) -> Console {
 }
 
 /// Returns the colour mode, based on the terminal and the configuration.
-fn paint(config: &Config) -> Paint {
+fn colour_mode(config: &Config) -> Paint {
     let forbidden = config.flag("ANSIBLE_NOCOLOR", "defaults", "nocolor") == Some(true);
     let forced = config.flag("ANSIBLE_FORCE_COLOR", "defaults", "force_color") == Some(true);
     Paint { colour: !forbidden && (forced || Paint::stdout().colour) }
 }
 
 /// Returns the exit code of a run, based on the final state of its hosts.
-pub(crate) fn code(run: &Run) -> u8 {
+pub(crate) fn ansible_exit_code(run: &Run) -> u8 {
     let counts = run.progress.counts();
     // Only the final state matters, because `clear_host_errors` resets failures.
-    let failed = counts.iter().any(|(_, _, gone)| *gone == Some(HostExit::Failed));
-    let unreachable = counts.iter().any(|(_, _, gone)| *gone == Some(HostExit::Unreachable));
+    let failed = counts.iter().any(|(_, _, host_exit)| *host_exit == Some(HostExit::Failed));
+    let unreachable =
+        counts.iter().any(|(_, _, host_exit)| *host_exit == Some(HostExit::Unreachable));
     match (failed, unreachable) {
-        _ if run.exceeded_max_failures.load(std::sync::atomic::Ordering::Relaxed) => FAILED,
-        (_, true) => UNREACHABLE,
-        (true, false) => FAILED,
+        _ if run.exceeded_max_failures.load(std::sync::atomic::Ordering::Relaxed) => {
+            EXIT_HOST_FAILED
+        }
+        (_, true) => EXIT_HOST_UNREACHABLE,
+        (true, false) => EXIT_HOST_FAILED,
         _ => 0,
     }
 }
 
 /// Reads the result layout from the configuration.
 fn result_layout(config: &Config) -> Result<ResultLayout, Vec<Diagnostic>> {
-    let wrong = |key: &str, value: &str, wanted: &str| {
-        vec![Diagnostic::input(format!("`{key}` is `{value}`: {wanted}"))]
+    let invalid_setting = |key: &str, value: &str, expected: &str| {
+        vec![Diagnostic::input(format!("`{key}` is `{value}`: {expected}"))]
     };
     let indentation = match config.text(
         "ANSIBLE_CALLBACK_RESULT_INDENTATION",
@@ -378,7 +388,11 @@ fn result_layout(config: &Config) -> Result<ResultLayout, Vec<Diagnostic>> {
         "callback_result_indentation",
     ) {
         Some(text) => text.parse::<u8>().map_err(|_| {
-            wrong("callback_result_indentation", &text, "a whole number up to 255 is needed")
+            invalid_setting(
+                "callback_result_indentation",
+                &text,
+                "expected an integer from 0 to 255",
+            )
         })?,
         None => 4,
     };
@@ -392,10 +406,10 @@ fn result_layout(config: &Config) -> Result<ResultLayout, Vec<Diagnostic>> {
         Some("no-break") => None,
         Some("terminal-width") => Some(report::ansible::columns()),
         Some(other) => {
-            return Err(wrong(
+            return Err(invalid_setting(
                 "callback_result_yaml_line_width",
                 other,
-                "`default`, `no-break` or `terminal-width` is needed",
+                "expected `default`, `no-break` or `terminal-width`",
             ));
         }
     };

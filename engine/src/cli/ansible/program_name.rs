@@ -1,7 +1,10 @@
 //! Dispatches on `argv[0]`: if invoked under the name of an Ansible program, uses that program's
 //! options, output and exit codes.
 
-use super::{OPTIONS, USAGE, VERSION, adhoc, console, doc, inventory, playbook, pull, settings};
+use super::{
+    EXIT_OPTIONS_ERROR, EXIT_USAGE, VERSION, adhoc, console, doc, inventory, playbook, pull,
+    settings,
+};
 use crate::cli::{galaxy, vault};
 use clap::Parser;
 use language::diagnostic::{Diagnostic, EXIT_INPUT, Kind};
@@ -71,19 +74,19 @@ fn run_parsed<T>(
 ) -> ExitCode {
     let options = match options {
         Ok(options) => options,
-        Err(error) => return crate::cli::exit::explained(&error, USAGE),
+        Err(error) => return crate::cli::exit::report_clap_error(&error, EXIT_USAGE),
     };
-    let done = run(options);
-    if let Some(error) = crate::cli::exit::unprinted() {
-        crate::cli::exit::complain(&[error]);
+    let outcome = run(options);
+    if let Some(error) = crate::cli::exit::stdout_error() {
+        crate::cli::exit::print_errors(&[error]);
         return ExitCode::from(EXIT_INPUT);
     }
-    match done {
+    match outcome {
         Ok(code) => ExitCode::from(code),
         Err(errors) => {
             errors.iter().for_each(|error| tell(&format!("[ERROR]: {}\n", format_error(error))));
             ExitCode::from(if errors.iter().any(|error| error.kind == Kind::Usage) {
-                OPTIONS
+                EXIT_OPTIONS_ERROR
             } else {
                 EXIT_INPUT
             })

@@ -94,18 +94,18 @@ impl PullProgram {
         let Some(url) = self.url.as_deref().filter(|url| !url.is_empty()) else {
             return usage("URL for repository not specified, use -h for help");
         };
-        let names = names();
-        let usual = || Some(home()?.join(".ansible/pull").join(names.first()?));
-        let Some(folder) = self.folder.clone().or_else(usual) else {
-            return usage("no folder for the checkout: name one with `--directory`");
+        let names = local_hostnames();
+        let default_location = || Some(home()?.join(".ansible/pull").join(names.first()?));
+        let Some(folder) = self.folder.clone().or_else(default_location) else {
+            return usage("cannot determine the checkout directory: set it with `--directory`");
         };
         let folder = std::path::absolute(&folder).unwrap_or(folder);
         print(&format!(
             "Starting Ansible Pull at {}\n",
             language::template::local_time("%Y-%m-%d %H:%M:%S")
         ));
-        if let Some(most) = self.sleep.filter(|most| *most > 0) {
-            let seconds = random() % (most + 1);
+        if let Some(max_seconds) = self.sleep.filter(|max_seconds| *max_seconds > 0) {
+            let seconds = random_u64() % (max_seconds + 1);
             print(&format!("Sleeping for {seconds} seconds...\n"));
             std::thread::sleep(std::time::Duration::from_secs(seconds));
         }
@@ -120,11 +120,11 @@ impl PullProgram {
             self.module_name.as_str(),
             "--args",
         ];
-        let arguments = self.arguments(url, &folder).to_string();
+        let arguments = self.checkout_arguments(url, &folder).to_string();
         let task = AdHoc::try_parse_from(words.into_iter().chain([arguments.as_str()]))
             .map_err(|error| vec![Diagnostic::input(error.to_string())])?;
-        let Some(run) = task.perform()? else { return Ok(EXIT_DONE) };
-        let code = playbook::code(&run);
+        let Some(run) = task.execute()? else { return Ok(EXIT_DONE) };
+        let code = playbook::ansible_exit_code(&run);
         if code != 0 && !self.force {
             return Ok(code);
         }
@@ -142,7 +142,7 @@ impl PullProgram {
     }
 
     /// Returns the arguments for the version control module that checks `url` out into `folder`.
-    fn arguments(&self, url: &str, folder: &Path) -> Json {
+    fn checkout_arguments(&self, url: &str, folder: &Path) -> Json {
         let mut all =
             Map::from_iter([("repo".to_owned(), json!(url)), ("dest".to_owned(), json!(folder))]);
         let mut set_field = |name: &str, value: Json| _ = all.insert(name.to_owned(), value);
@@ -192,7 +192,7 @@ impl PullProgram {
         // Change directory so that the checkout's `ansible.cfg` applies.
         std::env::set_current_dir(folder)
             .map_err(|error| vec![*language::files::unreadable(folder, &error)])?;
-        let here = || {
+        let local_host_pattern = || {
             ["localhost"]
                 .into_iter()
                 .chain(names.iter().map(String::as_str))
@@ -203,7 +203,7 @@ impl PullProgram {
         let run = playbook::Options {
             hosts: InventoryOptions {
                 inventory,
-                limit: Some(self.hosts.limit.clone().unwrap_or_else(here)),
+                limit: Some(self.hosts.limit.clone().unwrap_or_else(local_host_pattern)),
                 ..self.hosts
             },
             playbook: PlaybookOptions { playbooks, ..self.playbook },
@@ -220,12 +220,12 @@ impl PullProgram {
             list_tags: false,
             step: false,
         };
-        let code = run.start();
+        let code = run.run_and_report();
         if self.purge {
             // Leave the directory before deleting it.
-            let gone =
+            let removal =
                 std::env::set_current_dir("/").and_then(|()| std::fs::remove_dir_all(folder));
-            gone.unwrap_or_else(|error| {
+            removal.unwrap_or_else(|error| {
                 tell(&format!("[WARNING]: cannot remove {}: {error}\n", folder.display()))
             });
         }
@@ -245,13 +245,16 @@ fn find_playbooks(
         vec![error.note(format!("looked for {}", language::files::listed(missing)))]
     };
     if named.is_empty() {
-        let usual: Vec<PathBuf> = names
+        let default_location: Vec<PathBuf> = names
             .iter()
             .map(String::as_str)
             .chain(["local"])
             .map(|name| folder.join(format!("{name}.yml")))
             .collect();
-        let first = usual.iter().find(|path| path.is_file()).ok_or_else(|| none(&usual))?;
+        let first = default_location
+            .iter()
+            .find(|path| path.is_file())
+            .ok_or_else(|| none(&default_location))?;
         return Ok(vec![first.clone()]);
     }
     let (existing, missing): (Vec<PathBuf>, Vec<PathBuf>) =
@@ -260,26 +263,26 @@ fn find_playbooks(
 }
 
 /// Returns this machine's hostnames: fully qualified first, then without the domain.
-fn names() -> Vec<String> {
+fn local_hostnames() -> Vec<String> {
     let node = rustix::system::uname().nodename().to_string_lossy().into_owned();
-    let asked = std::process::Command::new("hostname")
+    let hostname_output = std::process::Command::new("hostname")
         .arg("-f")
         .output()
         .ok()
         .filter(|output| output.status.success());
-    let whole = asked
+    let fqdn = hostname_output
         .map(|output| String::from_utf8_lossy(&output.stdout).trim().to_owned())
         .filter(|name| !name.is_empty());
-    let whole = whole.unwrap_or_else(|| node.clone());
+    let fqdn = fqdn.unwrap_or_else(|| node.clone());
     let short = |name: &str| name.split('.').next().unwrap_or_default().to_owned();
-    let mut names = vec![whole.clone(), node.clone(), short(&whole), short(&node)];
+    let mut names = vec![fqdn.clone(), node.clone(), short(&fqdn), short(&node)];
     let mut seen = std::collections::HashSet::new();
     // The caller adds `localhost` separately.
     names.retain(|name| !name.is_empty() && seen.insert(name.clone()));
     names
 }
 
-fn random() -> u64 {
+fn random_u64() -> u64 {
     let mut bytes = [0; 8];
     let read = std::fs::File::open("/dev/urandom")
         .and_then(|mut file| std::io::Read::read_exact(&mut file, &mut bytes));
@@ -315,10 +318,10 @@ mod tests {
         ]);
         assert!(git.force && git.connection.forks.is_none());
         let arguments = json!({"repo": "https://a/b", "dest": "/d", "version": "v1", "verify_commit": true, "force": true});
-        assert_eq!(git.arguments("https://a/b", Path::new("/d")), arguments);
+        assert_eq!(git.checkout_arguments("https://a/b", Path::new("/d")), arguments);
         let other = parsed(&["-U", "x", "-C", "7", "-m", "subversion"]);
         assert_eq!(
-            other.arguments("x", Path::new("/d")),
+            other.checkout_arguments("x", Path::new("/d")),
             json!({"repo": "x", "dest": "/d", "revision": "7"})
         );
     }

@@ -90,31 +90,31 @@ struct Setting {
     name: &'static str,
     kind: &'static str,
     /// INI sections and keys.
-    places: Vec<(&'static str, &'static str)>,
+    ini_keys: Vec<(&'static str, &'static str)>,
     variables: Vec<&'static str>,
     default: Value,
 }
 
 /// All settings, by name.
-fn settings() -> Vec<Setting> {
+fn all_settings() -> Vec<Setting> {
     let home = std::env::var("ANSIBLE_HOME").ok().filter(|home| !home.is_empty());
-    let own = std::env::var("HOME").unwrap_or_default();
-    let home = home.unwrap_or_else(|| format!("{own}/.ansible"));
-    let several = |text: &'static str| text.split(',').filter(|name| *name != "-");
+    let user_home = std::env::var("HOME").unwrap_or_default();
+    let home = home.unwrap_or_else(|| format!("{user_home}/.ansible"));
+    let split_list = |text: &'static str| text.split(',').filter(|name| *name != "-");
     let setting = |line: &'static str| {
         let mut fields = line.splitn(5, '\t');
         let mut next = || fields.next().unwrap_or_default();
-        let (name, kind, places, variables, default) = (next(), next(), next(), next(), next());
+        let (name, kind, ini_keys, variables, default) = (next(), next(), next(), next(), next());
         // Both paths are substituted inside JSON strings, so escape them.
         let quoted = |text: &str| json!(text).to_string().trim_matches('"').to_owned();
         let default = default
             .replace("{home}", &quoted(&home))
-            .replace("\"~/", &format!("\"{}/", quoted(&own)));
+            .replace("\"~/", &format!("\"{}/", quoted(&user_home)));
         Setting {
             name,
             kind,
-            places: several(places).filter_map(|place| place.split_once('.')).collect(),
-            variables: several(variables).collect(),
+            ini_keys: split_list(ini_keys).filter_map(|place| place.split_once('.')).collect(),
+            variables: split_list(variables).collect(),
             default: Value::from_json(&serde_json::from_str(&default).unwrap_or_default()),
         }
     };
@@ -127,7 +127,7 @@ const DEFAULT_ORIGIN: &str = "default";
 impl Setting {
     /// Returns the origin of the setting's value (an environment variable, the configuration file
     /// or `default`), and the value.
-    fn value(&self, config: &Config) -> Result<(String, Value), Box<Diagnostic>> {
+    fn origin_and_value(&self, config: &Config) -> Result<(String, Value), Box<Diagnostic>> {
         if self.name == "CONFIG_FILE" {
             return Ok(config.file().map_or_else(
                 || (DEFAULT_ORIGIN.into(), Value::Null),
@@ -138,16 +138,20 @@ impl Setting {
         let here = std::env::current_dir().unwrap_or_default();
         if let Some(name) = self.variables.iter().find(set) {
             let origin = format!("env: {name}");
-            let value = self.typed(&std::env::var(name).unwrap_or_default(), &here, &origin)?;
+            let value =
+                self.parse_value(&std::env::var(name).unwrap_or_default(), &here, &origin)?;
             return Ok((origin, value));
         }
         let Some(file) = config.file() else {
             return Ok((DEFAULT_ORIGIN.into(), self.default.clone()));
         };
-        match self.places.iter().find_map(|(section, key)| config.text("", section, key)) {
+        match self.ini_keys.iter().find_map(|(section, key)| config.text("", section, key)) {
             Some(text) => {
-                let value =
-                    self.typed(&text, file.parent().unwrap_or(&here), &file.display().to_string())?;
+                let value = self.parse_value(
+                    &text,
+                    file.parent().unwrap_or(&here),
+                    &file.display().to_string(),
+                )?;
                 Ok((file.display().to_string(), value))
             }
             None => Ok((DEFAULT_ORIGIN.into(), self.default.clone())),
@@ -156,7 +160,12 @@ impl Setting {
 
     /// Parses `text` as this setting's type. Relative paths are resolved against `folder`; `origin`
     /// is used in the error message.
-    fn typed(&self, text: &str, folder: &Path, origin: &str) -> Result<Value, Box<Diagnostic>> {
+    fn parse_value(
+        &self,
+        text: &str,
+        folder: &Path,
+        origin: &str,
+    ) -> Result<Value, Box<Diagnostic>> {
         let path = |text: &str| {
             let home = || std::env::var_os("HOME").map(PathBuf::from).unwrap_or_default();
             let path =
@@ -164,7 +173,8 @@ impl Setting {
             Value::from(path.display().to_string())
         };
         let text = text.trim();
-        let parts = |sign| text.split(sign).map(str::trim).filter(|part| !part.is_empty());
+        let parts =
+            |separator| text.split(separator).map(str::trim).filter(|part| !part.is_empty());
         let value = Value::str(text);
         let typed = match self.kind {
             "boolean" => bool::from_value(&value).map(Value::Bool).ok(),
@@ -187,15 +197,15 @@ impl Setting {
 
     /// Returns the setting's default, environment variables, INI keys and type, as
     /// `ansible-config list` shows them.
-    fn described(&self) -> Json {
-        let places: Vec<Json> = self
-            .places
+    fn to_list_entry(&self) -> Json {
+        let ini_keys: Vec<Json> = self
+            .ini_keys
             .iter()
             .map(|(section, key)| json!({"section": section, "key": key}))
             .collect();
         let variables: Vec<Json> =
             self.variables.iter().map(|name| json!({"name": name})).collect();
-        json!({"default": self.default.to_json(), "env": variables, "ini": places, "type": self.kind})
+        json!({"default": self.default.to_json(), "env": variables, "ini": ini_keys, "type": self.kind})
     }
 }
 
@@ -214,16 +224,18 @@ impl ConfigProgram {
                 );
                 return Err(vec![Diagnostic::new(language::diagnostic::Kind::Usage, what)]);
             }
-            path => path.as_ref().map_or_else(Config::read, |path| Config::of(Some(path.clone()))),
+            path => path
+                .as_ref()
+                .map_or_else(Config::read, |path| Config::from_file(Some(path.clone()))),
         };
         match &self.command {
             Command::Dump { only_changed, format, .. } => {
                 dump(&config, *only_changed, *format).map_err(|error| vec![*error])?
             }
             Command::List { format, .. } => {
-                let all: Map<String, Json> = settings()
+                let all: Map<String, Json> = all_settings()
                     .iter()
-                    .map(|setting| (setting.name.to_owned(), setting.described()))
+                    .map(|setting| (setting.name.to_owned(), setting.to_list_entry()))
                     .collect();
                 print_structured(&Json::Object(all), *format);
             }
@@ -234,7 +246,7 @@ impl ConfigProgram {
                 None => {
                     return Err(vec![
                         Diagnostic::input("there is no configuration file")
-                            .hint("`ansible-config init --disabled` writes one"),
+                            .hint("to generate one, run `ansible-config init --disabled`"),
                     ]);
                 }
             },
@@ -255,8 +267,8 @@ fn print_structured(value: &Json, format: Format) {
 
 fn dump(config: &Config, only_changed: bool, format: Format) -> Result<(), Box<Diagnostic>> {
     let mut all = Vec::new();
-    for setting in settings() {
-        let (origin, value) = setting.value(config)?;
+    for setting in all_settings() {
+        let (origin, value) = setting.origin_and_value(config)?;
         if !only_changed || origin != DEFAULT_ORIGIN {
             all.push((setting.name, origin, value));
         }
@@ -278,9 +290,9 @@ fn dump(config: &Config, only_changed: bool, format: Format) -> Result<(), Box<D
 
 /// Generates a configuration file with every setting at its default, grouped by section.
 fn default_config_file(disabled: bool) -> String {
-    let all = settings();
+    let all = all_settings();
     let sections: BTreeSet<&str> =
-        all.iter().flat_map(|setting| &setting.places).map(|(section, _)| *section).collect();
+        all.iter().flat_map(|setting| &setting.ini_keys).map(|(section, _)| *section).collect();
     let mut out = String::new();
     for section in sections {
         let _ = writeln!(out, "[{section}]");
@@ -288,12 +300,12 @@ fn default_config_file(disabled: bool) -> String {
             let value = match &setting.default {
                 Value::Null => String::new(),
                 Value::List(items) => {
-                    let sign = if setting.kind == "pathspec" { ":" } else { "," };
-                    items.iter().map(ToString::to_string).collect::<Vec<_>>().join(sign)
+                    let separator = if setting.kind == "pathspec" { ":" } else { "," };
+                    items.iter().map(ToString::to_string).collect::<Vec<_>>().join(separator)
                 }
                 value => value.to_string(),
             };
-            for (_, key) in setting.places.iter().filter(|(of, _)| *of == section) {
+            for (_, key) in setting.ini_keys.iter().filter(|(of, _)| *of == section) {
                 let _ = writeln!(
                     out,
                     "# ({})\n{}{key}={value}\n",
@@ -309,18 +321,21 @@ fn default_config_file(disabled: bool) -> String {
 /// Returns errors for the unknown keys in known sections of the configuration file, and for values
 /// of the wrong type.
 fn validate(config: &Config) -> Result<u8, Vec<Diagnostic>> {
-    let all = settings();
+    let all = all_settings();
     let known: BTreeSet<(&str, &str)> =
-        all.iter().flat_map(|setting| setting.places.iter().copied()).collect();
+        all.iter().flat_map(|setting| setting.ini_keys.iter().copied()).collect();
     let sections: BTreeSet<&str> = known.iter().map(|(section, _)| *section).collect();
-    let mut wrong: Vec<Diagnostic> =
-        all.iter().filter_map(|setting| setting.value(config).err()).map(|error| *error).collect();
+    let mut errors: Vec<Diagnostic> = all
+        .iter()
+        .filter_map(|setting| setting.origin_and_value(config).err())
+        .map(|error| *error)
+        .collect();
     for (section, key) in config.keys() {
         // Skip unknown sections: Galaxy servers have their own, and plugin sections are not in the
         // table.
         if sections.contains(section) && !known.contains(&(section, key)) {
             let others = known.iter().filter(|(of, _)| *of == section).map(|(_, key)| *key);
-            wrong.push(
+            errors.push(
                 Diagnostic::input(format!(
                     "Found unknown configuration setting '{key}' in section '{section}'"
                 ))
@@ -328,7 +343,7 @@ fn validate(config: &Config) -> Result<u8, Vec<Diagnostic>> {
             );
         }
     }
-    if wrong.is_empty() { Ok(EXIT_DONE) } else { Err(wrong) }
+    if errors.is_empty() { Ok(EXIT_DONE) } else { Err(errors) }
 }
 
 #[cfg(test)]
@@ -337,7 +352,7 @@ mod tests {
 
     #[test]
     fn every_setting_is_read() {
-        let all = settings();
+        let all = all_settings();
         assert!(
             all.len() > 200
                 && all.iter().all(|setting| !setting.name.is_empty() && !setting.kind.is_empty())
@@ -345,16 +360,16 @@ mod tests {
         let forks =
             all.iter().find(|setting| setting.name == "DEFAULT_FORKS").expect("it is there");
         assert_eq!(
-            (&forks.places[..], &forks.variables[..]),
+            (&forks.ini_keys[..], &forks.variables[..]),
             (&[("defaults", "forks")][..], &["ANSIBLE_FORKS"][..])
         );
         assert_eq!(forks.default, Value::Int(5));
-        assert_eq!(forks.typed("20", Path::new("/"), "x").expect("a number"), Value::Int(20));
-        assert!(forks.typed("many", Path::new("/"), "x").is_err());
+        assert_eq!(forks.parse_value("20", Path::new("/"), "x").expect("a number"), Value::Int(20));
+        assert!(forks.parse_value("many", Path::new("/"), "x").is_err());
         let roles =
             all.iter().find(|setting| setting.name == "DEFAULT_ROLES_PATH").expect("it is there");
         assert_eq!(
-            roles.typed("roles:/x", Path::new("/srv"), "x").expect("paths").to_string(),
+            roles.parse_value("roles:/x", Path::new("/srv"), "x").expect("paths").to_string(),
             "['/srv/roles', '/x']"
         );
     }

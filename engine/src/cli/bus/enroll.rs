@@ -1,8 +1,8 @@
 //! `engine enroll`: sets up hosts to connect directly to a message bus.
 
-use super::own_name;
+use super::local_hostname;
 use crate::cli::apply::Apply;
-use crate::cli::exit::Done;
+use crate::cli::exit::CommandResult;
 use crate::cli::setup::options::{ConnectionOptions, InventoryOptions, PlaybookOptions};
 use language::diagnostic::{Diagnostic, Kind};
 use serde_json::json;
@@ -44,7 +44,7 @@ pub(in crate::cli) struct Enroll {
 }
 
 impl Enroll {
-    pub(in crate::cli) fn run(self) -> Done {
+    pub(in crate::cli) fn run(self) -> CommandResult {
         if self
             .servers
             .contains(|c: char| c.is_whitespace() || c.is_control() || "%$\"'\\".contains(c))
@@ -54,25 +54,25 @@ impl Enroll {
                 self.servers.escape_debug()
             ))]);
         }
-        let system = |what: &str, e: std::io::Error| {
+        let system_error = |what: &str, e: std::io::Error| {
             vec![Diagnostic::new(Kind::System, what.to_owned()).note(e.to_string())]
         };
         let folder = BusFolder::new(self.connection.bus_folder.clone());
         let key = folder.public_key().map_err(|error| vec![*error])?;
-        let own = std::env::current_exe()
-            .map_err(|e| system("cannot find the path of this executable", e))?;
+        let executable = std::env::current_exe()
+            .map_err(|e| system_error("cannot find the path of this executable", e))?;
         let variables = json!({
             "architecture": self.architecture.as_deref().unwrap_or(std::env::consts::ARCH),
-            "controller": format!("{} {key}", own_name()),
-            "own_program": self.program.unwrap_or(own),
+            "controller": format!("{} {key}", local_hostname()),
+            "own_program": self.program.unwrap_or(executable),
             "servers": self.servers,
             "workers": folder.file("workers"),
         });
-        let place =
-            tempfile::tempdir().map_err(|e| system("cannot create a temporary directory", e))?;
-        let playbook = place.path().join("enroll.yaml");
+        let temp_dir = tempfile::tempdir()
+            .map_err(|e| system_error("cannot create a temporary directory", e))?;
+        let playbook = temp_dir.path().join("enroll.yaml");
         std::fs::write(&playbook, PLAYBOOK)
-            .map_err(|e| system("the playbook cannot be written", e))?;
+            .map_err(|e| system_error("cannot write the enrolment playbook", e))?;
         let limit = match &self.hosts.limit {
             Some(limit) => format!("{}:&{limit}", self.pattern),
             None => self.pattern.clone(),
@@ -83,7 +83,7 @@ impl Enroll {
             project: Some("engine enroll".into()),
             ..PlaybookOptions::default()
         };
-        Apply::of(
+        Apply::for_playbooks(
             playbook,
             InventoryOptions { limit: Some(limit), ..self.hosts },
             self.connection,

@@ -1,6 +1,6 @@
 //! `collection build`: builds an archive from a collection's source directory.
 
-use crate::cli::exit::Done;
+use crate::cli::exit::CommandResult;
 use galaxy::manifest;
 use language::diagnostic::{Diagnostic, EXIT_DONE};
 use std::path::PathBuf;
@@ -21,7 +21,7 @@ pub(super) struct Build {
 }
 
 impl Build {
-    pub(super) fn run(&self) -> Done {
+    pub(super) fn run(&self) -> CommandResult {
         let here = [PathBuf::from(".")];
         for folder in if self.folders.is_empty() { &here[..] } else { &self.folders } {
             let missing = || {
@@ -29,7 +29,7 @@ impl Build {
                     "there is no `galaxy.yml` in `{}`",
                     folder.display()
                 ));
-                vec![error.hint("name the folder of a collection; `engine galaxy collection init` makes a new one")]
+                vec![error.hint("pass a collection's source directory, or create one with `engine galaxy collection init`")]
             };
             let info = manifest::source(folder)?.ok_or_else(missing)?;
             let Some(version) =
@@ -47,7 +47,7 @@ impl Build {
             if path.exists() && !self.force {
                 return Err(vec![
                     Diagnostic::input(format!("`{}` already exists", path.display()))
-                        .hint("`--force` replaces it"),
+                        .hint("to overwrite it, pass `--force`"),
                 ]);
             }
             let failed = |error: std::io::Error| {
@@ -56,8 +56,12 @@ impl Build {
             let packed = manifest::build(folder, &info)?;
             std::fs::create_dir_all(&self.output_path).map_err(failed)?;
             language::files::write::shared(&path, &packed).map_err(failed)?;
-            let whole = std::path::absolute(&path).unwrap_or(path);
-            print(&format!("Created collection for {} at {}\n", info.full_name(), whole.display()));
+            let absolute_path = std::path::absolute(&path).unwrap_or(path);
+            print(&format!(
+                "Created collection for {} at {}\n",
+                info.full_name(),
+                absolute_path.display()
+            ));
         }
         Ok(EXIT_DONE)
     }

@@ -1,8 +1,8 @@
 //! `collection download`: downloads archives for offline installation.
 
-use super::install::wanted;
+use super::install::read_requirements;
 use super::requirements::{InstallerOptions, ServerOptions};
-use crate::cli::exit::Done;
+use crate::cli::exit::CommandResult;
 use galaxy::requirements::Kind;
 use language::diagnostic::{Diagnostic, EXIT_DONE};
 use std::path::PathBuf;
@@ -39,8 +39,9 @@ pub(super) struct Download {
 }
 
 impl Download {
-    pub(super) fn run(&self) -> Done {
-        let (mut wanted, _) = wanted(Kind::Collection, &self.names, self.file.as_deref())?;
+    pub(super) fn run(&self) -> CommandResult {
+        let (mut wanted, _) =
+            read_requirements(Kind::Collection, &self.names, self.file.as_deref())?;
         wanted.retain(|requirement| requirement.kind == Kind::Collection);
         // Download everything, even collections that are already installed.
         let installer_options = InstallerOptions {
@@ -50,7 +51,7 @@ impl Download {
             previews: self.pre,
             ..InstallerOptions::default()
         };
-        installer_options.installer(|installer| {
+        installer_options.with_installer(|installer| {
             let mut packages = installer.resolve(&wanted)?;
             installer.load(&mut packages, &wanted)?;
             let failed = |error: std::io::Error| {

@@ -1,7 +1,7 @@
 //! `init`: creates the directory structure for a new role or collection.
 
 use super::skeleton::{self, Skeleton, Variables};
-use crate::cli::exit::Done;
+use crate::cli::exit::CommandResult;
 use galaxy::requirements::{is_collection_name, is_folder_name};
 use language::diagnostic::{Diagnostic, EXIT_DONE, Result};
 use std::path::{Path, PathBuf};
@@ -20,7 +20,7 @@ pub(super) struct Role {
     #[arg(long = "type", value_name = "TYPE", default_value = "default")]
     kind: String,
     #[command(flatten)]
-    place: Place,
+    place: InitOptions,
 }
 
 /// `ansible-galaxy collection init`.
@@ -33,12 +33,12 @@ pub(super) struct Collection {
     #[arg(long, value_name = "DIR")]
     collection_skeleton: Option<PathBuf>,
     #[command(flatten)]
-    place: Place,
+    place: InitOptions,
 }
 
 /// Options shared by `role init` and `collection init`.
 #[derive(Debug, clap::Args)]
-struct Place {
+struct InitOptions {
     /// Parent directory of the new role or collection
     #[arg(long, value_name = "DIR", default_value = ".")]
     init_path: PathBuf,
@@ -92,62 +92,71 @@ const COLLECTION_FILES: [(&str, &str); 4] = [
 /// The empty directories of a new collection.
 const COLLECTION_FOLDERS: [&str; 3] = ["docs", "plugins", "roles"];
 
-impl Place {
+impl InitOptions {
     /// Returns `path` below `--init-path`. Fails if it exists, unless `--force` is given.
-    fn whole(&self, path: &Path) -> Result<PathBuf> {
-        let whole = self.init_path.join(path);
-        if whole.exists() && !self.force {
-            let error = Diagnostic::input(format!("`{}` already exists", whole.display()));
-            return Err(Box::new(
-                error.hint("`--force` writes into it; files of the same name are replaced"),
-            ));
+    fn checked_destination(&self, path: &Path) -> Result<PathBuf> {
+        let destination = self.init_path.join(path);
+        if destination.exists() && !self.force {
+            let error = Diagnostic::input(format!("`{}` already exists", destination.display()));
+            return Err(Box::new(error.hint(
+                "to write into it and overwrite files with the same names, pass `--force`",
+            )));
         }
-        Ok(whole)
+        Ok(destination)
     }
 
     /// Creates these directories and files in `path` below `--init-path`, passing each file's
     /// content through `fill`.
-    fn make(
+    fn create_files(
         &self,
         path: &Path,
         files: &[(&str, &str)],
         folders: &[&str],
         fill: impl Fn(&str) -> String,
     ) -> Result<()> {
-        let whole = self.whole(path)?;
+        let destination = self.checked_destination(path)?;
         let write = || -> std::io::Result<()> {
-            folders.iter().try_for_each(|folder| std::fs::create_dir_all(whole.join(folder)))?;
+            folders
+                .iter()
+                .try_for_each(|folder| std::fs::create_dir_all(destination.join(folder)))?;
             files.iter().try_for_each(|(name, text)| {
-                let file = whole.join(name);
-                std::fs::create_dir_all(file.parent().unwrap_or(&whole))?;
+                let file = destination.join(name);
+                std::fs::create_dir_all(file.parent().unwrap_or(&destination))?;
                 std::fs::write(file, fill(text))
             })
         };
         write().map_err(|error| {
-            Box::new(Diagnostic::input(format!("`{}` cannot be written: {error}", whole.display())))
+            Box::new(Diagnostic::input(format!(
+                "`{}` cannot be written: {error}",
+                destination.display()
+            )))
         })
     }
 }
 
 impl Role {
-    pub(super) fn run(&self) -> Done {
+    pub(super) fn run(&self) -> CommandResult {
         if !is_folder_name(&self.name) {
             return Err(vec![
-                Diagnostic::input(format!("`{}` cannot be the name of a role", self.name))
+                Diagnostic::input(format!("`{}` is not a valid role name", self.name))
                     .hint("use letters, digits, `_` and `-`"),
             ]);
         }
-        match Skeleton::wanted("role", self.role_skeleton.as_deref())? {
+        match Skeleton::find("role", self.role_skeleton.as_deref())? {
             Some(skeleton) => {
                 let variables = Variables::new(
-                    &skeleton::of_role(&self.name, &self.kind),
+                    &skeleton::role_variables(&self.name, &self.kind),
                     &self.place.extra_vars,
                 )?;
-                skeleton.copy(&self.place.whole(Path::new(&self.name))?, variables)?;
+                skeleton
+                    .copy(&self.place.checked_destination(Path::new(&self.name))?, variables)?;
             }
-            None => self.place.make(Path::new(&self.name), &ROLE_FILES, &ROLE_FOLDERS, |text| {
-                text.replace("NAME", &self.name)
-            })?,
+            None => self.place.create_files(
+                Path::new(&self.name),
+                &ROLE_FILES,
+                &ROLE_FOLDERS,
+                |text| text.replace("NAME", &self.name),
+            )?,
         }
         print(&format!("- Role {} was created successfully\n", self.name));
         Ok(EXIT_DONE)
@@ -155,8 +164,8 @@ impl Role {
 }
 
 impl Collection {
-    pub(super) fn run(&self) -> Done {
-        let Some((space, name)) =
+    pub(super) fn run(&self) -> CommandResult {
+        let Some((namespace, name)) =
             self.name.split_once('.').filter(|_| is_collection_name(&self.name))
         else {
             let error =
@@ -165,16 +174,18 @@ impl Collection {
                 error.hint("use the form `namespace.name`, with only letters, digits and `_`"),
             ]);
         };
-        let path = Path::new(space).join(name);
-        match Skeleton::wanted("collection", self.collection_skeleton.as_deref())? {
+        let path = Path::new(namespace).join(name);
+        match Skeleton::find("collection", self.collection_skeleton.as_deref())? {
             Some(skeleton) => {
-                let variables =
-                    Variables::new(&skeleton::of_collection(space, name), &self.place.extra_vars)?;
-                skeleton.copy(&self.place.whole(&path)?, variables)?;
+                let variables = Variables::new(
+                    &skeleton::collection_variables(namespace, name),
+                    &self.place.extra_vars,
+                )?;
+                skeleton.copy(&self.place.checked_destination(&path)?, variables)?;
             }
             None => {
-                let fill = |text: &str| text.replace("SPACE", space).replace("NAME", name);
-                self.place.make(&path, &COLLECTION_FILES, &COLLECTION_FOLDERS, fill)?;
+                let fill = |text: &str| text.replace("SPACE", namespace).replace("NAME", name);
+                self.place.create_files(&path, &COLLECTION_FILES, &COLLECTION_FOLDERS, fill)?;
             }
         }
         print(&format!("- Collection {} was created successfully\n", self.name));

@@ -2,12 +2,12 @@
 //! requirement, and an existing lock file is updated.
 
 use super::requirements::{InstallerOptions, ServerOptions, SignatureOptions, read_files};
-use crate::cli::exit::Done;
+use crate::cli::exit::CommandResult;
 use galaxy::lock::Lock;
 use galaxy::place::Outcome;
 use galaxy::requirements::{Kind, Requirement, of_word};
-use galaxy::{Done as Put, Installer};
-use language::diagnostic::{Diagnostic, EXIT_DONE, Kind as Fault};
+use galaxy::{Done as InstallResult, Installer};
+use language::diagnostic::{Diagnostic, EXIT_DONE, Kind as ErrorKind};
 use std::path::{Path, PathBuf};
 use terminal::legible::line;
 use terminal::output::{print, tell};
@@ -15,7 +15,7 @@ use terminal::paint::Paint;
 
 /// Options shared by `role install` and `collection install`.
 #[derive(Debug, Clone, clap::Args)]
-struct Common {
+struct InstallFlags {
     /// Reinstall even if already installed, overwriting local edits
     #[arg(short = 'f', long)]
     force: bool,
@@ -49,7 +49,7 @@ pub(super) struct Roles {
     #[arg(short = 'g', long)]
     keep_scm_meta: bool,
     #[command(flatten)]
-    common: Common,
+    common: InstallFlags,
 }
 
 /// `ansible-galaxy collection install`.
@@ -87,10 +87,10 @@ pub(super) struct Collections {
     #[command(flatten)]
     signatures: SignatureOptions,
     #[command(flatten)]
-    common: Common,
+    common: InstallFlags,
 }
 
-impl Common {
+impl InstallFlags {
     /// Converts these flags to installer options.
     fn installer_options(&self) -> InstallerOptions {
         InstallerOptions {
@@ -106,14 +106,14 @@ impl Common {
 impl Roles {
     /// Installs the roles. `plain` is true if the word `role` was omitted, in which case the
     /// collections in a requirements file are also installed unless `--roles-path` is given.
-    pub(super) fn run(&self, plain: bool) -> Done {
-        let (mut wanted, lock) = wanted(Kind::Role, &self.names, self.file.as_deref())?;
+    pub(super) fn run(&self, plain: bool) -> CommandResult {
+        let (mut wanted, lock) = read_requirements(Kind::Role, &self.names, self.file.as_deref())?;
         if !plain || self.roles_path.is_some() {
             let all = wanted.len();
             wanted.retain(|requirement| requirement.kind == Kind::Role);
             if wanted.len() < all && plain {
                 tell(
-                    "[WARNING]: the collections of the file are left out, as --roles-path is only for roles\n",
+                    "[WARNING]: skipping the collections in the requirements file, because --roles-path applies only to roles\n",
                 );
             }
         }
@@ -126,8 +126,9 @@ impl Roles {
 }
 
 impl Collections {
-    pub(super) fn run(&self) -> Done {
-        let (mut wanted, lock) = wanted(Kind::Collection, &self.names, self.file.as_deref())?;
+    pub(super) fn run(&self) -> CommandResult {
+        let (mut wanted, lock) =
+            read_requirements(Kind::Collection, &self.names, self.file.as_deref())?;
         wanted.retain(|requirement| requirement.kind == Kind::Collection);
         wanted.iter_mut().for_each(|requirement| {
             requirement.signatures.extend(self.more_signatures.iter().cloned())
@@ -145,7 +146,7 @@ impl Collections {
 }
 
 /// Returns the requirements, and the path of the requirements file's lock file if it exists.
-pub(super) fn wanted(
+pub(super) fn read_requirements(
     kind: Kind,
     names: &[String],
     file: Option<&Path>,
@@ -155,7 +156,7 @@ pub(super) fn wanted(
         return Ok((wanted, Some(lock).filter(|lock| lock.is_file())));
     }
     if names.is_empty() {
-        let error = Diagnostic::new(Fault::Usage, format!("no {} is named", kind.word()));
+        let error = Diagnostic::new(ErrorKind::Usage, format!("no {} was specified", kind.word()));
         return Err(vec![error.hint("pass names, or a requirements file with `-r FILE`")]);
     }
     Ok((names.iter().map(|name| of_word(kind, name)).collect::<Result<_, _>>()?, None))
@@ -168,7 +169,7 @@ fn install(
     wanted: Vec<Requirement>,
     lock: Option<&Path>,
     ignore_errors: bool,
-) -> Done {
+) -> CommandResult {
     let known = lock.map(Lock::read).transpose()?.flatten();
     let kinds = [Kind::Role, Kind::Collection]
         .map(|kind| wanted.iter().any(|requirement| requirement.kind == kind));
@@ -182,7 +183,7 @@ fn install(
     } else {
         vec![wanted]
     };
-    installer_options.installer(|installer| {
+    installer_options.with_installer(|installer| {
         let (mut all, mut has_failed) = (Vec::new(), false);
         for part in parts {
             match install_together(installer, &part) {
@@ -201,11 +202,11 @@ fn install(
             let mut after = Lock::of(all.iter().map(|done| &done.package));
             // Keep the lock entries of a kind that was not requested. After a failure, also keep
             // the old entries, so that failed packages and their dependencies stay pinned.
-            for (now, before, is_asked) in [
+            for (now, before, was_requested) in [
                 (&mut after.roles, known.roles, kinds[0]),
                 (&mut after.collections, known.collections, kinds[1]),
             ] {
-                if has_failed || !is_asked {
+                if has_failed || !was_requested {
                     let kept: Vec<_> = before
                         .into_iter()
                         .filter(|old| now.iter().all(|new| new.name != old.name))
@@ -224,7 +225,7 @@ fn install(
 fn install_together(
     installer: &Installer<'_>,
     wanted: &[Requirement],
-) -> Result<Vec<Put>, Vec<Diagnostic>> {
+) -> Result<Vec<InstallResult>, Vec<Diagnostic>> {
     let mut packages = installer.resolve(wanted)?;
     installer.load(&mut packages, wanted)?;
     installer.put(packages)
@@ -232,7 +233,7 @@ fn install_together(
 
 /// Formats the outcome in the wording of `ansible-galaxy`, which other tools parse. The flags
 /// indicate whether roles and collections were requested.
-fn install_report(all: &[Put], [roles, collections]: [bool; 2]) -> String {
+fn install_report(all: &[InstallResult], [roles, collections]: [bool; 2]) -> String {
     let mut text = String::new();
     let of = |kind: Kind| all.iter().filter(move |done| done.package.kind == kind);
     if roles {
@@ -245,17 +246,20 @@ fn install_report(all: &[Put], [roles, collections]: [bool; 2]) -> String {
                 .as_deref()
                 .map(|version| format!(" ({})", line(version)))
                 .unwrap_or_default();
-            let became = if done.outcome == Outcome::Kept {
+            let status_text = if done.outcome == Outcome::Kept {
                 "is already installed, skipping."
             } else {
                 "was installed successfully"
             };
-            text.push_str(&format!("- {}{version} {became}\n", line(&done.package.locked.name)));
+            text.push_str(&format!(
+                "- {}{version} {status_text}\n",
+                line(&done.package.locked.name)
+            ));
         }
     }
     if collections {
         text.push_str("Starting galaxy collection install process\n");
-        let fresh: Vec<&Put> =
+        let fresh: Vec<&InstallResult> =
             of(Kind::Collection).filter(|done| done.outcome != Outcome::Kept).collect();
         if fresh.is_empty() {
             text.push_str("Nothing to do. All requested collections are already installed. If you want to reinstall them, consider using `--force`.\n");

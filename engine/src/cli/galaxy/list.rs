@@ -1,7 +1,7 @@
 //! `list` and `remove`: commands for installed roles and collections.
 
-use super::requirements::places;
-use crate::cli::exit::Done;
+use super::requirements::install_directories;
+use crate::cli::exit::CommandResult;
 use crate::cli::setup::config::Config;
 use galaxy::place::{Installed, Places, all_installed, remove_role};
 use galaxy::requirements::Kind;
@@ -59,7 +59,7 @@ pub(super) struct Remove {
 
 /// Returns the installed roles or collections by directory, optionally filtered by `name`. Fails if
 /// `name` is not installed.
-fn found(
+fn installed_by_directory(
     kind: Kind,
     places: &Places,
     name: Option<&str>,
@@ -88,15 +88,15 @@ fn found(
 }
 
 impl Collections {
-    pub(super) fn run(&self) -> Done {
+    pub(super) fn run(&self) -> CommandResult {
         let config = Config::read();
-        let mut places = places(&config, None, None);
+        let mut places = install_directories(&config, None, None);
         let more = self
             .collections_path
             .iter()
             .flat_map(|paths| std::env::split_paths(paths).collect::<Vec<_>>());
         places.collections.splice(0..0, more);
-        let all = found(Kind::Collection, &places, self.name.as_deref())?;
+        let all = installed_by_directory(Kind::Collection, &places, self.name.as_deref())?;
         let version = |one: &Installed| one.version.clone().unwrap_or_else(|| "*".into());
         let as_json = || -> Json {
             let folder = |packages: &[Installed]| {
@@ -118,13 +118,13 @@ impl Collections {
             Format::Yaml => print(&serde_yaml::to_string(&as_json()).unwrap_or_default()),
             Format::Human => {
                 for (path, packages) in all.iter().filter(|(_, packages)| !packages.is_empty()) {
-                    let wide =
+                    let column_width =
                         |texts: Vec<usize>, least: usize| texts.into_iter().fold(least, usize::max);
-                    let names = wide(
+                    let names = column_width(
                         packages.iter().map(|one| one.name.chars().count()).collect(),
                         "Collection".len(),
                     );
-                    let versions = wide(
+                    let versions = column_width(
                         packages.iter().map(|one| version(one).chars().count()).collect(),
                         "Version".len(),
                     );
@@ -145,9 +145,9 @@ impl Collections {
 }
 
 impl Roles {
-    pub(super) fn run(&self) -> Done {
-        let places = places(&Config::read(), self.roles_path.clone(), None);
-        for (path, packages) in found(Kind::Role, &places, self.name.as_deref())? {
+    pub(super) fn run(&self) -> CommandResult {
+        let places = install_directories(&Config::read(), self.roles_path.clone(), None);
+        for (path, packages) in installed_by_directory(Kind::Role, &places, self.name.as_deref())? {
             let version = |one: &Installed| {
                 line(
                     one.version
@@ -168,8 +168,8 @@ impl Roles {
 }
 
 impl Remove {
-    pub(super) fn run(&self) -> Done {
-        let places = places(&Config::read(), self.roles_path.clone(), None);
+    pub(super) fn run(&self) -> CommandResult {
+        let places = install_directories(&Config::read(), self.roles_path.clone(), None);
         for name in &self.names {
             match places.roles.iter().find(|folder| folder.join(name).is_dir()) {
                 Some(folder) => {

@@ -1,7 +1,7 @@
 //! `collection publish`: uploads an archive to a Galaxy server.
 
 use super::requirements::ServerOptions;
-use crate::cli::exit::Done;
+use crate::cli::exit::CommandResult;
 use crate::cli::setup::config::Config;
 use galaxy::fetch;
 use galaxy::lock::Locked;
@@ -28,7 +28,7 @@ pub(super) struct Publish {
 }
 
 impl Publish {
-    pub(super) fn run(&self) -> Done {
+    pub(super) fn run(&self) -> CommandResult {
         let bytes = fetch::file(&self.archive)?;
         let about = Locked {
             how: "file".into(),

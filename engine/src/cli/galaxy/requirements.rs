@@ -1,6 +1,6 @@
 //! `engine install`: installs the contents of `requirements.yml` reproducibly, using a lock file.
 
-use crate::cli::exit::Done;
+use crate::cli::exit::CommandResult;
 use crate::cli::setup::config::Config;
 use galaxy::api::Api;
 use galaxy::cache::Cache;
@@ -9,9 +9,9 @@ use galaxy::manifest::SignaturePolicy;
 use galaxy::package::Package;
 use galaxy::place::{Outcome, Places, installed};
 use galaxy::requirements::{self, Kind, Requirement};
-use galaxy::{Done as Put, Installer, servers};
+use galaxy::{Done as InstallResult, Installer, servers};
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
-use language::diagnostic::{Diagnostic, EXIT_DONE, Kind as Fault};
+use language::diagnostic::{Diagnostic, EXIT_DONE, Kind as ErrorKind};
 use std::io::IsTerminal;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -171,14 +171,14 @@ pub(crate) struct InstallerOptions {
 
 impl InstallerOptions {
     /// Builds an installer and passes it to `work`, showing progress on stderr.
-    pub(crate) fn installer<T>(
+    pub(crate) fn with_installer<T>(
         self,
         work: impl FnOnce(&Installer<'_>) -> Result<T, Vec<Diagnostic>>,
     ) -> Result<T, Vec<Diagnostic>> {
         let config = Config::read();
-        let places = places(&config, self.roles_path, self.collections_path);
+        let places = install_directories(&config, self.roles_path, self.collections_path);
         let progress = Progress::new();
-        let fetching = |name: &str| progress.fetching(name);
+        let fetching = |name: &str| progress.report_download(name);
         let mismatch = (
             "ANSIBLE_COLLECTIONS_ON_ANSIBLE_VERSION_MISMATCH",
             "defaults",
@@ -210,24 +210,29 @@ impl InstallerOptions {
 }
 
 /// Returns the role and collection directories. Command-line options override the configuration.
-pub(crate) fn places(
+pub(crate) fn install_directories(
     config: &Config,
     roles: Option<PathBuf>,
     collections: Option<PathBuf>,
 ) -> Places {
-    let or = |configured: Vec<PathBuf>, usual: &[&str]| {
+    let or_defaults = |configured: Vec<PathBuf>, defaults: &[&str]| {
         if !configured.is_empty() {
             return configured;
         }
         // Without a home directory, `~` would be taken as a literal directory name.
-        usual.iter().map(|path| config.path(path)).filter(|path| !path.starts_with("~")).collect()
+        defaults
+            .iter()
+            .map(|path| config.path(path))
+            .filter(|path| !path.starts_with("~"))
+            .collect()
     };
     let configured = config.paths("ANSIBLE_ROLES_PATH", "defaults", "roles_path");
     Places {
-        roles: roles.map_or_else(|| or(configured, playbook::ROLES_PATH), |path| vec![path]),
+        roles: roles
+            .map_or_else(|| or_defaults(configured, playbook::ROLES_PATH), |path| vec![path]),
         collections: collections.map_or_else(
             || {
-                or(
+                or_defaults(
                     config.collections_path(),
                     &["~/.ansible/collections", "/usr/share/ansible/collections"],
                 )
@@ -245,11 +250,11 @@ pub(crate) fn read_files(
         if files.is_empty() { requirements::usual_files(Path::new("")) } else { files.to_vec() };
     let Some(first) = found.first() else {
         let error = Diagnostic::new(
-            Fault::Usage,
+            ErrorKind::Usage,
             "there is no `requirements.yml` here, in `roles` or in `collections`",
         );
         return Err(vec![
-            error.hint("name the file with `-r FILE`; `engine galaxy collection install NAME` installs something without one"),
+            error.hint("pass the file with `-r FILE`, or install a single collection with `engine galaxy collection install NAME`"),
         ]);
     };
     let mut wanted = Vec::new();
@@ -262,7 +267,7 @@ pub(crate) fn read_files(
 }
 
 impl Install {
-    pub(crate) fn run(&self) -> Done {
+    pub(crate) fn run(&self) -> CommandResult {
         let (wanted, path) = read_files(&self.files)?;
         let lock = Lock::read(&path)?;
         if self.locked {
@@ -270,15 +275,15 @@ impl Install {
                 Some(lock) => lock
                     .covers(&wanted, self.pre)
                     .err()
-                    .map(|what| format!("`{}` does not have the {what}", path.display())),
+                    .map(|what| format!("`{}` does not list the {what}", path.display())),
                 None => Some(format!("there is no `{}`", path.display())),
             };
             if let Some(missing) = missing {
                 let error = Diagnostic::input(missing)
-                    .note("`--locked` installs only what the lock file says");
-                return Err(vec![
-                    error.hint("run `engine install` where you develop, and commit the lock file"),
-                ]);
+                    .note("`--locked` installs only the versions in the lock file");
+                return Err(vec![error.hint(
+                    "run `engine install` on your development machine, and commit the lock file",
+                )]);
             }
         }
         let before = lock.clone().unwrap_or_default();
@@ -293,10 +298,10 @@ impl Install {
             force: self.force,
             ..InstallerOptions::default()
         };
-        installer_options.installer(|installer| {
+        installer_options.with_installer(|installer| {
             let mut packages = installer.resolve(&wanted)?;
             if self.check {
-                return Ok(self.show(installer, &packages)?);
+                return Ok(self.print_planned_installs(installer, &packages)?);
             }
             installer.load(&mut packages, &wanted)?;
             let after = Lock::of(&packages);
@@ -304,13 +309,17 @@ impl Install {
             if !self.locked {
                 after.write(&path)?;
             }
-            print(&summary(&done, &before, &after, &path));
+            print(&format_summary(&done, &before, &after, &path));
             Ok(EXIT_DONE)
         })
     }
 
     /// Shows what would be installed.
-    fn show(&self, installer: &Installer<'_>, packages: &[Package]) -> Result<u8, Box<Diagnostic>> {
+    fn print_planned_installs(
+        &self,
+        installer: &Installer<'_>,
+        packages: &[Package],
+    ) -> Result<u8, Box<Diagnostic>> {
         let (mut text, paint) = (String::new(), Paint::stdout());
         for package in packages {
             let existing = installed(
@@ -330,7 +339,7 @@ impl Install {
                 Some(existing) => Outcome::Replaced(existing.version.unwrap_or_default()),
                 None => Outcome::New,
             };
-            text.push_str(&change(package, &outcome, paint));
+            text.push_str(&format_package_change(package, &outcome, paint));
         }
         print(if text.is_empty() { "everything is installed\n" } else { &text });
         Ok(EXIT_DONE)
@@ -338,7 +347,7 @@ impl Install {
 }
 
 /// Formats the line for a package that is new (`+`) or replaced (`~`); empty for one that is kept.
-fn change(package: &Package, outcome: &Outcome, paint: Paint) -> String {
+fn format_package_change(package: &Package, outcome: &Outcome, paint: Paint) -> String {
     let (name, version) =
         (line(&package.locked.name), line(package.locked.version.as_deref().unwrap_or_default()));
     let what = package.kind.word();
@@ -348,7 +357,7 @@ fn change(package: &Package, outcome: &Outcome, paint: Paint) -> String {
             format!("{} {what} {name} {version}", paint.green("+")).trim_end().to_owned() + "\n"
         }
         Outcome::Replaced(before) if *before == version => {
-            format!("{} {what} {name} {version}, with other files\n", paint.yellow("~"))
+            format!("{} {what} {name} {version}, with different content\n", paint.yellow("~"))
         }
         Outcome::Replaced(before) => {
             format!("{} {what} {name} {} -> {version}\n", paint.yellow("~"), line(before))
@@ -357,25 +366,25 @@ fn change(package: &Package, outcome: &Outcome, paint: Paint) -> String {
 }
 
 /// Summarises what was installed and how the lock file changed.
-fn summary(done: &[Put], before: &Lock, after: &Lock, path: &Path) -> String {
+fn format_summary(done: &[InstallResult], before: &Lock, after: &Lock, path: &Path) -> String {
     let paint = Paint::stdout();
     let mut text: String =
-        done.iter().map(|one| change(&one.package, &one.outcome, paint)).collect();
+        done.iter().map(|one| format_package_change(&one.package, &one.outcome, paint)).collect();
     let count = |is: fn(&Outcome) -> bool| done.iter().filter(|one| is(&one.outcome)).count();
     let changed = count(|outcome| *outcome != Outcome::Kept);
     let locked =
-        if before == after { String::new() } else { format!("; `{}` is written", path.display()) };
+        if before == after { String::new() } else { format!("; wrote `{}`", path.display()) };
     text.push_str(&format!("{changed} installed, {} unchanged{locked}\n", done.len() - changed));
     for kind in [Kind::Collection, Kind::Role] {
-        for gone in before
+        for removed in before
             .entries(kind)
             .iter()
             .filter(|old| !after.entries(kind).iter().any(|new| new.name == old.name))
         {
             text.push_str(&paint.dim(&format!(
-                "the {} {} is not needed any more\n",
+                "the {} {} is no longer needed\n",
                 kind.word(),
-                line(&gone.name)
+                line(&removed.name)
             )));
         }
     }
@@ -401,7 +410,7 @@ impl Progress {
         Progress(Some(bar))
     }
 
-    fn fetching(&self, name: &str) {
+    fn report_download(&self, name: &str) {
         match &self.0 {
             Some(bar) => {
                 bar.set_message(format!("now {}", line(name)));

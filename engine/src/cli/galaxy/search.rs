@@ -1,13 +1,13 @@
 //! `role search`, `role info` and `role import`: query a Galaxy server and import roles into it.
 
-use super::requirements::{ServerOptions, places};
-use crate::cli::exit::Done;
+use super::requirements::{ServerOptions, install_directories};
+use crate::cli::exit::CommandResult;
 use crate::cli::setup::config::Config;
 use galaxy::api::Api;
 use galaxy::api::roles::{ImportQuery, Search};
 use galaxy::place::installed;
 use galaxy::requirements::Kind;
-use language::diagnostic::{Diagnostic, EXIT_DONE, EXIT_INPUT, Kind as Fault};
+use language::diagnostic::{Diagnostic, EXIT_DONE, EXIT_INPUT, Kind as ErrorKind};
 use serde_json::Value as Json;
 use std::fmt::Write;
 use std::path::PathBuf;
@@ -78,13 +78,13 @@ pub(super) struct Import {
 
 /// Returns the API client for the first configured Galaxy server. The others are only used for
 /// installing.
-pub(super) fn first(servers: &ServerOptions) -> Result<Arc<Api>, Vec<Diagnostic>> {
+pub(super) fn first_server(servers: &ServerOptions) -> Result<Arc<Api>, Vec<Diagnostic>> {
     let all = servers.open(&Config::read())?;
     all.into_iter().next().ok_or_else(|| vec![Diagnostic::input("no galaxy server is configured")])
 }
 
 impl SearchRoles {
-    pub(super) fn run(&self) -> Done {
+    pub(super) fn run(&self) -> CommandResult {
         let search = Search {
             words: self.words.clone(),
             author: self.author.clone(),
@@ -97,9 +97,9 @@ impl SearchRoles {
             && search.tags.is_none()
         {
             let what = "Invalid query. At least one search term, platform, galaxy tag or author must be provided.";
-            return Err(vec![Diagnostic::new(Fault::Usage, what)]);
+            return Err(vec![Diagnostic::new(ErrorKind::Usage, what)]);
         }
-        let found = first(&self.servers)?.search_roles(&search)?;
+        let found = first_server(&self.servers)?.search_roles(&search)?;
         if found.is_empty() {
             tell("[WARNING]: No roles match your search.\n");
             return Ok(EXIT_DONE);
@@ -120,15 +120,16 @@ impl SearchRoles {
 }
 
 impl Info {
-    pub(super) fn run(&self) -> Done {
-        let places = places(&Config::read(), self.roles_path.clone(), None);
+    pub(super) fn run(&self) -> CommandResult {
+        let places = install_directories(&Config::read(), self.roles_path.clone(), None);
         for written in &self.names {
             let name = written.split(',').next().unwrap_or_default();
             let existing =
                 places.roles.iter().find_map(|folder| installed(Kind::Role, folder, name));
             let mut fields: Vec<(String, String)> = Vec::new();
             if !self.offline
-                && let Some(Json::Object(role)) = first(&self.servers)?.describe_role(name)?
+                && let Some(Json::Object(role)) =
+                    first_server(&self.servers)?.describe_role(name)?
             {
                 let plain =
                     role.iter().filter(|(_, value)| !value.is_object() && !value.is_array());
@@ -159,8 +160,8 @@ impl Info {
 }
 
 impl Import {
-    pub(super) fn run(&self) -> Done {
-        let api = first(&self.servers)?;
+    pub(super) fn run(&self) -> CommandResult {
+        let api = first_server(&self.servers)?;
         let begun = match self.status {
             true => api.imports(&ImportQuery::Of(&self.user, &self.repository))?,
             false => api.import_role(

@@ -1,9 +1,9 @@
 //! `role setup` and `role delete`: manage a Galaxy server's repository integrations and roles.
 
 use super::requirements::ServerOptions;
-use super::search::first;
-use crate::cli::exit::Done;
-use language::diagnostic::{Diagnostic, EXIT_DONE, Kind as Fault};
+use super::search::first_server;
+use crate::cli::exit::CommandResult;
+use language::diagnostic::{Diagnostic, EXIT_DONE, Kind as ErrorKind};
 use std::fmt::Write;
 use terminal::legible::line;
 use terminal::output::print;
@@ -50,8 +50,8 @@ pub(super) struct Delete {
 }
 
 impl Setup {
-    pub(super) fn run(&self) -> Done {
-        let api = first(&self.servers)?;
+    pub(super) fn run(&self) -> CommandResult {
+        let api = first_server(&self.servers)?;
         if self.list {
             let all = api.integrations()?;
             if all.is_empty() {
@@ -84,12 +84,12 @@ impl Setup {
                 (&self.source, &self.user, &self.repository, &self.secret)
             else {
                 let error = Diagnostic::new(
-                    Fault::Usage,
+                    ErrorKind::Usage,
                     "`setup` needs a source, a user, a repository and a secret",
                 );
-                return Err(vec![
-                    error.hint("`--list` shows what is set up, and `--remove NUMBER` removes it"),
-                ]);
+                return Err(vec![error.hint(
+                    "use `--list` to show the integrations, or `--remove NUMBER` to remove one",
+                )]);
             };
             api.add_integration(source, user, repository, secret)?;
             print(&format!(
@@ -104,15 +104,15 @@ impl Setup {
 }
 
 impl Delete {
-    pub(super) fn run(&self) -> Done {
-        let removed = first(&self.servers)?.remove_role(&self.user, &self.repository)?;
+    pub(super) fn run(&self) -> CommandResult {
+        let removed = first_server(&self.servers)?.remove_role(&self.user, &self.repository)?;
         if removed.is_empty() {
             let error = Diagnostic::input(format!(
-                "the server has no role of {}/{}",
+                "the server has no role from the repository {}/{}",
                 self.user, self.repository
             ));
             return Err(vec![
-                error.hint("`ansible-galaxy role remove NAME` removes an installed one"),
+                error.hint("to remove an installed role, run `ansible-galaxy role remove NAME`"),
             ]);
         }
         let names: String =

@@ -19,9 +19,9 @@ const DEFAULT_IGNORE_PATTERNS: [&str; 2] = ["^.git$", "^.*/.git_keep$"];
 pub(super) struct Variables(HashMap<String, Binding>);
 
 impl Variables {
-    /// Combines the default variables `usual` with those of the `-e` options, which override them.
-    pub(super) fn new(usual: &[(&str, Value)], extra: &[String]) -> Result<Variables> {
-        let mut all: HashMap<String, Binding> = usual
+    /// Combines the default variables `defaults` with those of the `-e` options, which override them.
+    pub(super) fn new(defaults: &[(&str, Value)], extra: &[String]) -> Result<Variables> {
+        let mut all: HashMap<String, Binding> = defaults
             .iter()
             .map(|(name, value)| ((*name).to_owned(), Binding::Value(value.clone())))
             .collect();
@@ -55,7 +55,7 @@ pub(super) struct Skeleton {
 impl Skeleton {
     /// Returns the skeleton for `kind` (`role` or `collection`) from the option or the
     /// configuration, or `None` if neither sets one.
-    pub(super) fn wanted(kind: &str, given: Option<&Path>) -> Result<Option<Skeleton>> {
+    pub(super) fn find(kind: &str, given: Option<&Path>) -> Result<Option<Skeleton>> {
         let config = Config::read();
         let (variable, key) = (
             format!("ANSIBLE_GALAXY_{}_SKELETON", kind.to_uppercase()),
@@ -66,7 +66,10 @@ impl Skeleton {
             return Ok(None);
         };
         if !folder.is_dir() {
-            let error = Diagnostic::input(format!("there is no skeleton `{}`", folder.display()));
+            let error = Diagnostic::input(format!(
+                "the skeleton directory `{}` does not exist",
+                folder.display()
+            ));
             return Err(Box::new(error.said(format!(
                 "- the skeleton path '{}' does not exist, cannot init {kind}",
                 folder.display()
@@ -79,10 +82,10 @@ impl Skeleton {
         }
         let compiled = patterns.iter().map(|pattern| {
             Pattern::at_start(pattern, Flags::default()).map_err(|error| {
-                let wrong = Diagnostic::input(format!(
-                    "`{key}_ignore` has `{pattern}`, which is not a valid regular expression"
+                let invalid = Diagnostic::input(format!(
+                    "`{key}_ignore` contains `{pattern}`, which is not a valid regular expression"
                 ));
-                Box::new(wrong.note(error))
+                Box::new(invalid.note(error))
             })
         });
         Ok(Some(Skeleton { ignored: compiled.collect::<Result<_>>()?, folder }))
@@ -138,7 +141,7 @@ impl Skeleton {
                     scope,
                 );
                 let text = text.map_err(|error| {
-                    error.note(format!("the skeleton has it in `{}`", source.display()))
+                    error.note(format!("in the skeleton template `{}`", source.display()))
                 })?;
                 fs::write(target, text.to_string()).map_err(failed)?;
             } else {
@@ -153,16 +156,16 @@ impl Skeleton {
 /// `templates` directory are the role's own templates and are copied unchanged.
 fn rendered_path(path: &Path) -> Option<PathBuf> {
     let parts: Vec<_> = path.iter().collect();
-    let is_of_role = parts.first().is_some_and(|part| *part == "templates")
+    let is_role_template = parts.first().is_some_and(|part| *part == "templates")
         || parts.first().is_some_and(|part| *part == "roles")
             && parts.get(2).is_some_and(|part| *part == "templates");
     path.extension()
-        .filter(|ending| *ending == "j2" && !is_of_role)
+        .filter(|ending| *ending == "j2" && !is_role_template)
         .map(|_| path.with_extension(""))
 }
 
 /// Returns the default variables for a role skeleton, as Ansible documents them.
-pub(super) fn of_role(name: &str, kind: &str) -> Vec<(&'static str, Value)> {
+pub(super) fn role_variables(name: &str, kind: &str) -> Vec<(&'static str, Value)> {
     let text = |text: &str| Value::str(text);
     vec![
         ("role_name", text(name)),
@@ -181,10 +184,10 @@ pub(super) fn of_role(name: &str, kind: &str) -> Vec<(&'static str, Value)> {
 }
 
 /// Returns the default variables for a collection skeleton.
-pub(super) fn of_collection(space: &str, name: &str) -> Vec<(&'static str, Value)> {
+pub(super) fn collection_variables(namespace: &str, name: &str) -> Vec<(&'static str, Value)> {
     let text = |text: &str| Value::str(text);
     vec![
-        ("namespace", text(space)),
+        ("namespace", text(namespace)),
         ("collection_name", text(name)),
         ("version", text("1.0.0")),
         ("readme", text("README.md")),

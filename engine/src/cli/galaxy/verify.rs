@@ -1,8 +1,8 @@
 //! `collection verify`: checks that installed collections match the server's copy.
 
-use super::install::wanted;
-use super::requirements::{InstallerOptions, ServerOptions, places};
-use crate::cli::exit::Done;
+use super::install::read_requirements;
+use super::requirements::{InstallerOptions, ServerOptions, install_directories};
+use crate::cli::exit::CommandResult;
 use crate::cli::setup::config::Config;
 use galaxy::archive::{Tree, files_below, pack};
 use galaxy::lock::Locked;
@@ -38,21 +38,21 @@ pub(super) struct Verify {
 }
 
 impl Verify {
-    pub(super) fn run(&self) -> Done {
-        let (wanted, _) = wanted(Kind::Collection, &self.names, self.file.as_deref())?;
+    pub(super) fn run(&self) -> CommandResult {
+        let (wanted, _) = read_requirements(Kind::Collection, &self.names, self.file.as_deref())?;
         let mut folders: Vec<PathBuf> = self
             .collections_path
             .iter()
             .flat_map(|paths| std::env::split_paths(paths).collect::<Vec<_>>())
             .collect();
-        folders.extend(places(&Config::read(), None, None).collections);
-        let mut is_whole = true;
+        folders.extend(install_directories(&Config::read(), None, None).collections);
+        let mut all_verified = true;
         for name in wanted
             .iter()
             .filter(|one| one.kind == Kind::Collection)
             .filter_map(|one| one.name.as_deref())
         {
-            let changed = self.changed(name, &folders);
+            let changed = self.find_modified_files(name, &folders);
             match changed {
                 Ok((on_disk, changed)) if changed.is_empty() => {
                     let what = if self.offline {
@@ -68,7 +68,7 @@ impl Verify {
                     ));
                 }
                 Ok((_, changed)) => {
-                    is_whole = false;
+                    all_verified = false;
                     let list: String =
                         changed.iter().map(|path| format!("    {}\n", line(path))).collect();
                     print(&format!(
@@ -77,19 +77,19 @@ impl Verify {
                     ));
                 }
                 Err(errors) if self.ignore_errors => {
-                    is_whole = false;
-                    crate::cli::exit::complain(&errors);
+                    all_verified = false;
+                    crate::cli::exit::print_errors(&errors);
                 }
                 Err(errors) => return Err(errors),
             }
         }
-        Ok(if is_whole { EXIT_DONE } else { EXIT_INPUT })
+        Ok(if all_verified { EXIT_DONE } else { EXIT_INPUT })
     }
 
     /// Returns an installed collection and the paths of its files that differ from the server's
     /// archive. With `--offline`, validates the collection against its own manifest instead and
     /// returns an empty list.
-    fn changed(
+    fn find_modified_files(
         &self,
         name: &str,
         folders: &[PathBuf],
@@ -131,7 +131,7 @@ impl Verify {
             no_dependencies: true,
             ..InstallerOptions::default()
         };
-        let expected = installer_options.installer(|installer| {
+        let expected = installer_options.with_installer(|installer| {
             let mut packages = installer.resolve(std::slice::from_ref(&exact))?;
             installer.load(&mut packages, &[])?;
             Ok(packages

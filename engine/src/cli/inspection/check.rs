@@ -1,10 +1,10 @@
 //! `engine check`: static checks that need no host.
 
 use crate::check::{Finding, Report, Severity, check};
-use crate::cli::exit::Done;
+use crate::cli::exit::CommandResult;
 use crate::cli::setup::config::Config;
 use crate::cli::setup::options::InventoryOptions;
-use crate::cli::setup::playbooks::{default_playbook, found};
+use crate::cli::setup::playbooks::{default_playbook, resolve_playbooks};
 use crate::cli::setup::session::inventory_sources;
 use inventory::Inventory;
 use language::diagnostic::{Diagnostic, EXIT_DONE, EXIT_INPUT};
@@ -44,18 +44,18 @@ enum Format {
 }
 
 impl Check {
-    pub(in crate::cli) fn run(&self) -> Done {
+    pub(in crate::cli) fn run(&self) -> CommandResult {
         let config = Config::read();
         let mut sources = inventory_sources(&self.hosts, &config);
         // A missing inventory is only a warning if it comes from the configuration, because a check
         // does not need one.
-        let away = sources
+        let missing_sources = sources
             .extract_if(.., |source| self.hosts.inventory.is_empty() && !Path::new(source).exists())
             .collect::<Vec<_>>();
         let paths = if self.paths.is_empty() {
             vec![default_playbook(&sources)?]
         } else {
-            found(&self.paths)
+            resolve_playbooks(&self.paths)
         };
         if let Some(missing) = paths.iter().find(|path| !path.exists()) {
             return Err(vec![Diagnostic::input(format!("`{}` does not exist", missing.display()))]);
@@ -64,7 +64,7 @@ impl Check {
         let inventory = if sources.is_empty() {
             None
         } else {
-            Some(Inventory::read_deferring(&sources, &config.reading(&vault))?)
+            Some(Inventory::read_deferring(&sources, &config.inventory_read_options(&vault))?)
         };
         if let Some(inventory) = &inventory {
             match &self.hosts.limit {
@@ -80,7 +80,7 @@ impl Check {
             .decrypting(vault.clone());
         let mut report =
             check(&paths, inventory.as_ref(), &given, &loader, &Templates::decrypting(vault));
-        for source in away {
+        for source in missing_sources {
             let diagnostic = Diagnostic::input(format!("the inventory `{source}` does not exist"))
                 .note("`ansible.cfg` or ANSIBLE_INVENTORY names it");
             report.findings.insert(0, Finding { weight: Severity::Warning, diagnostic });
@@ -111,19 +111,19 @@ fn print_report(report: &Report) {
             report.wanted.join(", ")
         ));
     }
-    let counted = |number: usize, noun: &str| {
+    let pluralize = |number: usize, noun: &str| {
         format!("{number} {noun}{}", if number == 1 { "" } else { "s" })
     };
     let found = match (report.count(Severity::Error), report.count(Severity::Warning)) {
         (0, 0) => "nothing wrong".to_owned(),
         (errors, warnings) => {
-            format!("{}, {}", counted(errors, "error"), counted(warnings, "warning"))
+            format!("{}, {}", pluralize(errors, "error"), pluralize(warnings, "warning"))
         }
     };
     print(&format!(
         "{} in {}: {found}\n",
-        counted(report.tasks, "task"),
-        counted(report.files, "file")
+        pluralize(report.tasks, "task"),
+        pluralize(report.files, "file")
     ));
 }
 

@@ -1,6 +1,6 @@
 //! `engine facts`: gathers and prints host facts.
 
-use crate::cli::exit::Done;
+use crate::cli::exit::CommandResult;
 use crate::cli::setup::options::{ConnectionOptions, InventoryOptions, PlaybookOptions};
 use crate::cli::setup::session::{Session, runtime};
 use plan::event::{Event, Observer, Observers, Status};
@@ -26,7 +26,7 @@ pub(in crate::cli) struct Facts {
 }
 
 impl Facts {
-    pub(in crate::cli) fn run(&self) -> Done {
+    pub(in crate::cli) fn run(&self) -> CommandResult {
         let text = serde_json::json!([{
             "name": "facts", "hosts": self.pattern, "gather_facts": false,
             "tasks": [{"name": "Gathering Facts", "setup": {"filter": self.filter}}],
@@ -34,7 +34,7 @@ impl Facts {
         // Use a single-task playbook, so that facts are gathered the same way as in any run.
         let folder = tempfile::tempdir().map_err(|e| {
             vec![
-                language::diagnostic::Diagnostic::input("cannot make a temporary folder")
+                language::diagnostic::Diagnostic::input("cannot create a temporary directory")
                     .note(e.to_string()),
             ]
         })?;
@@ -47,12 +47,12 @@ impl Facts {
         })?;
         let playbook = PlaybookOptions { playbooks: vec![path], ..PlaybookOptions::default() };
         let session = Session::open(&self.hosts, &playbook, &self.connection, false)?;
-        let (found, live) = (Arc::new(Found::default()), Arc::new(Live::new(0, true)));
+        let (found, live) = (Arc::new(FactCollector::default()), Arc::new(Live::new(0, true)));
         let run = session.run(false, Arc::new(Observers(vec![found.clone(), live.clone()])))?;
         runtime()?.block_on(async {
-            let done = run.playbooks(&session.playbooks).await;
+            let outcome = run.playbooks(&session.playbooks).await;
             run.remotes.close().await;
-            done
+            outcome
         })?;
         print_json(&*language::locks::lock(&found.0));
         tell(&live.failures());
@@ -61,14 +61,14 @@ impl Facts {
 }
 
 fn exit_code(run: &Run) -> u8 {
-    crate::cli::plan::code(run)
+    crate::cli::plan::run_exit_code(run)
 }
 
 /// Collects the gathered facts by host.
 #[derive(Default)]
-struct Found(Mutex<serde_json::Map<String, serde_json::Value>>);
+struct FactCollector(Mutex<serde_json::Map<String, serde_json::Value>>);
 
-impl Observer for Found {
+impl Observer for FactCollector {
     fn observe(&self, event: &Event) {
         if let Event::TaskDone { host, result, .. } = event
             && result.status == Status::Ok

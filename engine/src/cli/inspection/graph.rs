@@ -1,6 +1,6 @@
 //! `engine graph`: draws a playbook's task graph.
 
-use crate::cli::exit::Done;
+use crate::cli::exit::CommandResult;
 use crate::cli::setup::options::{ConnectionOptions, InventoryOptions, PlaybookOptions};
 use crate::cli::setup::session::Session;
 use language::diagnostic::{Diagnostic, EXIT_DONE};
@@ -36,7 +36,7 @@ enum Format {
 const MAX_EMBEDDED_NODES: usize = 600;
 
 /// Returns the graph of a session's playbooks as SVG, if it is small enough to be readable.
-pub(in crate::cli) fn small(session: &Session) -> Option<String> {
+pub(in crate::cli) fn svg_if_small(session: &Session) -> Option<String> {
     let run = session.run(false, Arc::new(Observers(Vec::new()))).ok()?;
     let plays = run.graphs(&session.playbooks).ok()?;
     let nodes: usize = plays.iter().map(|(_, dag)| dag.node_count()).sum();
@@ -44,7 +44,7 @@ pub(in crate::cli) fn small(session: &Session) -> Option<String> {
 }
 
 impl Graph {
-    pub(in crate::cli) fn run(&self) -> Done {
+    pub(in crate::cli) fn run(&self) -> CommandResult {
         let session =
             Session::open(&self.hosts, &self.playbook, &ConnectionOptions::default(), false)?;
         let run = session.run(false, Arc::new(Observers(Vec::new())))?;

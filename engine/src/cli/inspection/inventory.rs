@@ -1,8 +1,8 @@
 //! `engine inventory`: hosts, groups and their variables.
 
-use crate::cli::exit::Done;
+use crate::cli::exit::CommandResult;
 use crate::cli::setup::options::InventoryOptions;
-use crate::cli::setup::session::{base_folder, inventory_of};
+use crate::cli::setup::session::{playbook_directory, read_inventory};
 use inventory::{Format, View};
 use language::diagnostic::{Diagnostic, EXIT_DONE};
 use std::path::PathBuf;
@@ -32,9 +32,9 @@ pub(in crate::cli) struct Show {
 }
 
 impl Show {
-    pub(in crate::cli) fn run(&self) -> Done {
-        let inventory =
-            inventory_of(&self.hosts)?.beside_dir(&base_folder(self.playbook_dir.as_deref()))?;
+    pub(in crate::cli) fn run(&self) -> CommandResult {
+        let inventory = read_inventory(&self.hosts)?
+            .beside_dir(&playbook_directory(self.playbook_dir.as_deref()))?;
         match &self.host {
             _ if self.format.is_some() => inventory.require_all_variables()?,
             _ if self.graph => {}

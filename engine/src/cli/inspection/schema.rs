@@ -1,6 +1,6 @@
 //! `engine schema`: JSON Schemas for editors.
 
-use crate::cli::exit::Done;
+use crate::cli::exit::CommandResult;
 use language::diagnostic::EXIT_DONE;
 use playbook::schema;
 use terminal::output::print;
@@ -10,11 +10,11 @@ use terminal::output::print;
 pub(in crate::cli) struct Schema {
     /// Kind of file that the schema describes
     #[arg(value_enum, default_value = "playbook")]
-    of: Of,
+    of: SchemaKind,
 }
 
 #[derive(Debug, Clone, Copy, clap::ValueEnum)]
-enum Of {
+enum SchemaKind {
     /// Playbooks
     Playbook,
     /// Task and handler files
@@ -24,11 +24,11 @@ enum Of {
 }
 
 impl Schema {
-    pub(in crate::cli) fn run(&self) -> Done {
+    pub(in crate::cli) fn run(&self) -> CommandResult {
         let schema = match self.of {
-            Of::Playbook => schema::playbook(),
-            Of::Tasks => schema::tasks(),
-            Of::Inventory => schema::inventory(),
+            SchemaKind::Playbook => schema::playbook(),
+            SchemaKind::Tasks => schema::tasks(),
+            SchemaKind::Inventory => schema::inventory(),
         };
         print(&format!("{schema:#}\n"));
         Ok(EXIT_DONE)

@@ -7,7 +7,7 @@ use std::fmt::Write;
 pub(super) fn page(module: &Value) -> String {
     let text = |key: &str| module[key].as_str().unwrap_or_default();
     let mut out = format!("# {}.{}\n\n{}\n", text("collection"), text("name"), text("description"));
-    let aliases = words(&module["aliases"]);
+    let aliases = code_span_list(&module["aliases"]);
     if !aliases.is_empty() {
         let _ = write!(out, "\nAlso {aliases}.\n");
     }
@@ -15,7 +15,7 @@ pub(super) fn page(module: &Value) -> String {
     if !arguments.is_empty() {
         out.push_str("\n## Arguments\n\n| argument | type | default | |\n|---|---|---|---|\n");
     }
-    rows(arguments, "", &mut out);
+    write_argument_rows(arguments, "", &mut out);
     let examples = module["examples"].as_array().map(Vec::as_slice).unwrap_or_default();
     if !examples.is_empty() {
         let tasks: Vec<Value> = examples
@@ -33,48 +33,52 @@ pub(super) fn page(module: &Value) -> String {
 
 /// Appends a table row for each argument, followed by rows for its suboptions, named
 /// `argument.option`.
-fn rows(arguments: &[Value], path: &str, out: &mut String) {
+fn write_argument_rows(arguments: &[Value], path: &str, out: &mut String) {
     for argument in arguments {
         let text = |key: &str| argument[key].as_str().unwrap_or_default();
         let name = format!("{path}{}", text("name"));
         let mut names = format!("`{name}`");
-        let also = words(&argument["aliases"]);
+        let also = code_span_list(&argument["aliases"]);
         if !also.is_empty() {
             let _ = write!(names, "<br>{also}");
         }
         let default = match (&argument["required"], &argument["default"]) {
             (Value::Bool(true), _) => "**required**".to_string(),
-            (_, Value::String(default)) => format!("`{}`", cell(default)),
+            (_, Value::String(default)) => format!("`{}`", escape_cell(default)),
             _ => String::new(),
         };
-        let choices = words(&argument["choices"]);
+        let choices = code_span_list(&argument["choices"]);
         let choices = if choices.is_empty() { choices } else { format!(" One of {choices}.") };
         let _ = writeln!(
             out,
             "| {names} | {} | {default} | {}{choices} |",
-            cell(text("type")),
-            cell(text("description"))
+            escape_cell(text("type")),
+            escape_cell(text("description"))
         );
-        rows(argument["options"].as_array().map_or(&[], Vec::as_slice), &format!("{name}."), out);
+        write_argument_rows(
+            argument["options"].as_array().map_or(&[], Vec::as_slice),
+            &format!("{name}."),
+            out,
+        );
     }
 }
 
 /// Renders an index of modules with links to their pages.
 pub(super) fn index<'a>(modules: impl Iterator<Item = (&'a str, String)>) -> String {
     modules.fold("# Modules\n\n| | |\n|---|---|\n".to_string(), |mut out, (name, summary)| {
-        let _ = writeln!(out, "| [{name}]({name}.md) | {} |", cell(&summary));
+        let _ = writeln!(out, "| [{name}]({name}.md) | {} |", escape_cell(&summary));
         out
     })
 }
 
 /// Formats a JSON list of strings as Markdown code spans, separated by commas.
-fn words(list: &Value) -> String {
+fn code_span_list(list: &Value) -> String {
     let words = list.as_array().into_iter().flatten().filter_map(Value::as_str);
-    words.map(|word| format!("`{}`", cell(word))).collect::<Vec<_>>().join(", ")
+    words.map(|word| format!("`{}`", escape_cell(word))).collect::<Vec<_>>().join(", ")
 }
 
 /// Escapes a string for a Markdown table cell: joins its lines and escapes `|`.
-fn cell(text: &str) -> String {
+fn escape_cell(text: &str) -> String {
     text.lines().map(str::trim).collect::<Vec<_>>().join(" ").replace('|', "\\|")
 }
 

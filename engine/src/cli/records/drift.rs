@@ -1,7 +1,7 @@
 //! `engine drift`: reports where hosts differ from their last applied state.
 
-use crate::cli::exit::Done;
-use crate::cli::plan::code;
+use crate::cli::exit::CommandResult;
+use crate::cli::plan::run_exit_code;
 use crate::cli::setup::options::{ConnectionOptions, InventoryOptions};
 use crate::cli::setup::session::{Session, runtime};
 use indexmap::{IndexMap, IndexSet};
@@ -73,10 +73,10 @@ struct Json<'a> {
 }
 
 impl Drift {
-    pub(in crate::cli) fn run(&self) -> Done {
-        let ignored = self.ignored()?;
+    pub(in crate::cli) fn run(&self) -> CommandResult {
+        let ignored = self.ignore_rules()?;
         let session = Session::without_playbook(&self.hosts, &self.connection)?;
-        let hosts = session.some_selected(&self.pattern)?;
+        let hosts = session.require_selected_hosts(&self.pattern)?;
         let (recorder, live) =
             (Arc::new(Recorder::default()), Arc::new(Live::new(session.verbosity, true)));
         let run = session.run(false, Arc::new(Observers(vec![recorder.clone(), live.clone()])))?;
@@ -85,31 +85,33 @@ impl Drift {
             run.remotes.close().await;
             gaps
         });
-        let (plan, unanswered) = (recorder.plan(), &gaps.unknown_hosts);
+        let (plan, hosts_without_answer) = (recorder.plan(), &gaps.unknown_hosts);
         match self.format {
             Format::Text => {
                 let found = without_partly_checked(&plan, &gaps);
-                let (changes, bare) = (
+                let (changes, uncoloured) = (
                     text::found(&found, Paint::stdout()),
                     text::found(&found, Paint { colour: false }),
                 );
-                let shows_lines = bare.lines().any(|line| line.trim_start().starts_with('-'));
-                let unchecked = unchecked_tasks(&gaps.unchecked, session.verbosity > 0);
+                let shows_lines = uncoloured.lines().any(|line| line.trim_start().starts_with('-'));
+                let unchecked = format_unchecked_tasks(&gaps.unchecked, session.verbosity > 0);
                 print(&format!(
                     "{changes}{}{}\n{unchecked}",
-                    self.unknown_hosts(unanswered),
-                    summary(&plan, &gaps, shows_lines)
+                    self.format_unknown_hosts(hosts_without_answer),
+                    format_summary(&plan, &gaps, shows_lines)
                 ));
             }
             Format::Json => {
                 print_json(&Json { plan: only_drift(&plan), unchecked: &gaps.unchecked });
-                tell(&self.unknown_hosts(unanswered));
+                tell(&self.format_unknown_hosts(hosts_without_answer));
             }
         }
         tell(&live.failures());
-        Ok(match code(&run) {
+        Ok(match run_exit_code(&run) {
             EXIT_DONE if plan.totals().any() => EXIT_PENDING,
-            EXIT_DONE if unanswered.iter().any(|one| one.why == UnknownDriftReason::Unread) => {
+            EXIT_DONE
+                if hosts_without_answer.iter().any(|one| one.why == UnknownDriftReason::Unread) =>
+            {
                 EXIT_FAILED
             }
             code => code,
@@ -118,7 +120,7 @@ impl Drift {
 
     /// Returns a paragraph that names the hosts to which nothing was applied, or an empty string.
     /// Warnings report other reasons.
-    fn unknown_hosts(&self, unknown: &[UnknownDrift]) -> String {
+    fn format_unknown_hosts(&self, unknown: &[UnknownDrift]) -> String {
         let hosts = unknown.iter().filter(|one| one.why == UnknownDriftReason::NothingApplied);
         let hosts: Vec<&str> = hosts.map(|one| one.host.as_str()).collect();
         let reason = self.project.as_ref().map_or("nothing was applied there".into(), |name| {
@@ -132,7 +134,7 @@ impl Drift {
     }
 
     /// Returns the rules of `--ignore`, and those read from `--ignore-file`.
-    fn ignored(&self) -> Result<Vec<Named>, Vec<Diagnostic>> {
+    fn ignore_rules(&self) -> Result<Vec<Named>, Vec<Diagnostic>> {
         let mut rules = self.ignore.clone();
         let Some(file) = &self.ignore_file else { return Ok(rules) };
         let text = std::fs::read_to_string(file)
@@ -142,10 +144,10 @@ impl Drift {
             .enumerate()
             .filter(|(_, line)| !line.trim().is_empty() && !line.starts_with('#'))
         {
-            let wrong = |why: String| {
+            let invalid_rule = |why: String| {
                 vec![Diagnostic::input(why).note(format!("{}:{}", file.display(), number + 1))]
             };
-            rules.push(line.parse().map_err(wrong)?);
+            rules.push(line.parse().map_err(invalid_rule)?);
         }
         Ok(rules)
     }
@@ -180,7 +182,7 @@ fn without_partly_checked(plan: &Plan, gaps: &DriftGaps) -> Plan {
 }
 
 /// Counts the drifted resources, the pending handlers, and the hosts whose drift is unknown.
-fn summary(plan: &Plan, gaps: &DriftGaps, shows_lines: bool) -> String {
+fn format_summary(plan: &Plan, gaps: &DriftGaps, shows_lines: bool) -> String {
     let unknown = &gaps.unknown_hosts;
     let changes = |host| plan.of_host(host).flat_map(|(_, row)| &row.changes);
     let is_known = |host: &&str| {
@@ -210,22 +212,24 @@ fn summary(plan: &Plan, gaps: &DriftGaps, shows_lines: bool) -> String {
     let found: Vec<String> = found
         .into_iter()
         .filter(|(count, _)| *count > 0)
-        .map(|(count, noun)| counted(count, noun))
+        .map(|(count, noun)| pluralize(count, noun))
         .collect();
-    let host_count = counted(hosts.len(), "host");
+    let host_count = pluralize(hosts.len(), "host");
     let mut text = match (found.is_empty(), failed) {
         (true, 0) if hosts.is_empty() && !unknown.is_empty() => String::new(),
         (true, 0) if gaps.unchecked.is_empty() => format!("Drift: none on {host_count}."),
         (true, 0) => format!("Drift: no differences in what was checked on {host_count}."),
-        (true, _) => format!("Drift: not known, {} could not be checked.", counted(failed, "task")),
+        (true, _) => {
+            format!("Drift: not known, {} could not be checked.", pluralize(failed, "task"))
+        }
         (false, _) => format!("Drift: {} on {drifted_hosts} of {host_count}.", found.join(" and ")),
     };
     if !unknown.is_empty() {
         let start = if text.is_empty() { "Drift: not" } else { " Not" };
-        text += &format!("{start} known of {}.", counted(unknown.len(), "host"));
+        text += &format!("{start} known for {}.", pluralize(unknown.len(), "host"));
     }
     if !found.is_empty() && failed > 0 {
-        text += &format!(" {} could not be checked.", counted(failed, "task"));
+        text += &format!(" {} could not be checked.", pluralize(failed, "task"));
     }
     if !found.is_empty() {
         let legend =
@@ -239,7 +243,7 @@ fn summary(plan: &Plan, gaps: &DriftGaps, shows_lines: bool) -> String {
 
 /// Lists the tasks that were not checked, grouped by reason. `lists_all` disables the per-reason
 /// limit.
-fn unchecked_tasks(unchecked: &[Unchecked], lists_all: bool) -> String {
+fn format_unchecked_tasks(unchecked: &[Unchecked], lists_all: bool) -> String {
     let mut by_reason: IndexMap<&str, IndexSet<&str>> = IndexMap::new();
     for one in unchecked {
         by_reason.entry(&one.reason).or_default().insert(&one.task);
@@ -261,12 +265,12 @@ fn unchecked_tasks(unchecked: &[Unchecked], lists_all: bool) -> String {
     };
     format!(
         "Not checked: {}. To check them, plan the playbook.\n{}",
-        counted(count, "task"),
+        pluralize(count, "task"),
         by_reason.into_iter().map(paragraph).collect::<String>()
     )
 }
 
 /// Formats a count with its noun, in the plural unless it is 1.
-fn counted(count: usize, what: &str) -> String {
+fn pluralize(count: usize, what: &str) -> String {
     format!("{count} {what}{}", if count == 1 { "" } else { "s" })
 }

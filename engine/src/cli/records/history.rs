@@ -1,6 +1,6 @@
 //! `engine history`: shows past applies on each host.
 
-use crate::cli::exit::Done;
+use crate::cli::exit::CommandResult;
 use crate::cli::setup::options::{ConnectionOptions, InventoryOptions};
 use crate::cli::setup::session::{Session, runtime};
 use host::ledger::Commit;
@@ -36,26 +36,26 @@ pub(in crate::cli) struct History {
 }
 
 impl History {
-    pub(in crate::cli) fn run(&self) -> Done {
+    pub(in crate::cli) fn run(&self) -> CommandResult {
         let session = Session::without_playbook(&self.hosts, &self.connection)?;
-        let hosts = session.some_selected(&self.pattern)?;
+        let hosts = session.require_selected_hosts(&self.pattern)?;
         let run = session.run(false, Arc::new(Live::new(session.verbosity, true)))?;
         let ledgers = runtime()?.block_on(async {
             let ledgers = run.read_ledgers(&hosts).await;
             run.remotes.close().await;
             ledgers
         });
-        let (mut known, mut errors) = (Vec::new(), Vec::new());
-        for (host, kept) in ledgers {
-            match kept {
-                Ok(kept) => known.push((host, kept.users)),
+        let (mut histories, mut errors) = (Vec::new(), Vec::new());
+        for (host, user_ledgers) in ledgers {
+            match user_ledgers {
+                Ok(user_ledgers) => histories.push((host, user_ledgers.users)),
                 Err(error) => errors.push(*error),
             }
         }
         if self.json {
-            print_json(&json(&known))
+            print_json(&history_json(&histories))
         } else {
-            print(&text(&known, Paint::stdout(), session.verbosity > 0))
+            print(&format_history(&histories, Paint::stdout(), session.verbosity > 0))
         }
         tell(&render_all(&errors, Paint::stderr().colour));
         Ok(match errors.iter().map(|error| error.kind).collect::<Vec<_>>().as_slice() {
@@ -68,10 +68,11 @@ impl History {
 
 /// Returns the runs that targeted a host, in order, excluding those that only delegated to it. A
 /// run can appear in several users' ledgers and is returned once.
-fn runs<'a>(host: &str, kept: &'a [UserLedger]) -> Vec<(&'a Run, &'a HostRun)> {
-    let all = kept.iter().flat_map(|kept| &kept.content.ledger.runs);
-    let mut runs: Vec<_> =
-        all.filter_map(|run| Some((run, run.hosts.iter().find(|own| own.host == host)?))).collect();
+fn runs_on_host<'a>(host: &str, user_ledgers: &'a [UserLedger]) -> Vec<(&'a Run, &'a HostRun)> {
+    let all = user_ledgers.iter().flat_map(|user_ledgers| &user_ledgers.content.ledger.runs);
+    let mut runs: Vec<_> = all
+        .filter_map(|run| Some((run, run.hosts.iter().find(|host_run| host_run.host == host)?)))
+        .collect();
     // The sort is stable, so runs in the same second keep their ledger order. IDs cannot break ties
     // because they end with a process ID.
     runs.sort_by_key(|(run, _)| &run.began);
@@ -86,10 +87,10 @@ fn commit_of<'a>(run: &Run, ledgers: &'a [UserLedger]) -> Option<&'a Commit> {
 
 /// Formats the history of hosts as text, grouping hosts with the same runs. `all` adds the tasks
 /// that each run last applied.
-fn text(known: &[(String, Vec<UserLedger>)], paint: Paint, all: bool) -> String {
+fn format_history(histories: &[(String, Vec<UserLedger>)], paint: Paint, all: bool) -> String {
     let mut groups: IndexMap<String, Vec<&str>> = IndexMap::new();
-    for (host, kept) in known {
-        groups.entry(of_host(host, kept, paint, all)).or_default().push(host);
+    for (host, user_ledgers) in histories {
+        groups.entry(format_host_runs(host, user_ledgers, paint, all)).or_default().push(host);
     }
     groups.iter().fold(String::new(), |out, (runs, hosts)| {
         format!("{out}{}\n{runs}", paint.bold(&text::names(hosts)))
@@ -98,21 +99,24 @@ fn text(known: &[(String, Vec<UserLedger>)], paint: Paint, all: bool) -> String 
 
 /// Formats a host's runs, one line each. `all` adds below each run the resources and tasks that it
 /// was the last to apply.
-fn of_host(host: &str, kept: &[UserLedger], paint: Paint, all: bool) -> String {
+fn format_host_runs(host: &str, user_ledgers: &[UserLedger], paint: Paint, all: bool) -> String {
     let mut out = String::new();
-    let rows = runs(host, kept);
+    let rows = runs_on_host(host, user_ledgers);
     let width = rows.iter().map(|(run, _)| run.project.len()).max().unwrap_or(0);
-    for (run, own) in &rows {
-        let changed = if own.changed > 0 {
-            format!(" ({})", paint.yellow(&format!("{} changed", own.changed)))
+    for (run, host_run) in &rows {
+        let changed = if host_run.changed > 0 {
+            format!(" ({})", paint.yellow(&format!("{} changed", host_run.changed)))
         } else {
             String::new()
         };
-        let mut count_labels = vec![format!("{} ok{changed}", own.ok)];
-        count_labels.extend((own.failed > 0).then(|| paint.red(&format!("{} failed", own.failed))));
+        let mut count_labels = vec![format!("{} ok{changed}", host_run.ok)];
+        count_labels.extend(
+            (host_run.failed > 0).then(|| paint.red(&format!("{} failed", host_run.failed))),
+        );
         // A failure already implies that the run was incomplete.
-        count_labels.extend((!own.complete && own.failed == 0).then(|| paint.dim("in part")));
-        let commit = commit_of(run, kept)
+        count_labels
+            .extend((!host_run.complete && host_run.failed == 0).then(|| paint.dim("in part")));
+        let commit = commit_of(run, user_ledgers)
             .map(|commit| format!("  commit {}", line(&commit.to_string())))
             .unwrap_or_default();
         let _ = writeln!(
@@ -123,9 +127,9 @@ fn of_host(host: &str, kept: &[UserLedger], paint: Paint, all: bool) -> String {
             line(&run.by),
             count_labels.join(", ")
         );
-        let tasks = kept
+        let tasks = user_ledgers
             .iter()
-            .flat_map(|kept| &kept.content.ledger.tasks)
+            .flat_map(|user_ledgers| &user_ledgers.content.ledger.tasks)
             .filter(|task| all && task.set == run.id && task.host == host);
         for task in tasks {
             let resources: Vec<String> = task
@@ -147,17 +151,19 @@ fn of_host(host: &str, kept: &[UserLedger], paint: Paint, all: bool) -> String {
     out
 }
 
-fn json(known: &[(String, Vec<UserLedger>)]) -> serde_json::Map<String, serde_json::Value> {
-    let of_host = |(host, kept): &(String, Vec<UserLedger>)| {
-        let runs = runs(host, kept).into_iter().map(|(run, own)| {
-            let commit = commit_of(run, kept);
+fn history_json(
+    histories: &[(String, Vec<UserLedger>)],
+) -> serde_json::Map<String, serde_json::Value> {
+    let of_host = |(host, user_ledgers): &(String, Vec<UserLedger>)| {
+        let runs = runs_on_host(host, user_ledgers).into_iter().map(|(run, host_run)| {
+            let commit = commit_of(run, user_ledgers);
             serde_json::json!({
                 "id": run.id, "project": run.project, "by": run.by, "began": run.began, "ended": run.ended,
-                "ok": own.ok, "changed": own.changed, "failed": own.failed, "complete": own.complete,
+                "ok": host_run.ok, "changed": host_run.changed, "failed": host_run.failed, "complete": host_run.complete,
                 "commit": commit.map(|commit| &commit.id), "dirty": commit.and_then(|commit| commit.dirty),
             })
         });
         (host.clone(), serde_json::Value::from(runs.collect::<Vec<_>>()))
     };
-    known.iter().map(of_host).collect()
+    histories.iter().map(of_host).collect()
 }

@@ -1,6 +1,6 @@
 //! `engine project`: renames or forgets a project in the hosts' ledgers.
 
-use crate::cli::exit::Done;
+use crate::cli::exit::CommandResult;
 use crate::cli::setup::options::{ConnectionOptions, InventoryOptions};
 use crate::cli::setup::session::{Session, runtime};
 use language::diagnostic::{Diagnostic, EXIT_DONE, Kind};
@@ -16,11 +16,11 @@ use terminal::output::print;
 #[derive(Debug, clap::Args)]
 pub(in crate::cli) struct Project {
     #[command(subcommand)]
-    what: What,
+    what: ProjectCommand,
 }
 
 #[derive(Debug, clap::Subcommand)]
-enum What {
+enum ProjectCommand {
     /// Move a project's records to a new name
     Rename {
         /// Project name, as shown by `engine history`
@@ -31,7 +31,7 @@ enum What {
         #[arg(value_name = "NEW")]
         to: String,
         #[command(flatten)]
-        at: Where,
+        at: HostOptions,
     },
     /// Delete a project's records; its resources stay on the hosts but are no longer managed
     Forget {
@@ -39,12 +39,12 @@ enum What {
         #[arg(value_name = "PROJECT")]
         project: String,
         #[command(flatten)]
-        at: Where,
+        at: HostOptions,
     },
 }
 
 #[derive(Debug, clap::Args)]
-struct Where {
+struct HostOptions {
     #[command(flatten, next_help_heading = "Inventory and vault options")]
     hosts: InventoryOptions,
     #[command(flatten, next_help_heading = "Connection options")]
@@ -52,30 +52,30 @@ struct Where {
 }
 
 impl Project {
-    pub(in crate::cli) fn run(&self) -> Done {
+    pub(in crate::cli) fn run(&self) -> CommandResult {
         let (project, to, at) = match &self.what {
-            What::Rename { project, to, at } => (project, Some(to.as_str()), at),
-            What::Forget { project, at } => (project, None, at),
+            ProjectCommand::Rename { project, to, at } => (project, Some(to.as_str()), at),
+            ProjectCommand::Forget { project, at } => (project, None, at),
         };
         let session = Session::without_playbook(&at.hosts, &at.connection)?;
-        let hosts = session.selected("all")?;
+        let hosts = session.selected_hosts("all")?;
         let run = session.run(false, Arc::new(Live::new(session.verbosity, true)))?;
         let done = runtime()?.block_on(async {
             let done = run.rename_project(&hosts, project, to).await;
             run.remotes.close().await;
             done
         });
-        let (mut errors, mut known) = (Vec::new(), false);
+        let (mut errors, mut found_any) = (Vec::new(), false);
         for (host, count) in done {
             match count {
                 Ok(0) => {}
                 Ok(count) => {
-                    known = true;
+                    found_any = true;
                     let what =
                         if count == 1 { "1 task".to_owned() } else { format!("{count} tasks") };
                     let done = to.map_or_else(
                         || "forgotten".to_owned(),
-                        |to| format!("now of {}", line(to)),
+                        |to| format!("renamed to {}", line(to)),
                     );
                     print(&format!("{}: {what} of {}, {done}\n", line(&host), line(project)));
                 }
@@ -85,13 +85,13 @@ impl Project {
         if !errors.is_empty() {
             return Err(errors);
         }
-        if !known {
+        if !found_any {
             let error = Diagnostic::new(
                 Kind::Input,
                 format!("no host has a record of the project {project}"),
             );
             return Err(vec![error.hint(
-                "`engine history` shows their names; add `-K` if becoming root takes a password",
+                "run `engine history` to see project names; add `-K` if becoming root requires a password",
             )]);
         }
         Ok(EXIT_DONE)

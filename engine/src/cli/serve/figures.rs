@@ -24,9 +24,9 @@ struct JobMetrics {
     /// The number of completed runs, by exit code.
     runs: BTreeMap<u8, u64>,
     running: bool,
-    began: f64,
-    took: f64,
-    last: Option<u8>,
+    start_time: f64,
+    duration: f64,
+    last_exit_code: Option<u8>,
     /// The number of drifted resources, by host.
     drifted: BTreeMap<String, usize>,
 }
@@ -36,42 +36,45 @@ type Samples = Vec<(String, f64)>;
 
 impl Metrics {
     /// Records that a job has started.
-    pub(super) fn begins(&mut self, job: &str) {
+    pub(super) fn record_start(&mut self, job: &str) {
         let job = self.jobs.entry(job.to_owned()).or_default();
         job.running = true;
-        job.began = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs_f64();
+        job.start_time =
+            SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs_f64();
     }
 
     /// Records a job's exit code and duration. `drifted` is the number of drifted resources by
     /// host, for a `drift` job.
-    pub(super) fn ends(
+    pub(super) fn record_finish(
         &mut self,
         job: &str,
         code: u8,
-        took: Duration,
+        duration: Duration,
         drifted: Option<BTreeMap<String, usize>>,
     ) {
         let job = self.jobs.entry(job.to_owned()).or_default();
         *job.runs.entry(code).or_default() += 1;
-        (job.running, job.took, job.last) = (false, took.as_secs_f64(), Some(code));
+        (job.running, job.duration, job.last_exit_code) =
+            (false, duration.as_secs_f64(), Some(code));
         job.drifted = drifted.unwrap_or_default();
     }
 
     /// Renders all metrics in Prometheus's text exposition format.
     pub(super) fn text(&self) -> String {
         let mut out = String::new();
-        let mut family = |name: &str,
-                          kind: &str,
-                          help: &str,
-                          samples: &dyn Fn(&JobMetrics) -> Samples| {
-            let _ = writeln!(out, "# HELP {name} {help}\n# TYPE {name} {kind}");
-            for (job, figures) in &self.jobs {
-                for (more, value) in samples(figures) {
-                    let _ =
-                        writeln!(out, "{name}{{job_name=\"{}\"{more}}} {value}", escape_label(job));
+        let mut family =
+            |name: &str, kind: &str, help: &str, samples: &dyn Fn(&JobMetrics) -> Samples| {
+                let _ = writeln!(out, "# HELP {name} {help}\n# TYPE {name} {kind}");
+                for (job, metrics) in &self.jobs {
+                    for (extra_labels, value) in samples(metrics) {
+                        let _ = writeln!(
+                            out,
+                            "{name}{{job_name=\"{}\"{extra_labels}}} {value}",
+                            escape_label(job)
+                        );
+                    }
                 }
-            }
-        };
+            };
         let one = |value: f64| vec![(String::new(), value)];
         family(
             "engine_job_runs_total",
@@ -91,21 +94,21 @@ impl Metrics {
             "engine_job_last_begin_seconds",
             "gauge",
             "Start of a job's last run, in Unix time.",
-            &|job| one(job.began),
+            &|job| one(job.start_time),
         );
         family(
             "engine_job_last_duration_seconds",
             "gauge",
             "Duration of a job's last run.",
-            &|job| one(job.took),
+            &|job| one(job.duration),
         );
         family("engine_job_last_exit_code", "gauge", "Exit code of a job's last run.", &|job| {
-            job.last.map(|code| (String::new(), f64::from(code))).into_iter().collect()
+            job.last_exit_code.map(|code| (String::new(), f64::from(code))).into_iter().collect()
         });
         family(
             "engine_drifted_resources",
             "gauge",
-            "How many resources of a host are not as declared.",
+            "Number of drifted resources on a host.",
             &|job| {
                 job.drifted
                     .iter()
@@ -125,38 +128,39 @@ fn escape_label(text: &str) -> String {
 }
 
 /// Handles one HTTP request: metrics at `/metrics`, and a liveness check at `/healthz`.
-pub(super) async fn answer(mut stream: TcpStream, figures: impl FnOnce() -> String) {
-    let mut asked = Vec::new();
+pub(super) async fn handle_request(mut stream: TcpStream, metrics: impl FnOnce() -> String) {
+    let mut request = Vec::new();
     let read = async {
         let mut piece = [0; 1024];
-        while asked.len() < MAX_REQUEST_BYTES && !asked.windows(4).any(|end| end == b"\r\n\r\n") {
+        while request.len() < MAX_REQUEST_BYTES && !request.windows(4).any(|end| end == b"\r\n\r\n")
+        {
             match stream.read(&mut piece).await {
                 Ok(0) | Err(_) => return,
-                Ok(count) => asked.extend_from_slice(&piece[..count]),
+                Ok(count) => request.extend_from_slice(&piece[..count]),
             }
         }
     };
     if tokio::time::timeout(IO_TIMEOUT, read).await.is_err() {
         return;
     }
-    let line = String::from_utf8_lossy(&asked).lines().next().unwrap_or_default().to_owned();
+    let line = String::from_utf8_lossy(&request).lines().next().unwrap_or_default().to_owned();
     let mut words = line.split(' ');
     let (status, body) = match (
         words.next(),
         words.next().map(|target| target.split('?').next().unwrap_or_default()),
     ) {
-        (Some("GET"), Some("/metrics")) => ("200 OK", figures()),
+        (Some("GET"), Some("/metrics")) => ("200 OK", metrics()),
         (Some("GET"), Some("/healthz")) => ("200 OK", "ok\n".to_owned()),
         (Some("GET"), _) => ("404 Not Found", "metrics are at /metrics\n".to_owned()),
         _ => ("405 Method Not Allowed", String::new()),
     };
     let kind = "text/plain; version=0.0.4; charset=utf-8";
-    let answer = format!(
+    let response = format!(
         "HTTP/1.1 {status}\r\nContent-Type: {kind}\r\nContent-Length: {}\r\nConnection: close\r\n\r\n{body}",
         body.len()
     );
     // Ignore errors: the client may have disconnected.
-    let _ = tokio::time::timeout(IO_TIMEOUT, stream.write_all(answer.as_bytes())).await;
+    let _ = tokio::time::timeout(IO_TIMEOUT, stream.write_all(response.as_bytes())).await;
 }
 
 #[cfg(test)]
@@ -165,16 +169,16 @@ mod tests {
 
     #[test]
     fn figures_as_prometheus_reads_them() {
-        let mut figures = Metrics::default();
-        figures.begins("a \"b\"");
-        figures.ends(
+        let mut metrics = Metrics::default();
+        metrics.record_start("a \"b\"");
+        metrics.record_finish(
             "a \"b\"",
             2,
             Duration::from_millis(1500),
             Some(BTreeMap::from([("web\\1".to_owned(), 3)])),
         );
-        figures.begins("c");
-        let text = figures.text();
+        metrics.record_start("c");
+        let text = metrics.text();
         for line in [
             "# TYPE engine_job_runs_total counter",
             r#"engine_job_runs_total{job_name="a \"b\"",code="2"} 1"#,

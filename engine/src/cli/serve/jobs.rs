@@ -29,7 +29,7 @@ pub(super) enum Work {
     TakeOver,
 }
 
-const KEYS: [&str; 5] = ["name", "every", "run", "plans", "take_over"];
+const JOB_KEYS: [&str; 5] = ["name", "every", "run", "plans", "take_over"];
 
 /// Reads and validates the YAML file that lists the jobs.
 ///
@@ -41,17 +41,18 @@ pub(super) fn read(path: &Path) -> Result<Vec<Job>> {
     let Some(node) = documents.nodes.into_iter().next().filter(|node| !node.is_null()) else {
         return Err(Box::new(
             Diagnostic::input(format!("`{}` lists no jobs", path.display()))
-                .hint("`jobs` is a list of them"),
+                .hint("list them under the `jobs` key"),
         ));
     };
-    let refuse = |node: &Node, why: &str| Box::new(Diagnostic::input(why).at(node.place()));
-    for (key, _) in
-        node.as_map().ok_or_else(|| refuse(&node, "the file is a dictionary with `jobs`"))?
+    let error_at = |node: &Node, why: &str| Box::new(Diagnostic::input(why).at(node.place()));
+    for (key, _) in node
+        .as_map()
+        .ok_or_else(|| error_at(&node, "the file must be a dictionary with a `jobs` key"))?
     {
         if key.as_str() != Some("jobs") {
             let name = key.raw().to_string();
             return Err(Box::new(
-                Diagnostic::input(format!("there is no key `{name}` here"))
+                Diagnostic::input(format!("unknown top-level key `{name}`"))
                     .at(key.place())
                     .nearest(&name, ["jobs"]),
             ));
@@ -60,28 +61,30 @@ pub(super) fn read(path: &Path) -> Result<Vec<Job>> {
     let list = node
         .get("jobs")
         .and_then(Node::as_list)
-        .ok_or_else(|| refuse(&node, "`jobs` is a list"))?;
+        .ok_or_else(|| error_at(&node, "`jobs` must be a list"))?;
     let mut jobs: Vec<Job> = Vec::new();
     for entry in list {
-        let job = job(entry)?;
+        let job = parse_job(entry)?;
         if jobs.iter().any(|other| other.name == job.name) {
-            return Err(refuse(entry, &format!("two jobs are called `{}`", job.name)));
+            return Err(error_at(entry, &format!("two jobs are called `{}`", job.name)));
         }
         jobs.push(job);
     }
-    if jobs.is_empty() { Err(refuse(&node, "`jobs` lists none")) } else { Ok(jobs) }
+    if jobs.is_empty() { Err(error_at(&node, "`jobs` is empty")) } else { Ok(jobs) }
 }
 
 /// Parses and validates one entry of `jobs`.
-fn job(entry: &Node) -> Result<Job> {
-    let refuse = |node: &Node, why: String| Box::new(Diagnostic::input(why).at(node.place()));
-    for (key, _) in entry.as_map().ok_or_else(|| refuse(entry, "a job is a dictionary".into()))? {
+fn parse_job(entry: &Node) -> Result<Job> {
+    let error_at = |node: &Node, why: String| Box::new(Diagnostic::input(why).at(node.place()));
+    for (key, _) in
+        entry.as_map().ok_or_else(|| error_at(entry, "a job must be a dictionary".into()))?
+    {
         let name = key.raw().to_string();
-        if !KEYS.contains(&name.as_str()) {
+        if !JOB_KEYS.contains(&name.as_str()) {
             return Err(Box::new(
-                Diagnostic::input(format!("a job has no key `{name}`"))
+                Diagnostic::input(format!("unknown job key `{name}`"))
                     .at(key.place())
-                    .nearest(&name, KEYS),
+                    .nearest(&name, JOB_KEYS),
             ));
         }
     }
@@ -90,11 +93,11 @@ fn job(entry: &Node) -> Result<Job> {
     };
     let every = entry
         .get("every")
-        .ok_or_else(|| refuse(entry, "a job needs `every`, such as `30m`".into()))?;
+        .ok_or_else(|| error_at(entry, "a job needs `every`, such as `30m`".into()))?;
     let takes_over = match entry.get("take_over") {
         None => false,
         Some(node) => bool::from_value(&node.raw())
-            .map_err(|_| refuse(node, "`take_over` is `true` or `false`".into()))?,
+            .map_err(|_| error_at(node, "`take_over` must be `true` or `false`".into()))?,
     };
     let work = match (text("run"), text("plans"), takes_over) {
         (Some(line), None, false) => {
@@ -106,9 +109,9 @@ fn job(entry: &Node) -> Result<Job> {
                 .map(|(_, word)| word)
                 .collect();
             if words.is_empty() {
-                return Err(refuse(
+                return Err(error_at(
                     entry,
-                    "`run` is a command, such as `drift -i hosts.yaml`".into(),
+                    "`run` must be a command, such as `drift -i hosts.yaml`".into(),
                 ));
             }
             Work::Command(words)
@@ -116,9 +119,9 @@ fn job(entry: &Node) -> Result<Job> {
         (None, Some(folder), false) => Work::Plans(folder.into()),
         (None, None, true) => Work::TakeOver,
         _ => {
-            return Err(refuse(
+            return Err(error_at(
                 entry,
-                "a job has either `run`, a command, or `plans`, a folder, or `take_over: true`"
+                "a job needs exactly one of `run` (a command), `plans` (a directory) or `take_over: true`"
                     .into(),
             ));
         }
@@ -129,7 +132,7 @@ fn job(entry: &Node) -> Result<Job> {
         Work::TakeOver => "runs of others".to_owned(),
     });
     let every = parse_duration(&every.raw().to_string()).ok_or_else(|| {
-        refuse(every, "`every` is a time such as `90s`, `30m`, `12h` or `1d`".into())
+        error_at(every, "`every` must be a duration such as `90s`, `30m`, `12h` or `1d`".into())
     })?;
     Ok(Job { name, every, work })
 }
@@ -197,27 +200,30 @@ mod tests {
     fn what_is_no_job_is_refused() {
         for (text, why) in [
             ("", "lists no jobs"),
-            ("job: []", "there is no key `job` here"),
-            ("jobs: []", "`jobs` lists none"),
-            ("jobs: [{every: 1h}]", "either `run`, a command, or `plans`"),
-            ("jobs: [{every: 1h, run: drift, plans: x}]", "either `run`, a command, or `plans`"),
+            ("job: []", "unknown top-level key `job`"),
+            ("jobs: []", "`jobs` is empty"),
+            ("jobs: [{every: 1h}]", "exactly one of `run` (a command), `plans`"),
+            (
+                "jobs: [{every: 1h, run: drift, plans: x}]",
+                "exactly one of `run` (a command), `plans`",
+            ),
             (
                 "jobs: [{every: 1h, run: drift, take_over: true}]",
-                "either `run`, a command, or `plans`",
+                "exactly one of `run` (a command), `plans`",
             ),
-            ("jobs: [{every: 1h, take_over: site.yaml}]", "`take_over` is `true` or `false`"),
-            ("jobs: [{every: 1h, take_over: no}]", "either `run`, a command, or `plans`"),
+            ("jobs: [{every: 1h, take_over: site.yaml}]", "`take_over` must be `true` or `false`"),
+            ("jobs: [{every: 1h, take_over: no}]", "exactly one of `run` (a command), `plans`"),
             ("jobs: [{run: drift}]", "a job needs `every`"),
-            ("jobs: [{every: soon, run: drift}]", "`every` is a time"),
-            ("jobs: [{every: 0s, run: drift}]", "`every` is a time"),
-            ("jobs: [{every: 1h, run: drift, evry: 2}]", "a job has no key `evry`"),
+            ("jobs: [{every: soon, run: drift}]", "`every` must be a duration"),
+            ("jobs: [{every: 0s, run: drift}]", "`every` must be a duration"),
+            ("jobs: [{every: 1h, run: drift, evry: 2}]", "unknown job key `evry`"),
             (
                 "jobs: [{every: 1h, run: drift}, {every: 2h, run: drift}]",
                 "two jobs are called `drift`",
             ),
         ] {
-            let said = parsed(text).unwrap_err();
-            assert!(said.contains(why), "{text}: {said}");
+            let message = parsed(text).unwrap_err();
+            assert!(message.contains(why), "{text}: {message}");
         }
     }
 }

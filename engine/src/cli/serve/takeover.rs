@@ -24,7 +24,7 @@ impl Server {
         };
         let mut highest = None;
         for mut run in left {
-            if *self.ending.borrow() {
+            if *self.shutdown_requested.borrow() {
                 break;
             }
             highest = highest.max(self.resume_run(job, &mut run).await);
@@ -37,8 +37,8 @@ impl Server {
     /// another project or cannot be claimed.
     async fn resume_run(&self, job: &str, left: &mut LeftRun) -> Option<u8> {
         let run = left.record.clone();
-        let own = self.folder.canonicalize().unwrap_or_else(|_| self.folder.clone());
-        let folder = repository(&own).unwrap_or(&own).join(&run.folder);
+        let base_directory = self.folder.canonicalize().unwrap_or_else(|_| self.folder.clone());
+        let folder = repository(&base_directory).unwrap_or(&base_directory).join(&run.folder);
         let playbooks: Vec<PathBuf> =
             run.playbooks.iter().map(|playbook| folder.join(playbook)).collect();
         if Project::of(&playbooks).name != run.project {
@@ -46,17 +46,17 @@ impl Server {
             return None;
         }
         let (by, project) = (line(&run.by), line(&run.project));
-        let here = commit(&folder);
-        if here != run.commit {
-            let named = |commit: &Option<String>| {
+        let local_commit = commit(&folder);
+        if local_commit != run.commit {
+            let short_commit = |commit: &Option<String>| {
                 commit
                     .as_ref()
                     .map_or_else(|| "none".to_owned(), |commit| commit.chars().take(12).collect())
             };
             tell(&format!(
                 "{job}: cannot resume the run of {by} on {project} yet: the local repository is at commit {}, but the run needs {}\n",
-                named(&here),
-                named(&run.commit)
+                short_commit(&local_commit),
+                short_commit(&run.commit)
             ));
             return Some(EXIT_STALE);
         }
@@ -66,7 +66,7 @@ impl Server {
         tell(&format!("{job}: {by} is gone; resuming its run on {project} here\n"));
         let more = ["--yes", "--take-over", &run.run].map(str::to_owned);
         let words: Vec<String> = run.arguments.iter().cloned().chain(more).collect();
-        let (code, _) = self.command_in(&folder, job, &words).await;
+        let (code, _) = self.run_command_in(&folder, job, &words).await;
         if code == EXIT_DONE {
             left.forget().await;
         }

@@ -19,12 +19,12 @@ pub(crate) struct Config {
 impl Config {
     /// Reads the configuration file that Ansible would use, if there is one.
     pub(crate) fn read() -> Config {
-        Config::of(config_file::find())
+        Config::from_file(config_file::find())
     }
 
     /// Reads this configuration file, if any, and applies its template, module, plugin and
     /// collection settings to the whole process.
-    pub(crate) fn of(file: Option<PathBuf>) -> Config {
+    pub(crate) fn from_file(file: Option<PathBuf>) -> Config {
         let config = match file {
             Some(path) => {
                 let folder = path.parent().map_or_else(PathBuf::new, Path::to_path_buf);
@@ -136,7 +136,7 @@ impl Config {
 
     /// Returns true if `hash_behaviour` is `merge`, so that dictionaries from different precedence
     /// levels are merged.
-    pub(crate) fn merges(&self) -> bool {
+    pub(crate) fn merges_dictionaries(&self) -> bool {
         self.text("ANSIBLE_HASH_BEHAVIOUR", "defaults", "hash_behaviour")
             .is_some_and(|t| t == "merge")
     }
@@ -173,10 +173,10 @@ impl Config {
     }
 
     /// Returns the options for reading inventories, from the configuration.
-    pub(crate) fn reading(&self, vault: &Arc<Vault>) -> Reading {
+    pub(crate) fn inventory_read_options(&self, vault: &Arc<Vault>) -> Reading {
         Reading {
             vault: vault.clone(),
-            merge: self.merges(),
+            merge: self.merges_dictionaries(),
             needs_all: self.flag(
                 "ANSIBLE_INVENTORY_ANY_UNPARSED_IS_FAILED",
                 "inventory",

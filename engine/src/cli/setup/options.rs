@@ -44,7 +44,7 @@ pub(crate) struct VaultOptions {
 
 impl VaultOptions {
     /// Returns the password sources from the configuration and these options, in Ansible's order.
-    fn wanted(&self, config: &Config) -> Vec<Wanted> {
+    fn password_sources(&self, config: &Config) -> Vec<Wanted> {
         let list = config
             .text("ANSIBLE_VAULT_IDENTITY_LIST", "defaults", "vault_identity_list")
             .unwrap_or_default();
@@ -76,7 +76,7 @@ impl VaultOptions {
     /// Fails if none of the named passwords can be read.
     pub(crate) fn open(&self, config: &Config) -> Result<Arc<Vault>, Vec<Diagnostic>> {
         let (secrets, missing) =
-            language::vault::collect(&self.wanted(config), &super::passwords::ask)?;
+            language::vault::collect(&self.password_sources(config), &super::passwords::ask)?;
         for warning in missing {
             tell(&warning.render_warning(terminal::paint::Paint::stderr().colour));
         }
@@ -230,7 +230,7 @@ pub(crate) struct PruneOptions {
 
 impl PruneOptions {
     /// Returns the pruning settings, or `None` without `--prune`.
-    pub(crate) fn asked(&self) -> Option<Prune> {
+    pub(crate) fn requested(&self) -> Option<Prune> {
         self.prune.then(|| Prune {
             most: self.prune_max,
             packages: self.prune_packages,
@@ -239,7 +239,7 @@ impl PruneOptions {
     }
 
     /// Returns the pruning options that a plan was saved with.
-    pub(crate) fn of(command: &plan::saved::Command) -> PruneOptions {
+    pub(crate) fn from_saved(command: &plan::saved::Command) -> PruneOptions {
         PruneOptions {
             prune: command.prune,
             prune_max: command.prune_max,
@@ -270,9 +270,9 @@ impl ProfileOptions {
         self.profile.as_ref().map(|_| Arc::new(Profiler::new(since)))
     }
 
-    /// Returns these options if `now` is true, and otherwise options without profiling.
-    pub(crate) fn only_if(&self, now: bool) -> ProfileOptions {
-        if now { self.clone() } else { ProfileOptions::default() }
+    /// Returns these options if `enabled` is true, and otherwise options without profiling.
+    pub(crate) fn only_if(&self, enabled: bool) -> ProfileOptions {
+        if enabled { self.clone() } else { ProfileOptions::default() }
     }
 
     /// Prints a run's profile to stderr, or writes it as a trace to the `--profile` file. Does
@@ -280,7 +280,7 @@ impl ProfileOptions {
     ///
     /// # Errors
     /// Fails if the file cannot be written.
-    pub(crate) fn tell(
+    pub(crate) fn print_profile(
         &self,
         profiler: Option<&Profiler>,
         run: &run::apply::Run,

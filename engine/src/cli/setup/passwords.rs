@@ -12,26 +12,26 @@ use std::sync::{Mutex, PoisonError};
 static ANSWERS: Mutex<Option<BTreeMap<String, String>>> = Mutex::new(None);
 
 /// True once the user has been prompted for input.
-static TYPED: AtomicBool = AtomicBool::new(false);
+static HAS_PROMPTED: AtomicBool = AtomicBool::new(false);
 
 /// Returns true if this process uses passwords or other answers that were entered at a prompt.
-pub(crate) fn were_typed() -> bool {
-    TYPED.load(Ordering::Relaxed)
+pub(crate) fn has_prompted() -> bool {
+    HAS_PROMPTED.load(Ordering::Relaxed)
 }
 
 /// Enables caching, so that the user is not prompted for the same password twice.
-pub(crate) fn keep_answers() {
+pub(crate) fn enable_answer_cache() {
     ANSWERS.lock().unwrap_or_else(PoisonError::into_inner).get_or_insert_default();
 }
 
 /// Prompts for a password without echo, or reads a line from stdin if it is not a terminal.
 pub(crate) fn ask(prompt: &str) -> Result<String> {
-    let known = || ANSWERS.lock().unwrap_or_else(PoisonError::into_inner);
-    if let Some(answer) = known().as_ref().and_then(|answers| answers.get(prompt)) {
+    let cache = || ANSWERS.lock().unwrap_or_else(PoisonError::into_inner);
+    if let Some(answer) = cache().as_ref().and_then(|answers| answers.get(prompt)) {
         return Ok(answer.clone());
     }
-    let given = answer(prompt, true)?;
-    if let Some(answers) = known().as_mut() {
+    let given = read_answer(prompt, true)?;
+    if let Some(answers) = cache().as_mut() {
         answers.insert(prompt.to_owned(), given.clone());
     }
     Ok(given)
@@ -39,8 +39,8 @@ pub(crate) fn ask(prompt: &str) -> Result<String> {
 
 /// Reads one line from stdin. On a terminal it shows the prompt first, and turns echo off if
 /// `hidden`.
-pub(crate) fn answer(prompt: &str, hidden: bool) -> Result<String> {
-    TYPED.store(true, Ordering::Relaxed);
+pub(crate) fn read_answer(prompt: &str, hidden: bool) -> Result<String> {
+    HAS_PROMPTED.store(true, Ordering::Relaxed);
     let read = terminal::prompt::read_line(prompt, hidden);
     read.map_err(|e| {
         Box::new(

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 /// Resolves playbook arguments to files. An existing path is kept; any other may name a playbook in
 /// a collection.
-pub(crate) fn found(playbooks: &[PathBuf]) -> Vec<PathBuf> {
+pub(crate) fn resolve_playbooks(playbooks: &[PathBuf]) -> Vec<PathBuf> {
     // An existing path may also be a directory or a pipe.
     let file = |path: &PathBuf| {
         if path.exists() {
@@ -20,21 +20,21 @@ pub(crate) fn found(playbooks: &[PathBuf]) -> Vec<PathBuf> {
 
 /// Returns true if the path exists and is not a directory, which includes pipes such as a shell's
 /// `<(…)`.
-pub(super) fn is_pipe(path: &Path) -> bool {
+pub(super) fn exists_and_is_not_directory(path: &Path) -> bool {
     path.exists() && !path.is_dir()
 }
 
 /// Returns the error for a playbook that does not exist or is a directory, with a suggestion.
-pub(super) fn no_playbook(path: &Path) -> Diagnostic {
+pub(super) fn missing_playbook_error(path: &Path) -> Diagnostic {
     let shown = path.display();
     if path.is_dir() {
         let inside =
             ["site.yaml", "site.yml"].map(|name| path.join(name)).into_iter().find(|p| p.is_file());
-        let error = Diagnostic::input(format!("playbook `{shown}` is a folder"))
+        let error = Diagnostic::input(format!("playbook `{shown}` is a directory"))
             .said(format!("the playbook: {shown} does not appear to be a file"));
         return match inside {
             Some(inside) => error.hint(format!("did you mean `{}`?", inside.display())),
-            None => error.hint("give the path of a YAML file with plays"),
+            None => error.hint("pass the path of a YAML file that contains plays"),
         };
     }
     let error = Diagnostic::input(format!("playbook `{shown}` does not exist"))
@@ -43,23 +43,23 @@ pub(super) fn no_playbook(path: &Path) -> Diagnostic {
         Some(near) => {
             error.hint(format!("did you mean `{}`?", path.with_file_name(near).display()))
         }
-        None => error.hint("give the path of a YAML file with plays"),
+        None => error.hint("pass the path of a YAML file that contains plays"),
     }
 }
 
 /// Finds the default playbook: `site.yaml` or `site.yml`, in the current directory or next to the
 /// inventory.
 pub(crate) fn default_playbook(sources: &[String]) -> Result<PathBuf, Vec<Diagnostic>> {
-    let beside =
+    let inventory_directories =
         sources.iter().map(Path::new).filter_map(|p| if p.is_dir() { Some(p) } else { p.parent() });
-    let folders: Vec<&Path> = std::iter::once(Path::new("")).chain(beside).collect();
+    let folders: Vec<&Path> = std::iter::once(Path::new("")).chain(inventory_directories).collect();
     let candidates =
         || folders.iter().flat_map(|dir| ["site.yaml", "site.yml"].map(|name| dir.join(name)));
     let playbook = candidates().find(|p| p.is_file()).ok_or_else(|| {
         let error = Diagnostic::input("no playbook given, and there is no `site.yaml`");
-        let looked: Vec<PathBuf> = candidates().collect();
-        let error = error.note(format!("looked for {}", language::files::listed(&looked)));
-        vec![error.hint("name a playbook: `engine apply -i inventory.yaml playbook.yaml`")]
+        let searched: Vec<PathBuf> = candidates().collect();
+        let error = error.note(format!("looked for {}", language::files::listed(&searched)));
+        vec![error.hint("pass a playbook: `engine apply -i inventory.yaml playbook.yaml`")]
     })?;
     language::files::trust::found(&playbook)?;
     Ok(playbook)

@@ -2,11 +2,13 @@
 
 use super::config::Config;
 use super::options::{ConnectionOptions, InventoryOptions, PlaybookOptions};
-use super::passwords::were_typed;
-use super::playbooks::{default_playbook, found, is_pipe, no_playbook};
-use super::settings::settings;
+use super::passwords::has_prompted;
+use super::playbooks::{
+    default_playbook, exists_and_is_not_directory, missing_playbook_error, resolve_playbooks,
+};
+use super::settings::resolve_settings;
 use super::unheeded;
-use crate::cli::ansible::callbacks::{About, events};
+use crate::cli::ansible::callbacks::{RunInfo, start_callbacks};
 use inventory::{Inventory, Reading, Unmatched};
 use language::diagnostic::Diagnostic;
 use language::files::project::Project;
@@ -81,20 +83,23 @@ impl Session {
         } else {
             playbook.playbooks.clone()
         };
-        let playbook = &PlaybookOptions { playbooks: found(&playbooks), ..playbook.clone() };
-        let own = Project::of(&playbook.playbooks);
+        let playbook =
+            &PlaybookOptions { playbooks: resolve_playbooks(&playbooks), ..playbook.clone() };
+        let default_project = Project::of(&playbook.playbooks);
         // A saved plan records the project name from the clone in which it was made, which may
         // equal this clone's own name.
         let project = playbook
             .project
             .as_ref()
-            .filter(|name| **name != own.name)
-            .map_or(own, |name| Project::named(name));
-        if let Some(wrong) = playbook.playbooks.iter().find(|p| !p.is_file() && !is_pipe(p)) {
-            return Err(vec![no_playbook(wrong)]);
+            .filter(|name| **name != default_project.name)
+            .map_or(default_project, |name| Project::named(name));
+        if let Some(missing) =
+            playbook.playbooks.iter().find(|p| !p.is_file() && !exists_and_is_not_directory(p))
+        {
+            return Err(vec![missing_playbook_error(missing)]);
         }
         playbook.playbooks.iter().for_each(|path| playbook::library::use_collection_around(path));
-        let mut session = Session::started(hosts, playbook, connection, diff, &config)?;
+        let mut session = Session::build(hosts, playbook, connection, diff, &config)?;
         session.settings.project = Some(project.name);
         session.more.formerly = project.formerly;
         session.more.clone = project.clone;
@@ -103,7 +108,7 @@ impl Session {
     }
 
     /// Opens a session for an in-memory playbook, given its nominal path and its content.
-    pub(crate) fn of_text(
+    pub(crate) fn for_inline_playbook(
         hosts: &InventoryOptions,
         playbook: &PlaybookOptions,
         connection: &ConnectionOptions,
@@ -111,7 +116,7 @@ impl Session {
         (path, text): (PathBuf, String),
     ) -> Result<Session, Vec<Diagnostic>> {
         let playbook = PlaybookOptions { playbooks: vec![path.clone()], ..playbook.clone() };
-        let session = Session::started(hosts, &playbook, connection, diff, &Config::read())?;
+        let session = Session::build(hosts, &playbook, connection, diff, &Config::read())?;
         Ok(Session { text: Some((path, text)), ..session })
     }
 
@@ -121,12 +126,12 @@ impl Session {
         hosts: &InventoryOptions,
         connection: &ConnectionOptions,
     ) -> Result<Session, Vec<Diagnostic>> {
-        Session::started(hosts, &PlaybookOptions::default(), connection, false, &Config::read())
+        Session::build(hosts, &PlaybookOptions::default(), connection, false, &Config::read())
     }
 
     /// Builds a session: reads the vault passwords, the inventory and the settings, and prints
     /// their warnings. No project is set yet.
-    fn started(
+    fn build(
         hosts: &InventoryOptions,
         playbook: &PlaybookOptions,
         connection: &ConnectionOptions,
@@ -139,7 +144,7 @@ impl Session {
         let vault = hosts.vault.open(config)?;
         let inventory = Inventory::read_deferring(
             &sources,
-            &reading(hosts, &playbook.extra_vars, config, &vault)?,
+            &read_options(hosts, &playbook.extra_vars, config, &vault)?,
         )?;
         let unmatched = check_limit(&inventory, hosts.limit.as_deref())?;
         for warning in inventory.warnings.iter().chain(&unmatched) {
@@ -149,10 +154,10 @@ impl Session {
                 false => tell(&warning.render_warning(terminal::paint::Paint::stderr().colour)),
             }
         }
-        if let Some(warning) = unheeded::warning(config) {
+        if let Some(warning) = unheeded::unsupported_settings_warning(config) {
             tell(&warning.render_warning(terminal::paint::Paint::stderr().colour));
         }
-        let (settings, more) = settings(hosts, connection, playbook, config)?;
+        let (settings, more) = resolve_settings(hosts, connection, playbook, config)?;
         let options = Options {
             check: false,
             diff: diff || config.flag("ANSIBLE_DIFF_ALWAYS", "diff", "always") == Some(true),
@@ -164,7 +169,7 @@ impl Session {
             skip_tags: playbook.skip_tags.clone(),
             sensitive: playbook.sensitive.clone(),
             limit: hosts.limit.clone(),
-            merge: config.merges(),
+            merge: config.merges_dictionaries(),
             gathering: config.gathering(),
             hides_facts: config.flag(
                 "ANSIBLE_INJECT_FACT_VARS",
@@ -215,7 +220,7 @@ impl Session {
     }
 
     /// Returns the hosts that a pattern and `--limit` select.
-    pub(crate) fn selected(&self, pattern: &str) -> Result<Vec<String>, Vec<Diagnostic>> {
+    pub(crate) fn selected_hosts(&self, pattern: &str) -> Result<Vec<String>, Vec<Diagnostic>> {
         let mut hosts = self.inventory.select(pattern)?;
         if let Some(limit) = &self.settings.limit {
             let allowed = self.inventory.select(limit)?;
@@ -228,8 +233,11 @@ impl Session {
     ///
     /// # Errors
     /// Fails if the pattern is invalid or matches no host.
-    pub(crate) fn some_selected(&self, pattern: &str) -> Result<Vec<String>, Vec<Diagnostic>> {
-        let hosts = self.selected(pattern)?;
+    pub(crate) fn require_selected_hosts(
+        &self,
+        pattern: &str,
+    ) -> Result<Vec<String>, Vec<Diagnostic>> {
+        let hosts = self.selected_hosts(pattern)?;
         if !hosts.is_empty() {
             return Ok(hosts);
         }
@@ -252,7 +260,7 @@ impl Session {
     }
 
     /// Returns true if the host is in the inventory.
-    pub(crate) fn lists(&self, host: &str) -> bool {
+    pub(crate) fn has_host(&self, host: &str) -> bool {
         self.inventory.hosts.contains_key(host)
     }
 
@@ -272,7 +280,7 @@ impl Session {
     }
 
     /// Makes runs fingerprint their changes, for saving a plan or applying a saved one.
-    pub(crate) fn seal(&mut self, sealer: Arc<Fingerprinter>) {
+    pub(crate) fn set_fingerprinter(&mut self, sealer: Arc<Fingerprinter>) {
         self.settings.sealer = Some(sealer);
     }
 
@@ -280,7 +288,7 @@ impl Session {
     ///
     /// # Errors
     /// Fails for a partial run, in which skipped resources may still be declared.
-    pub(crate) fn prune(&mut self, prune: Option<Prune>) -> Result<(), Vec<Diagnostic>> {
+    pub(crate) fn set_prune(&mut self, prune: Option<Prune>) -> Result<(), Vec<Diagnostic>> {
         if prune.is_some() && !self.settings.whole {
             let error = Diagnostic::input("`--prune` needs a run of the whole project");
             let error = error.note("with a limit, tags or a start task, skipped resources would look as if they were no longer declared");
@@ -299,7 +307,7 @@ impl Session {
 
     /// Sets the project under which hosts record tasks in their ledgers; with `None` they record
     /// nothing.
-    pub(crate) fn is_for(&mut self, project: Option<String>) {
+    pub(crate) fn set_project(&mut self, project: Option<String>) {
         self.settings.project = project;
     }
 
@@ -307,7 +315,7 @@ impl Session {
     ///
     /// # Errors
     /// Fails if a target matches no host.
-    pub(crate) fn aim(&mut self, targets: &[String]) -> Result<(), Vec<Diagnostic>> {
+    pub(crate) fn set_targets(&mut self, targets: &[String]) -> Result<(), Vec<Diagnostic>> {
         if targets.is_empty() {
             return Ok(());
         }
@@ -339,14 +347,14 @@ impl Session {
 
     /// Records this process's command line and working directory, so that another controller can
     /// take over the run if this machine fails.
-    pub(crate) fn hand_over(&mut self) {
+    pub(crate) fn record_command_for_takeover(&mut self) {
         let arguments =
             std::env::args_os().skip(1).map(|argument| argument.into_string().ok()).collect();
         let folder = std::env::current_dir().ok();
         self.more.command = folder.zip(arguments).map(|(folder, arguments)| CommandLine {
             folder,
             arguments,
-            is_whole: !were_typed(),
+            is_whole: !has_prompted(),
         });
     }
 
@@ -357,12 +365,12 @@ impl Session {
     }
 
     /// Sets the saved plan that runs apply, so that hosts can record it as used.
-    pub(crate) fn applies(&mut self, plan: ReviewedPlan) {
+    pub(crate) fn set_saved_plan(&mut self, plan: ReviewedPlan) {
         self.more.plan = Some(plan);
     }
 
     /// Sets how many seconds a run waits for a host that another run has locked.
-    pub(crate) fn wait_for_others(&mut self, seconds: u64) {
+    pub(crate) fn set_lock_timeout(&mut self, seconds: u64) {
         self.settings.lock_timeout = std::time::Duration::from_secs(seconds);
     }
 
@@ -375,7 +383,7 @@ impl Session {
 
     /// Switches to Ansible's behaviour: hosts run tasks in lockstep, check mode has no overlay, and
     /// prompted values are not secret. No ledger is kept unless `keeps_ledger` is true.
-    pub(crate) fn familiar(&mut self, keeps_ledger: bool) {
+    pub(crate) fn use_ansible_behaviour(&mut self, keeps_ledger: bool) {
         self.settings.lockstep = true;
         self.settings.forgetful = true;
         if !keeps_ledger {
@@ -400,14 +408,14 @@ impl Session {
     /// Returns the observer for the callbacks and notifications that run alongside an apply's own
     /// output, or `None` if none are configured.
     pub(crate) fn listeners(&self) -> Option<Hearing> {
-        let about = About {
+        let about = RunInfo {
             playbook: self.playbooks.first().cloned().unwrap_or_default(),
             verbosity: self.verbosity,
             colour: Paint::stdout().colour,
             arguments: serde_json::json!({"args": self.playbooks, "check": false, "tags": self.playbook.tags, "subset": self.options.limit}),
             output: false,
         };
-        events(&Config::read(), &about).map(Hearing::new)
+        start_callbacks(&Config::read(), &about).map(Hearing::new)
     }
 
     /// Creates a run that reports to `observer`, without starting it: an apply if `live`, or else a
@@ -490,7 +498,7 @@ pub(crate) fn runtime() -> Result<tokio::runtime::Runtime, Vec<Diagnostic>> {
             vec![
                 Diagnostic::new(
                     language::diagnostic::Kind::System,
-                    "cannot start the program's threads",
+                    "cannot start the async runtime",
                 )
                 .note(e.to_string()),
             ]
@@ -514,12 +522,12 @@ pub(crate) fn inventory_sources(options: &InventoryOptions, config: &Config) -> 
 
 /// Reads only the inventory, for commands without a playbook. Errors in variable files are deferred
 /// to `Inventory::require_variables`.
-pub(crate) fn inventory_of(options: &InventoryOptions) -> Result<Inventory, Vec<Diagnostic>> {
-    inventory_with(options, &[])
+pub(crate) fn read_inventory(options: &InventoryOptions) -> Result<Inventory, Vec<Diagnostic>> {
+    read_inventory_with_extra_vars(options, &[])
 }
 
 /// Reads only the inventory, with these `-e` options available to inventory plugins.
-pub(crate) fn inventory_with(
+pub(crate) fn read_inventory_with_extra_vars(
     options: &InventoryOptions,
     extra: &[String],
 ) -> Result<Inventory, Vec<Diagnostic>> {
@@ -527,13 +535,13 @@ pub(crate) fn inventory_with(
     let vault = options.vault.open(&config)?;
     Inventory::read_deferring(
         &inventory_sources(options, &config),
-        &reading(options, extra, &config, &vault)?,
+        &read_options(options, extra, &config, &vault)?,
     )
 }
 
 /// Returns the options for reading the inventory: those of the configuration, with the unrendered
 /// extra variables.
-fn reading(
+fn read_options(
     options: &InventoryOptions,
     extra: &[String],
     config: &Config,
@@ -550,12 +558,16 @@ fn reading(
             known.insert(protocol::value::Value::str(name), value);
         }
     }
-    Ok(Reading { extra: Arc::new(known), lenient: options.lenient, ..config.reading(vault) })
+    Ok(Reading {
+        extra: Arc::new(known),
+        lenient: options.lenient,
+        ..config.inventory_read_options(vault)
+    })
 }
 
 /// Returns the directory to use as the playbook directory: the option, then the `playbook_dir`
 /// setting, then the current directory.
-pub(crate) fn base_folder(option: Option<&Path>) -> PathBuf {
+pub(crate) fn playbook_directory(option: Option<&Path>) -> PathBuf {
     let config = Config::read();
     let configured =
         || config.paths("ANSIBLE_PLAYBOOK_DIR", "defaults", "playbook_dir").into_iter().next();
@@ -568,7 +580,7 @@ pub(crate) fn base_folder(option: Option<&Path>) -> PathBuf {
 
 /// Returns the options with the configured tags filled in if none were given on the command line.
 fn with_configured_tags(playbook: &PlaybookOptions, config: &Config) -> PlaybookOptions {
-    let or = |given: &Vec<String>, variable: &str, key: &str| {
+    let or_configured = |given: &Vec<String>, variable: &str, key: &str| {
         let configured = || config.text(variable, "tags", key).unwrap_or_default();
         let words = |text: String| {
             text.split(',')
@@ -580,8 +592,8 @@ fn with_configured_tags(playbook: &PlaybookOptions, config: &Config) -> Playbook
         if given.is_empty() { words(configured()) } else { given.clone() }
     };
     PlaybookOptions {
-        tags: or(&playbook.tags, "ANSIBLE_RUN_TAGS", "run"),
-        skip_tags: or(&playbook.skip_tags, "ANSIBLE_SKIP_TAGS", "skip"),
+        tags: or_configured(&playbook.tags, "ANSIBLE_RUN_TAGS", "run"),
+        skip_tags: or_configured(&playbook.skip_tags, "ANSIBLE_SKIP_TAGS", "skip"),
         ..playbook.clone()
     }
 }

@@ -2,7 +2,7 @@
 
 use super::config::Config;
 use super::options::{ConnectionOptions, InventoryOptions, PlaybookOptions};
-use super::passwords::{Passwords, answer};
+use super::passwords::{Passwords, read_answer};
 use super::session::LOCK_TIMEOUT;
 use language::diagnostic::Diagnostic;
 use run::apply::{MoreSettings, Prompts, Settings};
@@ -16,7 +16,7 @@ const DEFAULT_FORKS: usize = 50;
 ///
 /// # Errors
 /// Fails if a password cannot be read or the SSH arguments cannot be parsed.
-pub(super) fn settings(
+pub(super) fn resolve_settings(
     hosts: &InventoryOptions,
     c: &ConnectionOptions,
     p: &PlaybookOptions,
@@ -115,7 +115,7 @@ pub(super) fn settings(
             && p.tags.is_empty()
             && p.skip_tags.is_empty()
             && p.start_at_task.is_none(),
-        prompts: Prompts::new(std::io::stdin().is_terminal().then_some(answer)),
+        prompts: Prompts::new(std::io::stdin().is_terminal().then_some(read_answer)),
         sealer: None,
     };
     Ok((settings, more))

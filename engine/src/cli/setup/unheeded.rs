@@ -9,18 +9,18 @@ struct UnsupportedSetting {
     key: &'static str,
     variable: &'static str,
     /// The behaviour that applies regardless of the setting.
-    instead: &'static str,
+    actual_behaviour: &'static str,
     /// Values that match this behaviour and need no warning.
     supported_values: &'static [&'static str],
 }
 
-const fn of(
+const fn unsupported(
     section: &'static str,
     key: &'static str,
     variable: &'static str,
-    instead: &'static str,
+    actual_behaviour: &'static str,
 ) -> UnsupportedSetting {
-    UnsupportedSetting { section, key, variable, instead, supported_values: &[] }
+    UnsupportedSetting { section, key, variable, actual_behaviour, supported_values: &[] }
 }
 
 /// Settings that only affect Ansible's internals, such as `pipelining`, are omitted because
@@ -28,7 +28,7 @@ const fn of(
 const UNSUPPORTED_SETTINGS: &[UnsupportedSetting] = &[
     UnsupportedSetting {
         supported_values: &["false", "no", "0", "off"],
-        ..of(
+        ..unsupported(
             "defaults",
             "enable_task_debugger",
             "ANSIBLE_ENABLE_TASK_DEBUGGER",
@@ -37,7 +37,7 @@ const UNSUPPORTED_SETTINGS: &[UnsupportedSetting] = &[
     },
     UnsupportedSetting {
         supported_values: &["true", "yes", "1", "on"],
-        ..of(
+        ..unsupported(
             "defaults",
             "error_on_undefined_vars",
             "ANSIBLE_ERROR_ON_UNDEFINED_VARS",
@@ -46,7 +46,7 @@ const UNSUPPORTED_SETTINGS: &[UnsupportedSetting] = &[
     },
     UnsupportedSetting {
         supported_values: &["jinja2.ext.do", "jinja2.ext.loopcontrols", "jinja2.ext.i18n"],
-        ..of(
+        ..unsupported(
             "defaults",
             "jinja2_extensions",
             "ANSIBLE_JINJA2_EXTENSIONS",
@@ -55,20 +55,25 @@ const UNSUPPORTED_SETTINGS: &[UnsupportedSetting] = &[
     },
     UnsupportedSetting {
         supported_values: &["null", "none"],
-        ..of("defaults", "null_representation", "ANSIBLE_NULL_REPRESENTATION", "null stays null")
+        ..unsupported(
+            "defaults",
+            "null_representation",
+            "ANSIBLE_NULL_REPRESENTATION",
+            "null stays null",
+        )
     },
     UnsupportedSetting {
         supported_values: &["top"],
-        ..of(
+        ..unsupported(
             "defaults",
             "playbook_vars_root",
             "ANSIBLE_PLAYBOOK_VARS_ROOT",
-            "variables are read beside the playbook that is run",
+            "variables are read from the directory of the top-level playbook",
         )
     },
     UnsupportedSetting {
         supported_values: &["host_group_vars", "ansible.builtin.host_group_vars"],
-        ..of(
+        ..unsupported(
             "defaults",
             "vars_plugins_enabled",
             "ANSIBLE_VARS_ENABLED",
@@ -77,7 +82,7 @@ const UNSUPPORTED_SETTINGS: &[UnsupportedSetting] = &[
     },
     UnsupportedSetting {
         supported_values: &[".yml", ".yaml", ".json"],
-        ..of(
+        ..unsupported(
             "defaults",
             "yaml_valid_extensions",
             "ANSIBLE_YAML_FILENAME_EXT",
@@ -86,7 +91,7 @@ const UNSUPPORTED_SETTINGS: &[UnsupportedSetting] = &[
     },
     UnsupportedSetting {
         supported_values: &["none"],
-        ..of(
+        ..unsupported(
             "connection",
             "ssh_agent",
             "ANSIBLE_SSH_AGENT",
@@ -109,7 +114,7 @@ impl UnsupportedSetting {
 
 /// Returns one warning that lists the configured settings that have no effect, or `None` if there
 /// are none.
-pub(super) fn warning(config: &Config) -> Option<Diagnostic> {
+pub(super) fn unsupported_settings_warning(config: &Config) -> Option<Diagnostic> {
     let set: Vec<_> = UNSUPPORTED_SETTINGS
         .iter()
         .filter(|setting| setting.has_unsupported_value(config))
@@ -120,7 +125,7 @@ pub(super) fn warning(config: &Config) -> Option<Diagnostic> {
         names.join(", ")
     ));
     let with_notes = set.iter().fold(warning, |warning, setting| {
-        warning.note(format!("`{}`: {}", setting.key, setting.instead))
+        warning.note(format!("`{}`: {}", setting.key, setting.actual_behaviour))
     });
     (!set.is_empty()).then_some(with_notes)
 }

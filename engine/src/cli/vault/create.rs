@@ -1,7 +1,7 @@
 //! `engine vault create`.
 
-use super::{Sealing, private, write};
-use crate::cli::exit::Done;
+use super::{EncryptOptions, private, write};
+use crate::cli::exit::CommandResult;
 use language::diagnostic::{Diagnostic, EXIT_DONE};
 use language::vault::seal;
 use std::path::PathBuf;
@@ -10,21 +10,21 @@ use std::path::PathBuf;
 #[derive(Debug, clap::Args)]
 pub(super) struct Create {
     #[command(flatten)]
-    sealing: Sealing,
+    sealing: EncryptOptions,
     /// File to create; it must not already exist
     file: PathBuf,
 }
 
 impl Create {
-    pub(super) fn run(&self) -> Done {
+    pub(super) fn run(&self) -> CommandResult {
         if self.file.exists() {
-            let error = Diagnostic::input(format!("`{}` exists already", self.file.display()));
+            let error = Diagnostic::input(format!("`{}` already exists", self.file.display()));
             return Err(vec![error.hint(
                 "to change it: `engine vault edit`; to encrypt it: `engine vault encrypt`",
             )]);
         }
         let secret = self.sealing.secret()?;
-        let plain = private::edited(&self.file, b"")?;
+        let plain = private::edit_in_editor(&self.file, b"")?;
         write(&self.file, seal(&plain, &secret)?.as_bytes())?;
         Ok(EXIT_DONE)
     }

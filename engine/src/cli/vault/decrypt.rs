@@ -1,7 +1,7 @@
 //! `engine vault decrypt`.
 
-use super::{encrypted, named, opening, target, write};
-use crate::cli::exit::Done;
+use super::{decryption_secrets, files_or_stdin, output_path, read_encrypted, write};
+use crate::cli::exit::CommandResult;
 use crate::cli::setup::options::VaultOptions;
 use language::diagnostic::EXIT_DONE;
 use std::path::PathBuf;
@@ -20,12 +20,12 @@ pub(super) struct Decrypt {
 }
 
 impl Decrypt {
-    pub(super) fn run(&self) -> Done {
-        let vault = opening(&self.vault)?;
-        let files = named(&self.files);
+    pub(super) fn run(&self) -> CommandResult {
+        let vault = decryption_secrets(&self.vault)?;
+        let files = files_or_stdin(&self.files);
         for file in &files {
-            let (text, place) = encrypted(file)?;
-            write(&target(file, &files, self.output.as_ref())?, &vault.open(&text, &place)?)?;
+            let (text, place) = read_encrypted(file)?;
+            write(&output_path(file, &files, self.output.as_ref())?, &vault.open(&text, &place)?)?;
         }
         Ok(EXIT_DONE)
     }

@@ -1,7 +1,7 @@
 //! `engine vault edit`.
 
-use super::{chosen, encrypted, opening, private, write};
-use crate::cli::exit::Done;
+use super::{decryption_secrets, private, read_encrypted, select_secret, write};
+use crate::cli::exit::CommandResult;
 use crate::cli::setup::config::Config;
 use crate::cli::setup::options::VaultOptions;
 use language::diagnostic::EXIT_DONE;
@@ -23,8 +23,8 @@ pub(super) struct Edit {
 }
 
 impl Edit {
-    pub(super) fn run(&self) -> Done {
-        let vault = opening(&self.vault)?;
+    pub(super) fn run(&self) -> CommandResult {
+        let vault = decryption_secrets(&self.vault)?;
         let configured = Config::read().text(
             "ANSIBLE_VAULT_ENCRYPT_IDENTITY",
             "defaults",
@@ -32,16 +32,16 @@ impl Edit {
         );
         let id = self.encrypt_vault_id.clone().or(configured);
         for file in &self.files {
-            let (text, place) = encrypted(file)?;
-            let (before, opener) = vault.opened_by(&text, &place)?;
+            let (text, place) = read_encrypted(file)?;
+            let (before, matching_secret) = vault.opened_by(&text, &place)?;
             let secret = match &id {
-                Some(id) => chosen(&vault, Some(id))?.clone(),
+                Some(id) => select_secret(&vault, Some(id))?.clone(),
                 None => Secret {
                     id: Vault::id_of(&text).unwrap_or_else(|| DEFAULT_ID.to_owned()),
-                    password: opener.password.clone(),
+                    password: matching_secret.password.clone(),
                 },
             };
-            let after = private::edited(file, &before)?;
+            let after = private::edit_in_editor(file, &before)?;
             if after[..] != before[..] {
                 write(file, seal(&after, &secret)?.as_bytes())?;
             }

@@ -1,7 +1,7 @@
 //! `engine vault encrypt`.
 
-use super::{Sealing, named, read, target, write};
-use crate::cli::exit::Done;
+use super::{EncryptOptions, files_or_stdin, output_path, read, write};
+use crate::cli::exit::CommandResult;
 use language::diagnostic::{Diagnostic, EXIT_DONE};
 use language::vault::{is_encrypted, seal};
 use std::path::PathBuf;
@@ -10,7 +10,7 @@ use std::path::PathBuf;
 #[derive(Debug, clap::Args)]
 pub(super) struct Encrypt {
     #[command(flatten)]
-    sealing: Sealing,
+    sealing: EncryptOptions,
     /// Files to encrypt; `-` or no argument reads stdin and writes to stdout
     files: Vec<PathBuf>,
     /// Write to this file instead of replacing the input; `-` is stdout. Accepts only one input
@@ -20,17 +20,17 @@ pub(super) struct Encrypt {
 }
 
 impl Encrypt {
-    pub(super) fn run(&self) -> Done {
-        let files = named(&self.files);
+    pub(super) fn run(&self) -> CommandResult {
+        let files = files_or_stdin(&self.files);
         let mut plain = Vec::new();
         // Read all files before changing any.
         for file in &files {
             let bytes = read(file)?;
             if is_encrypted(&bytes) {
-                let error = Diagnostic::input(format!("`{}` is encrypted already", file.display()));
+                let error = Diagnostic::input(format!("`{}` is already encrypted", file.display()));
                 return Err(vec![error.hint("to change its password: `engine vault rekey`")]);
             }
-            plain.push((target(file, &files, self.output.as_ref())?, bytes));
+            plain.push((output_path(file, &files, self.output.as_ref())?, bytes));
         }
         let secret = self.sealing.secret()?;
         for (path, bytes) in plain {

@@ -1,7 +1,7 @@
 //! `engine vault encrypt-string`.
 
-use super::{Sealing, read, write};
-use crate::cli::exit::Done;
+use super::{EncryptOptions, read, write};
+use crate::cli::exit::CommandResult;
 use crate::cli::setup::passwords::ask;
 use language::diagnostic::{Diagnostic, EXIT_DONE, Result};
 use language::vault::{Secret, seal};
@@ -11,7 +11,7 @@ use std::path::{Path, PathBuf};
 #[derive(Debug, clap::Args)]
 pub(super) struct EncryptString {
     #[command(flatten)]
-    sealing: Sealing,
+    sealing: EncryptOptions,
     /// Values to encrypt; `-` reads a value from stdin
     ///
     /// Arguments are visible in shell history and process lists, so prefer `--prompt` or stdin for
@@ -32,18 +32,18 @@ pub(super) struct EncryptString {
 }
 
 impl EncryptString {
-    pub(super) fn run(&self) -> Done {
+    pub(super) fn run(&self) -> CommandResult {
         let values = self.values()?;
         if values.is_empty() {
             let error = Diagnostic::input("there is nothing to encrypt");
-            return Err(vec![
-                error.hint("give a value, `-` to read standard input, or `--prompt` to be asked"),
-            ]);
+            return Err(vec![error.hint(
+                "pass a value, `-` to read standard input, or `--prompt` to enter it interactively",
+            )]);
         }
         let secret = self.sealing.secret()?;
         let texts: Vec<String> = values
             .iter()
-            .map(|(name, value)| tagged(name.as_deref(), value, &secret))
+            .map(|(name, value)| to_vault_block(name.as_deref(), value, &secret))
             .collect::<Result<_>>()?;
         write(self.output.as_deref().unwrap_or(Path::new("-")), texts.join("\n").as_bytes())?;
         Ok(EXIT_DONE)
@@ -73,7 +73,7 @@ impl EncryptString {
 }
 
 /// Encrypts a value and formats it as a YAML `!vault |` block, after `name:` if it has a name.
-fn tagged(name: Option<&str>, value: &[u8], secret: &Secret) -> Result<String> {
+fn to_vault_block(name: Option<&str>, value: &[u8], secret: &Secret) -> Result<String> {
     let sealed = seal(value, secret)?;
     let name = name.map(|n| format!("{n}: ")).unwrap_or_default();
     let lines: String = sealed.lines().map(|line| format!("          {line}\n")).collect();

@@ -14,7 +14,7 @@ const IN_MEMORY_FS_TYPES: [u64; 2] = [0x0102_1994, 0x8584_58f6];
 /// Opens `before` in the user's editor, in a private in-memory directory, and returns the edited
 /// text. The temporary file has the same name as `path`, so that the editor can detect the
 /// language.
-pub(super) fn edited(path: &Path, before: &[u8]) -> Result<Vec<u8>> {
+pub(super) fn edit_in_editor(path: &Path, before: &[u8]) -> Result<Vec<u8>> {
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()
@@ -22,28 +22,28 @@ pub(super) fn edited(path: &Path, before: &[u8]) -> Result<Vec<u8>> {
     // Handle signals, so that one sent to the terminal's process group cannot kill this process
     // before it cleans up.
     runtime.block_on(async {
-        let mut quiet = [signal(SignalKind::interrupt()), signal(SignalKind::quit())];
-        let mut last = [signal(SignalKind::terminate()), signal(SignalKind::hangup())];
-        let ([Ok(interrupt), Ok(quit)], [Ok(terminate), Ok(hangup)]) = (&mut quiet, &mut last) else {
+        let mut ignored_signals = [signal(SignalKind::interrupt()), signal(SignalKind::quit())];
+        let mut fatal_signals = [signal(SignalKind::terminate()), signal(SignalKind::hangup())];
+        let ([Ok(interrupt), Ok(quit)], [Ok(terminate), Ok(hangup)]) = (&mut ignored_signals, &mut fatal_signals) else {
             return Err(Box::new(Diagnostic::new(Kind::System, "cannot watch for signals")));
         };
         let folder = private_memory_dir()?;
         let file = folder.path().join(path.file_name().unwrap_or("vault".as_ref()));
         create_private_file(&file, before).map_err(|e| system_error("cannot write the text to edit", &e))?;
-        let mut words = editor()?.into_iter();
+        let mut words = editor_command()?.into_iter();
         let program = words.next().unwrap_or_else(|| "vi".into());
         let started = tokio::process::Command::new(&program).args(words).arg(&file).kill_on_drop(true).spawn();
         let mut editor = started.map_err(|e| {
             let error = Diagnostic::new(Kind::System, format!("cannot start the editor `{program}`")).note(e.to_string());
-            Box::new(error.hint("name one in $EDITOR"))
+            Box::new(error.hint("set $EDITOR to your editor"))
         })?;
         let status = loop {
             tokio::select! {
                 status = editor.wait() => break status.map_err(|e| system_error("cannot wait for the editor", &e))?,
                 _ = interrupt.recv() => {}
                 _ = quit.recv() => {}
-                _ = terminate.recv() => return Err(Box::new(Diagnostic::new(Kind::System, "ended by a signal; nothing was changed"))),
-                _ = hangup.recv() => return Err(Box::new(Diagnostic::new(Kind::System, "the terminal is gone; nothing was changed"))),
+                _ = terminate.recv() => return Err(Box::new(Diagnostic::new(Kind::System, "terminated by a signal; nothing was changed"))),
+                _ = hangup.recv() => return Err(Box::new(Diagnostic::new(Kind::System, "the terminal was closed; nothing was changed"))),
             }
         };
         if !status.success() {
@@ -80,26 +80,26 @@ fn private_memory_dir() -> Result<tempfile::TempDir> {
             .tempdir_in(place)
             .ok()
     };
-    let created = places.iter().filter(|p| in_memory(p)).find_map(make);
+    let created = places.iter().filter(|p| is_in_memory(p)).find_map(make);
     created.ok_or_else(|| {
         let error = Diagnostic::new(
             Kind::System,
             "there is no in-memory directory for the decrypted text, which must not be written to disk",
         );
         let error = places.iter().fold(error, |e, p| {
-            e.note(format!("`{}` is not a tmpfs that can be written to", p.display()))
+            e.note(format!("`{}` is not a writable tmpfs", p.display()))
         });
         Box::new(error.hint("mount a tmpfs on /dev/shm, or point $XDG_RUNTIME_DIR to one"))
     })
 }
 
-fn in_memory(path: &Path) -> bool {
+fn is_in_memory(path: &Path) -> bool {
     rustix::fs::statfs(path)
         .is_ok_and(|s| u64::try_from(s.f_type).is_ok_and(|kind| IN_MEMORY_FS_TYPES.contains(&kind)))
 }
 
 /// Returns the editor's command line, split into words: `$VISUAL`, else `$EDITOR`, else `vi`.
-fn editor() -> Result<Vec<String>> {
+fn editor_command() -> Result<Vec<String>> {
     let named = ["VISUAL", "EDITOR"]
         .iter()
         .find_map(|name| std::env::var(name).ok().filter(|v| !v.trim().is_empty()));

@@ -1,7 +1,7 @@
 //! `engine vault rekey`.
 
-use super::{encrypted, new_password, opening, write};
-use crate::cli::exit::Done;
+use super::{decryption_secrets, new_password, read_encrypted, write};
+use crate::cli::exit::CommandResult;
 use crate::cli::setup::options::VaultOptions;
 use crate::cli::setup::passwords::ask;
 use language::diagnostic::{Diagnostic, EXIT_DONE};
@@ -25,12 +25,12 @@ pub(super) struct Rekey {
 }
 
 impl Rekey {
-    pub(super) fn run(&self) -> Done {
-        let vault = opening(&self.vault)?;
+    pub(super) fn run(&self) -> CommandResult {
+        let vault = decryption_secrets(&self.vault)?;
         let mut plain = Vec::new();
         // Decrypt all files before changing any.
         for file in &self.files {
-            let (text, place) = encrypted(file)?;
+            let (text, place) = read_encrypted(file)?;
             plain.push((file, vault.open(&text, &place)?));
         }
         let secret = self.secret()?;
@@ -50,7 +50,7 @@ impl Rekey {
                 secrets
                     .into_iter()
                     .next()
-                    .ok_or_else(|| vec![Diagnostic::input("there is no new password")])
+                    .ok_or_else(|| vec![Diagnostic::input("no new password was provided")])
             }
             wanted => Ok(Secret {
                 id: wanted.map_or_else(|| DEFAULT_ID.to_owned(), |w| w.id),

@@ -1,7 +1,7 @@
 //! `engine vault view`.
 
-use super::{encrypted, named, opening, write};
-use crate::cli::exit::Done;
+use super::{decryption_secrets, files_or_stdin, read_encrypted, write};
+use crate::cli::exit::CommandResult;
 use crate::cli::setup::options::VaultOptions;
 use language::diagnostic::EXIT_DONE;
 use std::path::{Path, PathBuf};
@@ -16,10 +16,10 @@ pub(super) struct View {
 }
 
 impl View {
-    pub(super) fn run(&self) -> Done {
-        let vault = opening(&self.vault)?;
-        for file in named(&self.files) {
-            let (text, place) = encrypted(&file)?;
+    pub(super) fn run(&self) -> CommandResult {
+        let vault = decryption_secrets(&self.vault)?;
+        for file in files_or_stdin(&self.files) {
+            let (text, place) = read_encrypted(&file)?;
             write(Path::new("-"), &vault.open(&text, &place)?)?;
         }
         Ok(EXIT_DONE)

@@ -2,9 +2,9 @@
 //! are deduplicated.
 
 use super::timeline::Timed;
-use crate::plan::markdown::ranges;
+use crate::plan::markdown::format_host_ranges;
 use crate::plan::outline;
-use crate::plan::outline::{Outline, Section, Sections, Source};
+use crate::plan::outline::{Outline, Section, Sections, TaskLabel};
 use indexmap::IndexSet;
 use plan::{Plan, PlannedChange, PlannedField, PlannedTask, Row};
 use protocol::change::Action;
@@ -16,17 +16,17 @@ use terminal::legible;
 
 #[derive(Serialize)]
 struct Data<'a> {
-    #[serde(serialize_with = "many")]
+    #[serde(serialize_with = "serialize_escaped_list")]
     hosts: Vec<&'a str>,
     plays: Vec<Play<'a>>,
     tasks: Vec<Task<'a>>,
     rows: Vec<serde_json::Value>,
     /// Diffs.
-    #[serde(serialize_with = "many")]
+    #[serde(serialize_with = "serialize_escaped_list")]
     texts: Vec<Cow<'a, str>>,
     groups: Vec<Group>,
     unchanged: Option<String>,
-    #[serde(serialize_with = "many")]
+    #[serde(serialize_with = "serialize_escaped_list")]
     warnings: Vec<&'a str>,
     #[serde(skip_serializing_if = "Option::is_none")]
     timeline: Option<&'a Timed>,
@@ -34,7 +34,7 @@ struct Data<'a> {
 
 #[derive(Serialize)]
 struct Play<'a> {
-    #[serde(serialize_with = "one")]
+    #[serde(serialize_with = "serialize_escaped")]
     name: &'a str,
     hosts: usize,
     tasks: Vec<usize>,
@@ -43,13 +43,13 @@ struct Play<'a> {
 /// A task: name, role, module and location.
 #[derive(Serialize)]
 struct Task<'a> {
-    #[serde(serialize_with = "one")]
+    #[serde(serialize_with = "serialize_escaped")]
     n: &'a str,
     #[serde(skip_serializing_if = "Option::is_none")]
     o: Option<Cow<'a, str>>,
-    #[serde(serialize_with = "one")]
+    #[serde(serialize_with = "serialize_escaped")]
     m: &'a str,
-    #[serde(serialize_with = "one")]
+    #[serde(serialize_with = "serialize_escaped")]
     p: &'a str,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     h: bool,
@@ -71,7 +71,7 @@ struct Group {
 struct Line<'a> {
     t: usize,
     a: &'static str,
-    #[serde(serialize_with = "one")]
+    #[serde(serialize_with = "serialize_escaped")]
     k: &'a str,
     #[serde(skip_serializing_if = "Option::is_none")]
     n: Option<Cow<'a, str>>,
@@ -93,7 +93,7 @@ struct Line<'a> {
 /// An attribute: its name, and either its old and new values or the index of its diff.
 #[derive(Serialize)]
 struct Attribute<'a> {
-    #[serde(serialize_with = "one")]
+    #[serde(serialize_with = "serialize_escaped")]
     n: &'a str,
     #[serde(skip_serializing_if = "Option::is_none")]
     b: Option<Cow<'a, str>>,
@@ -105,20 +105,27 @@ struct Attribute<'a> {
 
 /// Serialises a single-line string with control and invisible characters escaped, which the page
 /// does not do itself.
-fn one<S: Serializer>(text: &str, serializer: S) -> Result<S::Ok, S::Error> {
+fn serialize_escaped<S: Serializer>(text: &str, serializer: S) -> Result<S::Ok, S::Error> {
     serializer.serialize_str(&legible::line(text))
 }
 
 /// Serialises a list of strings with control and invisible characters escaped, keeping line breaks.
-fn many<S: Serializer, T: AsRef<str>>(texts: &[T], serializer: S) -> Result<S::Ok, S::Error> {
+fn serialize_escaped_list<S: Serializer, T: AsRef<str>>(
+    texts: &[T],
+    serializer: S,
+) -> Result<S::Ok, S::Error> {
     serializer.collect_seq(texts.iter().map(|text| legible::lines(text.as_ref())))
 }
 
 /// Returns the data as JSON that is safe inside a `<script>` element: characters that could end the
 /// element or a JavaScript line are escaped.
-pub(crate) fn block(plan: &Plan, outline: &Outline<'_>, timeline: Option<&Timed>) -> String {
+pub(crate) fn to_embedded_json(
+    plan: &Plan,
+    outline: &Outline<'_>,
+    timeline: Option<&Timed>,
+) -> String {
     // Plain data with string keys always serialises.
-    let json = serde_json::to_string(&data(plan, outline, timeline)).unwrap_or_default();
+    let json = serde_json::to_string(&build_data(plan, outline, timeline)).unwrap_or_default();
     let mut out = String::with_capacity(json.len() + json.len() / 16);
     for c in json.chars() {
         match c {
@@ -133,17 +140,17 @@ pub(crate) fn block(plan: &Plan, outline: &Outline<'_>, timeline: Option<&Timed>
 
 /// Builds the data for the page's script, with equal rows and diffs stored once and hosts grouped
 /// by the rows that they share.
-fn data<'a>(plan: &'a Plan, outline: &Outline<'a>, timeline: Option<&'a Timed>) -> Data<'a> {
+fn build_data<'a>(plan: &'a Plan, outline: &Outline<'a>, timeline: Option<&'a Timed>) -> Data<'a> {
     let hosts: IndexSet<&str> = plan.hosts().into_iter().collect();
     let (mut plays, mut tasks) = (Vec::new(), Vec::new());
     let (mut rows, mut texts) = (IndexSet::new(), IndexSet::new());
-    let mut of_host: HashMap<&str, Vec<usize>> = HashMap::new();
+    let mut rows_by_host: HashMap<&str, Vec<usize>> = HashMap::new();
     for play in &plan.plays {
         let first = tasks.len();
         for task in &play.tasks {
             let number = tasks.len();
-            let Source { name, place } = outline.source(task);
-            let role = outline::role(task).0.map(legible::line);
+            let TaskLabel { name, place } = outline.source(task);
+            let role = outline::split_role(task).0.map(legible::line);
             tasks.push(Task {
                 n: name,
                 o: role,
@@ -153,10 +160,10 @@ fn data<'a>(plan: &'a Plan, outline: &Outline<'a>, timeline: Option<&'a Timed>) 
                 u: play.undeclared,
             });
             for (host, row) in &task.hosts {
-                for line in lines(number, task, row, outline, &mut texts) {
+                for line in build_rows(number, task, row, outline, &mut texts) {
                     let (at, _) =
                         rows.insert_full(serde_json::to_string(&line).unwrap_or_default());
-                    of_host.entry(host).or_default().push(at);
+                    rows_by_host.entry(host).or_default().push(at);
                 }
             }
         }
@@ -166,10 +173,11 @@ fn data<'a>(plan: &'a Plan, outline: &Outline<'a>, timeline: Option<&'a Timed>) 
             tasks: (first..tasks.len()).collect(),
         });
     }
-    let all =
-        Sections::of(hosts.iter().map(|host| (*host, of_host.remove(host).unwrap_or_default())));
+    let all = Sections::of(
+        hosts.iter().map(|host| (*host, rows_by_host.remove(host).unwrap_or_default())),
+    );
     let group = |section: &Section<'_>| Group {
-        title: legible::line(&ranges(&section.hosts)).into_owned(),
+        title: legible::line(&format_host_ranges(&section.hosts)).into_owned(),
         rows: all.entries_in(section).into_iter().copied().collect(),
         hosts: section.hosts.iter().filter_map(|host| hosts.get_index_of(host)).collect(),
     };
@@ -180,7 +188,7 @@ fn data<'a>(plan: &'a Plan, outline: &Outline<'a>, timeline: Option<&'a Timed>) 
         tasks,
         rows: rows.iter().filter_map(|line| serde_json::from_str(line).ok()).collect(),
         texts: texts.into_iter().collect(),
-        unchanged: Some(legible::line(&ranges(&all.silent)).into_owned())
+        unchanged: Some(legible::line(&format_host_ranges(&all.unchanged_hosts)).into_owned())
             .filter(|names| !names.is_empty()),
         warnings: plan.warnings.iter().map(String::as_str).collect(),
         timeline,
@@ -189,82 +197,87 @@ fn data<'a>(plan: &'a Plan, outline: &Outline<'a>, timeline: Option<&'a Timed>) 
 
 /// Converts the planned result of task `number` on one host into rows of the page: one per change,
 /// and one for a failure or for an unknown result without changes. Adds diffs to `texts`.
-fn lines<'a>(
+fn build_rows<'a>(
     number: usize,
     task: &'a PlannedTask,
     row: &'a Row,
     outline: &Outline<'a>,
     texts: &mut IndexSet<Cow<'a, str>>,
 ) -> Vec<Line<'a>> {
-    let (about, why) = match &row.reason {
+    let (subject, why) = match &row.reason {
         // Split off the general cause, which becomes a heading shared by many rows.
-        Some(reason) if row.is_unknown() => outline::split(reason),
+        Some(reason) if row.is_unknown() => outline::split_reason(reason),
         reason => ("", reason.as_deref().unwrap_or_default()),
     };
-    let about = || Some(legible::line(about)).filter(|about| !about.is_empty());
+    let subject = || Some(legible::line(subject)).filter(|subject| !subject.is_empty());
     let reason = || Some(legible::lines(why)).filter(|why| !why.is_empty());
-    let by = || {
+    let cause = || {
         outline
             .certainty
-            .decides(outline.source(task), row)
-            .map(|by| legible::line(&format!("{} ({})", by.name, by.place)).into_owned())
+            .cause_of(outline.source(task), row)
+            .map(|cause| legible::line(&format!("{} ({})", cause.name, cause.place)).into_owned())
     };
     let delegate = || row.delegate.as_deref().map(legible::line);
-    let bare = |a| Line {
+    let row_without_changes = |a| Line {
         t: number,
         a,
         k: &task.module,
-        n: about(),
+        n: subject(),
         s: None,
         r: reason(),
-        b: by(),
+        b: cause(),
         x: false,
         w: delegate(),
         f: Vec::new(),
     };
     if row.failed {
-        return vec![bare("failed")];
+        return vec![row_without_changes("failed")];
     }
     // Changes made before the failure are listed below it.
-    let forgiven = (row.is_forgiven() && row.reason.is_some()).then(|| bare("failed"));
+    let tolerated_failure =
+        (row.is_forgiven() && row.reason.is_some()).then(|| row_without_changes("failed"));
     if row.is_unknown() && row.changes.is_empty() {
-        return vec![bare("unknown")];
+        return vec![row_without_changes("unknown")];
     }
     let mut of = |change: &'a PlannedChange| Line {
         t: number,
-        a: if row.is_unknown() { "unknown" } else { word(change.action) },
+        a: if row.is_unknown() { "unknown" } else { action_name(change.action) },
         k: &change.kind,
-        n: Some(legible::line(outline::script(change).map_or(&change.name, |_| "")))
+        n: Some(legible::line(outline::multiline_script(change).map_or(&change.name, |_| "")))
             .filter(|name| !name.is_empty())
-            .or_else(about),
-        s: outline::script(change).map(legible::lines),
+            .or_else(subject),
+        s: outline::multiline_script(change).map(legible::lines),
         r: reason()
             .or_else(|| change.mark().map(|mark| Cow::Owned(legible::line(&mark).into_owned())))
             .or_else(|| change.doubt().map(Cow::Borrowed)),
-        b: by(),
+        b: cause(),
         x: change.needed,
         w: delegate(),
-        f: change.telling().map(|field| attribute(field, texts)).collect(),
+        f: change.telling().map(|field| build_attribute(field, texts)).collect(),
     };
-    forgiven.into_iter().chain(row.changes.iter().map(&mut of)).collect()
+    tolerated_failure.into_iter().chain(row.changes.iter().map(&mut of)).collect()
 }
 
 /// Converts a changed field for the page: its values before and after, or the index of its diff,
 /// which is added to `texts`.
-fn attribute<'a>(field: &'a PlannedField, texts: &mut IndexSet<Cow<'a, str>>) -> Attribute<'a> {
+fn build_attribute<'a>(
+    field: &'a PlannedField,
+    texts: &mut IndexSet<Cow<'a, str>>,
+) -> Attribute<'a> {
     let value = |value: &'a Value| (!matches!(value, Value::Null)).then(|| legible::value(value));
-    match outline::diff(field) {
+    match outline::field_diff(field) {
         Some(diff) => {
             Attribute { n: &field.name, b: None, a: None, d: Some(texts.insert_full(diff).0) }
         }
         None => {
-            let before = if outline::is_open(&field.before) { None } else { value(&field.before) };
+            let before =
+                if outline::is_unknown_value(&field.before) { None } else { value(&field.before) };
             Attribute { n: &field.name, b: before, a: value(&field.after), d: None }
         }
     }
 }
 
-fn word(action: Action) -> &'static str {
+fn action_name(action: Action) -> &'static str {
     match action {
         Action::Create => "create",
         Action::Update => "update",

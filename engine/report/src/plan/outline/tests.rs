@@ -26,13 +26,13 @@ fn change(
     }
 }
 
-fn told(entries: &[Entry<'_>]) -> Vec<String> {
+fn describe(entries: &[Entry<'_>]) -> Vec<String> {
     let one = |entry: &Entry<'_>| match entry {
         Entry::Change(change) => change.name.clone(),
         Entry::Packages(_, packages, needed) => {
             format!(
                 "{} and {needed}",
-                packages.iter().map(|p| package(p)).collect::<Vec<_>>().join(" ")
+                packages.iter().map(|p| format_package(p)).collect::<Vec<_>>().join(" ")
             )
         }
         Entry::More(rest) => rest.clone(),
@@ -45,7 +45,7 @@ fn of_an_archive_only_new_files_without_text_are_counted() {
     let mut changes: Vec<PlannedChange> = (0..=TRUNCATE_ABOVE)
         .map(|at| change(Action::Create, "file", &format!("/srv/{at}"), &[]))
         .collect();
-    assert_eq!(told(&entries(&changes[..TRUNCATE_ABOVE], false)).len(), TRUNCATE_ABOVE);
+    assert_eq!(describe(&display_entries(&changes[..TRUNCATE_ABOVE], false)).len(), TRUNCATE_ABOVE);
     changes.push(change(Action::Delete, "file", "/gone", &[]));
     changes.push(change(Action::Create, "file", "/text", &[("content", Value::Null, "x".into())]));
     let digest = host::files::content::wanted::told_by_digest(b"x", false);
@@ -56,12 +56,12 @@ fn of_an_archive_only_new_files_without_text_are_counted() {
         &[("content", Value::Null, digest.clone())],
     ));
     changes.push(change(Action::Update, "file", "/other", &[("content", "y".into(), digest)]));
-    let told_of = told(&entries(&changes, false));
+    let described = describe(&display_entries(&changes, false));
     assert_eq!(
-        told_of[SHOWN_WHEN_TRUNCATED..],
+        described[SHOWN_WHEN_TRUNCATED..],
         ["/gone", "/text", "/other", "… and 182 more: +182 file"]
     );
-    assert_eq!(told(&entries(&changes, true)).len(), changes.len());
+    assert_eq!(describe(&display_entries(&changes, true)).len(), changes.len());
 }
 
 #[test]
@@ -71,17 +71,19 @@ fn long_structures_are_told_as_yaml() {
             (1..last).map(|port| Value::map([("port", Value::Int(port)), ("name", "a: b".into())])),
         )
     };
-    let told = |before: Value, after: Value| {
-        text(&change(Action::Update, "Service", "web", &[("spec.ports", before, after)]).fields[0])
+    let described = |before: Value, after: Value| {
+        changed_lines(
+            &change(Action::Update, "Service", "web", &[("spec.ports", before, after)]).fields[0],
+        )
     };
     for (sign, before, after) in [("+", Value::Null, ports(4)), ("-", ports(4), Value::Null)] {
         let ports: String =
             (1..4).map(|port| format!("{sign}- port: {port}\n{sign}  name: 'a: b'\n")).collect();
-        assert_eq!(told(before, after), Some(format!("{sign}spec.ports:\n{ports}")));
+        assert_eq!(describe(before, after), Some(format!("{sign}spec.ports:\n{ports}")));
     }
     let more = "@@ -5,3 +5,5 @@\n   name: 'a: b'\n - port: 3\n   name: 'a: b'\n+- port: 4\n+  name: 'a: b'\n";
-    assert_eq!(told(ports(4), ports(5)).as_deref(), Some(more));
-    assert_eq!(told(ports(2), ports(1)), None, "what is short has no lines of its own");
+    assert_eq!(describe(ports(4), ports(5)).as_deref(), Some(more));
+    assert_eq!(describe(ports(2), ports(1)), None, "what is short has no lines of its own");
 }
 
 #[test]
@@ -96,8 +98,14 @@ fn packages_that_come_together_are_one_entry() {
         package(Action::Create, "x", Value::Null, "4"),
     ];
     changes[0].needed = true;
-    assert_eq!(told(&entries(&changes, false)), ["x 4 and 1", "libc6 2 -> 3 and 0", "old"]);
-    assert_eq!(told(&entries(&changes, true)), ["libx 1 x 4 and 0", "libc6 2 -> 3 and 0", "old"]);
+    assert_eq!(
+        describe(&display_entries(&changes, false)),
+        ["x 4 and 1", "libc6 2 -> 3 and 0", "old"]
+    );
+    assert_eq!(
+        describe(&display_entries(&changes, true)),
+        ["libx 1 x 4 and 0", "libc6 2 -> 3 and 0", "old"]
+    );
 }
 
 #[test]
@@ -108,7 +116,7 @@ fn hosts_share_what_is_equal_and_keep_what_is_their_own() {
         ("c", vec![]),
         ("d", vec!["x"]),
     ]);
-    let told: Vec<String> = all
+    let described: Vec<String> = all
         .sections
         .iter()
         .map(|s| {
@@ -119,37 +127,40 @@ fn hosts_share_what_is_equal_and_keep_what_is_their_own() {
             )
         })
         .collect();
-    assert_eq!(told, ["abd: x", "a: own", "ab: x y"]);
-    assert_eq!(all.silent, ["c"]);
+    assert_eq!(described, ["abd: x", "a: own", "ab: x y"]);
+    assert_eq!(all.unchanged_hosts, ["c"]);
 }
 
 #[test]
 fn a_hosts_own_name_keeps_it_from_nobody() {
-    let source = Source { name: "Copy", place: "site.yaml:1" };
-    let said = |text: &str| TaskSummary {
+    let source = TaskLabel { name: "Copy", place: "site.yaml:1" };
+    let rendered = |text: &str| TaskSummary {
         group: Group::Play,
         task: source,
         failed: text.starts_with('x'),
-        said: text.into(),
+        rendered: text.into(),
     };
     let all = vec![
         (
             "db",
             vec![
-                said("+ /var/db"),
-                said("+ /srv/db/x"),
-                said("+ /only/db"),
-                said("x db at 10.0.0.1"),
+                rendered("+ /var/db"),
+                rendered("+ /srv/db/x"),
+                rendered("+ /only/db"),
+                rendered("x db at 10.0.0.1"),
             ],
         ),
-        ("web", vec![said("+ /var/db"), said("+ /srv/web/x"), said("x web at 10.0.0.2")]),
+        (
+            "web",
+            vec![rendered("+ /var/db"), rendered("+ /srv/web/x"), rendered("x web at 10.0.0.2")],
+        ),
     ];
-    let told: Vec<Vec<String>> = share_names(all.into_iter())
-        .map(|(_, tasks)| tasks.into_iter().map(|told| told.said).collect())
+    let described: Vec<Vec<String>> = generalize_host_names(all.into_iter())
+        .map(|(_, tasks)| tasks.into_iter().map(|summary| summary.rendered).collect())
         .collect();
     let (shared, failed) = ("+ /srv/{{ inventory_hostname }}/x", "x the host at (address)");
     assert_eq!(
-        told,
+        described,
         [vec!["+ /var/db", shared, "+ /only/db", failed], vec!["+ /var/db", shared, failed]]
     );
 }
@@ -164,7 +175,7 @@ fn reasons_that_many_share_are_told_apart_from_what_they_are_about() {
         ),
         ("depends on r.stdout", ("", "depends on r.stdout")),
     ] {
-        assert_eq!(split(reason), expected);
+        assert_eq!(split_reason(reason), expected);
     }
 }
 
@@ -191,6 +202,6 @@ fn absolute_places_are_told_from_the_project_on() {
         (&["/w/site.yaml:3", "/v/site.yaml:1"], ""),
         (&["site.yaml:3", "/v/roles/x/tasks/main.yaml:1"], ""),
     ] {
-        assert_eq!(folder(&plan(places)), expected);
+        assert_eq!(common_directory(&plan(places)), expected);
     }
 }

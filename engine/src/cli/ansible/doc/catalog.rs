@@ -2,7 +2,7 @@
 //! installed ansible-core.
 
 use super::{fragments, own, python};
-use crate::cli::modules::Known;
+use crate::cli::modules::BuiltinModule;
 use galaxy::place::all_installed;
 use galaxy::requirements::Kind;
 use language::source::Source;
@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 /// The values accepted by `--type`.
-pub(super) const KINDS: [&str; 17] = [
+pub(super) const PLUGIN_TYPES: [&str; 17] = [
     "module",
     "become",
     "cache",
@@ -46,7 +46,7 @@ pub(super) struct Catalog {
 /// A documented module or plugin.
 pub(super) enum Entry {
     /// A built-in module.
-    Own(Known),
+    Builtin(BuiltinModule),
     /// A plugin's fully qualified name, and the files that may contain its documentation.
     Files(String, Vec<PathBuf>),
 }
@@ -55,7 +55,7 @@ impl Entry {
     /// Returns the path of the plugin's file, or of this executable for a built-in module.
     pub(super) fn file(&self) -> String {
         match self {
-            Entry::Own(_) => own::program(),
+            Entry::Builtin(_) => own::executable_path(),
             Entry::Files(_, files) => {
                 files.first().map(|path| path.display().to_string()).unwrap_or_default()
             }
@@ -64,13 +64,13 @@ impl Entry {
 }
 
 /// Returns true if a name is in a namespace or collection.
-pub(super) fn is_within(name: &str, place: &str) -> bool {
-    name.strip_prefix(place).is_some_and(|rest| rest.starts_with('.'))
-        && place.split('.').count() < 3
+pub(super) fn is_in_namespace(name: &str, namespace: &str) -> bool {
+    name.strip_prefix(namespace).is_some_and(|rest| rest.starts_with('.'))
+        && namespace.split('.').count() < 3
 }
 
 /// Parses YAML documentation, or returns `None` if it is invalid.
-pub(super) fn yaml(path: &Path, text: &str) -> Option<Json> {
+pub(super) fn parse_yaml(path: &Path, text: &str) -> Option<Json> {
     Some(language::yaml::parse(&Source::new(path, text)).ok()?.nodes.first()?.raw().to_json())
 }
 
@@ -79,24 +79,31 @@ impl Catalog {
     pub(super) fn all(&self, kind: &str) -> BTreeMap<String, Entry> {
         let mut all = BTreeMap::new();
         let mut take = |prefix: &str, folder: &Path| {
-            for (name, files) in files(folder, MAX_DEPTH) {
+            for (name, files) in plugin_files(folder, MAX_DEPTH) {
                 let full = format!("{prefix}.{name}");
                 all.entry(full.clone()).or_insert(Entry::Files(full, files));
             }
         };
-        self.beside(kind).iter().for_each(|folder| take("ansible.legacy", folder));
+        self.playbook_plugin_directories(kind)
+            .iter()
+            .for_each(|folder| take("ansible.legacy", folder));
         for root in collections(&self.base.join("site.yml")) {
             for collection in all_installed(Kind::Collection, &root.join("ansible_collections")) {
-                take(&collection.name, &collection.path.join("plugins").join(folder_of(kind)));
+                take(
+                    &collection.name,
+                    &collection.path.join("plugins").join(plugin_subdirectory(kind)),
+                );
             }
         }
         if let Some(ansible) = installed() {
-            take("ansible.builtin", &builtin(&ansible.package, kind));
+            take("ansible.builtin", &builtin_directory(&ansible.package, kind));
         }
         if kind == "module" {
             // Built-in modules take precedence over installed ones.
             all.extend(
-                Known::all().into_iter().map(|known| (own::full_name(known), Entry::Own(known))),
+                BuiltinModule::all()
+                    .into_iter()
+                    .map(|known| (own::full_name(known), Entry::Builtin(known))),
             );
         }
         all
@@ -104,13 +111,16 @@ impl Catalog {
 
     /// Looks up a plugin of a type by its short or fully qualified name.
     pub(super) fn find(&self, kind: &str, name: &str) -> Option<Entry> {
-        let beside = self.beside(kind).iter().find_map(|folder| files(folder, 1).remove(name));
-        if let Some(files) = beside {
+        let local_files = self
+            .playbook_plugin_directories(kind)
+            .iter()
+            .find_map(|folder| plugin_files(folder, 1).remove(name));
+        if let Some(files) = local_files {
             return Some(Entry::Files(name.to_owned(), files));
         }
         if kind == "module" {
             if known_module(name) {
-                return Known::named(name).map(Entry::Own);
+                return BuiltinModule::named(name).map(Entry::Builtin);
             }
             // `library::find` follows redirects.
             let near = self.base.join("site.yml");
@@ -129,7 +139,7 @@ impl Catalog {
     /// for filter and test files, which may contain several plugins.
     pub(super) fn summary(&self, kind: &str, entry: &Entry) -> Option<String> {
         let files = match entry {
-            Entry::Own(known) => return Some(own::summary(*known)),
+            Entry::Builtin(known) => return Some(own::summary(*known)),
             Entry::Files(_, files) => files,
         };
         let short_description = files.iter().find_map(|path| {
@@ -148,7 +158,7 @@ impl Catalog {
             let more = lines.take_while(|line| {
                 line.trim().is_empty() || line.len() - line.trim_start().len() > indent
             });
-            let value = yaml(path, &format!("{first}{}", more.collect::<String>()))?;
+            let value = parse_yaml(path, &format!("{first}{}", more.collect::<String>()))?;
             Some(value["short_description"].as_str().unwrap_or("UNDOCUMENTED").trim().to_owned())
         });
         short_description
@@ -159,10 +169,10 @@ impl Catalog {
     /// `ansible-doc --json`.
     pub(super) fn documentation(&self, kind: &str, entry: &Entry) -> Json {
         let (full, files) = match entry {
-            Entry::Own(known) => return own::documentation(*known),
+            Entry::Builtin(known) => return own::documentation(*known),
             Entry::Files(full, files) => (full, files),
         };
-        let read = files.iter().find_map(|path| Some((path, parts(path)?)));
+        let read = files.iter().find_map(|path| Some((path, read_doc_sections(path)?)));
         let (path, [doc, examples, returns]) = match read {
             Some((path, parts)) => (path.clone(), parts),
             None => {
@@ -173,7 +183,7 @@ impl Catalog {
             Json::Object(doc) => doc,
             _ => Map::from_iter([("short_description".to_owned(), json!("UNDOCUMENTED"))]),
         };
-        fragments::add(&mut doc, &path);
+        fragments::merge_fragments(&mut doc, &path);
         let collection = full.splitn(3, '.').take(2).collect::<Vec<_>>().join(".");
         let collection = if full.contains('.') { collection.as_str() } else { "" };
         let short = full.rsplit('.').next().unwrap_or(full);
@@ -192,7 +202,7 @@ impl Catalog {
     }
 
     /// Returns the module or plugin directories that belong to the playbook.
-    fn beside(&self, kind: &str) -> Vec<PathBuf> {
+    fn playbook_plugin_directories(&self, kind: &str) -> Vec<PathBuf> {
         match kind {
             "module" => self.modules.iter().cloned().chain([self.base.join("library")]).collect(),
             kind => vec![self.base.join(format!("{kind}_plugins"))],
@@ -201,12 +211,12 @@ impl Catalog {
 }
 
 /// Returns the subdirectory of a collection's `plugins` directory for a plugin type.
-fn folder_of(kind: &str) -> &str {
+fn plugin_subdirectory(kind: &str) -> &str {
     if kind == "module" { "modules" } else { kind }
 }
 
 /// Returns the directory for this plugin type in the ansible-core `package`.
-fn builtin(package: &Path, kind: &str) -> PathBuf {
+fn builtin_directory(package: &Path, kind: &str) -> PathBuf {
     if kind == "module" { package.join("modules") } else { package.join("plugins").join(kind) }
 }
 
@@ -223,7 +233,7 @@ fn collection_name(path: &Path) -> Option<String> {
 /// Returns a file and the sibling files that may document it. Windows modules keep their
 /// documentation in a separate file.
 fn with_sidecar_files(path: &Path) -> Vec<PathBuf> {
-    let others = ["py", "yml", "yaml"].map(|ending| path.with_extension(ending));
+    let others = ["py", "yml", "yaml"].map(|extension_name| path.with_extension(extension_name));
     std::iter::once(path.to_path_buf())
         .chain(others.into_iter().filter(|other| other != path && other.is_file()))
         .collect()
@@ -238,7 +248,7 @@ fn has_action(path: &Path) -> bool {
 }
 
 /// Returns the candidate plugin files in a directory, keyed by plugin name.
-fn files(folder: &Path, depth: usize) -> BTreeMap<String, Vec<PathBuf>> {
+fn plugin_files(folder: &Path, depth: usize) -> BTreeMap<String, Vec<PathBuf>> {
     let mut found: BTreeMap<String, Vec<PathBuf>> = BTreeMap::new();
     let mut entries: Vec<PathBuf> = std::fs::read_dir(folder)
         .into_iter()
@@ -258,15 +268,14 @@ fn files(folder: &Path, depth: usize) -> BTreeMap<String, Vec<PathBuf>> {
         if path.is_dir() {
             if depth > 1 {
                 found.extend(
-                    files(&path, depth - 1)
+                    plugin_files(&path, depth - 1)
                         .into_iter()
                         .map(|(name, files)| (format!("{stem}.{name}"), files)),
                 );
             }
-        } else if path
-            .extension()
-            .is_some_and(|ending| ["py", "yml", "yaml", "ps1"].iter().any(|known| ending == *known))
-        {
+        } else if path.extension().is_some_and(|extension_name| {
+            ["py", "yml", "yaml", "ps1"].iter().any(|known| extension_name == *known)
+        }) {
             found.entry(stem.to_owned()).or_default().push(path);
         }
     }
@@ -276,8 +285,8 @@ fn files(folder: &Path, depth: usize) -> BTreeMap<String, Vec<PathBuf>> {
 /// Returns the `DOCUMENTATION` string of a Python file, or the whole text of any other file.
 fn documentation_source(path: &Path) -> Option<String> {
     let text = std::fs::read_to_string(path).ok()?;
-    if path.extension().is_some_and(|ending| ending == "py") {
-        python::text(&text, "DOCUMENTATION")
+    if path.extension().is_some_and(|extension_name| extension_name == "py") {
+        python::string_constant(&text, "DOCUMENTATION")
     } else {
         Some(text)
     }
@@ -285,18 +294,18 @@ fn documentation_source(path: &Path) -> Option<String> {
 
 /// Reads the `DOCUMENTATION`, `EXAMPLES` and `RETURN` sections of a Python or YAML file, in that
 /// order.
-fn parts(path: &Path) -> Option<[Json; 3]> {
+fn read_doc_sections(path: &Path) -> Option<[Json; 3]> {
     let text = std::fs::read_to_string(path).ok()?;
-    if path.extension().is_some_and(|ending| ending == "py") {
-        let part = |name: &str| python::text(&text, name);
-        let returns = part("RETURN").and_then(|text| yaml(path, &text)).unwrap_or_default();
+    if path.extension().is_some_and(|extension_name| extension_name == "py") {
+        let part = |name: &str| python::string_constant(&text, name);
+        let returns = part("RETURN").and_then(|text| parse_yaml(path, &text)).unwrap_or_default();
         return Some([
-            yaml(path, &part("DOCUMENTATION")?)?,
+            parse_yaml(path, &part("DOCUMENTATION")?)?,
             part("EXAMPLES").map_or(Json::Null, Json::String),
             returns,
         ]);
     }
-    let Json::Object(mut all) = yaml(path, &text)? else { return None };
+    let Json::Object(mut all) = parse_yaml(path, &text)? else { return None };
     let mut part = |name: &str| all.remove(name).unwrap_or_default();
     Some([part("DOCUMENTATION"), part("EXAMPLES"), part("RETURN")])
 }

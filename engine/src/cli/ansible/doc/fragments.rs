@@ -1,7 +1,7 @@
 //! Documentation fragments: shared documentation in a collection's `doc_fragments`, referenced by
 //! `extends_documentation_fragment`.
 
-use super::catalog::yaml;
+use super::catalog::parse_yaml;
 use super::python;
 use playbook::library::{collection_folders, collections, installed};
 use serde_json::{Map, Value as Json};
@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 
 /// Merges the fragments named in `extends_documentation_fragment` into `doc`. Adds a note for each
 /// fragment that is not installed.
-pub(super) fn add(doc: &mut Map<String, Json>, near: &Path) {
+pub(super) fn merge_fragments(doc: &mut Map<String, Json>, near: &Path) {
     let named = match doc.remove("extends_documentation_fragment") {
         Some(Json::String(text)) => text.split(',').map(|name| name.trim().to_owned()).collect(),
         Some(Json::Array(names)) => {
@@ -18,11 +18,11 @@ pub(super) fn add(doc: &mut Map<String, Json>, near: &Path) {
         _ => Vec::new(),
     };
     for name in named {
-        match read(&name, near) {
+        match read_fragment(&name, near) {
             Some(Json::Object(fragment)) => merge(doc, fragment),
             _ => {
                 let note =
-                    format!("Further options are those of {name}, which is not installed here.");
+                    format!("More options are documented in {name}, which is not installed.");
                 merge(doc, Map::from_iter([("notes".to_owned(), Json::Array(vec![note.into()]))]));
             }
         }
@@ -31,7 +31,7 @@ pub(super) fn add(doc: &mut Map<String, Json>, near: &Path) {
 
 /// Reads a fragment named like `files` or `namespace.collection.name`, optionally followed by a
 /// section.
-fn read(name: &str, near: &Path) -> Option<Json> {
+fn read_fragment(name: &str, near: &Path) -> Option<Json> {
     let parts: Vec<&str> = name.split('.').collect();
     let (file, section) = match parts[..] {
         [namespace, collection, file, ref section @ ..] => {
@@ -54,7 +54,10 @@ fn read(name: &str, near: &Path) -> Option<Json> {
         [] => return None,
     };
     let text = std::fs::read_to_string(&file).ok()?;
-    yaml(&file, &python::text(&text, &section.unwrap_or("documentation").to_uppercase())?)
+    parse_yaml(
+        &file,
+        &python::string_constant(&text, &section.unwrap_or("documentation").to_uppercase())?,
+    )
 }
 
 /// Merges a fragment into `doc`. Values already in `doc` take precedence.

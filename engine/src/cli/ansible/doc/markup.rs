@@ -8,7 +8,7 @@ static MARKUP_PATTERN: LazyLock<Option<Regex>> =
     LazyLock::new(|| Regex::new(r"\b(RV|[BCEILMOPRUV])\(((?:\\.|[^)\\])*)\)").ok());
 
 /// Returns `text` without markup.
-pub(super) fn plain(text: &str) -> String {
+pub(super) fn strip_markup(text: &str) -> String {
     let Some(marked) = MARKUP_PATTERN.as_ref() else { return text.to_owned() };
     let shown = marked.replace_all(text, |found: &Captures<'_, str>| {
         let part = |number: usize| found.get(number).map_or("", |part| part.as_str());
@@ -32,12 +32,12 @@ pub(super) fn plain(text: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::plain;
+    use super::strip_markup;
 
     #[test]
     fn marks_become_plain() {
         let text = "Use C(a\\)b) or O(state=x), M(ansible.builtin.copy), P(a.b.c#lookup); L(the page,https://a/b), U(https://c), R(text,x), B(now), a(b).";
         let shown = "Use `a)b' or `state=x', [ansible.builtin.copy], [a.b.c]; the page <https://a/b>, https://c, text, *now*, a(b).";
-        assert_eq!(plain(text), shown);
+        assert_eq!(strip_markup(text), shown);
     }
 }

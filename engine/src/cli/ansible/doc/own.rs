@@ -1,10 +1,10 @@
 //! Documents the built-in modules in the format of `ansible-doc --json`.
 
-use crate::cli::modules::Known;
+use crate::cli::modules::BuiltinModule;
 use serde_json::{Map, Value as Json, json};
 
 /// Returns a built-in module's documentation in the form of `ansible-doc --json`.
-pub(super) fn documentation(known: Known) -> Json {
+pub(super) fn documentation(known: BuiltinModule) -> Json {
     let about = known.json();
     let text = |name: &str| about[name].as_str().unwrap_or_default();
     let full = full_name(known);
@@ -27,8 +27,8 @@ pub(super) fn documentation(known: Known) -> Json {
         "doc": {
             "collection": text("collection"),
             "description": text("description").lines().map(str::trim).filter(|line| !line.is_empty()).collect::<Vec<_>>(),
-            "filename": program(),
-            "has_action": matches!(known, Known::Action(_)),
+            "filename": executable_path(),
+            "has_action": matches!(known, BuiltinModule::Action(_)),
             "module": text("name"),
             "options": options,
             "plugin_name": full,
@@ -41,20 +41,20 @@ pub(super) fn documentation(known: Known) -> Json {
 }
 
 /// Returns a built-in module's fully qualified name.
-pub(super) fn full_name(known: Known) -> String {
+pub(super) fn full_name(known: BuiltinModule) -> String {
     match known {
-        Known::Module(module) => format!("{}.{}", module.collection, module.name),
-        Known::Action(action) => format!("ansible.builtin.{}", action.name),
+        BuiltinModule::Module(module) => format!("{}.{}", module.collection, module.name),
+        BuiltinModule::Action(action) => format!("ansible.builtin.{}", action.name),
     }
 }
 
 /// Returns the first sentence of a built-in module's description, without the full stop.
-pub(super) fn summary(known: Known) -> String {
+pub(super) fn summary(known: BuiltinModule) -> String {
     crate::cli::modules::first_sentence(known.doc()).trim_end_matches('.').to_owned()
 }
 
 /// Returns the path of this executable, which `ansible-doc` shows as the file of built-in modules.
-pub(super) fn program() -> String {
+pub(super) fn executable_path() -> String {
     std::env::current_exe().map_or_else(|_| "engine".to_owned(), |path| path.display().to_string())
 }
 
@@ -124,7 +124,7 @@ mod tests {
 
     #[test]
     fn modules_read_as_those_of_ansible() {
-        let copy = documentation(Known::named("copy").expect("it is there"));
+        let copy = documentation(BuiltinModule::named("copy").expect("it is there"));
         assert_eq!(copy["doc"]["plugin_name"], json!("ansible.builtin.copy"));
         let option = |name: &str| copy["doc"]["options"][name].clone();
         assert_eq!(option("dest")["required"], json!(true));
@@ -132,10 +132,10 @@ mod tests {
             (&option("backup")["type"], &option("backup")["default"]),
             (&json!("bool"), &json!(false))
         );
-        let apt = documentation(Known::named("apt").expect("it is there"));
+        let apt = documentation(BuiltinModule::named("apt").expect("it is there"));
         let name = &apt["doc"]["options"]["name"];
         assert_eq!((&name["type"], &name["elements"]), (&json!("list"), &json!("str")));
-        for known in Known::all() {
+        for known in BuiltinModule::all() {
             let documented = documentation(known);
             assert!(
                 documented["doc"]["short_description"]

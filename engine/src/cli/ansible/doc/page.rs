@@ -9,7 +9,7 @@ use terminal::legible::{line, lines};
 const MAX_WIDTH: usize = 80;
 
 /// Renders the page for a module or plugin.
-pub(super) fn of(kind: &str, documented: &Json) -> String {
+pub(super) fn render_plugin(kind: &str, documented: &Json) -> String {
     let doc = &documented["doc"];
     let text = |name: &str| line(doc[name].as_str().unwrap_or_default()).into_owned();
     let mut out =
@@ -27,7 +27,7 @@ pub(super) fn of(kind: &str, documented: &Json) -> String {
     }
     if doc["options"].as_object().is_some_and(|all| !all.is_empty()) {
         out.push_str("\nOPTIONS (= indicates it is required):\n\n");
-        options(&doc["options"], 0, &mut out);
+        write_options(&doc["options"], 0, &mut out);
     }
     for (title, name) in [("NOTES", "notes"), ("REQUIREMENTS", "requirements")] {
         let all = paragraphs(&doc[name]);
@@ -37,7 +37,7 @@ pub(super) fn of(kind: &str, documented: &Json) -> String {
         }
     }
     let others: Vec<String> =
-        doc["seealso"].as_array().into_iter().flatten().map(see_also).collect();
+        doc["seealso"].as_array().into_iter().flatten().map(format_see_also).collect();
     if !others.is_empty() {
         let _ = writeln!(out, "\nSEE ALSO:");
         others.iter().for_each(|part| write_wrapped(&format!("* {part}"), 2, &mut out));
@@ -59,14 +59,14 @@ pub(super) fn of(kind: &str, documented: &Json) -> String {
     }
     if documented["return"].as_object().is_some_and(|all| !all.is_empty()) {
         out.push_str("\nRETURN VALUES:\n\n");
-        options(&documented["return"], 0, &mut out);
+        write_options(&documented["return"], 0, &mut out);
     }
     out.push('\n');
     out
 }
 
 /// Renders the page for a role.
-pub(super) fn of_role(name: &str, documented: &Json) -> String {
+pub(super) fn render_role(name: &str, documented: &Json) -> String {
     let mut out = format!(
         "> ROLE: {} ({})\n",
         line(name),
@@ -82,7 +82,7 @@ pub(super) fn of_role(name: &str, documented: &Json) -> String {
         paragraphs(&spec["description"]).iter().for_each(|part| write_wrapped(part, 2, &mut out));
         if spec["options"].is_object() {
             out.push_str("\nOPTIONS (= indicates it is required):\n\n");
-            options(&spec["options"], 0, &mut out);
+            write_options(&spec["options"], 0, &mut out);
         }
     }
     out.push('\n');
@@ -90,7 +90,7 @@ pub(super) fn of_role(name: &str, documented: &Json) -> String {
 }
 
 /// Appends options or return values to the page `out`, recursing into their suboptions.
-fn options(all: &Json, indent: usize, out: &mut String) {
+fn write_options(all: &Json, indent: usize, out: &mut String) {
     for (name, about) in all.as_object().into_iter().flatten() {
         let mark = if about["required"] == Json::Bool(true) { '=' } else { '-' };
         let _ = writeln!(out, "{:indent$}{mark} {}", "", line(name));
@@ -115,14 +115,14 @@ fn options(all: &Json, indent: usize, out: &mut String) {
             ["options", "suboptions", "contains"].iter().filter(|name| about[**name].is_object())
         {
             let _ = writeln!(out, "{:inner$}{deeper}:\n", "");
-            options(&about[*deeper], inner + 2, out);
+            write_options(&about[*deeper], inner + 2, out);
         }
         out.push('\n');
     }
 }
 
 /// Formats one `seealso` entry as a line of text.
-fn see_also(other: &Json) -> String {
+fn format_see_also(other: &Json) -> String {
     let text = |name: &str| one_line(&other[name]);
     let rest = if other["description"].is_null() {
         String::new()
@@ -140,7 +140,7 @@ fn see_also(other: &Json) -> String {
 /// Formats a value on one line, as it could be written in a task.
 fn one_line(value: &Json) -> String {
     let text = match value {
-        Json::String(text) => super::markup::plain(text),
+        Json::String(text) => super::markup::strip_markup(text),
         Json::Array(items) if items.iter().all(|item| !item.is_object() && !item.is_array()) => {
             format!("[{}]", items.iter().map(one_line).collect::<Vec<_>>().join(", "))
         }
@@ -151,13 +151,13 @@ fn one_line(value: &Json) -> String {
 
 fn write_wrapped(text: &str, indent: usize, out: &mut String) {
     let width = terminal::paint::columns().unwrap_or(MAX_WIDTH).min(MAX_WIDTH);
-    for part in wrapped(text, width.saturating_sub(indent).max(20)) {
+    for part in word_wrap(text, width.saturating_sub(indent).max(20)) {
         let _ = writeln!(out, "{:indent$}{part}", "");
     }
 }
 
 /// Word-wraps `text` to lines of at most `width` characters. Longer words are not broken.
-pub(super) fn wrapped(text: &str, width: usize) -> Vec<String> {
+pub(super) fn word_wrap(text: &str, width: usize) -> Vec<String> {
     let mut lines = vec![String::new()];
     for word in text.split_whitespace() {
         let last = lines.last_mut().filter(|last| {
@@ -185,7 +185,7 @@ mod tests {
                     "more": {"type": "dict", "description": ["What."], "suboptions": {"x": {"type": "int", "default": 1, "description": "X."}}}}},
             "examples": "\n- a.b.c:\n    name: x\n", "return": {"rc": {"description": "Its code.", "returned": "always"}},
         });
-        let page = of("module", &documented);
+        let page = render_plugin("module", &documented);
         for part in [
             "> MODULE a.b.c (/x.py)\n\n  Does `it'.\n",
             "= name\n      Who.\n        type: str\n",
@@ -196,6 +196,6 @@ mod tests {
         ] {
             assert!(page.contains(part), "{part}\n---\n{page}");
         }
-        assert_eq!(wrapped("one two three", 8), ["one two", "three"]);
+        assert_eq!(word_wrap("one two three", 8), ["one two", "three"]);
     }
 }

@@ -2,17 +2,20 @@
 //! YAML documentation in such literals.
 
 /// Returns the string literal that Python source assigns to `name`, at any indentation.
-pub(in crate::cli::ansible) fn text(source: &str, name: &str) -> Option<String> {
+pub(in crate::cli::ansible) fn string_constant(source: &str, name: &str) -> Option<String> {
     source.match_indices(name).find_map(|(at, _)| {
         let before = source[..at].rsplit('\n').next().unwrap_or_default();
         let after = source[at + name.len()..].trim_start_matches([' ', '\t']).strip_prefix('=')?;
-        before.trim().is_empty().then(|| literal(after.trim_start_matches([' ', '\t', '('])))?
+        before
+            .trim()
+            .is_empty()
+            .then(|| parse_literal(after.trim_start_matches([' ', '\t', '('])))?
     })
 }
 
 /// Parses the Python string literal at the start of `text` (see "String and Bytes literals" in the
 /// Python reference).
-fn literal(text: &str) -> Option<String> {
+fn parse_literal(text: &str) -> Option<String> {
     let (prefix, quoted) = text.split_at(text.find(['"', '\''])?);
     if prefix.len() > 2 || !prefix.chars().all(|letter| letter.is_ascii_alphabetic()) {
         return None;
@@ -34,7 +37,7 @@ fn literal(text: &str) -> Option<String> {
                 out.extend(letters.next());
                 rest = letters.as_str();
             }
-            '\\' => rest = escape(letters.as_str(), &mut out),
+            '\\' => rest = decode_escape(letters.as_str(), &mut out),
             other => {
                 out.push(other);
                 rest = letters.as_str();
@@ -45,7 +48,7 @@ fn literal(text: &str) -> Option<String> {
 
 /// Decodes the Python escape sequence at the start of `text`, which follows a backslash, into
 /// `out`. Returns the rest of the text.
-fn escape<'a>(text: &'a str, out: &mut String) -> &'a str {
+fn decode_escape<'a>(text: &'a str, out: &mut String) -> &'a str {
     let mut letters = text.chars();
     let digits = match letters.next() {
         Some('\n') | None => return letters.as_str(),
@@ -84,14 +87,14 @@ mod tests {
     #[test]
     fn texts_are_found_as_python_reads_them() {
         let source = "# DOCUMENTATION = 'no'\nprint(DOCUMENTATION == 'x')\nDOCUMENTATION = r'''\na: '\\d'\n'''\nEXAMPLES = \"\"\"- \\\n x: \\\"\\u00e4\\\"\\n\\d\"\"\"\n\nclass X:\n    FILES = ('short')\n";
-        assert_eq!(text(source, "DOCUMENTATION").as_deref(), Some("\na: '\\d'\n"));
-        assert_eq!(text(source, "EXAMPLES").as_deref(), Some("-  x: \"ä\"\n\\d"));
-        assert_eq!(text(source, "FILES").as_deref(), Some("short"));
-        assert_eq!(text(source, "RETURN"), None);
-        assert_eq!(text("RETURN = '''never ends", "RETURN"), None);
-        assert_eq!(text("RETURN = returned('x')", "RETURN"), None);
+        assert_eq!(string_constant(source, "DOCUMENTATION").as_deref(), Some("\na: '\\d'\n"));
+        assert_eq!(string_constant(source, "EXAMPLES").as_deref(), Some("-  x: \"ä\"\n\\d"));
+        assert_eq!(string_constant(source, "FILES").as_deref(), Some("short"));
+        assert_eq!(string_constant(source, "RETURN"), None);
+        assert_eq!(string_constant("RETURN = '''never ends", "RETURN"), None);
+        assert_eq!(string_constant("RETURN = returned('x')", "RETURN"), None);
         assert_eq!(
-            text("RETURN = '\\xzz\\U0001F600'", "RETURN").as_deref(),
+            string_constant("RETURN = '\\xzz\\U0001F600'", "RETURN").as_deref(),
             Some("\\xzz\u{1F600}")
         );
     }

@@ -1,7 +1,7 @@
 //! Role documentation, which comes from argument specs.
 
-use super::catalog::yaml;
-use crate::cli::galaxy::places;
+use super::catalog::parse_yaml;
+use crate::cli::galaxy::install_directories;
 use crate::cli::setup::config::Config;
 use galaxy::place::all_installed;
 use galaxy::requirements::Kind;
@@ -22,22 +22,22 @@ pub(super) struct Roles(BTreeMap<String, PathBuf>);
 impl Roles {
     /// Finds the roles in the given directories, in `roles` below `base`, in the configured
     /// directories and in collections. The first role found with a given name wins.
-    pub(super) fn of(config: &Config, given: &[PathBuf], base: &Path) -> Roles {
+    pub(super) fn discover(config: &Config, given: &[PathBuf], base: &Path) -> Roles {
         let mut all = BTreeMap::new();
         let folders = given
             .iter()
             .cloned()
             .chain([base.join("roles")])
-            .chain(places(config, None, None).roles);
+            .chain(install_directories(config, None, None).roles);
         for folder in folders {
-            for name in folders_in(&folder) {
+            for name in subdirectory_names(&folder) {
                 all.entry(name.clone()).or_insert_with(|| folder.join(name));
             }
         }
         for root in collections(&base.join("site.yml")) {
             for collection in all_installed(Kind::Collection, &root.join("ansible_collections")) {
                 let folder = collection.path.join("roles");
-                for name in folders_in(&folder) {
+                for name in subdirectory_names(&folder) {
                     all.entry(format!("{}.{name}", collection.name))
                         .or_insert_with(|| folder.join(name));
                 }
@@ -48,14 +48,14 @@ impl Roles {
 
     /// Returns as JSON the roles whose names contain all of `names`, each with its collection,
     /// description and entry points.
-    pub(super) fn listed(&self, names: &[String]) -> Json {
+    pub(super) fn summaries(&self, names: &[String]) -> Json {
         let wanted = |name: &str| names.iter().all(|word| name.contains(word.as_str()));
         let listed = self.0.iter().filter(|(name, _)| wanted(name)).map(|(name, folder)| {
             let of = |(name, spec): (String, Json)| (name, spec["short_description"].as_str().unwrap_or("UNDOCUMENTED").into());
             let entry_points: Map<String, Json> = argument_specs(folder).into_iter().map(of).collect();
             (
                 name.clone(),
-                json!({"collection": collection(name).unwrap_or_default(), "description": description(folder), "entry_points": entry_points}),
+                json!({"collection": collection_of(name).unwrap_or_default(), "description": description(folder), "entry_points": entry_points}),
             )
         });
         Json::Object(listed.collect())
@@ -69,18 +69,18 @@ impl Roles {
         all.retain(|name, _| entry_point.is_none_or(|wanted| wanted == name));
         let path = std::path::absolute(folder).unwrap_or_else(|_| folder.clone());
         (!all.is_empty())
-            .then(|| json!({"collection": collection(name), "entry_points": all, "path": path}))
+            .then(|| json!({"collection": collection_of(name), "entry_points": all, "path": path}))
     }
 }
 
 /// Returns the `namespace.collection` part of a fully qualified role name, or `None` for a short
 /// name.
-fn collection(name: &str) -> Option<String> {
+fn collection_of(name: &str) -> Option<String> {
     let parts: Vec<&str> = name.splitn(3, '.').collect();
     (parts.len() == 3).then(|| parts[..2].join("."))
 }
 
-fn folders_in(folder: &Path) -> Vec<String> {
+fn subdirectory_names(folder: &Path) -> Vec<String> {
     let entries = std::fs::read_dir(folder)
         .into_iter()
         .flatten()
@@ -93,30 +93,30 @@ fn folders_in(folder: &Path) -> Vec<String> {
 }
 
 /// Reads a YAML file of a role as JSON, or returns `None` if it is missing or invalid.
-fn read(folder: &Path, file: &str) -> Option<Json> {
+fn read_role_yaml(folder: &Path, file: &str) -> Option<Json> {
     let path = folder.join(file);
-    yaml(&path, &std::fs::read_to_string(&path).ok()?)
+    parse_yaml(&path, &std::fs::read_to_string(&path).ok()?)
 }
 
 /// Returns a role's `argument_specs`, keyed by entry point.
 fn argument_specs(folder: &Path) -> Map<String, Json> {
     let specs = SPEC_FILES
         .iter()
-        .find_map(|file| read(folder, file)?.get("argument_specs")?.as_object().cloned());
+        .find_map(|file| read_role_yaml(folder, file)?.get("argument_specs")?.as_object().cloned());
     specs.unwrap_or_default()
 }
 
 /// Returns a role's `galaxy_info.description`, or `UNDOCUMENTED`.
 fn description(folder: &Path) -> String {
-    let about = SPEC_FILES[2..].iter().find_map(|file| read(folder, file));
+    let about = SPEC_FILES[2..].iter().find_map(|file| read_role_yaml(folder, file));
     let text = about.and_then(|about| {
         Some(about.get("galaxy_info")?.get("description")?.as_str()?.trim().to_owned())
     });
     text.filter(|text| !text.is_empty()).unwrap_or_else(|| "UNDOCUMENTED".to_owned())
 }
 
-/// Formats the JSON of `Roles::listed` as the text that `ansible-doc` prints.
-pub(super) fn list(all: &Json) -> String {
+/// Formats the JSON of `Roles::summaries` as the text that `ansible-doc` prints.
+pub(super) fn format_list(all: &Json) -> String {
     let mut out = String::new();
     for (name, role) in all.as_object().into_iter().flatten() {
         let points = role["entry_points"].as_object().filter(|points| !points.is_empty());
@@ -127,7 +127,7 @@ pub(super) fn list(all: &Json) -> String {
                 out,
                 "    {:19} : {}",
                 line(point),
-                line(&super::markup::plain(text.as_str().unwrap_or_default()))
+                line(&super::markup::strip_markup(text.as_str().unwrap_or_default()))
             );
         }
     }

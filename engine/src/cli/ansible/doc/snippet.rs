@@ -11,7 +11,7 @@ const COMMENT_WIDTH: usize = 50;
 
 /// Returns a snippet that uses a plugin with all its options: a commented task for a module, a
 /// `lookup(…)` call for a lookup, or else a commented `plugin:` configuration.
-pub(super) fn of(kind: &str, name: &str, documented: &Json) -> String {
+pub(super) fn render(kind: &str, name: &str, documented: &Json) -> String {
     let doc = &documented["doc"];
     let all = doc["options"].as_object();
     if kind == "lookup" {
@@ -40,7 +40,7 @@ pub(super) fn of(kind: &str, name: &str, documented: &Json) -> String {
         let required = if about["required"] == Json::Bool(true) { "(required) " } else { "" };
         let text = format!("{required}{}", paragraphs(&about["description"]).join(" "));
         let key = format!("{:indent$}{option}:", "");
-        for (number, part) in page::wrapped(&text, COMMENT_WIDTH).iter().enumerate() {
+        for (number, part) in page::word_wrap(&text, COMMENT_WIDTH).iter().enumerate() {
             let _ = writeln!(
                 out,
                 "{:COMMENT_COLUMN$} # {part}",
