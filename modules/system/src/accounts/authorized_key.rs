@@ -69,7 +69,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         false => args.key.to_string(),
     };
     let lines = given.lines().map(str::trim).filter(|l| !l.is_empty() && !l.starts_with('#'));
-    let keys = deduplicate(lines.map(|l| key(l, args)).collect::<Result<_, _>>()?);
+    let keys = deduplicate(lines.map(|l| parse_key(l, args)).collect::<Result<_, _>>()?);
     let user = host.accounts().user(&args.user)?.ok_or_else(|| {
         Failure::new(format!(
             "Failed to lookup user {}: there is no such user on this host",
@@ -83,12 +83,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     };
     host.files().refuse_lure(&file)?;
     let before = host.files().read(&file)?;
-    let there = Lines::of(before.as_deref().unwrap_or_default());
+    let existing = Lines::of(before.as_deref().unwrap_or_default());
     let has_none = keys.is_empty() && args.state == State::Present;
     // Roles pass an empty list for users who have no key, so that is allowed. But a URL without
     // keys is the wrong URL, and an empty list must not lock anyone out.
     if has_none
-        && (is_address || args.exclusive && there.texts().any(|line| Key::parse(line).is_some()))
+        && (is_address || args.exclusive && existing.texts().any(|line| Key::parse(line).is_some()))
     {
         let from = if is_address {
             format!("what is at {} holds", without_password(&args.key))
@@ -101,7 +101,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         .hint("is the list of keys empty? To remove keys, name them with `state: absent`")
         .into());
     }
-    let text = there.whole();
+    let text = existing.whole();
     for key in keys.iter().filter(|_| args.state == State::Present) {
         let name = if key.comment.is_empty() { &key.content } else { &key.comment };
         host.declare_part(
@@ -110,11 +110,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             &Part::new(PartKind::SshKey, &key.content, "SSH key", name),
         )?;
     }
-    let after = edit(there.clone(), &keys, args.state == State::Present, args.exclusive)?;
-    if after != there || (args.state == State::Present && before.is_none()) {
+    let after = edit(existing.clone(), &keys, args.state == State::Present, args.exclusive)?;
+    if after != existing || (args.state == State::Present && before.is_none()) {
         let group = host.accounts().primary_group_of(&user);
         let group = host.names().group_id(&group)?.map(|_| group);
-        write(args, group, host, &file, before.is_none(), after.bytes())?;
+        write_keys_file(args, group, host, &file, before.is_none(), after.bytes())?;
     }
     let word = |word: &Option<String>| word.as_deref().map_or(Value::Null, Value::str);
     let outcome = Outcome::new()
@@ -135,7 +135,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 
 /// Writes the keys file and, with `manage_dir`, creates its directory. Sets the owner and mode 0600
 /// if the file is new (`fresh`) or `manage_dir` is on.
-fn write(
+fn write_keys_file(
     args: &Args,
     group: Option<String>,
     host: &mut Host,
@@ -152,10 +152,9 @@ fn write(
         ..Desired::default()
     };
     if args.manage_dir
-        && let Some(folder) = file.parent()
+        && let Some(dir) = file.parent()
     {
-        host.files()
-            .converge(folder, &Desired { follow: true, ..owned(Entry::Directory, 0o700) })?;
+        host.files().converge(dir, &Desired { follow: true, ..owned(Entry::Directory, 0o700) })?;
     }
     let content = Entry::File(Content::of(text));
     let desired = if fresh || args.manage_dir {
@@ -168,7 +167,7 @@ fn write(
 
 /// Parses a public key line and applies the task's `key_options` and `comment`. Fails if the result
 /// would not be read back as the same key.
-fn key(line: &str, args: &Args) -> Result<Key, ModuleError> {
+fn parse_key(line: &str, args: &Args) -> Result<Key, ModuleError> {
     let mut key = Key::parse(line).ok_or_else(|| {
         Failure::new(format!("invalid key specified: {line}"))
             .hint("a public key starts with its type, e.g. ssh-ed25519")
@@ -217,10 +216,10 @@ fn edit(
             return !(present && exclusive);
         };
         // Drop duplicates. A changed key moves to the end of the file, like a new one.
-        let stays =
+        let is_kept =
             present && known == *wanted && left.iter().any(|key| key.content == wanted.content);
-        left.retain(|key| !stays || key.content != wanted.content);
-        stays
+        left.retain(|key| !is_kept || key.content != wanted.content);
+        is_kept
     });
     for key in left.into_iter().filter(|_| present) {
         lines.push(&key.text())?;
@@ -245,13 +244,13 @@ mod tests {
 
     #[test]
     fn what_is_written_reads_the_same() {
-        let mut chance = contract::test_support::Chance(3);
+        let mut rng = contract::test_support::Chance(3);
         let pieces = [
             "ssh-rsa", "sk-ssh-x", " ", "\t", "\"", "\\", "from=", ",", "AAAA", "#", "\u{e9}",
             "\u{2003}",
         ];
         for _ in 0..5000 {
-            let line = chance.text(&pieces, 12);
+            let line = rng.text(&pieces, 12);
             if let Some(key) = Key::parse(&line) {
                 assert_eq!(Key::parse(&key.text()), Some(key), "{line:?}");
             }

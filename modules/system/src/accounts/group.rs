@@ -41,7 +41,7 @@ module! {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    if args.state == State::Absent && super::cannot_exist(&args.name) {
+    if args.state == State::Absent && super::is_invalid_account_name(&args.name) {
         return Ok(Outcome::new()
             .with("name", args.name.as_str())
             .with("state", args.state.word()));

@@ -1,6 +1,6 @@
 //! The `htpasswd` module: manages users in web server password files.
 
-use crate::files::edit::lineinfile::parents;
+use crate::files::edit::lineinfile::create_parents;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use contract::{arguments, module};
@@ -63,7 +63,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let found = lines.texts().enumerate().find_map(|(at, line)| {
         Some((at, line.split_once(':').filter(|(user, _)| *user == args.name)?.1))
     });
-    let there = found.map(|(at, hash)| (at, hash.to_string()));
+    let existing = found.map(|(at, hash)| (at, hash.to_string()));
     if args.state == State::Absent {
         if !exists {
             return Ok(Outcome::new()
@@ -71,7 +71,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 .warn(format!("{shown} does not exist")));
         }
         lines.retain(|line| line.split_once(':').is_none_or(|(user, _)| user != args.name));
-        let msg = if there.is_some() {
+        let msg = if existing.is_some() {
             format!("Remove {}", args.name)
         } else {
             format!("{} not present", args.name)
@@ -87,7 +87,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         &lines.whole(),
         &Part::new(PartKind::Password, &args.name, "password of", &args.name),
     )?;
-    let msg = match (&args.password, &there) {
+    let msg = match (&args.password, &existing) {
         (None, None) => {
             return Err(Failure::new("password is required when adding a new user").into());
         }
@@ -102,19 +102,23 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             } else {
                 one(password)?
             };
-            let hash =
-                hash_password(args.hash_scheme, password, &salt(&path, &args.name, host)?, host)?;
+            let hash = hash_password(
+                args.hash_scheme,
+                password,
+                &derive_salt(&path, &args.name, host)?,
+                host,
+            )?;
             let line = format!("{}:{hash}", args.name);
-            match &there {
+            match &existing {
                 Some((at, _)) => lines.set(*at, &line)?,
                 None => lines.push(&line)?,
             }
-            let word = if there.is_some() { "Add/update" } else { "Add" };
+            let word = if existing.is_some() { "Add/update" } else { "Add" };
             format!("{word} {}", args.name)
         }
     };
     if !exists {
-        parents(host, &path)?;
+        create_parents(host, &path)?;
     }
     // Keep the password hashes out of plans and diffs.
     host.with_hidden_content("(users with hashes of their passwords)", |host| {
@@ -125,7 +129,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 
 /// Derives a salt from the machine id, the file's path and the user name, so that a plan shows the
 /// hash that apply writes.
-fn salt(path: &Path, name: &str, host: &mut Host) -> Result<String, ModuleError> {
+fn derive_salt(path: &Path, name: &str, host: &mut Host) -> Result<String, ModuleError> {
     let machine = host.files().read(Path::new("/etc/machine-id"))?.unwrap_or_default();
     let mut digest = Sha256::new();
     digest.update(machine);

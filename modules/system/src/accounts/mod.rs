@@ -10,6 +10,6 @@ pub mod user;
 
 /// Returns true if no line of a passwd or group file can have this name, so that such an account is
 /// always absent.
-fn cannot_exist(name: &str) -> bool {
+fn is_invalid_account_name(name: &str) -> bool {
     name.is_empty() || name.contains([':', '\n'])
 }

@@ -1,6 +1,6 @@
 //! The `pam_limits` module: manages resource limits for user sessions.
 
-use crate::files::edit::lineinfile::parents;
+use crate::files::edit::lineinfile::create_parents;
 use contract::{arguments, module};
 use host::Host;
 use host::files::Content;
@@ -77,7 +77,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let path = host.resolve(&args.dest)?;
     if host.files().stat_followed(&path)?.is_none() {
-        parents(host, &path)?;
+        create_parents(host, &path)?;
     }
     let mut lines = host.lines(&path)?;
     let msg = edit(args, &mut lines)?;
@@ -94,11 +94,11 @@ fn edit(args: &Args, lines: &mut Lines) -> Result<String, ModuleError> {
     let comment =
         if args.comment.is_empty() { String::new() } else { format!("\t#{}", one(&args.comment)?) };
     let line = |value: &str| format!("{domain}\t{kind}\t{item}\t{value}{comment}");
-    let (mut said, mut at) = (None, 0);
+    let (mut result_line, mut at) = (None, 0);
     while let Some(old) = lines.text(at) {
         let words: Vec<&str> =
             old.split('#').next().unwrap_or_default().split_ascii_whitespace().collect();
-        let there = match words[..] {
+        let existing = match words[..] {
             [whose, of, what, value] if (whose, of, what) == (domain, kind, item) => value,
             _ => {
                 at += 1;
@@ -106,19 +106,22 @@ fn edit(args: &Args, lines: &mut Lines) -> Result<String, ModuleError> {
             }
         };
         // Remove later duplicates, which would override the first line.
-        if said.is_some() {
+        if result_line.is_some() {
             lines.remove(at);
             continue;
         }
-        let value = value_to_write(args, there);
-        let new =
-            if value == there && old.ends_with(&comment) { old.to_string() } else { line(value) };
+        let value = value_to_write(args, existing);
+        let new = if value == existing && old.ends_with(&comment) {
+            old.to_string()
+        } else {
+            line(value)
+        };
         lines.set(at, &new)?;
-        said = Some(new);
+        result_line = Some(new);
         at += 1;
     }
-    match said {
-        Some(said) => Ok(said),
+    match result_line {
+        Some(result_line) => Ok(result_line),
         None => {
             // Append at the very end, even after trailing comments, as Ansible does.
             let new = line(&args.value);
@@ -128,16 +131,16 @@ fn edit(args: &Args, lines: &mut Lines) -> Result<String, ModuleError> {
     }
 }
 
-/// Returns the existing value `there` if `use_max` or `use_min` keeps it or both mean unlimited;
+/// Returns the existing value `existing` if `use_max` or `use_min` keeps it or both mean unlimited;
 /// otherwise the task's value.
-fn value_to_write<'a>(args: &'a Args, there: &'a str) -> &'a str {
+fn value_to_write<'a>(args: &'a Args, existing: &'a str) -> &'a str {
     let size =
         |value: &str| if is_unlimited(value) { i64::MAX } else { value.parse().unwrap_or(0) };
-    let (wanted, now) = (size(&args.value), size(there));
+    let (wanted, now) = (size(&args.value), size(existing));
     let keeps = args.use_max && now >= wanted
         || args.use_min && now <= wanted
-        || is_unlimited(there) && is_unlimited(&args.value);
-    if keeps { there } else { &args.value }
+        || is_unlimited(existing) && is_unlimited(&args.value);
+    if keeps { existing } else { &args.value }
 }
 
 #[cfg(test)]

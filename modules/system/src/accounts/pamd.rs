@@ -1,6 +1,6 @@
 //! The `pamd` module: manages the rules of a PAM service.
 
-use crate::files::edit::lineinfile::{read_text, split};
+use crate::files::edit::lineinfile::{read_text, split_lines};
 use contract::{arguments, module};
 use host::Host;
 use host::files::edit::lines::{bare, one};
@@ -76,7 +76,7 @@ struct Rule {
 impl Rule {
     fn parse(line: &str) -> Option<Rule> {
         let (text, comment) = line.find('#').map_or((line, ""), |at| line.split_at(at));
-        let mut words = words(text).into_iter();
+        let mut words = split_words(text).into_iter();
         let kind = words.next().filter(|word| !word.starts_with('@'))?;
         let (control, module) = (words.next()?, words.next()?);
         Some(Rule {
@@ -89,11 +89,11 @@ impl Rule {
     }
 
     /// Returns true if the rule has this type, control and module.
-    fn is(&self, kind: &str, control: &str, module: &str) -> bool {
+    fn matches_rule(&self, kind: &str, control: &str, module: &str) -> bool {
         self.kind == kind && self.control == control && self.module == module
     }
 
-    fn line(&self) -> String {
+    fn to_line(&self) -> String {
         let mut line = format!("{:<10} {} {}", self.kind, self.control, self.module);
         for word in
             self.arguments.iter().chain(Some(&self.comment).filter(|comment| !comment.is_empty()))
@@ -106,8 +106,8 @@ impl Rule {
 
     /// Formats the rule as a line that ends with `end`. Fails if it would be parsed back as a
     /// different rule.
-    fn written(&self, end: &str) -> Result<String, ModuleError> {
-        let line = one(&self.line())?.to_string();
+    fn to_checked_line(&self, end: &str) -> Result<String, ModuleError> {
+        let line = one(&self.to_line())?.to_string();
         match Rule::parse(&line).as_ref() == Some(self) {
             true => Ok(line + end),
             false => {
@@ -121,7 +121,7 @@ impl Rule {
 }
 
 /// Splits `text` into words. A bracketed group counts as one word.
-fn words(text: &str) -> Vec<String> {
+fn split_words(text: &str) -> Vec<String> {
     let (mut all, mut word, mut inside) = (Vec::new(), String::new(), false);
     for c in text.replace("\\\r\n", " ").replace("\\\n", " ").chars() {
         match c {
@@ -183,9 +183,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 }
 
 /// Splits the file into logical lines, joining lines that end with a backslash.
-fn lines(text: &str) -> Vec<String> {
+fn logical_lines(text: &str) -> Vec<String> {
     let mut all: Vec<String> = Vec::new();
-    for line in split(text) {
+    for line in split_lines(text) {
         match all.last_mut().filter(|last| bare(last).ends_with('\\')) {
             Some(last) => last.push_str(&line),
             None => all.push(line),
@@ -198,9 +198,9 @@ fn lines(text: &str) -> Vec<String> {
 fn edit_rules(args: &Args, text: &str) -> Result<(String, usize), ModuleError> {
     args.module_arguments.iter().flatten().try_for_each(|text| one(text).map(drop))?;
     let given: Vec<String> =
-        args.module_arguments.iter().flatten().flat_map(|text| words(text)).collect();
+        args.module_arguments.iter().flatten().flat_map(|text| split_words(text)).collect();
     // Always end lines with LF: PAM treats a carriage return as part of the last word.
-    let (lines, end) = (lines(text), "\n");
+    let (lines, end) = (logical_lines(text), "\n");
     let rules: Vec<Option<Rule>> = lines.iter().map(|line| Rule::parse(line)).collect();
     let new = Rule {
         kind: args.new_type.map(Type::word).unwrap_or_default().to_string(),
@@ -210,13 +210,13 @@ fn edit_rules(args: &Args, text: &str) -> Result<(String, usize), ModuleError> {
         comment: String::new(),
     };
     let is_new = |rule: Option<&Rule>| {
-        rule.is_some_and(|rule| rule.is(&new.kind, &new.control, &new.module))
+        rule.is_some_and(|rule| rule.matches_rule(&new.kind, &new.control, &new.module))
     };
     let (mut out, mut count) = (String::new(), 0);
     for (at, line) in lines.iter().enumerate() {
         let Some(rule) = rules[at]
             .as_ref()
-            .filter(|rule| rule.is(args.kind.word(), &args.control, &args.module_path))
+            .filter(|rule| rule.matches_rule(args.kind.word(), &args.control, &args.module_path))
         else {
             out.push_str(line);
             continue;
@@ -225,21 +225,21 @@ fn edit_rules(args: &Args, text: &str) -> Result<(String, usize), ModuleError> {
         match args.state {
             State::Absent => count += 1,
             State::Before if !is_new(rules[..at].iter().rev().flatten().next()) => {
-                out += &(new.written(end)? + line);
+                out += &(new.to_checked_line(end)? + line);
                 count += 1;
             }
             State::After if !is_new(rules[at + 1..].iter().flatten().next()) => {
-                out += &(ended + &new.written(end)?);
+                out += &(ended + &new.to_checked_line(end)?);
                 count += 1;
             }
             State::Before | State::After => out.push_str(line),
             State::Updated | State::ArgsAbsent | State::ArgsPresent => {
-                let changed = changed(args, rule, &given);
+                let changed = apply_state(args, rule, &given);
                 count += usize::from(changed != *rule);
                 out.push_str(&if changed == *rule {
                     line.clone()
                 } else {
-                    changed.written(end)?
+                    changed.to_checked_line(end)?
                 });
             }
         }
@@ -249,7 +249,7 @@ fn edit_rules(args: &Args, text: &str) -> Result<(String, usize), ModuleError> {
 
 /// Returns `rule` with the task's `state` applied: the `given` arguments removed or added, or its
 /// fields replaced.
-fn changed(args: &Args, rule: &Rule, given: &[String]) -> Rule {
+fn apply_state(args: &Args, rule: &Rule, given: &[String]) -> Rule {
     let mut rule = rule.clone();
     match args.state {
         State::ArgsAbsent => rule.arguments.retain(|word| !given.contains(word)),

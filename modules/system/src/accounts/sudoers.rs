@@ -63,12 +63,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             .converge(&file, &Desired { entry: Some(Entry::Absent), ..Desired::default() })?;
         return Ok(Outcome::new());
     }
-    let rule = rule(args)?;
-    let there = host.has_program("visudo");
-    if !there && args.validation == Validation::Required {
+    let rule = format_rule(args)?;
+    let has_visudo = host.has_program("visudo");
+    if !has_visudo && args.validation == Validation::Required {
         return Err(host.missing_program("visudo", "install the package `sudo`"));
     }
-    if there && args.validation != Validation::Absent {
+    if has_visudo && args.validation != Validation::Absent {
         host.files().validate(rule.as_bytes(), "visudo -c -f %s").map_err(|halt| {
             halt.returning(format!("Failed to validate sudoers rule: {}", rule.trim_end()))
         })?;
@@ -93,7 +93,7 @@ fn ignored_file_warning(file: &Path) -> String {
 }
 
 /// Formats the rule as a sudoers line.
-fn rule(args: &Args) -> Result<String, ModuleError> {
+fn format_rule(args: &Args) -> Result<String, ModuleError> {
     // Whitespace would end the field, unless it is escaped or follows a comma in a list.
     let plain = |text: &str| -> Result<(), ModuleError> {
         let text = one(text)?.replace("\\\\", "").replace(", ", ",");
@@ -132,20 +132,20 @@ fn rule(args: &Args) -> Result<String, ModuleError> {
         ));
     };
     commands.iter().try_for_each(|command| one(command).map(drop))?;
-    let whom = args.runas.as_ref().map_or_else(String::new, |whom| format!("({whom})"));
+    let runas = args.runas.as_ref().map_or_else(String::new, |runas| format!("({runas})"));
     let tags = [(args.noexec, "NOEXEC:"), (args.nopassword, "NOPASSWD:"), (args.setenv, "SETENV:")];
     let tags: String = tags.into_iter().filter(|(on, _)| *on).map(|(_, tag)| tag).collect();
     Ok(format!(
-        "{who} {}={whom}{tags} {}\n",
+        "{who} {}={runas}{tags} {}\n",
         args.host,
-        commands.iter().map(|one| command(one)).collect::<Vec<_>>().join(", ")
+        commands.iter().map(|one| escape_command(one)).collect::<Vec<_>>().join(", ")
     ))
 }
 
 /// Escapes the characters in a command's arguments that would end the command: `#` starts a
 /// comment, `:` another rule and `,` another command (sudoers(5), "Other special characters and
 /// reserved words"). Characters that are already escaped are left alone.
-fn command(text: &str) -> String {
+fn escape_command(text: &str) -> String {
     // Tags and digests precede the program and contain colons that must not be escaped.
     let program = text.find(['/', '^']).or_else(|| text.find("sudoedit")).unwrap_or(text.len());
     let (front, arguments) = text
@@ -222,7 +222,7 @@ mod tests {
             ("sha224:0Gom+NsQ== /bin/ls", "sha224:0Gom+NsQ== /bin/ls"),
             ("ALL", "ALL"),
         ] {
-            assert_eq!(command(given), written);
+            assert_eq!(escape_command(given), written);
         }
     }
 
@@ -232,8 +232,8 @@ mod tests {
         bench.program("visudo", "#!/bin/sh\nexit 1\n");
         let args = |validation: &str| json!({"name": "rule", "user": "bob", "commands": "ls", "sudoers_path": "/scratch", "validation": validation});
         for validation in ["detect", "required"] {
-            let said = bench.failure(&MODULE, args(validation));
-            assert!(said.starts_with("`visudo -c -f %s` refuses"), "{said}");
+            let message = bench.failure(&MODULE, args(validation));
+            assert!(message.starts_with("`visudo -c -f %s` refuses"), "{message}");
             assert_eq!(bench.read("rule"), None);
         }
         bench.apply(&MODULE, args("absent"));

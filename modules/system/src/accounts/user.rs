@@ -113,7 +113,7 @@ module! {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    if args.state == State::Absent && super::cannot_exist(&args.name) {
+    if args.state == State::Absent && super::is_invalid_account_name(&args.name) {
         return Ok(Outcome::new()
             .with("name", args.name.as_str())
             .with("state", args.state.word()));
@@ -121,7 +121,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if args.name.is_empty() || args.name.starts_with('-') || args.name.contains([':', '/', '\n']) {
         return Err(ModuleError::failed(format!("`{}` cannot be the name of a user", args.name)));
     }
-    refuse_local(args)?;
+    validate_local_args(args)?;
     let named = Outcome::new().with("name", args.name.as_str()).with("state", args.state.word());
     if args.state == State::Absent {
         host.accounts().remove_user(&args.name, args.remove, args.force, args.local)?;
@@ -133,19 +133,20 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let existed = host.accounts().user(&args.name)?.is_some();
     // useradd(8) rejects `-Z` on hosts without SELinux.
-    let unheeded = args.seuser.as_ref().filter(|_| !host.has_selinux());
-    let seuser = args.seuser.clone().filter(|_| unheeded.is_none());
-    let user =
-        host.accounts().converge_user(&args.name, &DesiredUser { seuser, ..desired(args)? })?;
-    let mut outcome = with_warnings(args, outcome(args, named, &user, existed));
-    if let Some(seuser) = unheeded {
+    let ignored_seuser = args.seuser.as_ref().filter(|_| !host.has_selinux());
+    let seuser = args.seuser.clone().filter(|_| ignored_seuser.is_none());
+    let user = host
+        .accounts()
+        .converge_user(&args.name, &DesiredUser { seuser, ..desired_user(args)? })?;
+    let mut outcome = with_warnings(args, add_return_values(args, named, &user, existed));
+    if let Some(seuser) = ignored_seuser {
         let why = "SELinux is not enabled on this system. The 'seuser' parameter will be ignored.";
         outcome = outcome.warn(format!("'seuser' is set to '{seuser}' but {why}"));
     }
     if !args.generate_ssh_key {
         return Ok(outcome);
     }
-    let key = host.accounts().converge_key(&user, &key(args))?;
+    let key = host.accounts().converge_key(&user, &ssh_key_spec(args))?;
     let outcome = outcome.with("ssh_key_file", key.file.to_string_lossy().into_owned());
     let or_unknown = |outcome: Outcome, name: &str, value: Option<String>| match value {
         Some(value) => outcome.with(name, value),
@@ -160,7 +161,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 
 /// Fails if `local` is combined with `umask`, `uid_min` or `uid_max`, which the local tools do not
 /// support.
-fn refuse_local(args: &Args) -> Result<(), ModuleError> {
+fn validate_local_args(args: &Args) -> Result<(), ModuleError> {
     let given = [
         ("umask", args.umask.is_some()),
         ("uid_min", args.uid_min.is_some()),
@@ -219,7 +220,7 @@ fn path(path: Option<&PathBuf>) -> Option<String> {
     path.map(|p| p.to_string_lossy().into_owned())
 }
 
-fn desired(args: &Args) -> Result<DesiredUser, ModuleError> {
+fn desired_user(args: &Args) -> Result<DesiredUser, ModuleError> {
     Ok(DesiredUser {
         uid: number("uid", args.uid)?,
         non_unique: args.non_unique,
@@ -252,7 +253,7 @@ fn desired(args: &Args) -> Result<DesiredUser, ModuleError> {
 
 /// Builds the description of the user's SSH key pair from the `ssh_key_*` arguments and their
 /// defaults.
-fn key(args: &Args) -> KeyPair {
+fn ssh_key_spec(args: &Args) -> KeyPair {
     let nodename = rustix::system::uname().nodename().to_string_lossy().into_owned();
     KeyPair {
         file: args
@@ -272,7 +273,7 @@ fn key(args: &Args) -> KeyPair {
 
 /// Adds the user's return values to the outcome `named`. `existed` is true if the account existed
 /// before the task.
-fn outcome(args: &Args, named: Outcome, user: &User, existed: bool) -> Outcome {
+fn add_return_values(args: &Args, named: Outcome, user: &User, existed: bool) -> Outcome {
     let outcome = named
         .with("comment", user.entry.comment.as_str())
         .with("home", user.entry.home.as_str())

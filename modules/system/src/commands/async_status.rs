@@ -41,13 +41,13 @@ module! {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let folder = args.folder.as_deref().unwrap_or(FOLDER);
+    let dir = args.folder.as_deref().unwrap_or(FOLDER);
     if args.mode == Mode::Cleanup {
-        let file = host.forget_job(folder, &args.jid)?;
+        let file = host.forget_job(dir, &args.jid)?;
         let done = Outcome::new().with("ansible_job_id", args.jid.as_str());
         return Ok(done.with("erased", file.display().to_string()));
     }
-    let progress = host.job(folder, &args.jid)?;
+    let progress = host.job(dir, &args.jid)?;
     let mut state = progress.state;
     host.adopt(progress.changes);
     if state.shift_remove("failed").is_some_and(|failed| failed.truthy()) {

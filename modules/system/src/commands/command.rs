@@ -55,12 +55,12 @@ module! {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let (mut argv, shown) = line(args)?;
+    let (mut argv, shown) = resolve_argv(args)?;
     if let Some(executable) = &args.executable {
         host.warn(format!("The parameter 'executable' is no longer supported with the 'command' module. Not using '{executable}'."));
     }
     if args.warn.is_some() {
-        host.warn(WARN.to_string());
+        host.warn(WARN_REMOVED_MESSAGE.to_string());
     }
     let chdir = args.chdir.as_deref().map(|d| host.expand_home(d));
     let conditions = Conditions {
@@ -68,8 +68,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         removes: args.removes.as_deref(),
         chdir: chdir.as_deref(),
     };
-    if let Some(why) = conditions.nothing_to_do(host)? {
-        return Ok(skipped(shown, why));
+    if let Some(why) = conditions.skip_reason(host)? {
+        return Ok(skipped_outcome(shown, why));
     }
     if args.expand_argument_vars {
         for word in &mut argv {
@@ -78,22 +78,23 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             );
         }
     }
-    let stdin = input(args.stdin.as_deref(), args.stdin_add_newline);
-    run(host, shown, args.strip_empty_ends, |host| {
+    let stdin = stdin_bytes(args.stdin.as_deref(), args.stdin_add_newline);
+    run_and_report(host, shown, args.strip_empty_ends, |host| {
         host.execute(&Command { cwd: chdir.clone(), stdin, of_task: true, ..Command::new(argv) })
     })
-    .map_err(exited)
+    .map_err(reword_exit_failure)
 }
 
 /// Ansible's error message for a missing command.
 pub(crate) const NO_COMMAND: &str = "one of the following is required: _raw_params, cmd, argv";
 
 /// The warning for the `warn` argument, which Ansible accepted until version 2.13.
-pub(crate) const WARN: &str = "the argument `warn` has no effect any more: leave it out";
+pub(crate) const WARN_REMOVED_MESSAGE: &str =
+    "the argument `warn` has no effect any more: leave it out";
 
 /// Returns the argv to run, from `argv`, `cmd` or the free-form line, and the same as the return
 /// value `cmd`.
-fn line(args: &Args) -> Result<(Vec<String>, Value), ModuleError> {
+fn resolve_argv(args: &Args) -> Result<(Vec<String>, Value), ModuleError> {
     let argv = match (&args.argv, args.cmd.as_ref().or(args.raw_line())) {
         (Some(_), Some(_)) => {
             return Err(Failure::new("`command` takes either a line or `argv`, not both")
@@ -143,10 +144,10 @@ pub(crate) struct Reason {
 impl Conditions<'_> {
     /// Returns why `creates` or `removes` skips the command, or `None` if it has to run. Checks the
     /// files in plans too.
-    pub(crate) fn nothing_to_do(&self, host: &mut Host) -> Result<Option<Reason>, ModuleError> {
+    pub(crate) fn skip_reason(&self, host: &mut Host) -> Result<Option<Reason>, ModuleError> {
         let did = if host.is_live() { "Did" } else { "Would" };
         if let Some(creates) = self.creates
-            && self.exists(host, creates)?
+            && self.glob_matches_any(host, creates)?
         {
             let (message, stdout) = (
                 format!("{did} not run command since '{creates}' exists"),
@@ -160,7 +161,7 @@ impl Conditions<'_> {
         }
         let guessed = host.taken();
         if let Some(removes) = self.removes
-            && !self.exists(host, removes)?
+            && !self.glob_matches_any(host, removes)?
         {
             // An earlier task may create the path, so plan to run the command. The change reports
             // that assumption.
@@ -180,7 +181,7 @@ impl Conditions<'_> {
 
     /// Returns true if any path matches the glob pattern, which may begin with `~` or be relative
     /// to `chdir`.
-    fn exists(&self, host: &mut Host, pattern: &str) -> Result<bool, ModuleError> {
+    fn glob_matches_any(&self, host: &mut Host, pattern: &str) -> Result<bool, ModuleError> {
         let mut path = host.expand_home(pattern);
         if path.is_relative() {
             let base = self
@@ -190,12 +191,12 @@ impl Conditions<'_> {
                 .unwrap_or_else(|| "/".into());
             path = base.join(path);
         }
-        Ok(!matches(host, &path)?.is_empty())
+        Ok(!expand_glob(host, &path)?.is_empty())
     }
 }
 
 /// Expands a glob pattern with `*`, `?` and `[…]` to the paths that exist.
-pub(crate) fn matches(host: &mut Host, pattern: &Path) -> Result<Vec<PathBuf>, ModuleError> {
+pub(crate) fn expand_glob(host: &mut Host, pattern: &Path) -> Result<Vec<PathBuf>, ModuleError> {
     let magic = |name: &str| name.contains(['*', '?', '[']);
     if !magic(&pattern.to_string_lossy()) {
         return Ok(host
@@ -210,9 +211,9 @@ pub(crate) fn matches(host: &mut Host, pattern: &Path) -> Result<Vec<PathBuf>, M
         let name = part.as_os_str();
         let part = name.to_string_lossy().into_owned();
         let mut next = Vec::new();
-        for folder in found {
+        for dir in found {
             if magic(&part) {
-                let names = host.files().names(&folder).ok().flatten().unwrap_or_default();
+                let names = host.files().names(&dir).ok().flatten().unwrap_or_default();
                 let hidden = part.starts_with('.');
                 let fitting = |name: &str| {
                     (hidden || !name.starts_with('.')) && wildcard::matches(&part, name)
@@ -221,10 +222,10 @@ pub(crate) fn matches(host: &mut Host, pattern: &Path) -> Result<Vec<PathBuf>, M
                     names
                         .iter()
                         .filter(|name| fitting(&name.to_string_lossy()))
-                        .map(|name| folder.join(name)),
+                        .map(|name| dir.join(name)),
                 );
-            } else if host.files().stat(&folder.join(name))?.is_some() {
-                next.push(folder.join(name));
+            } else if host.files().stat(&dir.join(name))?.is_some() {
+                next.push(dir.join(name));
             }
         }
         found = next;
@@ -255,7 +256,7 @@ fn expand_variables(word: &str, host: &Host) -> String {
 }
 
 /// Returns the bytes for stdin; `add_newline` appends a newline unless the text ends with one.
-pub(crate) fn input(text: Option<&str>, add_newline: bool) -> Option<Vec<u8>> {
+pub(crate) fn stdin_bytes(text: Option<&str>, add_newline: bool) -> Option<Vec<u8>> {
     text.map(|t| {
         let mut bytes = encoding::restored(t);
         if add_newline && !t.ends_with('\n') {
@@ -266,7 +267,7 @@ pub(crate) fn input(text: Option<&str>, add_newline: bool) -> Option<Vec<u8>> {
 }
 
 /// Builds the result of a command that `creates` or `removes` skipped.
-pub(crate) fn skipped(cmd: Value, why: Reason) -> Outcome {
+pub(crate) fn skipped_outcome(cmd: Value, why: Reason) -> Outcome {
     let mut outcome = Outcome::new()
         .with("cmd", cmd)
         .with("rc", 0)
@@ -282,7 +283,7 @@ pub(crate) fn skipped(cmd: Value, why: Reason) -> Outcome {
 
 /// Rewords a "non-zero return code" failure as ansible-core does since 2.21; `script` and others
 /// keep the shorter message. Other errors pass through unchanged.
-pub(crate) fn exited(halt: ModuleError) -> ModuleError {
+pub(crate) fn reword_exit_failure(halt: ModuleError) -> ModuleError {
     match halt {
         ModuleError::Failed(mut failure) if failure.message == NON_ZERO => {
             failure.message = format!("The command exited with a {NON_ZERO}.");
@@ -297,29 +298,31 @@ const NON_ZERO: &str = "non-zero return code";
 /// Calls `execute` and builds the return values of Ansible's command modules (`rc`, `stdout`,
 /// `delta` …), failing on a non-zero exit code. They are unknown if `execute` returns `None`, as in
 /// a plan.
-pub(crate) fn run(
+pub(crate) fn run_and_report(
     host: &mut Host,
     cmd: Value,
     strip: bool,
     execute: impl FnOnce(&mut Host) -> Result<Option<Output>, ModuleError>,
 ) -> Result<Outcome, ModuleError> {
     let start = SystemTime::now();
-    let output = execute(host).map_err(|halt| could_not_start(halt, &cmd))?;
+    let output = execute(host).map_err(|halt| add_start_failure_fields(halt, &cmd))?;
     let end = SystemTime::now();
     let Some(output) = output else {
-        return Ok(not_run(cmd));
+        return Ok(deferred_outcome(cmd));
     };
-    let east = host.time_zone().0;
+    let utc_offset = host.time_zone().0;
     let clock = |t: SystemTime| {
-        Moment::at(t.duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default(), east).stamp()
+        Moment::at(t.duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default(), utc_offset).stamp()
     };
-    let mut returns = texts(&output, strip);
+    let mut returns = output_fields(&output, strip);
     returns.insert(Value::str("cmd"), cmd);
     returns.insert(Value::str("rc"), output.code.into());
     returns.insert(Value::str("start"), clock(start).into());
     returns.insert(Value::str("end"), clock(end).into());
-    returns
-        .insert(Value::str("delta"), delta(end.duration_since(start).unwrap_or_default()).into());
+    returns.insert(
+        Value::str("delta"),
+        format_timedelta(end.duration_since(start).unwrap_or_default()).into(),
+    );
     host.redact_output(&mut returns);
     if output.success() {
         returns.insert(Value::str("msg"), "".into());
@@ -329,7 +332,7 @@ pub(crate) fn run(
 }
 
 /// Returns the result of a command that only the apply runs.
-fn not_run(cmd: Value) -> Outcome {
+fn deferred_outcome(cmd: Value) -> Outcome {
     let unknown =
         ["rc", "stdout", "stdout_lines", "stderr", "stderr_lines", "start", "end", "delta"];
     unknown
@@ -346,12 +349,12 @@ pub fn unknown_result(result: Result<Outcome, ModuleError>) -> Outcome {
         Err(ModuleError::Failed(failure)) => failure.returns,
         Err(ModuleError::Unknown(_)) => Map::default(),
     };
-    not_run(returns.get("cmd").cloned().unwrap_or_default())
+    deferred_outcome(returns.get("cmd").cloned().unwrap_or_default())
 }
 
 /// Adds `cmd`, `rc` 2 and empty `stdout` and `stderr`, where missing, to the failure of a command
 /// that could not start.
-fn could_not_start(halt: ModuleError, cmd: &Value) -> ModuleError {
+fn add_start_failure_fields(halt: ModuleError, cmd: &Value) -> ModuleError {
     match halt {
         ModuleError::Failed(mut failure) => {
             for (name, value) in [
@@ -370,7 +373,7 @@ fn could_not_start(halt: ModuleError, cmd: &Value) -> ModuleError {
 
 /// Returns the return values `stdout` and `stderr`, without trailing newlines if `strip`. The
 /// receiver derives their `_lines`.
-pub(crate) fn texts(output: &Output, strip: bool) -> Map {
+pub(crate) fn output_fields(output: &Output, strip: bool) -> Map {
     let mut returns = Map::default();
     for (name, text) in [
         ("stdout", encoding::lossless(&output.stdout)),
@@ -383,7 +386,7 @@ pub(crate) fn texts(output: &Output, strip: bool) -> Map {
 }
 
 /// Formats a duration like Python's `timedelta`: `0:00:01.002003`.
-fn delta(d: std::time::Duration) -> String {
+fn format_timedelta(d: std::time::Duration) -> String {
     let s = d.as_secs();
     format!("{}:{:02}:{:02}.{:06}", s / 3600, s / 60 % 60, s % 60, d.subsec_micros())
 }
@@ -397,7 +400,7 @@ mod tests {
         let mut bench = contract::test_support::Bench::new();
         for module in [&MODULE, &crate::commands::shell::MODULE] {
             bench.apply(module, serde_json::json!({"cmd": "true", "warn": false}));
-            assert_eq!(bench.host.take_warnings(), [WARN], "{}", module.name);
+            assert_eq!(bench.host.take_warnings(), [WARN_REMOVED_MESSAGE], "{}", module.name);
         }
     }
 
@@ -408,10 +411,10 @@ mod tests {
             stderr: b"\xff".to_vec(),
             ..Output::default()
         };
-        let returns = texts(&output, true);
+        let returns = output_fields(&output, true);
         assert_eq!(returns.get("stdout"), Some(&Value::str("a\nb")));
         assert_eq!(returns.get("stderr"), Some(&Value::from(encoding::lossless(b"\xff"))));
-        assert_eq!(texts(&output, false).get("stdout"), Some(&Value::str("a\nb\r\n\n")));
-        assert_eq!(delta(std::time::Duration::from_millis(61_500)), "0:01:01.500000");
+        assert_eq!(output_fields(&output, false).get("stdout"), Some(&Value::str("a\nb\r\n\n")));
+        assert_eq!(format_timedelta(std::time::Duration::from_millis(61_500)), "0:01:01.500000");
     }
 }

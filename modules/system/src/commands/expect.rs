@@ -1,6 +1,6 @@
 //! The `expect` module: runs an interactive program and answers its prompts.
 
-use crate::commands::command::{Conditions, run, skipped};
+use crate::commands::command::{Conditions, run_and_report, skipped_outcome};
 use contract::{arguments, module};
 use host::formats::python_regex::{Flags, Pattern};
 use host::processes::prompts::{Dialogue, Question};
@@ -55,8 +55,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         removes: args.removes.as_deref(),
         chdir: chdir.as_deref(),
     };
-    if let Some(why) = conditions.nothing_to_do(host)? {
-        return Ok(skipped(shown, why));
+    if let Some(why) = conditions.skip_reason(host)? {
+        return Ok(skipped_outcome(shown, why));
     }
     let argv = shell_words::split(&args.command).map_err(|why| {
         ModuleError::failed(format!("cannot split the line `{}`: {why}", args.command))
@@ -65,29 +65,29 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         questions: args
             .responses
             .iter()
-            .map(|(pattern, answer)| question(&pattern.to_string(), answer))
+            .map(|(pattern, answer)| compile_response(&pattern.to_string(), answer))
             .collect::<Result<_, _>>()?,
         echo: args.echo,
         patience: u64::try_from(args.timeout).ok().map(Duration::from_secs),
     };
     let mut late = false;
-    let done = run(host, shown, true, |host| {
+    let done = run_and_report(host, shown, true, |host| {
         let ended =
             host.converse(&Command { cwd: chdir.clone(), ..Command::new(argv) }, &dialogue)?;
         late = ended.as_ref().is_some_and(|ended| ended.late);
         Ok(ended.map(|ended| ended.output))
     });
     // A terminal has no separate stderr.
-    let alone = |returns: &mut Map| {
+    let drop_stderr = |returns: &mut Map| {
         returns.retain(|name, _| !name.as_str().is_some_and(|name| name.starts_with("stderr")))
     };
     match done {
         Ok(mut outcome) => {
-            alone(&mut outcome.returns);
+            drop_stderr(&mut outcome.returns);
             Ok(outcome)
         }
         Err(ModuleError::Failed(mut failure)) => {
-            alone(&mut failure.returns);
+            drop_stderr(&mut failure.returns);
             if late {
                 failure.message = "command exceeded timeout".into();
                 failure.hint = Some("the command showed a prompt that is not in `responses`, or takes longer than `timeout`".into());
@@ -101,7 +101,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 
 /// Compiles one entry of `responses`: the prompt's regular expression `shown`, with one answer for
 /// every time or a list of answers to give in turn.
-fn question(shown: &str, answer: &Value) -> Result<Question, ModuleError> {
+fn compile_response(shown: &str, answer: &Value) -> Result<Question, ModuleError> {
     let pattern = Pattern::new(shown, Flags { dotall: true, ..Flags::default() })
         .map_err(ModuleError::failed)?;
     let (answers, always) = match answer.reveal() {
@@ -136,8 +136,12 @@ mod tests {
         let (outcome, _) = bench.apply(&MODULE, line(hello, json!({"echo": true})));
         assert_eq!(returned(&outcome, "stdout"), "Name: bob\r\nhi bob");
         let thrice = r#"for i in 1 2 3; do printf "Q: "; read n; echo "<$n>"; done"#;
-        let said = bench.failure(&MODULE, line(thrice, json!({"responses": {"Q:": ["a", "b"]}})));
-        assert!(said.starts_with("No remaining responses for 'Q:', output was 'Q: <a>"), "{said}");
+        let message =
+            bench.failure(&MODULE, line(thrice, json!({"responses": {"Q:": ["a", "b"]}})));
+        assert!(
+            message.starts_with("No remaining responses for 'Q:', output was 'Q: <a>"),
+            "{message}"
+        );
         let (outcome, _) = bench.apply(
             &MODULE,
             line(thrice, json!({"responses": {"Q:": ["a", "b", "c"], "never": "x"}})),
@@ -165,8 +169,8 @@ mod tests {
             (json!({"command": " ", "responses": {}}), "no command given"),
             (json!({"command": "ls", "responses": {"(": "x"}}), "is not a regular expression"),
         ] {
-            let said = bench.failure(&MODULE, args.clone());
-            assert!(said.contains(message), "{args}: {said}");
+            let error_message = bench.failure(&MODULE, args.clone());
+            assert!(error_message.contains(message), "{args}: {error_message}");
         }
         let (outcome, changes) =
             bench.law(&MODULE, json!({"command": "ls", "responses": {}, "creates": "/etc/passwd"}));

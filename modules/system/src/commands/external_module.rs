@@ -74,7 +74,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         Kind::Packed => (source, serde_json::json!({ "ANSIBLE_MODULE_ARGS": json }).to_string()),
         Kind::Json => (source, json.to_string()),
         Kind::Inserted => (insert_json_args(&source, &json.to_string()), json.to_string()),
-        Kind::Pairs => (source, pairs(&args.arguments)),
+        Kind::Pairs => (source, format_key_value_args(&args.arguments)),
     };
     let program = Program {
         name: &args.module,
@@ -110,7 +110,7 @@ fn insert_json_args(source: &[u8], json: &str) -> Vec<u8> {
 }
 
 /// Formats arguments as shell-quoted `name='value'` words, secrets revealed.
-fn pairs(arguments: &Map) -> String {
+fn format_key_value_args(arguments: &Map) -> String {
     let word = |(name, value): (&Value, &Value)| {
         format!("{name}={}", single_quoted(&value.reveal().to_string()))
     };
@@ -136,8 +136,8 @@ fn extract_json_object(text: &str) -> Option<Map> {
 fn parse_result(args: &Args, host: &mut Host, output: &Output) -> Result<Outcome, ModuleError> {
     let text = output.text();
     let Some(result) = extract_json_object(&text) else {
-        let said = if output.stderr.is_empty() { text.clone() } else { output.errors() };
-        let last = said.trim_end().lines().last().unwrap_or_default().to_string();
+        let query_output = if output.stderr.is_empty() { text.clone() } else { output.errors() };
+        let last = query_output.trim_end().lines().last().unwrap_or_default().to_string();
         return Err(Failure::new(format!(
             "the module `{}` ended without a result (exit code {}): {last}",
             args.module, output.code
@@ -160,7 +160,7 @@ fn parse_result(args: &Args, host: &mut Host, output: &Output) -> Result<Outcome
         host.warn(warning.to_string());
     }
     if flag("changed") {
-        host.record_reported(&args.module, change(args, &result));
+        host.record_reported(&args.module, reported_change(args, &result));
     }
     let mut returns: Map = result
         .iter()
@@ -185,7 +185,7 @@ fn parse_result(args: &Args, host: &mut Host, output: &Output) -> Result<Outcome
 
 /// Builds the change that an external module reports, named by its argument `path`, `dest` or
 /// `name`, with its diff if it has one.
-fn change(args: &Args, result: &Map) -> Change {
+fn reported_change(args: &Args, result: &Map) -> Change {
     let named = ["path", "dest", "name"]
         .iter()
         .find_map(|name| args.arguments.get(*name))
@@ -235,8 +235,9 @@ mod tests {
     #[test]
     fn what_follows_a_result_is_told() {
         let mut bench = Bench::new();
-        let talks = bench.blob(b"#!/bin/sh\necho first; echo '{\"changed\": false}'; echo last\n");
-        bench.apply(&MODULE, json!({"module": "t", "_blob": talks}));
+        let noisy_module =
+            bench.blob(b"#!/bin/sh\necho first; echo '{\"changed\": false}'; echo last\n");
+        bench.apply(&MODULE, json!({"module": "t", "_blob": noisy_module}));
         assert_eq!(
             bench.host.take_warnings(),
             ["Module invocation had junk after the JSON data: last"]
@@ -257,9 +258,9 @@ mod tests {
             (failure.message.as_str(), failure.returns.get("rc").map(ToString::to_string)),
             ("no", Some("3".into()))
         );
-        let mute = bench.blob(b"#!/bin/sh\necho broken >&2; exit 4\n");
-        let said = bench.failure(&MODULE, json!({"module": "f", "_blob": mute}));
-        assert_eq!(said, "the module `f` ended without a result (exit code 4): broken");
+        let failing_module = bench.blob(b"#!/bin/sh\necho broken >&2; exit 4\n");
+        let message = bench.failure(&MODULE, json!({"module": "f", "_blob": failing_module}));
+        assert_eq!(message, "the module `f` ended without a result (exit code 4): broken");
     }
 
     #[test]

@@ -36,11 +36,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if args.target.is_some() && args.targets.is_some() {
         return Err(ModuleError::failed("parameters are mutually exclusive: target|targets"));
     }
-    let folder = host.expand_home(&args.chdir);
-    let question = Command { cwd: Some(folder.clone()), ..Command::new(words(args, true)) };
-    let command = Command { cwd: Some(folder.clone()), ..Command::new(words(args, false)) };
+    let dir = host.expand_home(&args.chdir);
+    let question = Command { cwd: Some(dir.clone()), ..Command::new(make_argv(args, true)) };
+    let command = Command { cwd: Some(dir.clone()), ..Command::new(make_argv(args, false)) };
     let outcome = Outcome::new()
-        .with("chdir", folder.display().to_string())
+        .with("chdir", dir.display().to_string())
         .with("command", command.line())
         .with("file", args.file.clone())
         .with("jobs", args.jobs.map_or(Value::Null, Value::from))
@@ -70,7 +70,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 
 /// Builds the argv of `make`; `question` adds `--question`, which only checks whether the targets
 /// are up to date.
-fn words(args: &Args, question: bool) -> Vec<String> {
+fn make_argv(args: &Args, question: bool) -> Vec<String> {
     let mut words = vec![args.make.clone().unwrap_or_else(|| "make".into())];
     if question {
         words.push("--question".into());
@@ -104,7 +104,7 @@ mod tests {
             &json!({"chdir": "/x", "targets": ["a", "b"], "params": {"V": 1, "Q": null}, "jobs": 2, "file": "M"}),
         );
         let args = Args::parse("make", given.as_map().expect("an object")).expect("valid");
-        assert_eq!(words(&args, true).join(" "), "make --question -j 2 -f M a b V=1 Q");
+        assert_eq!(make_argv(&args, true).join(" "), "make --question -j 2 -f M a b V=1 Q");
     }
 
     #[test]

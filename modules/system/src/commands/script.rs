@@ -1,6 +1,6 @@
 //! The `script` module: runs a script from the playbook's directory on the host.
 
-use crate::commands::command::{Conditions, run, skipped};
+use crate::commands::command::{Conditions, run_and_report, skipped_outcome};
 use contract::{arguments, module};
 use host::Host;
 use host::processes::shell_words;
@@ -73,16 +73,16 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         removes: args.removes.as_deref(),
         chdir: chdir.as_deref(),
     };
-    if let Some(why) = conditions.nothing_to_do(host)? {
-        let said = why.of_script.clone();
-        return Ok(skipped(Value::str(line), why).with("msg", said));
+    if let Some(why) = conditions.skip_reason(host)? {
+        let message = why.of_script.clone();
+        return Ok(skipped_outcome(Value::str(line), why).with("msg", message));
     }
     let blob = args._blob.as_deref().ok_or_else(|| {
         ModuleError::failed(format!("the script {name} was not sent to the host"))
     })?;
     let interpreter =
         shell_words::split(args.executable.as_deref().unwrap_or_default()).unwrap_or_default();
-    run(host, Value::str(line), false, |host| {
+    run_and_report(host, Value::str(line), false, |host| {
         host.execute_script(&name, blob, &interpreter, words.get(1..).unwrap_or_default(), chdir)
     })
 }

@@ -1,6 +1,9 @@
 //! The `shell` module: runs a command line in a shell.
 
-use crate::commands::command::{Conditions, NO_COMMAND, WARN, exited, input, run, skipped};
+use crate::commands::command::{
+    Conditions, NO_COMMAND, WARN_REMOVED_MESSAGE, reword_exit_failure, run_and_report,
+    skipped_outcome, stdin_bytes,
+};
 use contract::{arguments, module};
 use host::{Command, Host};
 use protocol::outcome::{Failure, ModuleError, Outcome};
@@ -46,12 +49,12 @@ module! {
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if args.expand_argument_vars.is_some() {
         return Err(Failure::new("`shell` has no argument `expand_argument_vars`")
-            .hint("a shell expands its line by itself; quote what it must not expand")
+            .hint("the shell expands variables itself; quote anything that it must not expand")
             .with("msg", "Unsupported parameters for (shell) module: expand_argument_vars")
             .into());
     }
     if args.warn.is_some() {
-        host.warn(WARN.to_string());
+        host.warn(WARN_REMOVED_MESSAGE.to_string());
     }
     let Some(line) =
         args.cmd.as_ref().or(args._raw_params.as_ref()).filter(|l| !l.trim().is_empty())
@@ -68,12 +71,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         removes: args.removes.as_deref(),
         chdir: chdir.as_deref(),
     };
-    if let Some(why) = conditions.nothing_to_do(host)? {
-        return Ok(skipped(Value::str(line), why));
+    if let Some(why) = conditions.skip_reason(host)? {
+        return Ok(skipped_outcome(Value::str(line), why));
     }
     let shell = args.executable.as_deref().unwrap_or("/bin/sh");
-    let stdin = input(args.stdin.as_deref(), args.stdin_add_newline);
+    let stdin = stdin_bytes(args.stdin.as_deref(), args.stdin_add_newline);
     let command = Command { cwd: chdir.clone(), stdin, ..Command::new([shell, "-c", line]) };
-    run(host, Value::str(line), args.strip_empty_ends, |host| host.execute(&command))
-        .map_err(exited)
+    run_and_report(host, Value::str(line), args.strip_empty_ends, |host| host.execute(&command))
+        .map_err(reword_exit_failure)
 }

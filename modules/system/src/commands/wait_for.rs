@@ -64,7 +64,7 @@ contract::module! {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let began = Instant::now();
-    refuse_contradictions(args)?;
+    validate_args(args)?;
     let groups = RefCell::new(Groups::default());
     if args.port.is_none() && args.path.is_none() {
         host.rest(Duration::from_secs(args.delay.saturating_add(args.timeout)))?;
@@ -74,7 +74,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             .as_deref()
             .map(|source| Pattern::new(source, Flags { multiline: true, ..Flags::default() }));
         let pattern = pattern.transpose().map_err(ModuleError::failed)?;
-        let patience = Patience {
+        let retry_policy = Patience {
             delay: Duration::from_secs(args.delay),
             timeout: Duration::from_secs(args.timeout),
             interval: Duration::from_secs(args.sleep),
@@ -89,7 +89,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             Ok(so.then_some(()))
         };
         if host
-            .wait_until(patience, &format!("whether {}", describe_condition(args)), look)?
+            .wait_until(retry_policy, &format!("whether {}", describe_condition(args)), look)?
             .is_none()
         {
             let message = args.msg.clone().unwrap_or_else(|| timeout_message(args));
@@ -106,7 +106,7 @@ struct Groups {
     named: Vec<(String, Value)>,
 }
 
-fn refuse_contradictions(args: &Args) -> Result<(), ModuleError> {
+fn validate_args(args: &Args) -> Result<(), ModuleError> {
     let refused = |message: &str| Err(ModuleError::failed(message));
     match (&args.path, args.port, args.state) {
         (Some(_), Some(_), _) => {
@@ -166,7 +166,7 @@ fn timeout_message(args: &Args) -> String {
 }
 
 /// Returns true if the pattern matches in `text`, and then stores its capture groups in `groups`.
-fn search(pattern: &Pattern, text: &str, groups: &RefCell<Groups>) -> bool {
+fn search_and_capture(pattern: &Pattern, text: &str, groups: &RefCell<Groups>) -> bool {
     let Some(found) = pattern.search(text) else {
         return false;
     };
@@ -188,13 +188,13 @@ fn file_is_ready(
     pattern: Option<&Pattern>,
     groups: &RefCell<Groups>,
 ) -> Result<bool, ModuleError> {
-    let there = host.files().stat_followed(path)?.is_some();
-    if args.state == State::Absent || !there {
-        return Ok(there != (args.state == State::Absent));
+    let exists = host.files().stat_followed(path)?.is_some();
+    if args.state == State::Absent || !exists {
+        return Ok(exists != (args.state == State::Absent));
     }
     let Some(pattern) = pattern else { return Ok(true) };
     let bytes = host.files().read(path)?.unwrap_or_default();
-    Ok(search(pattern, &String::from_utf8_lossy(&bytes), groups))
+    Ok(search_and_capture(pattern, &String::from_utf8_lossy(&bytes), groups))
 }
 
 /// Returns true if the port is in the awaited state: closed, drained, or open and sending text that
@@ -209,18 +209,20 @@ fn port_is_ready(
     let timeout = Duration::from_secs(args.connect_timeout);
     Ok(match (args.state, pattern) {
         (State::Absent | State::Stopped, _) => !host.accepts(&args.host, port, timeout),
-        (State::Drained, _) => connections(args, host, port)? == 0,
+        (State::Drained, _) => count_connections(args, host, port)? == 0,
         (_, None) => host.accepts(&args.host, port, timeout),
         (_, Some(pattern)) => {
-            let matches = |heard: &[u8]| search(pattern, &String::from_utf8_lossy(heard), groups);
-            host.hear(&args.host, port, timeout, matches).is_some_and(|heard| matches(&heard))
+            let matches = |received: &[u8]| {
+                search_and_capture(pattern, &String::from_utf8_lossy(received), groups)
+            };
+            host.hear(&args.host, port, timeout, matches).is_some_and(|received| matches(&received))
         }
     })
 }
 
 /// Counts the connections that keep a local port from being drained, from `/proc/net/tcp` and
 /// `tcp6`.
-fn connections(args: &Args, host: &mut Host, port: u16) -> Result<usize, ModuleError> {
+fn count_connections(args: &Args, host: &mut Host, port: u16) -> Result<usize, ModuleError> {
     let mut excluded = Vec::new();
     for name in args.exclude_hosts.iter().flatten() {
         match host.addresses_of(name) {
@@ -247,7 +249,7 @@ fn connections(args: &Args, host: &mut Host, port: u16) -> Result<usize, ModuleE
 /// Counts the rows of a `/proc/net/tcp` table with this local port, one of these states and a peer
 /// not in `excluded`.
 fn count_active(table: &str, port: u16, states: &[String], excluded: &[IpAddr]) -> usize {
-    const NAMES: [&str; 11] = [
+    const TCP_STATE_NAMES: [&str; 11] = [
         "ESTABLISHED",
         "SYN_SENT",
         "SYN_RECV",
@@ -264,7 +266,8 @@ fn count_active(table: &str, port: u16, states: &[String], excluded: &[IpAddr]) 
         let fields: Vec<&str> = line.split_whitespace().collect();
         let local = u16::from_str_radix(fields.get(1)?.rsplit_once(':')?.1, 16).ok()?;
         let remote = parse_address(fields.get(2)?.rsplit_once(':')?.0)?;
-        let state = NAMES.get(usize::from_str_radix(fields.get(3)?, 16).ok()?.checked_sub(1)?)?;
+        let state =
+            TCP_STATE_NAMES.get(usize::from_str_radix(fields.get(3)?, 16).ok()?.checked_sub(1)?)?;
         Some(local == port && states.iter().any(|s| s == state) && !excluded.contains(&remote))
     };
     table.lines().skip(1).filter(|line| counts(line).unwrap_or(false)).count()

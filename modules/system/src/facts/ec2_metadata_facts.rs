@@ -71,23 +71,26 @@ fn gather(root: &str, ttl: u64, host: &mut Host) -> Result<Map, ModuleError> {
         token: String::from_utf8_lossy(&answer.body).into_owned(),
         facts: Map::default(),
     };
-    collector.folder("meta-data/", "", MAX_DEPTH, host)?;
-    collector.folder("dynamic/", "", MAX_DEPTH, host)?;
-    collector.keep("user_data", collector.read("user-data", host)?.unwrap_or_default());
-    if let Some(key) = collector.read("meta-data/public-keys/0/openssh-key", host)? {
-        collector.keep("public_key", key);
+    collector.collect_directory("meta-data/", "", MAX_DEPTH, host)?;
+    collector.collect_directory("dynamic/", "", MAX_DEPTH, host)?;
+    collector.store_fact("user_data", collector.fetch_path("user-data", host)?.unwrap_or_default());
+    if let Some(key) = collector.fetch_path("meta-data/public-keys/0/openssh-key", host)? {
+        collector.store_fact("public_key", key);
     }
     let mut tags = Map::default();
-    for name in collector.read("meta-data/tags/instance", host)?.unwrap_or_default().lines() {
-        let value = collector.read(&format!("meta-data/tags/instance/{}", escaped(name)), host)?;
+    for name in collector.fetch_path("meta-data/tags/instance", host)?.unwrap_or_default().lines() {
+        let value =
+            collector.fetch_path(&format!("meta-data/tags/instance/{}", escaped(name)), host)?;
         tags.insert(Value::str(name), value.into());
     }
     let names = Value::list(tags.keys().cloned());
     collector.facts.insert(Value::str("ansible_ec2_instance_tags_keys"), names);
     collector.facts.insert(Value::str("ansible_ec2_instance_tags"), tags.into());
-    if let Some(role) = collector.read("meta-data/iam/security-credentials/", host)? {
-        collector
-            .keep("iam_instance_profile_role", role.lines().next().unwrap_or_default().to_string());
+    if let Some(role) = collector.fetch_path("meta-data/iam/security-credentials/", host)? {
+        collector.store_fact(
+            "iam_instance_profile_role",
+            role.lines().next().unwrap_or_default().to_string(),
+        );
     }
     Ok(collector.facts)
 }
@@ -99,7 +102,7 @@ fn request(url: &str) -> Request {
 
 impl Collector<'_> {
     /// Fetches one metadata path; `None` unless the status is 200.
-    fn read(&self, path: &str, host: &mut Host) -> Result<Option<String>, ModuleError> {
+    fn fetch_path(&self, path: &str, host: &mut Host) -> Result<Option<String>, ModuleError> {
         let mut request = request(&format!("{}/{path}", self.root));
         request.headers.push(("X-aws-ec2-metadata-token".into(), self.token.clone()));
         let answer = host.question(&request)?;
@@ -108,14 +111,16 @@ impl Collector<'_> {
 
     /// Stores every entry of a metadata directory as a fact prefixed with `name`, recursing up to
     /// `depth` levels.
-    fn folder(
+    fn collect_directory(
         &mut self,
         path: &str,
         name: &str,
         depth: usize,
         host: &mut Host,
     ) -> Result<(), ModuleError> {
-        let Some(listing) = self.read(path, host)?.filter(|_| depth > 0) else { return Ok(()) };
+        let Some(listing) = self.fetch_path(path, host)?.filter(|_| depth > 0) else {
+            return Ok(());
+        };
         // Public keys are listed as `0=NAME`, which is not their path.
         for entry in listing.lines().filter(|entry| !entry.is_empty() && !entry.contains('=')) {
             let (below, fact) = (
@@ -123,10 +128,10 @@ impl Collector<'_> {
                 format!("{name}{}", entry.trim_end_matches('/')),
             );
             if entry.ends_with('/') {
-                self.folder(&format!("{below}/"), &format!("{fact}_"), depth - 1, host)?;
-            } else if let Some(text) = self.read(&below, host)? {
+                self.collect_directory(&format!("{below}/"), &format!("{fact}_"), depth - 1, host)?;
+            } else if let Some(text) = self.fetch_path(&below, host)? {
                 let lists = entry.starts_with("security-group");
-                self.keep(&fact, if lists { text.replace('\n', ",") } else { text });
+                self.store_fact(&fact, if lists { text.replace('\n', ",") } else { text });
             }
         }
         Ok(())
@@ -134,7 +139,7 @@ impl Collector<'_> {
 
     /// Stores the fact `ansible_ec2_NAME` and, if the text is a JSON object, one fact for each key.
     /// Marks credentials as secret.
-    fn keep(&mut self, name: &str, text: String) {
+    fn store_fact(&mut self, name: &str, text: String) {
         let name = format!("ansible_ec2_{}", name.replace(['-', ':'], "_"));
         let parts = serde_json::from_str::<Json>(&text).ok();
         let parts = parts.as_ref().and_then(Json::as_object);

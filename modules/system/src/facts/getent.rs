@@ -32,7 +32,7 @@ module! {
     examples: [r#"{"database": "passwd", "key": "root"}"#],
 }
 
-const MISSING: &str = "One or more supplied key could not be found in the database.";
+const KEY_NOT_FOUND_MESSAGE: &str = "One or more supplied key could not be found in the database.";
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if args.split.as_deref() == Some("") {
@@ -47,8 +47,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let output = host.query(&Command::new(argv))?;
     let key = args.key.as_deref().unwrap_or_default();
     let name = format!("getent_{}", args.database);
-    let mut found = entries(&output.text(), &args.database, args.split.as_deref());
-    if !host.is_live() && matches!(output.code, 0 | 2) && !predict(args, host, &mut found)? {
+    let mut found = parse_entries(&output.text(), &args.database, args.split.as_deref());
+    if !host.is_live()
+        && matches!(output.code, 0 | 2)
+        && !apply_planned_changes(args, host, &mut found)?
+    {
         let unknown = || Value::unknown(name.as_str());
         // A lookup by name has a known key, even if its fields are unknown.
         let facts = args
@@ -76,7 +79,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 .hint(format!("see `getent {}`", args.database))
                 .into());
         }
-        2 => return Err(Failure::new(MISSING).into()),
+        2 => return Err(Failure::new(KEY_NOT_FOUND_MESSAGE).into()),
         3 => return Err(Failure::new("Enumeration not supported on this database.").into()),
         _ => {
             return Err(output
@@ -86,12 +89,16 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
     };
     let outcome = Outcome::new().with("ansible_facts", Value::map([(name, Value::from(facts))]));
-    Ok(if code == 2 { outcome.with("msg", MISSING) } else { outcome })
+    Ok(if code == 2 { outcome.with("msg", KEY_NOT_FOUND_MESSAGE) } else { outcome })
 }
 
 /// Applies a plan's changes to the host's current entries. Returns false if the entries are only
 /// known after apply.
-fn predict(args: &Args, host: &mut Host, found: &mut Map) -> Result<bool, ModuleError> {
+fn apply_planned_changes(
+    args: &Args,
+    host: &mut Host,
+    found: &mut Map,
+) -> Result<bool, ModuleError> {
     let file = Path::new("/etc").join(if args.database.starts_with("ahosts") {
         "hosts"
     } else {
@@ -176,7 +183,7 @@ fn with_unknown_members(fields: &Value) -> Value {
 
 /// Parses the output of `getent` into a map from each line's first field to a list of its other
 /// fields.
-fn entries(text: &str, database: &str, split: Option<&str>) -> Map {
+fn parse_entries(text: &str, database: &str, split: Option<&str>) -> Map {
     let colons = ["passwd", "shadow", "group", "gshadow"].contains(&database);
     let mut found = Map::default();
     for line in text.lines() {
@@ -199,17 +206,17 @@ mod tests {
 
     #[test]
     fn databases() {
-        let found = Value::from(entries("root:x:0:0:root:/root:/bin/bash\n", "passwd", None));
+        let found = Value::from(parse_entries("root:x:0:0:root:/root:/bin/bash\n", "passwd", None));
         assert_eq!(
             found.get("root").map(Value::to_string).as_deref(),
             Some("['x', '0', '0', 'root', '/root', '/bin/bash']")
         );
-        let found = Value::from(entries("10.0.0.1        a b\n", "hosts", None));
+        let found = Value::from(parse_entries("10.0.0.1        a b\n", "hosts", None));
         assert_eq!(found.to_string(), "{'10.0.0.1': ['a', 'b']}");
     }
     #[test]
     fn nothing_separates_no_fields() {
-        let said = Bench::new().failure(&MODULE, json!({"database": "group", "split": ""}));
-        assert_eq!(said, "Invalid split value. The value must be a non-empty string");
+        let message = Bench::new().failure(&MODULE, json!({"database": "group", "split": ""}));
+        assert_eq!(message, "Invalid split value. The value must be a non-empty string");
     }
 }

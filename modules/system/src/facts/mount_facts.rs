@@ -46,8 +46,8 @@ module! {
     examples: [r#"{"devices": "[!/]*"}"#, r#"{"sources": ["static"], "fstypes": ["nfs", "nfs4"]}"#],
 }
 
-const DYNAMIC: [&str; 2] = ["/etc/mtab", "/proc/mounts"];
-const STATIC: [&str; 1] = ["/etc/fstab"];
+const DYNAMIC_SOURCES: [&str; 2] = ["/etc/mtab", "/proc/mounts"];
+const STATIC_SOURCES: [&str; 1] = ["/etc/fstab"];
 
 /// A mount parsed from one line of a source.
 #[derive(Debug, PartialEq)]
@@ -60,9 +60,9 @@ struct MountEntry {
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let mut all = Vec::new();
     let mut read = HashSet::new();
-    for source in sources(args)? {
+    for source in resolve_sources(args)? {
         // Read each file only once, even if it is listed under several names.
-        let same = match program(args, &source) {
+        let same = match mount_program(args, &source) {
             Some(program) => PathBuf::from(program),
             None => host.files().followed(Path::new(&source))?,
         };
@@ -88,7 +88,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             repeated.push(found.place);
             continue;
         }
-        let described = Value::from(describe(args, host, found, &uuids)?);
+        let described = Value::from(mount_details(args, host, found, &uuids)?);
         if !known {
             points.insert(place, described.clone());
         }
@@ -113,15 +113,17 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 
 /// Returns the files and programs to read mounts from, in order, with `static`, `dynamic` and `all`
 /// expanded.
-fn sources(args: &Args) -> Result<Vec<String>, ModuleError> {
+fn resolve_sources(args: &Args) -> Result<Vec<String>, ModuleError> {
     let usual = ["all".to_string()];
     let mut out = Vec::new();
     for source in args.sources.as_deref().unwrap_or(&usual) {
         match source.as_str() {
             "" => return Err(ModuleError::failed("sources contains an empty string")),
-            "dynamic" => out.extend(DYNAMIC.map(str::to_string)),
-            "static" => out.extend(STATIC.map(str::to_string)),
-            "all" => out.extend(DYNAMIC.into_iter().chain(STATIC).map(str::to_string)),
+            "dynamic" => out.extend(DYNAMIC_SOURCES.map(str::to_string)),
+            "static" => out.extend(STATIC_SOURCES.map(str::to_string)),
+            "all" => {
+                out.extend(DYNAMIC_SOURCES.into_iter().chain(STATIC_SOURCES).map(str::to_string))
+            }
             other => out.push(other.to_string()),
         }
     }
@@ -129,26 +131,26 @@ fn sources(args: &Args) -> Result<Vec<String>, ModuleError> {
 }
 
 /// Returns `mount_binary` if the source names it or is `mount`; `None` if the source is a file.
-fn program<'a>(args: &'a Args, source: &str) -> Option<&'a str> {
+fn mount_program<'a>(args: &'a Args, source: &str) -> Option<&'a str> {
     args.mount_binary.as_deref().filter(|program| source == "mount" || source == *program)
 }
 
 /// Returns the mounts that one source, a file or the mount program, lists. A missing file lists
 /// none.
 fn read_mounts(args: &Args, host: &mut Host, source: &str) -> Result<Vec<MountEntry>, ModuleError> {
-    let Some(program) = program(args, source) else {
+    let Some(program) = mount_program(args, source) else {
         let Some(bytes) = host.files().read(&PathBuf::from(source))? else { return Ok(Vec::new()) };
         return Ok(String::from_utf8_lossy(&bytes)
             .lines()
             .filter_map(|line| parse_fstab_line(line, source))
             .collect());
     };
-    let there = if program.contains('/') {
+    let program_exists = if program.contains('/') {
         host.files().stat_followed(Path::new(program))?.is_some()
     } else {
         host.has_program(program)
     };
-    if !there {
+    if !program_exists {
         return Err(host.missing_program(program, "`mount_binary` names the program"));
     }
     let output = host.query(&Command {
@@ -165,7 +167,7 @@ fn read_mounts(args: &Args, host: &mut Host, source: &str) -> Result<Vec<MountEn
 
 /// Builds a mount's record from device, mount point, type and options, with its source line as
 /// `ansible_context`.
-fn found(line: &str, source: &str, fields: [(&str, String); 4]) -> MountEntry {
+fn mount_entry(line: &str, source: &str, fields: [(&str, String); 4]) -> MountEntry {
     let place = fields[1].1.clone();
     let mut fields: Map =
         fields.into_iter().map(|(name, text)| (Value::str(name), Value::from(text))).collect();
@@ -185,7 +187,7 @@ fn parse_fstab_line(line: &str, source: &str) -> Option<MountEntry> {
         line.split_whitespace().take_while(|word| !word.starts_with('#')).map(unescape).collect();
     let [device, place, fstype, options, numbers @ ..] = words.as_slice() else { return None };
     let texts = [("device", device), ("mount", place), ("fstype", fstype), ("options", options)];
-    let mut found = found(line, source, texts.map(|(name, text)| (name, text.clone())));
+    let mut found = mount_entry(line, source, texts.map(|(name, text)| (name, text.clone())));
     for (name, number) in ["dump", "passno"].into_iter().zip(numbers) {
         found.fields.insert(
             Value::str(name),
@@ -202,12 +204,12 @@ fn parse_mount_line(line: &str, source: &str) -> Option<MountEntry> {
     let (fstype, options) = rest.split_once(' ')?;
     let options = options.trim_start_matches('(').split(')').next().unwrap_or_default();
     let texts = [("device", device), ("mount", place), ("fstype", fstype), ("options", options)];
-    Some(found(line, source, texts.map(|(name, text)| (name, text.to_string()))))
+    Some(mount_entry(line, source, texts.map(|(name, text)| (name, text.to_string()))))
 }
 
 /// Returns a mount's facts with its UUID and sizes added. If reading the sizes times out,
 /// `on_timeout` decides what happens.
-fn describe(
+fn mount_details(
     args: &Args,
     host: &mut Host,
     found: MountEntry,
@@ -231,7 +233,7 @@ fn describe(
                 "the mount {place} of {source} did not answer within {} s",
                 args.timeout.unwrap_or_default()
             ));
-            return Err(failure.hint("`on_timeout: warn` leaves out its sizes").into());
+            return Err(failure.hint("to omit its sizes instead, set `on_timeout: warn`").into());
         }
     }
     Ok(fields)

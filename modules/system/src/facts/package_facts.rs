@@ -47,7 +47,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let (mut found, mut any): (Map, bool) = (Map::default(), false);
     for manager in &asked {
         // A manager with no packages is not the one that the host uses.
-        let Some(packages) = installed(*manager, host)?.filter(|p| !p.is_empty()) else { continue };
+        let Some(packages) = list_installed(*manager, host)?.filter(|p| !p.is_empty()) else {
+            continue;
+        };
         for (name, package) in packages {
             let mut versions = found
                 .get(name.as_str())
@@ -74,12 +76,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     host.foreseen("package")
         .into_iter()
-        .for_each(|(name, version)| predict(&mut found, &name, version));
+        .for_each(|(name, version)| apply_planned_change(&mut found, &name, version));
     Ok(Outcome::new().with("ansible_facts", Value::map([("packages", Value::from(found))])))
 }
 
 /// Applies a planned installation, upgrade or removal (a null `version`) to the facts.
-fn predict(packages: &mut Map, name: &str, version: Value) {
+fn apply_planned_change(packages: &mut Map, name: &str, version: Value) {
     let name = name.split(':').next().unwrap_or(name);
     if version == Value::Null {
         packages.shift_remove(name);
@@ -104,7 +106,7 @@ fn predict(packages: &mut Map, name: &str, version: Value) {
 
 /// Lists the packages that a manager has installed; `None` if the manager is missing, unsupported
 /// or fails.
-fn installed(manager: Manager, host: &mut Host) -> Result<Option<Packages>, ModuleError> {
+fn list_installed(manager: Manager, host: &mut Host) -> Result<Option<Packages>, ModuleError> {
     let (program, argv): (&str, &[&str]) = match manager {
         Manager::Apt => (
             "dpkg-query",
@@ -146,7 +148,7 @@ fn installed(manager: Manager, host: &mut Host) -> Result<Option<Packages>, Modu
 }
 
 /// Builds the map of one package's facts from its fields.
-fn package(fields: &[(&str, Value)]) -> Value {
+fn package_details(fields: &[(&str, Value)]) -> Value {
     Value::map(fields.iter().map(|(k, v)| (*k, v.clone())))
 }
 
@@ -163,7 +165,7 @@ fn parse_apt(line: &str) -> Option<(String, Value)> {
         ("origin", *origin),
         ("source", "apt"),
     ];
-    Some((name.to_string(), package(&of.map(|(k, v)| (k, Value::str(v))))))
+    Some((name.to_string(), package_details(&of.map(|(k, v)| (k, Value::str(v))))))
 }
 
 fn parse_rpm(line: &str) -> Option<(String, Value)> {
@@ -179,7 +181,7 @@ fn parse_rpm(line: &str) -> Option<(String, Value)> {
         ("arch", if *arch == "(none)" { Value::Null } else { text(arch) }),
         ("source", text("rpm")),
     ];
-    Some((name.to_string(), package(&of)))
+    Some((name.to_string(), package_details(&of)))
 }
 
 fn parse_apk(line: &str) -> Option<(String, Value)> {
@@ -193,7 +195,7 @@ fn parse_apk(line: &str) -> Option<(String, Value)> {
         ("release", Value::str(release)),
         ("source", Value::str("apk")),
     ];
-    Some((name.to_string(), package(&of)))
+    Some((name.to_string(), package_details(&of)))
 }
 
 fn parse_pacman(line: &str) -> Option<(String, Value)> {
@@ -203,7 +205,7 @@ fn parse_pacman(line: &str) -> Option<(String, Value)> {
         ("version", Value::str(version)),
         ("source", Value::str("pacman")),
     ];
-    Some((name.to_string(), package(&of)))
+    Some((name.to_string(), package_details(&of)))
 }
 
 #[cfg(test)]

@@ -73,18 +73,18 @@ fn converge(_: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         let units = list(host, "list-units")?;
         let files = list(host, "list-unit-files")?;
         let mut found = parse_systemd(&units, &files);
-        active(host, &mut found)?;
+        fill_active_states(host, &mut found)?;
         services.extend(found);
     }
     if !host.is_live() {
-        predict(host, &mut services)?;
+        apply_planned_changes(host, &mut services)?;
     }
     Ok(Outcome::new().with("ansible_facts", Value::map([("services", Value::from(services))])))
 }
 
 /// Adds and removes the services whose unit files the plan writes or removes, and makes the state
 /// of those that it changes unknown.
-fn predict(host: &mut Host, services: &mut Map) -> Result<(), ModuleError> {
+fn apply_planned_changes(host: &mut Host, services: &mut Map) -> Result<(), ModuleError> {
     let is_unit_file = |path: &&Path| {
         path.extension().is_some_and(|e| e == "service")
             && path.parent().is_some_and(|d| d.ends_with("systemd/system"))
@@ -137,7 +137,7 @@ fn predict(host: &mut Host, services: &mut Map) -> Result<(), ModuleError> {
 
 /// Fills in systemd's `ActiveState` for services known only by their unit file: some are aliases of
 /// running services.
-fn active(host: &mut Host, services: &mut Map) -> Result<(), ModuleError> {
+fn fill_active_states(host: &mut Host, services: &mut Map) -> Result<(), ModuleError> {
     let is_open =
         |service: &Value| service.get("state").is_some_and(|state| state.as_str() == Some(""));
     let names: Vec<String> = services
@@ -149,23 +149,23 @@ fn active(host: &mut Host, services: &mut Map) -> Result<(), ModuleError> {
         return Ok(());
     }
     let argv = ["systemctl", "show", "--property=ActiveState", "--"].map(str::to_owned);
-    let said =
+    let output =
         host.query_once(&Command::new(argv.into_iter().chain(names.iter().cloned())))?.text();
     // The output has one block per name, in the same order.
-    for (name, block) in names.iter().zip(said.split("\n\n").chain(std::iter::repeat(""))) {
+    for (name, block) in names.iter().zip(output.split("\n\n").chain(std::iter::repeat(""))) {
         let state = block.trim().strip_prefix("ActiveState=").unwrap_or("unknown");
         let status = services
             .get(name.as_str())
             .and_then(|service| service.get("status"))
             .map(ToString::to_string)
             .unwrap_or_default();
-        services.extend([service(name, state, &status, "systemd")]);
+        services.extend([service_entry(name, state, &status, "systemd")]);
     }
     Ok(())
 }
 
 /// Builds one entry of the `services` fact, as name and details; an empty `status` is left out.
-fn service(name: &str, state: &str, status: &str, source: &str) -> (Value, Value) {
+fn service_entry(name: &str, state: &str, status: &str, source: &str) -> (Value, Value) {
     let fields = [("name", name), ("state", state), ("status", status), ("source", source)];
     let given = fields.into_iter().filter(|(k, v)| *k != "status" || !v.is_empty());
     (Value::str(name), Value::map(given.map(|(k, v)| (k, Value::str(v)))))
@@ -176,7 +176,7 @@ fn parse_sysv(text: &str) -> Map {
     let line = |line: &str| {
         let (mark, name) = line.trim().strip_prefix('[')?.split_once(']')?;
         let state = if mark.trim() == "+" { "running" } else { "stopped" };
-        Some(service(name.trim(), state, "", "sysv"))
+        Some(service_entry(name.trim(), state, "", "sysv"))
     };
     text.lines().filter_map(line).collect()
 }
@@ -190,7 +190,7 @@ fn parse_openrc(text: &str) -> Map {
         } else {
             "stopped"
         };
-        Some(service(name.trim(), state, "", "openrc"))
+        Some(service_entry(name.trim(), state, "", "openrc"))
     };
     text.lines().filter_map(line).collect()
 }
@@ -216,7 +216,7 @@ fn parse_systemd(units: &str, files: &str) -> Map {
             (_, "failed") => "failed",
             _ => status(name).unwrap_or(active),
         };
-        let (key, value) = service(name, state, known, "systemd");
+        let (key, value) = service_entry(name, state, known, "systemd");
         found.insert(key, value);
     }
     for line in files.lines() {
@@ -226,7 +226,7 @@ fn parse_systemd(units: &str, files: &str) -> Map {
             // Templates have no state. For other units, leave it empty so that systemd is queried
             // later.
             let state = if name.contains("@.") { "unknown" } else { "" };
-            let (key, value) = service(name, state, status, "systemd");
+            let (key, value) = service_entry(name, state, status, "systemd");
             found.insert(key, value);
         }
     }

@@ -63,10 +63,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let mut msg = "current acl".to_string();
     if args.state != State::Query {
-        let entry = entry(args)?;
+        let entry = build_entry(args)?;
         msg = format!("{} is {}", entry.trim_start_matches("default:"), args.state.word());
         let option = if args.state == State::Present { "-m" } else { "-x" };
-        let tested = host.query(&Command::new(words(args, &["--test", option, &entry])))?;
+        let tested = host.query(&Command::new(setfacl_argv(args, &["--test", option, &entry])))?;
         let tested = tested.require("`setfacl` refuses the entry")?;
         // `setfacl --test` prints `*` for an unchanged list.
         if tested.text().lines().any(|line| !line.trim_end().ends_with("*,*")) {
@@ -77,17 +77,17 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             };
             let change = Change::new(Action::Update, "acl", args.path.display().to_string())
                 .field("entry", before, after);
-            host.carry_out(change, &[Command::new(words(args, &[option, &entry]))])?;
+            host.carry_out(change, &[Command::new(setfacl_argv(args, &[option, &entry]))])?;
         }
     }
-    let listed = host.query(&Command::new(list(args)))?.text();
+    let listed = host.query(&Command::new(getfacl_argv(args)))?.text();
     // Blank lines separate the files.
     let lines = listed.trim_end().lines().map(|line| Value::str(line.trim()));
     Ok(Outcome::new().with("acl", Value::list(lines)).with("msg", msg))
 }
 
 /// Returns the `getfacl` command line that prints the ACLs that the task is about.
-fn list(args: &Args) -> Vec<String> {
+fn getfacl_argv(args: &Args) -> Vec<String> {
     let default = args.default
         || args
             .entry
@@ -104,7 +104,7 @@ fn list(args: &Args) -> Vec<String> {
 }
 
 /// Returns the `setfacl` command line with the task's flags, the arguments `own` and the path.
-fn words(args: &Args, own: &[&str]) -> Vec<String> {
+fn setfacl_argv(args: &Args, own: &[&str]) -> Vec<String> {
     let mut words = vec!["setfacl".to_string()];
     words.extend(args.recursive.then(|| "--recursive".to_string()));
     words.extend((!args.follow).then(|| "--physical".to_string()));
@@ -120,7 +120,7 @@ fn words(args: &Args, own: &[&str]) -> Vec<String> {
 
 /// Builds the ACL entry for `setfacl` from `entry`, or from `etype`, `entity` and `permissions`.
 /// Fails if those options conflict.
-fn entry(args: &Args) -> Result<String, ModuleError> {
+fn build_entry(args: &Args) -> Result<String, ModuleError> {
     let wrong = |message: &str| Err(Failure::new(message).into());
     let removes = args.state == State::Absent;
     if let Some(entry) = &args.entry {
@@ -195,7 +195,7 @@ mod tests {
             given["path"] = "/x".into();
             let value = Value::from_json(&given);
             let args = Args::parse("acl", value.as_map().expect("an object")).expect("valid");
-            let found = entry(&args).map_err(|halt| match halt {
+            let found = build_entry(&args).map_err(|halt| match halt {
                 ModuleError::Failed(failure) => failure.message,
                 ModuleError::Unknown(why) => why,
             });
@@ -210,7 +210,7 @@ mod tests {
         );
         let args = Args::parse("acl", given.as_map().expect("an object")).expect("valid");
         assert_eq!(
-            list(&args).join(" "),
+            getfacl_argv(&args).join(" "),
             "getfacl --omit-header --absolute-names --default --recursive --physical /x"
         );
     }

@@ -55,7 +55,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let pattern =
         pattern.transpose().map_err(|why| Failure::new(format!("Invalid Regexp ({why})")))?;
     let mut out: Vec<u8> = Vec::new();
-    for (name, content) in fragments(args, host)? {
+    for (name, content) in read_fragments(args, host)? {
         let hidden = args.ignore_hidden && name.starts_with('.');
         if hidden || pattern.as_ref().is_some_and(|pattern| !pattern.found(&name)) {
             continue;
@@ -64,7 +64,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             Content::Bytes(bytes) => bytes,
             Content::Blob(hash) => host.content(&hash)?,
         };
-        append(&mut out, &bytes, args.delimiter.as_deref());
+        append_fragment(&mut out, &bytes, args.delimiter.as_deref());
     }
     let mut desired = Desired { follow: false, ..args.desired() };
     // A file that replaces a symlink inherits the owner, group and mode of the link's target.
@@ -91,7 +91,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 }
 
 /// Returns the fragments with their names, sorted by name.
-fn fragments(args: &Args, host: &mut Host) -> Result<Vec<(String, Content)>, ModuleError> {
+fn read_fragments(args: &Args, host: &mut Host) -> Result<Vec<(String, Content)>, ModuleError> {
     if let Some(tree) = &args._tree {
         let text =
             |item: &Map, key: &str| item.get(key).and_then(Value::as_str).map(str::to_string);
@@ -120,7 +120,7 @@ fn fragments(args: &Args, host: &mut Host) -> Result<Vec<(String, Content)>, Mod
 
 /// Appends a fragment, starting on a new line. The delimiter goes on its own line between
 /// fragments.
-fn append(out: &mut Vec<u8>, fragment: &[u8], delimiter: Option<&str>) {
+fn append_fragment(out: &mut Vec<u8>, fragment: &[u8], delimiter: Option<&str>) {
     let end_line = |out: &mut Vec<u8>| {
         if !out.is_empty() && !out.ends_with(b"\n") {
             out.push(b'\n');

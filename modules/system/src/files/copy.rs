@@ -142,11 +142,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         ));
     }
     if let Some(listing) = &args.listing {
-        return tree::put_listed(args, host, listing);
+        return tree::copy_listing(args, host, listing);
     }
     if let Some(tree) = &args.tree {
-        let items = tree.iter().map(tree::Item::sent).collect::<Result<Vec<_>, _>>()?;
-        return tree::put_all(args, host, &args.dest, items);
+        let items =
+            tree.iter().map(tree::Item::from_legacy_entry).collect::<Result<Vec<_>, _>>()?;
+        return tree::copy_items(args, host, &args.dest, items);
     }
     if let Some(content) = &args.content {
         return copy_one_file(
@@ -176,9 +177,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 }
 
 /// Formats JSON on one line as Python does, with a space after commas and colons.
-struct Spaced;
+struct PythonJsonFormatter;
 
-impl Formatter for Spaced {
+impl Formatter for PythonJsonFormatter {
     fn begin_array_value<W: ?Sized + Write>(
         &mut self,
         out: &mut W,
@@ -204,7 +205,7 @@ fn content_bytes(content: &Value) -> Result<Vec<u8>, ModuleError> {
     match content.reveal() {
         v @ (Value::Map(_) | Value::List(_)) => {
             let mut text = Vec::new();
-            let mut writer = serde_json::Serializer::with_formatter(&mut text, Spaced);
+            let mut writer = serde_json::Serializer::with_formatter(&mut text, PythonJsonFormatter);
             let written = v.revealed().to_json().serialize(&mut writer);
             written.map_err(|e| {
                 ModuleError::failed(format!("`content` cannot be written as JSON: {e}"))
@@ -236,7 +237,7 @@ fn resolve_dest(args: &Args, host: &mut Host, name: Option<&str>) -> Result<Path
             .hint("make it with `file: state=directory`, or end `dest` with `/`")
             .into());
         }
-        return followed(args, host, args.dest.clone());
+        return resolve_if_following(args, host, args.dest.clone());
     }
     let Some(name) = name else {
         return Err(Failure::new("can not use content with a dir as dest")
@@ -251,14 +252,18 @@ fn resolve_dest(args: &Args, host: &mut Host, name: Option<&str>) -> Result<Path
         missing.push(parent);
     }
     for parent in missing.into_iter().rev() {
-        host.files().converge(parent, &directories(args))?;
+        host.files().converge(parent, &directory_attributes(args))?;
     }
-    followed(args, host, args.dest.join(name))
+    resolve_if_following(args, host, args.dest.join(name))
 }
 
 /// Resolves symlinks in `path` if `follow` is set. A dangling link is returned as it is, so that it
 /// gets replaced.
-fn followed(args: &Args, host: &mut Host, path: PathBuf) -> Result<PathBuf, ModuleError> {
+fn resolve_if_following(
+    args: &Args,
+    host: &mut Host,
+    path: PathBuf,
+) -> Result<PathBuf, ModuleError> {
     match args.follow && host.files().stat_followed(&path)?.is_some() {
         true => host.resolve(&path),
         false => Ok(path),
@@ -266,7 +271,7 @@ fn followed(args: &Args, host: &mut Host, path: PathBuf) -> Result<PathBuf, Modu
 }
 
 /// Returns the attributes for created directories.
-fn directories(args: &Args) -> Desired {
+fn directory_attributes(args: &Args) -> Desired {
     Desired {
         entry: Some(Entry::Directory),
         owner: args.owner.clone(),
@@ -279,7 +284,7 @@ fn directories(args: &Args) -> Desired {
 
 /// Returns the file attributes that the task asks for; `original` is the source's mode, used by
 /// `mode: preserve`.
-fn attributes(args: &Args, original: Option<Mode>) -> Desired {
+fn file_attributes(args: &Args, original: Option<Mode>) -> Desired {
     let mode = match &args.mode {
         Some(CopyMode::Exactly(mode)) => Some(mode.clone()),
         Some(CopyMode::Preserve) => original,
@@ -342,7 +347,7 @@ fn copy_one_file(
         let _ = host.files().digests(&dest, &[digest::CONTENT, "sha1"]);
     }
     // `dest` has already been resolved if `follow` is set.
-    let desired = Desired { follow: false, ..attributes(args, original) };
+    let desired = Desired { follow: false, ..file_attributes(args, original) };
     let kept = host.edit(&dest, content, desired, args.backup, args.validate.as_deref())?;
     outcome = host.with_copy(outcome, kept);
     let writes = |change: &Change| change.fields.iter().any(|field| field.name == "content");
@@ -419,7 +424,7 @@ fn copy_remote_src(args: &Args, host: &mut Host, src: &str) -> Result<Outcome, M
     };
     let mut items = Vec::new();
     tree::walk(host, &path, Path::new(""), args.local_follow.unwrap_or(false), &mut items)?;
-    tree::put_all(args, host, &dest, items)
+    tree::copy_items(args, host, &dest, items)
 }
 
 #[cfg(test)]

@@ -83,8 +83,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if may_remove || args.state == Some(State::File) || args.state.is_none() && !args.recurse {
         host.suppose_there();
     }
-    let there = host.files().stat(&args.path)?;
-    let state = args.state.unwrap_or(match &there {
+    let existing = host.files().stat(&args.path)?;
+    let state = args.state.unwrap_or(match &existing {
         Some(stat) => match stat.kind {
             FileKind::Directory => State::Directory,
             FileKind::Link => State::Link,
@@ -95,7 +95,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         None => State::File,
     });
     if args._diff_peek == Some(true) {
-        return peek(args, host);
+        return peek_is_binary(args, host);
     }
     if args.src.is_some() && !matches!(state, State::Link | State::Hard) {
         return Err(path_error(args, "src option requires state to be 'link' or 'hard'".into()));
@@ -103,7 +103,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if args.recurse && state != State::Directory {
         return Err(path_error(args, "recurse option requires state to be 'directory'".into()));
     }
-    let goes = match state == State::Absent && there.is_some() {
+    let removed_tree = match state == State::Absent && existing.is_some() {
         true => Some(list_tree(host, &args.path)?),
         false => None,
     };
@@ -115,11 +115,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             )?;
             Ok(Outcome::new().with("path", lossless_path(&args.path)).with("state", "absent"))
         }
-        State::Directory => directory(args, host),
-        State::File => file(args, host),
+        State::Directory => ensure_directory(args, host),
+        State::File => ensure_file(args, host),
         State::Touch => touch(args, host),
-        State::Link => link(args, host, there),
-        State::Hard => hard(args, host, there),
+        State::Link => ensure_symlink(args, host, existing),
+        State::Hard => ensure_hard_link(args, host, existing),
     }?;
     let is_now = |given: &Option<String>| {
         given.as_deref().map_or(state == State::Touch, |time| time == "now")
@@ -129,13 +129,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         .into_iter()
         .filter(|(_, given)| is_now(given))
         .for_each(|(field, _)| host.leave_time_open(field));
-    let diff = diff(args, host, goes.flatten());
+    let diff = build_diff(args, host, removed_tree.flatten());
     Ok(outcome.with("_diff", diff))
 }
 
 /// Implements `_diff_peek`: reports as `appears_binary` whether the first 8 KiB hold a NUL byte,
 /// and changes nothing.
-fn peek(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+fn peek_is_binary(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let path = host.files().followed(&args.path)?;
     let is_file = host.files().stat(&path)?.is_some_and(|stat| stat.kind == FileKind::File);
     let start = if is_file { host.files().read(&path)?.unwrap_or_default() } else { Vec::new() };
@@ -164,7 +164,7 @@ fn list_tree(host: &mut Host, path: &Path) -> Result<Option<Value>, ModuleError>
             let is_directory =
                 host.files().stat(&path)?.is_some_and(|stat| stat.kind == FileKind::Directory);
             let list = if is_directory { &mut directories } else { &mut files };
-            list.push(Value::from(shown(&path)));
+            list.push(Value::from(display_path(&path)));
             if is_directory {
                 pending.push(path);
             }
@@ -176,10 +176,10 @@ fn list_tree(host: &mut Host, path: &Path) -> Result<Option<Value>, ModuleError>
     Ok(Some(Value::map([("directories", Value::list(directories)), ("files", Value::list(files))])))
 }
 
-/// Builds Ansible's `before` and `after` diff from the recorded changes of the path. `goes` lists
+/// Builds Ansible's `before` and `after` diff from the recorded changes of the path. `removed_tree` lists
 /// the content of a removed directory.
-fn diff(args: &Args, host: &Host, goes: Option<Value>) -> Value {
-    let mut before = Map::from_iter([(Value::str("path"), Value::from(shown(&args.path)))]);
+fn build_diff(args: &Args, host: &Host, removed_tree: Option<Value>) -> Value {
+    let mut before = Map::from_iter([(Value::str("path"), Value::from(display_path(&args.path)))]);
     let mut after = before.clone();
     let all = host.changes();
     let own = all.iter().filter(|change| all.len() == 1 || Path::new(&change.name) == args.path);
@@ -193,14 +193,14 @@ fn diff(args: &Args, host: &Host, goes: Option<Value>) -> Value {
         before.insert(Value::str(name), field.before.clone());
         after.insert(Value::str(name), field.after.clone());
     }
-    if let Some(goes) = goes {
-        before.insert(Value::str("path_content"), goes);
+    if let Some(removed_tree) = removed_tree {
+        before.insert(Value::str("path_content"), removed_tree);
     }
     Value::map([("before", Value::from(before)), ("after", Value::from(after))])
 }
 
 /// Formats a path for messages.
-fn shown(path: &Path) -> String {
+fn display_path(path: &Path) -> String {
     shown_path(path)
 }
 
@@ -214,7 +214,7 @@ fn path_error(args: &Args, message: String) -> ModuleError {
     Failure::new(message).with("path", lossless_path(&args.path)).into()
 }
 
-fn kind_word(stat: &Stat) -> &'static str {
+fn kind_name(stat: &Stat) -> &'static str {
     match stat.kind {
         FileKind::Directory => "directory",
         FileKind::Link => "link",
@@ -224,7 +224,7 @@ fn kind_word(stat: &Stat) -> &'static str {
 }
 
 /// Returns the attributes and timestamps that the task asks for.
-fn desired(args: &Args, touch: bool) -> Result<Desired, ModuleError> {
+fn desired_attributes(args: &Args, touch: bool) -> Result<Desired, ModuleError> {
     let default = if touch { "now" } else { "preserve" };
     let time = |given: &Option<String>, format: &str| {
         match given.as_deref().unwrap_or(default) {
@@ -282,18 +282,18 @@ fn parse_time(text: &str, format: &str) -> Option<f64> {
 
 /// Implements `state: directory`: creates it and missing parents, and sets attributes, with
 /// `recurse` on all beneath it too.
-fn directory(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+fn ensure_directory(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let path = if args.follow { host.resolve(&args.path)? } else { args.path.clone() };
     if let Some(stat) = host.files().stat(&path)?
         && stat.kind != FileKind::Directory
     {
         return Err(path_error(
             args,
-            format!("{} already exists as a {}", shown(&args.path), kind_word(&stat)),
+            format!("{} already exists as a {}", display_path(&args.path), kind_name(&stat)),
         ));
     }
-    let attributes = desired(args, false)?;
-    let made = Desired { entry: Some(Entry::Directory), ..attributes.clone() };
+    let attributes = desired_attributes(args, false)?;
+    let to_create = Desired { entry: Some(Entry::Directory), ..attributes.clone() };
     // Missing parents get the same attributes, as in Ansible.
     let mut missing = Vec::new();
     for parent in path.ancestors().skip(1).filter(|p| !p.as_os_str().is_empty()) {
@@ -303,9 +303,9 @@ fn directory(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         missing.push(parent.to_path_buf());
     }
     for parent in missing.iter().rev() {
-        host.files().converge(parent, &made)?;
+        host.files().converge(parent, &to_create)?;
     }
-    host.files().converge(&path, &made)?;
+    host.files().converge(&path, &to_create)?;
     if args.recurse {
         host.untracked(|host| {
             set_attributes_recursively(host, &path, &attributes, args.follow, &mut BTreeSet::new())
@@ -340,8 +340,9 @@ fn set_attributes_recursively(
                 continue;
             }
             // Following another user's symlink would let that user gain access to its target.
-            if let Some(lure) = host.files().lure(&path, true)? {
-                let (link, target) = (lure.link.display(), lure.target.display());
+            if let Some(untrusted_link) = host.files().lure(&path, true)? {
+                let (link, target) =
+                    (untrusted_link.link.display(), untrusted_link.target.display());
                 host.warn(format!("{link} is not followed: the link belongs to another user, who does not own its target {target}"));
                 continue;
             }
@@ -363,12 +364,12 @@ fn set_attributes_recursively(
 
 /// Implements `state: file`: sets the attributes of an existing file. Fails if it is missing, a
 /// directory or an unfollowed link.
-fn file(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+fn ensure_file(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let path = if args.follow { host.resolve(&args.path)? } else { args.path.clone() };
     match host.files().stat(&path)? {
         None => {
             host.files().look_up_accounts(&args.desired())?;
-            return Err(Failure::new(format!("file ({}) is absent, cannot continue", shown(&args.path)))
+            return Err(Failure::new(format!("file ({}) is absent, cannot continue", display_path(&args.path)))
                 .hint("`state: file` only sets attributes; `state: touch` makes an empty file, `copy` one with content")
                 .with("path", lossless_path(&args.path))
                 .with("state", "absent")
@@ -377,18 +378,22 @@ fn file(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         Some(stat) if matches!(stat.kind, FileKind::Directory | FileKind::Link) => {
             return Err(path_error(
                 args,
-                format!("file ({}) is {}, cannot continue", shown(&args.path), kind_word(&stat)),
+                format!(
+                    "file ({}) is {}, cannot continue",
+                    display_path(&args.path),
+                    kind_name(&stat)
+                ),
             ));
         }
         Some(_) => {}
     }
-    host.files().converge(&path, &desired(args, false)?)?;
+    host.files().converge(&path, &desired_attributes(args, false)?)?;
     host.describe(&path, Outcome::new().with("path", lossless_path(&args.path)))
 }
 
 fn touch(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let path = if args.follow { host.resolve(&args.path)? } else { args.path.clone() };
-    let attributes = desired(args, true)?;
+    let attributes = desired_attributes(args, true)?;
     let entry = match host.files().stat(&path)? {
         Some(_) => None,
         None => Some(Entry::File(host::files::Content::of(Vec::new()))),
@@ -401,16 +406,16 @@ fn touch(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 fn require_replaceable(
     args: &Args,
     host: &mut Host,
-    there: Option<&Stat>,
+    existing: Option<&Stat>,
 ) -> Result<(), ModuleError> {
-    let Some(stat) = there.filter(|stat| stat.kind != FileKind::Link) else {
+    let Some(stat) = existing.filter(|stat| stat.kind != FileKind::Link) else {
         return Ok(());
     };
     if !args.force {
         let message = format!(
             "refusing to convert from {} to symlink for {}",
-            kind_word(stat),
-            shown(&args.path)
+            kind_name(stat),
+            display_path(&args.path)
         );
         return Err(path_error(args, message));
     }
@@ -419,20 +424,28 @@ fn require_replaceable(
     {
         return Err(path_error(
             args,
-            format!("the directory {} is not empty, refusing to convert it", shown(&args.path)),
+            format!(
+                "the directory {} is not empty, refusing to convert it",
+                display_path(&args.path)
+            ),
         ));
     }
     Ok(())
 }
 
-/// Implements `state: link`: creates or retargets the symlink and sets attributes. `there` is what
+/// Implements `state: link`: creates or retargets the symlink and sets attributes. `existing` is what
 /// is at the path now.
-fn link(args: &Args, host: &mut Host, there: Option<Stat>) -> Result<Outcome, ModuleError> {
-    let target = there.as_ref().and_then(|stat| stat.target.as_ref()).map(|target| shown(target));
+fn ensure_symlink(
+    args: &Args,
+    host: &mut Host,
+    existing: Option<Stat>,
+) -> Result<Outcome, ModuleError> {
+    let target =
+        existing.as_ref().and_then(|stat| stat.target.as_ref()).map(|target| display_path(target));
     let Some(src) = args.src.clone().or(target) else {
         return Err(path_error(args, "src is required for creating new symlinks".into()));
     };
-    let is_directory = there.as_ref().is_some_and(|stat| stat.kind == FileKind::Directory);
+    let is_directory = existing.as_ref().is_some_and(|stat| stat.kind == FileKind::Directory);
     let base = if is_directory {
         args.path.as_path()
     } else {
@@ -448,19 +461,19 @@ fn link(args: &Args, host: &mut Host, there: Option<Stat>) -> Result<Outcome, Mo
     {
         let message = format!(
             "src file does not exist, use 'force=yes' if you really want to create the link: {}",
-            shown(&leads_to)
+            display_path(&leads_to)
         );
         return Err(Failure::new(message)
             .with("path", lossless_path(&args.path))
             .with("src", src.as_str())
             .into());
     }
-    require_replaceable(args, host, there.as_ref())?;
+    require_replaceable(args, host, existing.as_ref())?;
     let mut outcome =
         Outcome::new().with("dest", lossless_path(&args.path)).with("src", src.as_str());
-    let made = Desired { entry: Some(Entry::Link(PathBuf::from(&src))), ..Desired::default() };
-    host.files().converge(&args.path, &made)?;
-    let attributes = desired(args, false)?;
+    let to_create = Desired { entry: Some(Entry::Link(PathBuf::from(&src))), ..Desired::default() };
+    host.files().converge(&args.path, &to_create)?;
+    let attributes = desired_attributes(args, false)?;
     let given = attributes.owner.is_some()
         || attributes.group.is_some()
         || attributes.mode.is_some()
@@ -470,7 +483,7 @@ fn link(args: &Args, host: &mut Host, there: Option<Stat>) -> Result<Outcome, Mo
     if leads_to.is_some_and(|target| host.files().stat(&target).is_ok_and(|stat| stat.is_none())) {
         outcome = outcome.warn(format!(
             "{}: the link's target does not exist, so its owner, group and mode are not set; `follow: false` sets those of the link",
-            shown(&args.path)
+            display_path(&args.path)
         ));
     } else if given {
         // On Linux, a symlink has no mode of its own.
@@ -480,12 +493,16 @@ fn link(args: &Args, host: &mut Host, there: Option<Stat>) -> Result<Outcome, Mo
     host.describe(&args.path, outcome)
 }
 
-/// Implements `state: hard`: hard-links the path to `src` and sets attributes. `there` is what is
+/// Implements `state: hard`: hard-links the path to `src` and sets attributes. `existing` is what is
 /// at the path now.
-fn hard(args: &Args, host: &mut Host, there: Option<Stat>) -> Result<Outcome, ModuleError> {
+fn ensure_hard_link(
+    args: &Args,
+    host: &mut Host,
+    existing: Option<Stat>,
+) -> Result<Outcome, ModuleError> {
     let Some(src) = &args.src else {
-        if there.is_some() && args.state.is_none() {
-            return file(args, host);
+        if existing.is_some() && args.state.is_none() {
+            return ensure_file(args, host);
         }
         return Err(path_error(args, "src is required for creating new hardlinks".into()));
     };
@@ -497,20 +514,24 @@ fn hard(args: &Args, host: &mut Host, there: Option<Stat>) -> Result<Outcome, Mo
             .with("src", src.as_str())
             .into());
     };
-    let same = there.as_ref().is_some_and(|stat| {
+    let same = existing.as_ref().is_some_and(|stat| {
         (stat.device, stat.inode) == (original.device, original.inode) && stat.inode != 0
     });
     if let Some(stat) =
-        there.as_ref().filter(|stat| !same && !args.force && stat.kind != FileKind::Link)
+        existing.as_ref().filter(|stat| !same && !args.force && stat.kind != FileKind::Link)
     {
         return Err(path_error(
             args,
-            format!("Cannot link, {} exists at destination {}", kind_word(stat), shown(&args.path)),
+            format!(
+                "Cannot link, {} exists at destination {}",
+                kind_name(stat),
+                display_path(&args.path)
+            ),
         ));
     }
     host.files().converge(
         &args.path,
-        &Desired { entry: Some(Entry::Hard(source)), ..desired(args, false)? },
+        &Desired { entry: Some(Entry::Hard(source)), ..desired_attributes(args, false)? },
     )?;
     host.describe(
         &args.path,

@@ -44,26 +44,27 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         ));
     }
     let given = args.blocksize.as_ref().map(|given| {
-        read(given, 1).and_then(|size| if size > 0 { Ok(size) } else { Err(UNREADABLE) })
+        parse_size_argument(given, 1)
+            .and_then(|size| if size > 0 { Ok(size) } else { Err(NOT_A_SIZE_MESSAGE) })
     });
     let given = given.transpose().map_err(|why| match why {
-        FRACTION => invalid_size(
+        FRACTIONAL_BYTES_MESSAGE => invalid_size(
             "blocksize",
             args.blocksize.as_ref(),
             "invalid blocksize value: bytes require an integer value",
         ),
         why => invalid_size("blocksize", args.blocksize.as_ref(), why),
     })?;
-    let size = read(&args.size, given.unwrap_or(DEFAULT_BLOCK_BYTES))
+    let size = parse_size_argument(&args.size, given.unwrap_or(DEFAULT_BLOCK_BYTES))
         .map_err(|why| invalid_size("size", Some(&args.size), why))?;
     let block = given.unwrap_or_else(|| default_block_size(&args.size.to_string(), size));
     let path = host.resolve(&args.path)?;
-    let there = host.files().stat(&path)?;
-    if let Some(stat) = there.as_ref().filter(|stat| stat.kind != FileKind::File) {
+    let existing = host.files().stat(&path)?;
+    if let Some(stat) = existing.as_ref().filter(|stat| stat.kind != FileKind::File) {
         let failure = Failure::new(format!("{} exists but is not a regular file", path.display()));
         return Err(failure.hint(format!("it is a {}", stat.kind.word())).into());
     }
-    if there.is_none()
+    if existing.is_none()
         && host.files().stat_followed(path.parent().unwrap_or(Path::new("/")))?.is_none()
     {
         return Err(host.premature(Failure::new(
@@ -71,18 +72,18 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         )));
     }
     let shown = path.display().to_string();
-    let empty = there.is_none().then(|| Entry::File(Content::of(Vec::new())));
+    let empty = existing.is_none().then(|| Entry::File(Content::of(Vec::new())));
     host.files().converge(&path, &Desired { entry: empty, ..args.desired() })?;
     // A plan tracks only the file's size, not its content.
     let before = match host.remembered("sized file", &shown).and_then(|size| size.as_int()) {
         Some(planned) => planned as u64,
-        None => there.as_ref().map_or(0, |stat| stat.size),
+        None => existing.as_ref().map_or(0, |stat| stat.size),
     };
     let mut outcome = Outcome::new();
-    let steps = steps(args, &path, if args.force { 0 } else { before }, size, block);
-    if before != size || args.force || there.is_none() {
-        let made = || format!("truncate -s {size} -- {shown}");
-        outcome = outcome.with("cmd", steps.last().map_or_else(made, Command::line));
+    let steps = resize_commands(args, &path, if args.force { 0 } else { before }, size, block);
+    if before != size || args.force || existing.is_none() {
+        let fallback_command = || format!("truncate -s {size} -- {shown}");
+        outcome = outcome.with("cmd", steps.last().map_or_else(fallback_command, Command::line));
     }
     if before != size || args.force {
         let after = if before == size {
@@ -94,14 +95,14 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             Change::new(Action::Update, "file", shown.as_str()).field("size", before, after),
         );
         host.foresee("sized file", &shown, Value::from(size));
-        let doing = format!(
+        let error_context = format!(
             "creating file {shown} with size {} from source {}",
             args.size,
             args.source.display()
         );
         let done = host.carry_out_quietly(&steps);
         done.map_err(|halt| {
-            halt.returning(format!("dd error while {doing}: see stderr for details"))
+            halt.returning(format!("dd error while {error_context}: see stderr for details"))
         })?;
         let length = if host.is_live() {
             host.files().stat(&path)?.map_or(0, |stat| stat.size)
@@ -110,7 +111,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         };
         if length != size {
             return Err(ModuleError::failed(format!(
-                "module error while {doing}: file is {length} bytes long"
+                "module error while {error_context}: file is {length} bytes long"
             )));
         }
     }
@@ -130,9 +131,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 }
 
 /// Error messages for invalid sizes.
-const UNREADABLE: &str = "invalid size: not a number with a unit";
-const NO_UNIT: &str = "invalid size unit";
-const FRACTION: &str = "byte is the smallest unit and requires an integer value";
+const NOT_A_SIZE_MESSAGE: &str = "invalid size: not a number with a unit";
+const INVALID_UNIT_MESSAGE: &str = "invalid size unit";
+const FRACTIONAL_BYTES_MESSAGE: &str = "byte is the smallest unit and requires an integer value";
 
 /// Returns the error for the argument `name`, whose value is not a valid size.
 fn invalid_size(name: &str, given: Option<&Value>, why: &str) -> ModuleError {
@@ -143,15 +144,15 @@ fn invalid_size(name: &str, given: Option<&Value>, why: &str) -> ModuleError {
 }
 
 /// Parses a size argument into bytes; a number without a unit counts blocks of `block` bytes.
-fn read(given: &Value, block: u64) -> Result<u64, &'static str> {
+fn parse_size_argument(given: &Value, block: u64) -> Result<u64, &'static str> {
     match given {
         Value::List(_) | Value::Map(_) => Err("invalid value type: a size is a number or a text"),
-        given => bytes(&given.to_string(), block),
+        given => parse_size(&given.to_string(), block),
     }
 }
 
 /// Returns the `truncate` and `dd` commands that resize the file from `from` to `size` bytes.
-fn steps(args: &Args, path: &Path, from: u64, size: u64, block: u64) -> Vec<Command> {
+fn resize_commands(args: &Args, path: &Path, from: u64, size: u64, block: u64) -> Vec<Command> {
     let shown = path.display().to_string();
     let mut steps = Vec::new();
     if args.sparse || from > size || args.force {
@@ -180,33 +181,36 @@ fn steps(args: &Args, path: &Path, from: u64, size: u64, block: u64) -> Vec<Comm
 /// in `text` (1 MB at most) and 1 that divides `size`.
 fn default_block_size(text: &str, size: u64) -> u64 {
     let unit = text.trim().trim_start_matches(|c: char| c.is_ascii_digit() || c == '.');
-    let unit = bytes(&format!("1{unit}"), DEFAULT_BLOCK_BYTES)
+    let unit = parse_size(&format!("1{unit}"), DEFAULT_BLOCK_BYTES)
         .unwrap_or(DEFAULT_BLOCK_BYTES)
         .min(1_000_000);
     [DEFAULT_BLOCK_BYTES, unit].into_iter().find(|block| size.is_multiple_of(*block)).unwrap_or(1)
 }
 
 /// Parses a size into bytes. A number without a unit counts blocks.
-fn bytes(text: &str, block: u64) -> Result<u64, &'static str> {
+fn parse_size(text: &str, block: u64) -> Result<u64, &'static str> {
     let text = text.trim();
     let end = text.find(|c: char| !c.is_ascii_digit() && c != '.').unwrap_or(text.len());
-    let (number, unit) = (text[..end].parse::<f64>().map_err(|_| UNREADABLE)?, text[end..].trim());
+    let (number, unit) =
+        (text[..end].parse::<f64>().map_err(|_| NOT_A_SIZE_MESSAGE)?, text[end..].trim());
     let mut letters = unit.chars();
     let factor = match letters.next() {
         None => block as f64,
         Some('B') if unit.len() == 1 => 1.0,
         Some(letter) => {
-            let power = "KMGTPEZY".find(letter.to_ascii_uppercase()).ok_or(NO_UNIT)? as i32 + 1;
+            let power = "KMGTPEZY".find(letter.to_ascii_uppercase()).ok_or(INVALID_UNIT_MESSAGE)?
+                as i32
+                + 1;
             let base: f64 = match letters.as_str() {
                 "" | "iB" | "ib" => 1024.0,
                 "B" | "b" => 1000.0,
-                _ => return Err(NO_UNIT),
+                _ => return Err(INVALID_UNIT_MESSAGE),
             };
             base.powi(power)
         }
     };
     if factor == 1.0 && number.fract() != 0.0 {
-        return Err(FRACTION);
+        return Err(FRACTIONAL_BYTES_MESSAGE);
     }
     let size = number * factor;
     if (0.0..1.8e19).contains(&size) {
@@ -247,19 +251,19 @@ mod tests {
             ("1.5KiB", Ok(1536)),
             ("2GB", Ok(2_000_000_000)),
             ("1g", Ok(1 << 30)),
-            ("1x", Err(NO_UNIT)),
-            ("1b", Err(NO_UNIT)),
-            ("1.5B", Err(FRACTION)),
-            ("", Err(UNREADABLE)),
+            ("1x", Err(INVALID_UNIT_MESSAGE)),
+            ("1b", Err(INVALID_UNIT_MESSAGE)),
+            ("1.5B", Err(FRACTIONAL_BYTES_MESSAGE)),
+            ("", Err(NOT_A_SIZE_MESSAGE)),
         ] {
-            assert_eq!(bytes(text, 4096), size, "{text}");
+            assert_eq!(parse_size(text, 4096), size, "{text}");
         }
         assert_eq!(
             (format_size(3 << 30, 1024, "iB"), format_size(1500, 1000, "B")),
             ("3.0 GiB".into(), "1.5 kB".into())
         );
         let blocks = |text: &str| {
-            default_block_size(text, bytes(text, DEFAULT_BLOCK_BYTES).unwrap_or_default())
+            default_block_size(text, parse_size(text, DEFAULT_BLOCK_BYTES).unwrap_or_default())
         };
         assert_eq!(
             ["3", "1M", "100kB", "5GB", "9B", "1KiB"].map(blocks),
@@ -285,8 +289,8 @@ mod tests {
             (json!({"size": 1, "blocksize": "1.5"}), "bytes require an integer value"),
         ] {
             let given = merged(json!({"path": "/scratch/wrong"}), &more);
-            let said = bench.failure(&MODULE, given);
-            assert!(said.contains(why), "{said}");
+            let message = bench.failure(&MODULE, given);
+            assert!(message.contains(why), "{message}");
         }
         bench.law(
             &MODULE,

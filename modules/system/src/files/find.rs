@@ -1,6 +1,6 @@
 //! The `find` module: searches directories by name, type, age, size, content and mode.
 
-use crate::files::stat::{Algorithm, listed, names};
+use crate::files::stat::{Algorithm, find_result_item, names};
 use host::Host;
 use host::files::encoding;
 use host::files::{FileKind, Mode, Stat};
@@ -148,7 +148,7 @@ fn search(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     for path in &args.paths {
         match host.files().stat_followed(path)? {
             Some(stat) if stat.kind == FileKind::Directory => {
-                match search.directory(host, path, 1)? {
+                match search.search_directory(host, path, 1)? {
                     Ok(()) => {}
                     Err(why) => search.skip(host, path, why),
                 }
@@ -208,7 +208,7 @@ impl Search<'_> {
     }
 
     /// Searches a directory. The inner error says why the search of this whole path was abandoned.
-    fn directory(
+    fn search_directory(
         &mut self,
         host: &mut Host,
         dir: &Path,
@@ -243,14 +243,14 @@ impl Search<'_> {
             if self.limit_reached() || name.starts_with('.') && !self.args.hidden {
                 continue;
             }
-            match self.fits(host, &name, &path, &stat)? {
-                Ok(true) => self.add(host, &path, &stat)?,
+            match self.passes_filters(host, &name, &path, &stat)? {
+                Ok(true) => self.add_match(host, &path, &stat)?,
                 Ok(false) => {}
                 Err(why) => return Ok(Err(why)),
             }
         }
         for path in below.into_iter().filter(|_| self.args.recurse && level < 200) {
-            if let Err(why) = self.directory(host, &path, level + 1)? {
+            if let Err(why) = self.search_directory(host, &path, level + 1)? {
                 return Ok(Err(why));
             }
         }
@@ -259,7 +259,7 @@ impl Search<'_> {
 
     /// Returns true if the entry passes all the task's filters. The inner error says why `contains`
     /// could not be checked.
-    fn fits(
+    fn passes_filters(
         &self,
         host: &mut Host,
         name: &str,
@@ -343,8 +343,8 @@ impl Search<'_> {
     }
 
     /// Adds a match to the results, with its stat fields, owner names and, if requested, checksum.
-    fn add(&mut self, host: &mut Host, path: &Path, stat: &Stat) -> Result<(), ModuleError> {
-        let mut entry = listed(path, stat);
+    fn add_match(&mut self, host: &mut Host, path: &Path, stat: &Stat) -> Result<(), ModuleError> {
+        let mut entry = find_result_item(path, stat);
         names(host, stat, &mut entry)?;
         if self.args.get_checksum && stat.kind == FileKind::File {
             let digest = host.files().digest(path, self.args.checksum_algorithm.word())?;

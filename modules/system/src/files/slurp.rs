@@ -70,7 +70,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     };
     if !args.armor {
         let content = String::from_utf8(host.files().read(&args.src)?.unwrap_or_default());
-        let hint = "leave out `armor: false`, and read `content` by `b64decode`";
+        let hint = "omit `armor: false`, and decode `content` with `b64decode`";
         let content = content
             .map_err(|_| Failure::new(format!("{shown} is not text in UTF-8")).hint(hint))?;
         return Ok(Outcome::new()
@@ -79,14 +79,14 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             .with("content", marked(content)));
     }
     let outcome = Outcome::new().with("source", shown).with("encoding", "base64");
-    let Some(most) = args.most else {
+    let Some(max_bytes) = args.most else {
         return Ok(outcome.with(
             "content",
             marked(STANDARD.encode(host.files().read(&args.src)?.unwrap_or_default())),
         ));
     };
-    let part = host.files().part(&args.src, args.from, most)?;
-    let outcome = match args.packs.then(|| packed(&part)).flatten() {
+    let part = host.files().part(&args.src, args.from, max_bytes)?;
+    let outcome = match args.packs.then(|| compress_if_worthwhile(&part)).flatten() {
         Some(packed) => outcome.with("content", STANDARD.encode(packed)).with("packed", true),
         None => outcome.with("content", STANDARD.encode(part)),
     };
@@ -99,7 +99,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 }
 
 /// Compresses content with zlib (RFC 1950); `None` unless that saves more than a sixteenth.
-fn packed(content: &[u8]) -> Option<Vec<u8>> {
+fn compress_if_worthwhile(content: &[u8]) -> Option<Vec<u8>> {
     let mut encoder = ZlibEncoder::new(Vec::new(), Compression::fast());
     let packed = encoder.write_all(content).and_then(|()| encoder.finish()).ok()?;
     (packed.len() < content.len() / 16 * 15).then_some(packed)

@@ -60,7 +60,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let mut add = |name: &str, value: Value| found.insert(Value::str(name), value);
     add("exists", true.into());
     add("path", args.path.display().to_string().into());
-    for (name, value) in fields(&stat) {
+    for (name, value) in inode_fields(&stat) {
         add(name, value);
     }
     // Access checks on a symlink apply to its target.
@@ -72,7 +72,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         _ => Some(stat.clone()),
     };
     for (name, bit) in [("readable", 4), ("writeable", 2), ("executable", 1)] {
-        add(name, target.as_ref().is_some_and(|stat| accessible(stat, bit)).into());
+        add(name, target.as_ref().is_some_and(|stat| is_accessible(stat, bit)).into());
     }
     if let Some(target) = &stat.target {
         // A symlink loop cannot be resolved, so use the link's own path.
@@ -149,7 +149,7 @@ pub(crate) fn names(host: &mut Host, stat: &Stat, found: &mut Map) -> Result<(),
 }
 
 /// Returns the fields that come from the inode alone, under Ansible's names.
-pub(crate) fn fields(stat: &Stat) -> Vec<(&'static str, Value)> {
+pub(crate) fn inode_fields(stat: &Stat) -> Vec<(&'static str, Value)> {
     let kind = |kind: FileKind| Value::Bool(stat.kind == kind);
     let bit = |bit: u32| Value::Bool(stat.mode & bit != 0);
     vec![
@@ -190,7 +190,7 @@ pub(crate) fn fields(stat: &Stat) -> Vec<(&'static str, Value)> {
 
 /// Returns true if the mode grants the effective user `bit` (4 read, 2 write, 1 execute). Root can
 /// read and write everything, and execute any file that has an execute bit.
-fn accessible(stat: &Stat, bit: u32) -> bool {
+fn is_accessible(stat: &Stat, bit: u32) -> bool {
     let user = rustix::process::geteuid().as_raw();
     if user == 0 {
         return bit != 1 || stat.mode & 0o111 != 0;
@@ -207,10 +207,10 @@ fn accessible(stat: &Stat, bit: u32) -> bool {
 }
 
 /// Builds one item of the `files` result of `find`: the path and its stat fields.
-pub(crate) fn listed(path: &Path, stat: &Stat) -> Map {
+pub(crate) fn find_result_item(path: &Path, stat: &Stat) -> Map {
     let mut found = Map::default();
     found.insert(Value::str("path"), encoding::lossless(path.as_os_str().as_bytes()).into());
-    found.extend(fields(stat).into_iter().map(|(name, value)| (Value::str(name), value)));
+    found.extend(inode_fields(stat).into_iter().map(|(name, value)| (Value::str(name), value)));
     found
 }
 

@@ -105,20 +105,20 @@ module! {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if !host.has_program("rsync") {
-        return Err(host.missing_program(
-            "rsync",
-            "install rsync where the files come from, and on the other side",
-        ));
+        return Err(
+            host.missing_program("rsync", "install rsync on both the source and the destination")
+        );
     }
     if args.link_dest.iter().flatten().any(|other| Path::new(&args.dest).starts_with(other)) {
-        let failure =
-            Failure::new("`link_dest` holds `dest`: what is copied would be linked into itself");
-        return Err(failure.hint("name a folder beside `dest`").into());
+        let failure = Failure::new(
+            "`link_dest` contains `dest`: the copied files would be linked to themselves",
+        );
+        return Err(failure.hint("choose a directory outside `dest`").into());
     }
     if args.mode == Mode::Push || args.remote.is_none() {
         host.require_unaffected_by_plan(Path::new(&args.src))?;
     }
-    let argv = argv(args);
+    let argv = rsync_argv(args);
     let run = |argv: Vec<String>| Command {
         timeout: Some(Duration::from_secs(24 * 3600)),
         ..Command::new(argv)
@@ -138,8 +138,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         // An earlier task may still provide the directory, rsync or the connection.
         return Err(host.premature(failure.hint("rsync has to be on both sides")));
     }
-    let said = would.text();
-    let lines: Vec<&str> = said
+    let query_output = would.text();
+    let lines: Vec<&str> = query_output
         .lines()
         .filter_map(|line| line.strip_prefix(CHANGE_PREFIX))
         .filter(|line| reports_change(line))
@@ -148,7 +148,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         require_no_mounts(args, &lines, host)?;
     }
     for line in lines.iter().take(MAX_REPORTED_CHANGES) {
-        host.record(change(line, &args.dest));
+        host.record(parse_itemized_change(line, &args.dest));
     }
     if lines.len() > MAX_REPORTED_CHANGES {
         let more = format!("{} more beneath {}", lines.len() - MAX_REPORTED_CHANGES, args.dest);
@@ -158,7 +158,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let command = run(argv);
     let outcome = Outcome::new().with("cmd", command.line()).with("rc", 0);
     if lines.is_empty() {
-        return Ok(outcome.with("msg", shown(&said)).with("stdout_lines", Value::list([])));
+        return Ok(outcome.with("msg", shown(&query_output)).with("stdout_lines", Value::list([])));
     }
     match host.perform(&command)? {
         Some(output) => {
@@ -167,7 +167,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             Ok(outcome.with("msg", text).with("stdout_lines", list))
         }
         None => Ok(outcome
-            .with("msg", shown(&said))
+            .with("msg", shown(&query_output))
             .with("stdout_lines", Value::list(lines.iter().map(Value::str)))),
     }
 }
@@ -181,7 +181,7 @@ fn require_no_mounts(args: &Args, lines: &[&str], host: &mut Host) -> Result<(),
     let mounts: Vec<PathBuf> =
         host.mounts_within(&dest).into_iter().filter(|mount| *mount != dest).collect();
     for line in lines.iter().filter(|line| line.starts_with("*deleting") && !mounts.is_empty()) {
-        let gone = PathBuf::from(change(line, &dest.display().to_string()).name);
+        let gone = PathBuf::from(parse_itemized_change(line, &dest.display().to_string()).name);
         if let Some(mount) =
             mounts.iter().find(|mount| gone.starts_with(mount) || mount.starts_with(&gone))
         {
@@ -200,7 +200,7 @@ fn require_no_mounts(args: &Args, lines: &[&str], host: &mut Host) -> Result<(),
 }
 
 /// Builds the rsync command line from the task's arguments.
-fn argv(args: &Args) -> Vec<String> {
+fn rsync_argv(args: &Args) -> Vec<String> {
     let mut argv = vec!["rsync".to_string()];
     let mut flag = |on: bool, flag: &str| argv.extend(on.then(|| flag.to_string()));
     flag(args.delay_updates, "--delay-updates");
@@ -234,37 +234,41 @@ fn argv(args: &Args) -> Vec<String> {
     }
     // rsync reports hard-linked files only with `-ii`, which also lists unchanged files.
     flag(args.link_dest.is_some(), "-ii");
-    let there = if args.mode == Mode::Push { &args.dest } else { &args.src };
+    let host_path = if args.mode == Mode::Push { &args.dest } else { &args.src };
     // Connect to an rsync daemon directly. Given a remote shell, rsync would start a new daemon
     // through it.
-    let remote = args.remote.as_ref().filter(|_| !there.starts_with("rsync://"));
+    let remote = args.remote.as_ref().filter(|_| !host_path.starts_with("rsync://"));
     if let Some(shell) = args.shell.as_ref().filter(|_| remote.is_some()) {
         flag(true, &format!("--rsh={shell}"));
     }
-    if let Some(far) =
-        args.rsync_path.as_ref().or(args.far.as_ref()).filter(|_| !there.starts_with("rsync://"))
+    if let Some(remote_path) = args
+        .rsync_path
+        .as_ref()
+        .or(args.far.as_ref())
+        .filter(|_| !host_path.starts_with("rsync://"))
     {
-        flag(true, &format!("--rsync-path={far}"));
+        flag(true, &format!("--rsync-path={remote_path}"));
     }
     if args.delete && remote.is_some() {
         // Never delete inside file systems mounted beneath the destination. Pass the option only to
         // the deleting side, so that the sender still crosses mount points. rsync garbles such
         // options if both sides are local.
-        let [here, far] = if args.mode == Mode::Pull { [true, false] } else { [false, true] };
+        let [here, remote_path] =
+            if args.mode == Mode::Pull { [true, false] } else { [false, true] };
         flag(here, "--one-file-system");
         flag(here, "--remote-option=--no-one-file-system");
-        flag(far, "--remote-option=--one-file-system");
+        flag(remote_path, "--remote-option=--one-file-system");
     }
     argv.extend(args.rsync_opts.iter().cloned());
     argv.push(format!("--out-format={CHANGE_PREFIX}%i %n%L"));
     argv.push("--".into());
-    let far = |path: &str| match remote {
+    let remote_path = |path: &str| match remote {
         Some(remote) => format!("{remote}:{path}"),
         None => path.to_string(),
     };
     match args.mode {
-        Mode::Push => argv.extend([args.src.clone(), far(&args.dest)]),
-        Mode::Pull => argv.extend([far(&args.src), args.dest.clone()]),
+        Mode::Push => argv.extend([args.src.clone(), remote_path(&args.dest)]),
+        Mode::Pull => argv.extend([remote_path(&args.src), args.dest.clone()]),
     }
     argv
 }
@@ -277,7 +281,7 @@ fn reports_change(line: &str) -> bool {
 
 /// Parses a line of rsync's itemised output, such as `<f+++++++++ a/b`, into a change of a path
 /// beneath `dest`.
-fn change(line: &str, dest: &str) -> Change {
+fn parse_itemized_change(line: &str, dest: &str) -> Change {
     let (flags, name) = line.split_once(' ').unwrap_or((line, ""));
     let name = name.trim_start();
     let kind = match flags.chars().nth(1) {
@@ -287,8 +291,8 @@ fn change(line: &str, dest: &str) -> Change {
         _ => "file",
     };
     let below = name.trim_start_matches("./").trim_end_matches('/');
-    let alone = dest.rsplit('/').next() == Some(below) && !below.is_empty();
-    let path = if below.is_empty() || alone {
+    let is_single_file = dest.rsplit('/').next() == Some(below) && !below.is_empty();
+    let path = if below.is_empty() || is_single_file {
         dest.to_string()
     } else {
         format!("{}/{below}", dest.trim_end_matches('/'))
@@ -330,7 +334,7 @@ mod tests {
     use serde_json::json;
 
     fn line(json: serde_json::Value) -> String {
-        argv(&Args::parse("synchronize", Value::from_json(&json).as_map().unwrap()).unwrap())
+        rsync_argv(&Args::parse("synchronize", Value::from_json(&json).as_map().unwrap()).unwrap())
             .join(" ")
     }
 
@@ -364,7 +368,7 @@ mod tests {
     #[test]
     fn what_lines_tell() {
         let of = |line: &str| {
-            let change = change(line, "/srv/www");
+            let change = parse_itemized_change(line, "/srv/www");
             let fields: Vec<String> = change.fields.iter().map(|f| f.name.clone()).collect();
             format!("{:?} {} {} {}", change.action, change.kind, change.name, fields.join(","))
         };

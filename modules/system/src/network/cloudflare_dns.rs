@@ -118,27 +118,27 @@ impl Zone<'_> {
     }
 
     /// Sends a GET request to the API, in plans too, and returns the items of its `result` list.
-    fn ask(&self, path: &str, host: &mut Host) -> Result<Vec<Json>, ModuleError> {
-        let answer = result(host.question(&self.request("GET", path, None))?)?;
+    fn get_items(&self, path: &str, host: &mut Host) -> Result<Vec<Json>, ModuleError> {
+        let answer = parse_response(host.question(&self.request("GET", path, None))?)?;
         Ok(answer.as_array().cloned().unwrap_or_default())
     }
 
     /// Sends a modifying request to the API and returns its `result`; in a plan sends nothing and
     /// returns null.
-    fn tell(
+    fn send_change(
         &self,
         method: &str,
         path: &str,
         body: Option<&Json>,
         host: &mut Host,
     ) -> Result<Json, ModuleError> {
-        host.tell(&self.request(method, path, body))?.map_or(Ok(Json::Null), result)
+        host.tell(&self.request(method, path, body))?.map_or(Ok(Json::Null), parse_response)
     }
 }
 
 /// Returns `result` from a Cloudflare API response, or fails with its errors unless it reports
 /// `success`.
-fn result(answer: Response) -> Result<Json, ModuleError> {
+fn parse_response(answer: Response) -> Result<Json, ModuleError> {
     let json: Json = serde_json::from_slice(&answer.body).unwrap_or_default();
     if json["success"] == true {
         return Ok(json["result"].clone());
@@ -155,7 +155,7 @@ fn result(answer: Response) -> Result<Json, ModuleError> {
         answer.reason,
         errors.join(", ")
     ));
-    Err(failure.hint("may this token edit the zone?").into())
+    Err(failure.hint("check that the token has permission to edit the zone").into())
 }
 
 /// Creates, updates or deletes the DNS record through the API at the base URL `root`.
@@ -176,16 +176,17 @@ fn converge_record(args: &Args, root: &str, host: &mut Host) -> Result<Outcome, 
         }
     };
     let zone = Zone { root, headers, timeout: Duration::from_secs(args.timeout) };
-    let found = zone.ask(&format!("/zones?name={}", escaped(&args.zone)), host)?;
+    let found = zone.get_items(&format!("/zones?name={}", escaped(&args.zone)), host)?;
     let Some(id) = found.first().and_then(|zone| zone["id"].as_str()) else {
         return Err(Failure::new(format!("No zone found with name {}", args.zone))
-            .hint("may this token see it?")
+            .hint("check that the token has permission to read the zone")
             .into());
     };
     let (records, name) = (format!("/zones/{id}/dns_records"), full_name(args)?);
     let kind = args.kind.map(Type::word);
     let query = kind.map(|kind| format!("&type={kind}")).unwrap_or_default();
-    let all = zone.ask(&format!("{records}?per_page=100&name={}{query}", escaped(&name)), host)?;
+    let all =
+        zone.get_items(&format!("{records}?per_page=100&name={}{query}", escaped(&name)), host)?;
     let title = |record: &Json| {
         format!(
             "{} {name} {}",
@@ -204,15 +205,17 @@ fn converge_record(args: &Args, root: &str, host: &mut Host) -> Result<Outcome, 
             Value::Null,
         );
         let path = format!("{records}/{}", record["id"].as_str().unwrap_or_default());
-        host.make_so(change, Value::Null, |host| zone.tell("DELETE", &path, None, host).map(drop))
+        host.make_so(change, Value::Null, |host| {
+            zone.send_change("DELETE", &path, None, host).map(drop)
+        })
     };
     if args.state == State::Absent {
-        let says = |record: &&Json| {
+        let has_requested_value = |record: &&Json| {
             args.value
                 .as_ref()
-                .is_none_or(|value| has_same_content(record, &wanted(args, &name, value)))
+                .is_none_or(|value| has_same_content(record, &desired_record(args, &name, value)))
         };
-        all.iter().filter(says).try_for_each(|record| remove(record, host))?;
+        all.iter().filter(has_requested_value).try_for_each(|record| remove(record, host))?;
         return Ok(Outcome::new());
     }
     let (Some(kind), Some(value)) = (args.kind, &args.value) else {
@@ -220,47 +223,54 @@ fn converge_record(args: &Args, root: &str, host: &mut Host) -> Result<Outcome, 
             "state is present but all of the following are missing: type, value",
         ));
     };
-    let wanted = wanted(args, &name, value);
+    let wanted = desired_record(args, &name, value);
     // A name can have only one CNAME, so update it instead of adding another.
-    let there = all
+    let existing = all
         .iter()
         .find(|record| has_same_content(record, &wanted))
         .or_else(|| all.first().filter(|_| kind == Type::Cname));
     if args.solo == Some(true) {
-        let others =
-            all.iter().filter(|record| there.is_none_or(|there| there["id"] != record["id"]));
+        let others = all
+            .iter()
+            .filter(|record| existing.is_none_or(|existing| existing["id"] != record["id"]));
         others.into_iter().try_for_each(|record| remove(record, host))?;
     }
     let fields = ["content", "ttl", "proxied", "priority", "comment", "tags"];
-    let differs = |there: &Json, field: &str| match field {
-        "content" => !has_same_content(there, &wanted),
-        _ => there[field] != wanted[field],
+    let differs = |existing: &Json, field: &str| match field {
+        "content" => !has_same_content(existing, &wanted),
+        _ => existing[field] != wanted[field],
     };
     let differing: Vec<&str> = fields
         .into_iter()
-        .filter(|field| !wanted[field].is_null() && there.is_none_or(|there| differs(there, field)))
+        .filter(|field| {
+            !wanted[field].is_null() && existing.is_none_or(|existing| differs(existing, field))
+        })
         .collect();
     let shown = format!("{} {name} {value}", kind.word());
-    let mut record = there.cloned().unwrap_or_default();
-    if host.remembered(KIND, &shown).is_none() && (there.is_none() || !differing.is_empty()) {
-        let mut change =
-            Change::new(if there.is_some() { Action::Update } else { Action::Create }, KIND, shown);
+    let mut record = existing.cloned().unwrap_or_default();
+    if host.remembered(KIND, &shown).is_none() && (existing.is_none() || !differing.is_empty()) {
+        let mut change = Change::new(
+            if existing.is_some() { Action::Update } else { Action::Create },
+            KIND,
+            shown,
+        );
         for field in differing {
-            let before = there.map_or(Value::Null, |there| Value::from_json(&there[field]));
+            let before =
+                existing.map_or(Value::Null, |existing| Value::from_json(&existing[field]));
             change = change.field(field, before, Value::from_json(&wanted[field]));
         }
         if change.fields.is_empty() {
             change = change.field("content", Value::Null, value.as_str());
         }
-        let (method, path) = match there {
-            Some(there) => {
-                ("PATCH", format!("{records}/{}", there["id"].as_str().unwrap_or_default()))
+        let (method, path) = match existing {
+            Some(existing) => {
+                ("PATCH", format!("{records}/{}", existing["id"].as_str().unwrap_or_default()))
             }
             None => ("POST", records.clone()),
         };
         record = wanted.clone();
         host.make_so(change, Value::Bool(true), |host| {
-            record = zone.tell(method, &path, Some(&wanted), host)?;
+            record = zone.send_change(method, &path, Some(&wanted), host)?;
             Ok(())
         })?;
     }
@@ -295,7 +305,7 @@ fn full_name(args: &Args) -> Result<String, ModuleError> {
 }
 
 /// Builds the JSON body of the wanted record for Cloudflare's API.
-fn wanted(args: &Args, name: &str, value: &str) -> Json {
+fn desired_record(args: &Args, name: &str, value: &str) -> Json {
     let kind = args.kind.map_or("", Type::word);
     let data = match args.kind {
         Some(Type::Srv) => {
@@ -402,7 +412,7 @@ mod tests {
 
     #[test]
     fn records_are_added_changed_and_removed() {
-        let there = r#"{"id": "r", "type": "A", "name": "www.example.net", "content": "192.0.2.7", "ttl": 1, "proxied": false}"#;
+        let existing = r#"{"id": "r", "type": "A", "name": "www.example.net", "content": "192.0.2.7", "ttl": 1, "proxied": false}"#;
         for (records, more, requests, actions) in [
             (
                 "",
@@ -410,32 +420,32 @@ mod tests {
                 vec!["POST /zones/z/dns_records "],
                 vec![Action::Create],
             ),
-            (there, json!({"value": "192.0.2.7"}), vec![], vec![]),
+            (existing, json!({"value": "192.0.2.7"}), vec![], vec![]),
             (
-                there,
+                existing,
                 json!({"value": "192.0.2.7", "proxied": true}),
                 vec!["PATCH /zones/z/dns_records/r "],
                 vec![Action::Update],
             ),
             (
-                there,
+                existing,
                 json!({"value": "192.0.2.8"}),
                 vec!["POST /zones/z/dns_records "],
                 vec![Action::Create],
             ),
             (
-                there,
+                existing,
                 json!({"value": "192.0.2.8", "solo": true}),
                 vec!["DELETE /zones/z/dns_records/r ", "POST /zones/z/dns_records "],
                 vec![Action::Delete, Action::Create],
             ),
             (
-                there,
+                existing,
                 json!({"state": "absent"}),
                 vec!["DELETE /zones/z/dns_records/r "],
                 vec![Action::Delete],
             ),
-            (there, json!({"state": "absent", "value": "192.0.2.8"}), vec![], vec![]),
+            (existing, json!({"state": "absent", "value": "192.0.2.8"}), vec![], vec![]),
         ] {
             let server = server(records);
             let (planned, plan) = run(&server, false, more.clone());
@@ -468,8 +478,8 @@ mod tests {
     #[test]
     fn long_texts_come_in_parts() {
         let long = "v=DKIM1; p=".to_string() + &"A".repeat(400);
-        let there = json!({"id": "r", "type": "TXT", "content": format!("\"{}\" \"{}\"", &long[..255], &long[255..]), "ttl": 1});
-        let list = format!(r#"{{"success": true, "result": [{there}]}}"#);
+        let existing = json!({"id": "r", "type": "TXT", "content": format!("\"{}\" \"{}\"", &long[..255], &long[255..]), "ttl": 1});
+        let list = format!(r#"{{"success": true, "result": [{existing}]}}"#);
         let server = Server::start(&[
             ("/zones?name=example.net", "200 OK", r#"{"success": true, "result": [{"id": "z"}]}"#),
             ("/zones/z/dns_records?per_page=100&name=www.example.net&type=TXT", "200 OK", &list),
@@ -548,7 +558,7 @@ mod tests {
             args["zone"] = json!("example.net");
             let args = Args::parse("x", Value::from_json(&args).as_map().unwrap()).unwrap();
             let expected = merged(json!({"type": given["type"], "name": "n", "ttl": 1}), &record);
-            assert_eq!(wanted(&args, "n", "V"), expected);
+            assert_eq!(desired_record(&args, "n", "V"), expected);
         }
     }
 

@@ -47,7 +47,7 @@ module! {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let openings = openings(args)?;
+    let openings = parse_openings(args)?;
     let backend = match args.backend {
         Use::Auto => host.firewall().detect()?,
         Use::Firewalld => Some(Backend::Firewalld),
@@ -61,8 +61,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         .with("state", args.state.word())
         .with("backend", backend.map(Backend::name));
     let Some(backend) = backend else {
-        let told = "no firewall runs on this host; every port is open";
-        return Ok(outcome.with("msg", told).warn(told));
+        let message = "no firewall runs on this host; every port is open";
+        return Ok(outcome.with("msg", message).warn(message));
     };
     // Packets to published ports never reach the rules that this module writes.
     let outcome = match host.published(&openings)? {
@@ -90,7 +90,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 }
 
 /// Parses `ports` and returns each distinct combination of a port and a source.
-fn openings(args: &Args) -> Result<Vec<Opening>, ModuleError> {
+fn parse_openings(args: &Args) -> Result<Vec<Opening>, ModuleError> {
     let sources: Vec<Option<&str>> = match args.sources.as_deref() {
         None | Some([]) => vec![None],
         Some(sources) => sources.iter().map(|s| Some(s.as_str())).collect(),

@@ -80,22 +80,22 @@ module! {
 }
 
 /// One setting of a zone, as it follows `--add-`, `--remove-` and `--query-`.
-struct Item {
+struct ZoneSetting {
     kind: &'static str,
     value: Option<String>,
     /// True if the meaning of `state` is inverted, so that `enabled` removes the setting.
-    turned: bool,
+    inverted: bool,
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let items = items(args)?;
+    let items = requested_items(args)?;
     let running = host.has_program("firewall-cmd")
         && host.query(&Command::new(["firewall-cmd", "--state"]))?.success();
     if !running && !args.offline {
         return Err(match host.may_still_come(HostObject::Program("firewall-cmd")) {
             Some(why) => ModuleError::Unknown(format!("firewalld ({why})")),
             None => Failure::new("firewalld does not run on this host")
-                .hint("start it first, or give `offline: true`")
+                .hint("start firewalld first, or set `offline: true`")
                 .into(),
         });
     }
@@ -117,7 +117,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             converge_item(args, &own, item, host)?;
         }
         if kept {
-            zone(args, &own, &items, host)?;
+            converge_zone(args, &own, &items, host)?;
         }
     }
     Ok(outcome)
@@ -143,7 +143,7 @@ impl FirewallCli<'_> {
         Command::new(argv)
     }
     /// Returns which configuration the commands act on: `permanent` or `runtime`.
-    fn place(&self) -> &'static str {
+    fn config_name(&self) -> &'static str {
         if self.kept || self.program == "firewall-offline-cmd" { "permanent" } else { "runtime" }
     }
 }
@@ -153,29 +153,29 @@ impl FirewallCli<'_> {
 fn converge_item(
     args: &Args,
     own: &FirewallCli<'_>,
-    item: &Item,
+    item: &ZoneSetting,
     host: &mut Host,
 ) -> Result<(), ModuleError> {
-    let there = Value::str("enabled");
-    let on = matches!(args.state, State::Enabled | State::Present) != item.turned;
-    let wanted = if on { there.clone() } else { Value::Null };
+    let present_value = Value::str("enabled");
+    let on = matches!(args.state, State::Enabled | State::Present) != item.inverted;
+    let wanted = if on { present_value.clone() } else { Value::Null };
     let word = |verb: &str| match &item.value {
         Some(value) => format!("--{verb}-{}={value}", item.kind),
         None => format!("--{verb}-{}", item.kind),
     };
     let look = own.command(&[word("query")]);
     let observe = |host: &mut Host| {
-        let mut said = host.query(&look)?;
+        let mut output = host.query(&look)?;
         if let Some(zone) =
-            own.zone.filter(|_| said.code == INVALID_ZONE && own.program == "firewall-cmd")
+            own.zone.filter(|_| output.code == INVALID_ZONE && own.program == "firewall-cmd")
         {
             host.bring_zone(zone)?;
-            said = host.query(&look)?;
+            output = host.query(&look)?;
         }
-        Ok(if said.success() { there.clone() } else { Value::Null })
+        Ok(if output.success() { present_value.clone() } else { Value::Null })
     };
     let act = |_: &Value| {
-        let timed = (args.timeout > 0 && own.place() == "runtime")
+        let timed = (args.timeout > 0 && own.config_name() == "runtime")
             .then(|| format!("--timeout={}", args.timeout));
         let verb = if wanted == Value::Null { "remove" } else { "add" };
         vec![own.command(&[vec![word(verb)], timed.into_iter().collect()].concat())]
@@ -187,7 +187,7 @@ fn converge_item(
         item.value.as_ref().map(|v| format!(" {v}")).unwrap_or_default()
     );
     host.converge_setting(
-        Setting { kind: "firewalld", name: &name, field: own.place() },
+        Setting { kind: "firewalld", name: &name, field: own.config_name() },
         &wanted,
         observe,
         act,
@@ -196,10 +196,10 @@ fn converge_item(
 }
 
 /// Creates or deletes the zone itself if the task names nothing in it, or sets its `target`.
-fn zone(
+fn converge_zone(
     args: &Args,
     own: &FirewallCli<'_>,
-    items: &[Item],
+    items: &[ZoneSetting],
     host: &mut Host,
 ) -> Result<(), ModuleError> {
     let Some(zone) = own
@@ -210,12 +210,16 @@ fn zone(
     };
     let bare = FirewallCli { zone: None, program: own.program, kept: own.kept };
     if items.is_empty() && args.target.is_none() {
-        let there = Value::str("present");
-        let wanted = if args.state == State::Present { there.clone() } else { Value::Null };
+        let present_value = Value::str("present");
+        let wanted = if args.state == State::Present { present_value.clone() } else { Value::Null };
         let list = bare.command(&["--get-zones".into()]);
         let observe = |host: &mut Host| {
-            let said = host.query(&list)?.text();
-            Ok(if said.split_whitespace().any(|z| z == zone) { there.clone() } else { Value::Null })
+            let output = host.query(&list)?.text();
+            Ok(if output.split_whitespace().any(|z| z == zone) {
+                present_value.clone()
+            } else {
+                Value::Null
+            })
         };
         let verb = if args.state == State::Present { "new" } else { "delete" };
         let act = |_: &Value| vec![bare.command(&[format!("--{verb}-zone={zone}")])];
@@ -247,7 +251,7 @@ fn zone(
 
 /// Returns the zone setting that the task names (service, port, rich rule …), one at most. Fails on
 /// invalid combinations of options.
-fn items(args: &Args) -> Result<Vec<Item>, ModuleError> {
+fn requested_items(args: &Args) -> Result<Vec<ZoneSetting>, ModuleError> {
     let mut items = Vec::new();
     for (kind, value) in [
         ("service", &args.service),
@@ -258,14 +262,18 @@ fn items(args: &Args) -> Result<Vec<Item>, ModuleError> {
         ("interface", &args.interface),
         ("icmp-block", &args.icmp_block),
     ] {
-        items.extend(value.iter().map(|v| Item { kind, value: Some(v.clone()), turned: false }));
+        items.extend(value.iter().map(|v| ZoneSetting {
+            kind,
+            value: Some(v.clone()),
+            inverted: false,
+        }));
     }
     for (kind, given) in [
         ("masquerade", args.masquerade),
         ("icmp-block-inversion", args.icmp_block_inversion),
         ("forward", args.forward),
     ] {
-        items.extend(given.map(|on| Item { kind, value: None, turned: !on }));
+        items.extend(given.map(|on| ZoneSetting { kind, value: None, inverted: !on }));
     }
     for forward in args.port_forward.iter().flatten() {
         let of = |key: &str| forward.get(key).map(Value::to_string).filter(|v| !v.is_empty());
@@ -274,10 +282,10 @@ fn items(args: &Args) -> Result<Vec<Item>, ModuleError> {
             return Err(ModuleError::failed("port_forward needs `port`, `proto` and `toport`"));
         };
         let to = of("toaddr").map(|a| format!(":toaddr={a}")).unwrap_or_default();
-        items.push(Item {
+        items.push(ZoneSetting {
             kind: "forward-port",
             value: Some(format!("port={port}:proto={proto}:toport={toport}{to}")),
-            turned: false,
+            inverted: false,
         });
     }
     if items.len() > 1 {
@@ -335,7 +343,7 @@ mod tests {
                 "forward-port port=443:proto=tcp:toport=8443",
             ),
         ] {
-            let found = items(&args(given)).unwrap();
+            let found = requested_items(&args(given)).unwrap();
             assert_eq!(
                 format!("{} {}", found[0].kind, found[0].value.clone().unwrap_or_default()),
                 expected
@@ -357,11 +365,13 @@ mod tests {
                 "absent and present state can only be used in zone level operations",
             ),
         ] {
-            let Err(ModuleError::Failed(failure)) = items(&args(given)) else { panic!("accepted") };
+            let Err(ModuleError::Failed(failure)) = requested_items(&args(given)) else {
+                panic!("accepted")
+            };
             assert_eq!(failure.message, message);
         }
         assert!(
-            items(&args(
+            requested_items(&args(
                 json!({"zone": "x", "target": "DROP", "state": "enabled", "permanent": true})
             ))
             .is_ok()
@@ -396,8 +406,8 @@ esac
             &MODULE,
             json!({"masquerade": false, "state": "enabled", "permanent": true, "offline": true}),
         );
-        let said = "firewall-cmd --add-port=80/tcp --timeout=60\nfirewall-offline-cmd --add-port=80/tcp\nfirewall-offline-cmd --remove-masquerade\n";
-        assert_eq!(bench.read("said").as_deref(), Some(said));
+        let expected = "firewall-cmd --add-port=80/tcp --timeout=60\nfirewall-offline-cmd --add-port=80/tcp\nfirewall-offline-cmd --remove-masquerade\n";
+        assert_eq!(bench.read("said").as_deref(), Some(expected));
     }
 
     /// A fake `firewall-cmd` that has the zone `office` only after a reload, and a runtime-only
@@ -420,9 +430,9 @@ esac
         let mut bench = Bench::new();
         bench.program("firewall-cmd", RELOADS);
         bench.apply(&MODULE, json!({"zone": "office", "service": "http", "state": "enabled"}));
-        let said = bench.read("said").unwrap();
-        let again = said.lines().skip_while(|line| *line != "--reload").nth(1);
-        assert_eq!(again, Some("--zone=public --add-port=1/tcp"), "{said}");
+        let call_log = bench.read("said").unwrap();
+        let again = call_log.lines().skip_while(|line| *line != "--reload").nth(1);
+        assert_eq!(again, Some("--zone=public --add-port=1/tcp"), "{call_log}");
         let nowhere = json!({"zone": "nowhere", "service": "http", "state": "enabled"});
         assert_eq!(bench.failure(&MODULE, nowhere), "firewalld has no zone `nowhere`");
     }

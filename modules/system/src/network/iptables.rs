@@ -138,7 +138,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         Family::V6 => &[("ipv6", "ip6tables")],
         Family::Both => &[("ipv4", "iptables"), ("ipv6", "ip6tables")],
     };
-    let rule = rule(args);
+    let rule = rule_arguments(args);
     for (_, program) in programs {
         if !host.has_program(program) {
             return Err(host.missing_program(program, "install the package `iptables`"));
@@ -188,11 +188,11 @@ fn validate_args(args: &Args) -> Result<(), ModuleError> {
     }
     if let Some(flags) = args.tcp_flags.as_ref().filter(|flags| !flags.is_empty()) {
         // Without both, the rule would match every TCP packet.
-        if listed(flags, "flags").is_empty() || !flags.contains_key("flags_set") {
+        if tcp_flag_list(flags, "flags").is_empty() || !flags.contains_key("flags_set") {
             let failure = Failure::new(
                 "`tcp_flags` needs `flags` (the flags to examine) and `flags_set` (those that must be set)",
             );
-            return Err(failure.hint("write `NONE` where none is to be set").into());
+            return Err(failure.hint("use `NONE` if no flag should be set").into());
         }
     }
     let ports = args.destination_ports.as_ref().is_some_and(|p| !p.is_empty());
@@ -223,18 +223,18 @@ fn converge_rule(
     rule: &[String],
     host: &mut Host,
 ) -> Result<(), ModuleError> {
-    let there = Value::str("present");
-    let wanted = if args.state == State::Present { there.clone() } else { Value::Null };
+    let present_value = Value::str("present");
+    let wanted = if args.state == State::Present { present_value.clone() } else { Value::Null };
     let name = format!("{program} -t {} {chain} {}", args.table.word(), rule.join(" "));
     let look = command(args, program, &["-C", chain], rule);
     let observe = |host: &mut Host| {
-        let said = host.query(&look)?;
-        if is_invalid_rule(&said) {
-            return said
+        let output = host.query(&look)?;
+        if is_invalid_rule(&output) {
+            return output
                 .require(&format!("cannot set the state of the rule {name}: `iptables`"))
                 .map(|_| Value::Null);
         }
-        Ok(if said.success() { there.clone() } else { Value::Null })
+        Ok(if output.success() { present_value.clone() } else { Value::Null })
     };
     let act = |_: &Value| {
         if args.state == State::Absent {
@@ -263,22 +263,22 @@ fn converge_rule(
 
 /// Returns true if iptables rejected the rule as invalid (exit code 2), rather than because of a
 /// missing chain, set, kernel module or permission, which an earlier task may still provide.
-fn is_invalid_rule(said: &Output) -> bool {
-    let misses = ["exist", "load", "No chain", "ermission", "root", "initialize"];
-    said.code == 2 && !misses.iter().any(|words| said.errors().contains(words))
+fn is_invalid_rule(output: &Output) -> bool {
+    let lookup_errors = ["exist", "load", "No chain", "ermission", "root", "initialize"];
+    output.code == 2 && !lookup_errors.iter().any(|words| output.errors().contains(words))
 }
 
 /// Returns the match options that the task sets to an empty value, if nothing else narrows the
 /// rule, so that it matches every packet.
 fn empty_match_options(args: &Args, rule: &[String]) -> Vec<&'static str> {
-    let narrows = |word: &&String| {
+    let is_match_option = |word: &&String| {
         word.starts_with('-')
             && !matches!(
                 word.as_str(),
                 "-p" | "-j" | "-g" | "-m" | "--comment" | "--reject-with" | "-c"
             )
     };
-    if args.state == State::Absent || rule.iter().any(|word| narrows(&word)) {
+    if args.state == State::Absent || rule.iter().any(|word| is_match_option(&word)) {
         return Vec::new();
     }
     let is_empty = |list: &Option<Vec<String>>| list.as_ref().is_some_and(Vec::is_empty);
@@ -303,12 +303,12 @@ fn converge_chain(
     chain: &str,
     host: &mut Host,
 ) -> Result<(), ModuleError> {
-    let there = Value::str("present");
-    let wanted = if args.state == State::Present { there.clone() } else { Value::Null };
+    let present_value = Value::str("present");
+    let wanted = if args.state == State::Present { present_value.clone() } else { Value::Null };
     let name = format!("{program} -t {} {chain}", args.table.word());
     let look = command(args, program, &["-S", chain], &[]);
     let observe = |host: &mut Host| {
-        Ok(if host.query(&look)?.success() { there.clone() } else { Value::Null })
+        Ok(if host.query(&look)?.success() { present_value.clone() } else { Value::Null })
     };
     let act = |_: &Value| {
         vec![command(
@@ -337,8 +337,8 @@ fn set_policy(
     let name = format!("{program} -t {} {chain}", args.table.word());
     let look = command(args, program, &["-S", chain], &[]);
     let observe = |host: &mut Host| {
-        let said = host.query(&look)?.require("cannot read the policy")?.text();
-        let line = said
+        let output = host.query(&look)?.require("cannot read the policy")?.text();
+        let line = output
             .lines()
             .find_map(|l| l.strip_prefix(&format!("-P {chain} ")).map(|p| Value::str(p.trim())));
         Ok(line.unwrap_or(Value::Null))
@@ -358,9 +358,9 @@ fn flush(args: &Args, program: &str, host: &mut Host) -> Result<(), ModuleError>
     let name = format!("{program} -t {} {}", args.table.word(), of.join(""));
     let look = command(args, program, &[&["-S"], of.as_slice()].concat(), &[]);
     let observe = |host: &mut Host| {
-        let said = host.query(&look)?.text();
+        let output = host.query(&look)?.text();
         Ok(Value::from(
-            said.lines().filter(|l| l.starts_with("-A")).map(str::to_string).collect::<Vec<_>>(),
+            output.lines().filter(|l| l.starts_with("-A")).map(str::to_string).collect::<Vec<_>>(),
         ))
     };
     let act = |_: &Value| vec![command(args, program, &[&["-F"], of.as_slice()].concat(), &[])];
@@ -375,7 +375,7 @@ fn flush(args: &Args, program: &str, host: &mut Host) -> Result<(), ModuleError>
 }
 
 /// Returns the list `name` of the `tcp_flags` argument as strings; empty if it is missing.
-fn listed(flags: &Map, name: &str) -> Vec<String> {
+fn tcp_flag_list(flags: &Map, name: &str) -> Vec<String> {
     flags
         .get(name)
         .and_then(Value::as_list)
@@ -386,16 +386,17 @@ fn listed(flags: &Map, name: &str) -> Vec<String> {
 }
 
 /// Returns the rule's command-line arguments, in the order in which iptables lists them.
-fn rule(args: &Args) -> Vec<String> {
+fn rule_arguments(args: &Args) -> Vec<String> {
     let mut rule = Rule::default();
-    rule.option("-p", args.protocol.as_ref());
-    rule.option("-s", args.source.as_ref());
-    rule.option("-d", args.destination.as_ref());
+    rule.push_option("-p", args.protocol.as_ref());
+    rule.push_option("-s", args.source.as_ref());
+    rule.push_option("-d", args.destination.as_ref());
     for name in args.r#match.iter().flatten() {
-        rule.matches(name);
+        rule.load_extension(name);
     }
     if let Some(flags) = args.tcp_flags.as_ref().filter(|flags| !flags.is_empty()) {
-        let [looked_at, set] = ["flags", "flags_set"].map(|name| listed(flags, name).join(","));
+        let [looked_at, set] =
+            ["flags", "flags_set"].map(|name| tcp_flag_list(flags, name).join(","));
         rule.words.extend([
             "--tcp-flags".into(),
             looked_at,
@@ -403,43 +404,43 @@ fn rule(args: &Args) -> Vec<String> {
         ]);
     }
     if args.jump.is_none() && args.reject_with.is_some() {
-        rule.option("-j", Some(&"REJECT".to_string()));
+        rule.push_option("-j", Some(&"REJECT".to_string()));
     }
     if args.jump.is_none() && (args.log_prefix.is_some() || args.log_level.is_some()) {
-        rule.option("-j", Some(&"LOG".to_string()));
+        rule.push_option("-j", Some(&"LOG".to_string()));
     }
-    rule.option("-j", args.jump.as_ref());
-    rule.option(
+    rule.push_option("-j", args.jump.as_ref());
+    rule.push_option(
         "--gateway",
         args.gateway
             .as_ref()
             .filter(|_| args.jump.as_deref().is_some_and(|j| j.eq_ignore_ascii_case("TEE"))),
     );
-    rule.option("--log-prefix", args.log_prefix.as_ref());
-    rule.option("--log-level", args.log_level.as_ref());
-    rule.option("--to-destination", args.to_destination.as_ref());
-    rule.several("--dports", "multiport", args.destination_ports.as_ref());
-    rule.option("--to-source", args.to_source.as_ref());
-    rule.option("-g", args.goto.as_ref());
-    rule.negated("-i", args.in_interface.as_ref());
-    rule.negated("-o", args.out_interface.as_ref());
-    rule.option("-f", args.fragment.as_ref());
-    rule.option("-c", args.set_counters.as_ref());
-    rule.negated("--source-port", args.source_port.as_ref());
-    rule.negated("--destination-port", args.destination_port.as_ref());
-    rule.option("--to-ports", args.to_ports.as_ref());
-    rule.option("--set-dscp", args.set_dscp_mark.as_ref());
-    rule.option("--set-dscp-class", args.set_dscp_mark_class.as_ref());
+    rule.push_option("--log-prefix", args.log_prefix.as_ref());
+    rule.push_option("--log-level", args.log_level.as_ref());
+    rule.push_option("--to-destination", args.to_destination.as_ref());
+    rule.push_list("--dports", "multiport", args.destination_ports.as_ref());
+    rule.push_option("--to-source", args.to_source.as_ref());
+    rule.push_option("-g", args.goto.as_ref());
+    rule.push_negatable("-i", args.in_interface.as_ref());
+    rule.push_negatable("-o", args.out_interface.as_ref());
+    rule.push_option("-f", args.fragment.as_ref());
+    rule.push_option("-c", args.set_counters.as_ref());
+    rule.push_negatable("--source-port", args.source_port.as_ref());
+    rule.push_negatable("--destination-port", args.destination_port.as_ref());
+    rule.push_option("--to-ports", args.to_ports.as_ref());
+    rule.push_option("--set-dscp", args.set_dscp_mark.as_ref());
+    rule.push_option("--set-dscp-class", args.set_dscp_mark_class.as_ref());
     match args.syn {
         Syn::Ignore => {}
         Syn::Match => rule.words.push("--syn".into()),
         Syn::Negate => rule.words.extend(["!".into(), "--syn".into()]),
     }
-    rule.several("--ctstate", "conntrack", args.ctstate.as_ref());
-    rule.range("--src-range", args.src_range.as_ref());
-    rule.range("--dst-range", args.dst_range.as_ref());
+    rule.push_list("--ctstate", "conntrack", args.ctstate.as_ref());
+    rule.push_ip_range("--src-range", args.src_range.as_ref());
+    rule.push_ip_range("--dst-range", args.dst_range.as_ref());
     if let Some(set) = &args.match_set {
-        rule.matches("set");
+        rule.load_extension("set");
         rule.words.extend([
             "--match-set".into(),
             set.clone(),
@@ -447,21 +448,21 @@ fn rule(args: &Args) -> Vec<String> {
         ]);
     }
     if args.limit.is_some() || args.limit_burst.is_some() {
-        rule.matches("limit");
+        rule.load_extension("limit");
     }
-    rule.option("--limit", args.limit.as_ref());
-    rule.option("--limit-burst", args.limit_burst.as_ref());
+    rule.push_option("--limit", args.limit.as_ref());
+    rule.push_option("--limit-burst", args.limit_burst.as_ref());
     if args.uid_owner.is_some() || args.gid_owner.is_some() {
-        rule.matches("owner");
+        rule.load_extension("owner");
     }
-    rule.negated("--uid-owner", args.uid_owner.as_ref());
-    rule.negated("--gid-owner", args.gid_owner.as_ref());
-    rule.option("--reject-with", args.reject_with.as_ref());
+    rule.push_negatable("--uid-owner", args.uid_owner.as_ref());
+    rule.push_negatable("--gid-owner", args.gid_owner.as_ref());
+    rule.push_option("--reject-with", args.reject_with.as_ref());
     let six = args.ip_version == Family::V6;
-    rule.option(if six { "--icmpv6-type" } else { "--icmp-type" }, args.icmp_type.as_ref());
+    rule.push_option(if six { "--icmpv6-type" } else { "--icmp-type" }, args.icmp_type.as_ref());
     if let Some(comment) = &args.comment {
-        rule.matches("comment");
-        rule.option("--comment", Some(comment));
+        rule.load_extension("comment");
+        rule.push_option("--comment", Some(comment));
     }
     rule.words
 }
@@ -475,7 +476,7 @@ struct Rule {
 impl Rule {
     /// Appends `flag value` if there is a value. For a short flag, a leading `!` in the value
     /// negates it.
-    fn option(&mut self, flag: &str, value: Option<&String>) {
+    fn push_option(&mut self, flag: &str, value: Option<&String>) {
         if let Some(value) = value {
             match value.strip_prefix('!') {
                 Some(rest) if flag.len() == 2 => {
@@ -486,14 +487,14 @@ impl Rule {
         }
     }
     /// Appends `flag value` if there is a value, as `! flag value` if the value begins with `!`.
-    fn negated(&mut self, flag: &str, value: Option<&String>) {
+    fn push_negatable(&mut self, flag: &str, value: Option<&String>) {
         match value.and_then(|v| v.strip_prefix('!')) {
             Some(rest) => self.words.extend(["!".into(), flag.into(), rest.trim().to_string()]),
-            None => self.option(flag, value),
+            None => self.push_option(flag, value),
         }
     }
     /// Appends `-m name` unless the rule already loads that match extension.
-    fn matches(&mut self, name: &str) {
+    fn load_extension(&mut self, name: &str) {
         let known = self.words.windows(2).any(|w| w[0] == "-m" && w[1] == name);
         if !known {
             self.words.extend(["-m".to_string(), name.to_string()]);
@@ -501,13 +502,13 @@ impl Rule {
     }
     /// Appends the match extension `name` and `flag` with the comma-joined values, if there are
     /// any. Uses `--state` instead of conntrack if the rule has `-m state`.
-    fn several(&mut self, flag: &str, name: &str, values: Option<&Vec<String>>) {
+    fn push_list(&mut self, flag: &str, name: &str, values: Option<&Vec<String>>) {
         if let Some(values) = values.filter(|v| !v.is_empty()) {
             // The older `state` extension is equivalent to `conntrack`.
             if !(name == "conntrack"
                 && self.words.windows(2).any(|w| w[0] == "-m" && w[1] == "state"))
             {
-                self.matches(name);
+                self.load_extension(name);
                 self.words.extend([flag.to_string(), values.join(",")]);
             } else {
                 self.words.extend(["--state".to_string(), values.join(",")]);
@@ -515,10 +516,10 @@ impl Rule {
         }
     }
     /// Appends `-m iprange` and `flag value` if there is a value.
-    fn range(&mut self, flag: &str, value: Option<&String>) {
+    fn push_ip_range(&mut self, flag: &str, value: Option<&String>) {
         if value.is_some() {
-            self.matches("iprange");
-            self.option(flag, value);
+            self.load_extension("iprange");
+            self.push_option(flag, value);
         }
     }
 }
@@ -565,13 +566,13 @@ mod tests {
             (json!({"chain": "INPUT", "tcp_flags": {}, "jump": "DROP"}), "-j DROP"),
         ] {
             let args = Args::parse("iptables", Value::from_json(&given).as_map().unwrap()).unwrap();
-            assert_eq!(rule(&args).join(" "), expected, "{given}");
+            assert_eq!(rule_arguments(&args).join(" "), expected, "{given}");
         }
     }
 
     #[test]
     fn tells_which_rules_are_for_every_packet() {
-        for (given, told) in [
+        for (given, expected) in [
             (
                 json!({"chain": "INPUT", "protocol": "tcp", "destination_ports": [], "jump": "ACCEPT"}),
                 "destination_ports",
@@ -586,7 +587,11 @@ mod tests {
             (json!({"chain": "INPUT", "jump": "DROP"}), ""),
         ] {
             let args = Args::parse("iptables", Value::from_json(&given).as_map().unwrap()).unwrap();
-            assert_eq!(empty_match_options(&args, &rule(&args)).join(" "), told, "{given}");
+            assert_eq!(
+                empty_match_options(&args, &rule_arguments(&args)).join(" "),
+                expected,
+                "{given}"
+            );
         }
     }
 
@@ -627,9 +632,9 @@ mod tests {
             json!({"flags_set": "SYN"}),
             json!({"flags": [], "flags_set": "SYN"}),
         ] {
-            let said = bench
+            let message = bench
                 .failure(&MODULE, json!({"chain": "INPUT", "tcp_flags": flags, "jump": "DROP"}));
-            assert!(said.starts_with("`tcp_flags` needs `flags`"), "{said}");
+            assert!(message.starts_with("`tcp_flags` needs `flags`"), "{message}");
         }
     }
 }

@@ -74,7 +74,7 @@ impl<'a> HostKeyEntry<'a> {
 
     /// Returns true if the entry lists this exact hostname or its hash. Patterns are compared
     /// literally.
-    fn is_of(&self, name: &str) -> bool {
+    fn lists_host(&self, name: &str) -> bool {
         let Some((salt, hash)) =
             self.hosts.strip_prefix("|1|").and_then(|rest| rest.split_once('|'))
         else {
@@ -86,7 +86,7 @@ impl<'a> HostKeyEntry<'a> {
     }
 
     /// Returns `line`, from which this entry was parsed, with its host field replaced by `names`.
-    fn renamed(&self, line: &str, names: &str) -> String {
+    fn with_host_field(&self, line: &str, names: &str) -> String {
         let marker = self
             .marker
             .and_then(|marker| Some(line.find(marker)? + marker.len()))
@@ -97,7 +97,7 @@ impl<'a> HostKeyEntry<'a> {
 
     /// Returns the entry's host field without `name`; empty if it is hashed or only negated
     /// patterns remain.
-    fn others(&self, name: &str) -> String {
+    fn other_hosts(&self, name: &str) -> String {
         let others: Vec<&str> = self
             .hosts
             .split(',')
@@ -134,7 +134,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 .with("rc", 1)
                 .hint(format!("`key` is a line that begins with `{name}`"))
         };
-        HostKeyEntry::parse(line).filter(|entry| entry.is_of(&name)).map(|_| ()).ok_or_else(failure)
+        HostKeyEntry::parse(line)
+            .filter(|entry| entry.lists_host(&name))
+            .map(|_| ())
+            .ok_or_else(failure)
     };
     given.iter().try_for_each(entry)?;
     let before = read_text(host, &args.path, &args.path, "utf-8")?;
@@ -153,8 +156,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         // The existing line may list other hostnames too, or may have held another key of this
         // type.
         let is_slot = |line: &&str| {
-            HostKeyEntry::parse(line).is_some_and(|there| {
-                there.is_of(&name) && (there.marker, there.kind) == (entry.marker, entry.kind)
+            HostKeyEntry::parse(line).is_some_and(|existing| {
+                existing.lists_host(&name)
+                    && (existing.marker, existing.kind) == (entry.marker, entry.kind)
             })
         };
         let before = before.as_deref().unwrap_or_default();
@@ -195,38 +199,39 @@ fn converge_key(args: &Args, name: &str, line: &str, lines: &mut Lines) -> Resul
     let Some(entry) = HostKeyEntry::parse(line) else { return Ok(()) };
     // A host has one key of each type, but may have several certificate authorities and revoked
     // keys.
-    let same_place = |there: &HostKeyEntry<'_>| {
-        (there.marker, there.kind) == (entry.marker, entry.kind)
-            && (there.marker.is_none() || there.key == entry.key)
+    let same_place = |existing: &HostKeyEntry<'_>| {
+        (existing.marker, existing.kind) == (entry.marker, entry.kind)
+            && (existing.marker.is_none() || existing.key == entry.key)
     };
-    let same = |there: &HostKeyEntry<'_>| same_place(there) && there.key == entry.key;
+    let same = |existing: &HostKeyEntry<'_>| same_place(existing) && existing.key == entry.key;
     if args.state == State::Absent {
         return remove_host(lines, name, same);
     }
     let (mut found, hashed) = (false, args.hash_host || entry.is_hashed());
-    remove_host(lines, name, |there| {
-        let is_it = same(there) && there.is_hashed() == hashed && !found;
-        found |= is_it;
-        !is_it && same_place(there)
+    remove_host(lines, name, |existing| {
+        let is_exact_match = same(existing) && existing.is_hashed() == hashed && !found;
+        found |= is_exact_match;
+        !is_exact_match && same_place(existing)
     })?;
     if found { Ok(()) } else { lines.push(&line_to_add(args, name, line, &entry)) }
 }
 
-/// Removes the host from each of its lines for which `goes` returns true. A line that also lists
+/// Removes the host from each of its lines for which `should_remove` returns true. A line that also lists
 /// other hosts is kept for them.
 fn remove_host(
     lines: &mut Lines,
     name: &str,
-    mut goes: impl FnMut(&HostKeyEntry<'_>) -> bool,
+    mut should_remove: impl FnMut(&HostKeyEntry<'_>) -> bool,
 ) -> Result<(), ModuleError> {
     let mut at = 0;
     while let Some(line) = lines.text(at) {
-        let there = HostKeyEntry::parse(line).filter(|there| there.is_of(name) && goes(there));
-        match there.map(|there| (there.others(name), there)) {
+        let existing = HostKeyEntry::parse(line)
+            .filter(|existing| existing.lists_host(name) && should_remove(existing));
+        match existing.map(|existing| (existing.other_hosts(name), existing)) {
             None => at += 1,
             Some((others, _)) if others.is_empty() => lines.remove(at),
-            Some((others, there)) => {
-                let line = there.renamed(line, &others);
+            Some((others, existing)) => {
+                let line = existing.with_host_field(line, &others);
                 lines.set(at, &line)?;
                 at += 1;
             }
@@ -243,7 +248,7 @@ fn line_to_add(args: &Args, name: &str, line: &str, entry: &HostKeyEntry<'_>) ->
     // Derive the salt from the key, so that apply writes exactly what was planned.
     let salt = digest::hmac_sha1(entry.key.as_bytes(), name.as_bytes());
     let hash = digest::hmac_sha1(&salt, name.as_bytes());
-    entry.renamed(line, &format!("|1|{}|{}", STANDARD.encode(salt), STANDARD.encode(hash)))
+    entry.with_host_field(line, &format!("|1|{}|{}", STANDARD.encode(salt), STANDARD.encode(hash)))
 }
 
 #[cfg(test)]
@@ -254,9 +259,9 @@ mod tests {
 
     #[test]
     fn only_the_name_leaves_any_line() {
-        let mut chance = Chance(4);
+        let mut rng = Chance(4);
         for _ in 0..5000 {
-            let text = chance.text(
+            let text = rng.text(
                 &[
                     "@x", " ", "a", ",", "!", "b", "|1|", "|", "ssh-rsa", "\n", "#", "*", "\u{e9}",
                     "\t", "\r\n",
@@ -266,14 +271,15 @@ mod tests {
             let mut lines = Lines::read(&text);
             remove_host(&mut lines, "a", |_| true).unwrap();
             assert!(
-                !lines
-                    .texts()
-                    .any(|line| HostKeyEntry::parse(line).is_some_and(|there| there.is_of("a"))),
+                !lines.texts().any(|line| HostKeyEntry::parse(line)
+                    .is_some_and(|existing| existing.lists_host("a"))),
                 "{text:?}"
             );
             let others = |text: &str| {
                 text.lines()
-                    .filter(|line| HostKeyEntry::parse(line).is_none_or(|there| !there.is_of("a")))
+                    .filter(|line| {
+                        HostKeyEntry::parse(line).is_none_or(|existing| !existing.lists_host("a"))
+                    })
                     .count()
             };
             assert!(others(&lines.whole()) >= others(&text), "{text:?}");

@@ -5,7 +5,7 @@ mod options;
 use contract::{arguments, module};
 use host::files::edit::lines;
 use host::{Command, Host};
-use options::{OPTIONS, Row, Shape};
+use options::{OPTIONS, OptionSpec, ValueFormat};
 use protocol::arguments as args;
 use protocol::arguments::{Argument, ArgumentError, Arguments};
 use protocol::change::{Action, Change};
@@ -82,14 +82,19 @@ impl Arguments for Args {
 
     fn declared() -> &'static [Argument] {
         static ALL: LazyLock<Vec<Argument>> = LazyLock::new(|| {
-            Own::declared().iter().copied().chain(OPTIONS.iter().map(Row::argument)).collect()
+            Own::declared()
+                .iter()
+                .copied()
+                .chain(OPTIONS.iter().map(OptionSpec::argument))
+                .collect()
         });
         &ALL
     }
     fn parse(module: &str, given: &Map) -> Result<Args, ArgumentError> {
         args::refuse_unknown(module, given, Self::declared())?;
-        let is_option =
-            |name: &Value| OPTIONS.iter().any(|Row(option, ..)| name.as_str() == Some(option));
+        let is_option = |name: &Value| {
+            OPTIONS.iter().any(|OptionSpec(option, ..)| name.as_str() == Some(option))
+        };
         let own = given
             .iter()
             .filter(|(name, _)| !is_option(name))
@@ -97,15 +102,15 @@ impl Arguments for Args {
             .collect();
         let mut options = Vec::new();
         for row in OPTIONS {
-            let Row(_, shape, property, default, _) = row;
+            let OptionSpec(_, shape, property, default, _) = row;
             let argument = row.argument();
             let text = match shape {
-                Shape::Text => args::read::<String>(module, given, &argument)?,
-                Shape::Number => {
+                ValueFormat::Text => args::read::<String>(module, given, &argument)?,
+                ValueFormat::Number => {
                     args::read::<i64>(module, given, &argument)?.map(|number| number.to_string())
                 }
-                Shape::Flag => args::read::<bool>(module, given, &argument)?.map(flag),
-                Shape::List => args::read::<Vec<String>>(module, given, &argument)?
+                ValueFormat::Flag => args::read::<bool>(module, given, &argument)?.map(flag),
+                ValueFormat::List => args::read::<Vec<String>>(module, given, &argument)?
                     .map(|items| items.join(",")),
             };
             options
@@ -141,14 +146,14 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         ));
     }
     let (own, name) = (&args.own, args.own.conn_name.as_str());
-    let there = match host.remembered(KIND, name) {
+    let existing = match host.remembered(KIND, name) {
         Some(planned) => planned.as_map().map(|map| {
             map.iter().map(|(key, value)| (key.to_string(), value.to_string())).collect()
         }),
         None => read_properties(name, host)?,
     };
     let outcome = Outcome::new().with("conn_name", name).with("state", own.state.word());
-    match (own.state, there) {
+    match (own.state, existing) {
         (State::Absent, None) => {}
         (State::Absent, Some(_)) => {
             let change =
@@ -157,11 +162,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 host.carry_out_quietly(&[nmcli(["con", "delete", "id", name])])
             })?;
         }
-        (State::Present, there) => present(args, there, host)?,
+        (State::Present, existing) => ensure_present(args, existing, host)?,
         (State::Up | State::Down, None) => {
             return Err(host.premature(Failure::new(format!("there is no connection {name}"))));
         }
-        (State::Up | State::Down, Some(there)) => set_up_or_down(own, there, host)?,
+        (State::Up | State::Down, Some(existing)) => set_up_or_down(own, existing, host)?,
     }
     Ok(outcome)
 }
@@ -194,18 +199,18 @@ fn read_properties(name: &str, host: &mut Host) -> Result<Option<Properties>, Mo
     }
 }
 
-/// Activates or deactivates the connection according to `state`, if needed. `there` holds its
+/// Activates or deactivates the connection according to `state`, if needed. `existing` holds its
 /// current properties.
-fn set_up_or_down(own: &Own, mut there: Properties, host: &mut Host) -> Result<(), ModuleError> {
+fn set_up_or_down(own: &Own, mut existing: Properties, host: &mut Host) -> Result<(), ModuleError> {
     let (name, up) = (own.conn_name.as_str(), own.state == State::Up);
-    let is_up = there.get("GENERAL.STATE").is_some_and(|state| state == "activated");
+    let is_up = existing.get("GENERAL.STATE").is_some_and(|state| state == "activated");
     if is_up == up {
         return Ok(());
     }
     let word = |up: bool| if up { "up" } else { "down" };
-    there.insert("GENERAL.STATE".into(), if up { "activated".into() } else { String::new() });
+    existing.insert("GENERAL.STATE".into(), if up { "activated".into() } else { String::new() });
     let change = Change::new(Action::Update, KIND, name).field("state", word(is_up), word(up));
-    host.make_so(change, to_planned_state(&there), |host| {
+    host.make_so(change, to_planned_state(&existing), |host| {
         host.carry_out_quietly(&[nmcli(["con", word(up), "id", name])])
     })
 }
@@ -215,36 +220,41 @@ fn to_planned_state(properties: &Properties) -> Value {
     Value::map(properties.iter().map(|(key, value)| (key, Value::str(value))))
 }
 
-/// Creates the connection or modifies the properties that differ from `there`, then verifies them.
+/// Creates the connection or modifies the properties that differ from `existing`, then verifies them.
 /// Secrets are passed on stdin.
-fn present(args: &Args, there: Option<Properties>, host: &mut Host) -> Result<(), ModuleError> {
+fn ensure_present(
+    args: &Args,
+    existing: Option<Properties>,
+    host: &mut Host,
+) -> Result<(), ModuleError> {
     let (own, name) = (&args.own, args.own.conn_name.as_str());
-    let wanted = wanted(args, there.as_ref());
-    let kind = own.kind.or_else(|| there.as_ref().map(|_| Kind::Generic));
+    let wanted = desired_properties(args, existing.as_ref());
+    let kind = own.kind.or_else(|| existing.as_ref().map(|_| Kind::Generic));
     let Some(kind) = kind else {
         return Err(ModuleError::failed(
             "state is present but all of the following are missing: type",
         ));
     };
-    let left = |there: Option<&Properties>| -> Properties {
+    let differing_properties = |existing: Option<&Properties>| -> Properties {
         let differs = |(key, value): &(&String, &String)| {
-            there.is_none_or(|there| {
-                plain(key, there.get(*key).map_or("", String::as_str)) != plain(key, value)
+            existing.is_none_or(|existing| {
+                normalize_value(key, existing.get(*key).map_or("", String::as_str))
+                    != normalize_value(key, value)
             })
         };
         wanted.iter().filter(differs).map(|(key, value)| (key.clone(), value.clone())).collect()
     };
-    let differing = left(there.as_ref());
-    if there.is_some() && differing.is_empty() {
+    let differing = differing_properties(existing.as_ref());
+    if existing.is_some() && differing.is_empty() {
         return Ok(());
     }
     let mut change =
-        Change::new(if there.is_some() { Action::Update } else { Action::Create }, KIND, name);
+        Change::new(if existing.is_some() { Action::Update } else { Action::Create }, KIND, name);
     for (key, value) in &differing {
         let before = Value::from(
-            there
+            existing
                 .as_ref()
-                .and_then(|there| there.get(key))
+                .and_then(|existing| existing.get(key))
                 .filter(|text| !text.is_empty())
                 .cloned(),
         );
@@ -261,7 +271,7 @@ fn present(args: &Args, there: Option<Properties>, host: &mut Host) -> Result<()
     let changes_some = !open.is_empty();
     let pairs = open.into_iter().flat_map(|(key, value)| [key, value]);
     let mut steps = Vec::new();
-    if there.is_none() {
+    if existing.is_none() {
         let head = ["con", "add", "type", nm_type(kind), "con-name", name].map(str::to_string);
         steps.push(nmcli(head.into_iter().chain(pairs)));
     } else if changes_some {
@@ -280,17 +290,17 @@ fn present(args: &Args, there: Option<Properties>, host: &mut Host) -> Result<()
         });
     }
     steps.extend(own.conn_reload.then(|| nmcli(["con", "reload"])));
-    let becomes: Properties = there.into_iter().flatten().chain(wanted.clone()).collect();
-    host.make_so(change, to_planned_state(&becomes), |host| {
+    let planned: Properties = existing.into_iter().flatten().chain(wanted.clone()).collect();
+    host.make_so(change, to_planned_state(&planned), |host| {
         host.carry_out_quietly(&steps)?;
-        let there = read_properties(name, host)?.unwrap_or_default();
-        match left(Some(&there)).into_iter().next() {
+        let existing = read_properties(name, host)?.unwrap_or_default();
+        match differing_properties(Some(&existing)).into_iter().next() {
             None => Ok(()),
             Some((key, _)) if is_secret(&key) => {
                 Err(ModuleError::failed(format!("the connection {name} did not converge: NetworkManager refuses {key}")))
             }
             Some((key, value)) => {
-                let is = there.get(&key).cloned().unwrap_or_default();
+                let is = existing.get(&key).cloned().unwrap_or_default();
                 Err(ModuleError::failed(format!(
                     "the connection {name} did not converge: {key} is `{is}`, not `{value}`, though nmcli did not complain"
                 )))
@@ -310,7 +320,7 @@ fn nm_type(kind: Kind) -> &'static str {
 
 /// Returns the name of the type's own group of properties, besides `connection`, `ipv4` and `ipv6`,
 /// e.g. `802-11-wireless`.
-fn setting(kind: Kind) -> &'static str {
+fn setting_group(kind: Kind) -> &'static str {
     match kind {
         Kind::Wifi => "802-11-wireless",
         other => nm_type(other),
@@ -327,7 +337,7 @@ fn is_secret(property: &str) -> bool {
 }
 
 /// Returns the properties that the task requests.
-fn wanted(args: &Args, there: Option<&Properties>) -> Properties {
+fn desired_properties(args: &Args, existing: Option<&Properties>) -> Properties {
     let own = &args.own;
     let slave = own.slave_type.map(Slave::word).or(match own.kind {
         Some(Kind::BondSlave) => Some("bond"),
@@ -343,12 +353,12 @@ fn wanted(args: &Args, there: Option<&Properties>) -> Properties {
         "802-3-ethernet" => {
             !matches!(own.kind, Some(Kind::Wifi | Kind::Infiniband | Kind::Vpn | Kind::Gsm))
         }
-        name => own.kind.is_some_and(|kind| setting(kind) == name),
+        name => own.kind.is_some_and(|kind| setting_group(kind) == name),
     };
     let mut all = Properties::new();
     // Keep bond options that the task omits.
-    let mut bond: Properties = there
-        .and_then(|there| there.get("bond.options"))
+    let mut bond: Properties = existing
+        .and_then(|existing| existing.get("bond.options"))
         .into_iter()
         .flat_map(|text| text.split(','))
         .filter_map(|pair| pair.split_once('='))
@@ -371,7 +381,7 @@ fn wanted(args: &Args, there: Option<&Properties>) -> Properties {
     }
     let vpn = own.kind == Some(Kind::Vpn);
     let interface =
-        own.ifname.clone().or_else(|| (there.is_none() && !vpn).then(|| own.conn_name.clone()));
+        own.ifname.clone().or_else(|| (existing.is_none() && !vpn).then(|| own.conn_name.clone()));
     all.extend(interface.map(|name| {
         ("connection.interface-name".to_string(), if name == "*" { String::new() } else { name })
     }));
@@ -395,23 +405,24 @@ fn wanted(args: &Args, there: Option<&Properties>) -> Properties {
         ("sriov", &own.sriov, own.kind),
     ] {
         // Ignore settings for other types, since one task may serve several types.
-        let heeded = map.iter().filter(|_| own.kind.is_none() || own.kind == kind);
-        all.extend(heeded.map(|(key, value)| (format!("{prefix}.{key}"), text(value))));
+        let applicable = map.iter().filter(|_| own.kind.is_none() || own.kind == kind);
+        all.extend(applicable.map(|(key, value)| (format!("{prefix}.{key}"), format_value(value))));
     }
     all.extend(vpn_properties(&own.vpn));
     for (family, routes) in [("ipv4", &own.routes4_extended), ("ipv6", &own.routes6_extended)] {
         if !routes.is_empty() {
             all.insert(
                 format!("{family}.routes"),
-                routes.iter().map(route).collect::<Vec<_>>().join(","),
+                routes.iter().map(format_route).collect::<Vec<_>>().join(","),
             );
         }
-        let alone = matches!(own.kind, Some(Kind::Dummy | Kind::Macvlan | Kind::Wireguard));
+        let defaults_to_no_ip =
+            matches!(own.kind, Some(Kind::Dummy | Kind::Macvlan | Kind::Wireguard));
         let method = if all.get(&format!("{family}.addresses")).is_some_and(|text| !text.is_empty())
         {
             Some("manual")
         } else {
-            alone.then_some("disabled")
+            defaults_to_no_ip.then_some("disabled")
         };
         if let Some(method) = method.filter(|_| fits(family)) {
             all.entry(format!("{family}.method")).or_insert_with(|| method.into());
@@ -421,7 +432,7 @@ fn wanted(args: &Args, there: Option<&Properties>) -> Properties {
 }
 
 /// Formats a value for nmcli: booleans as `yes` or `no`, lists comma-separated.
-fn text(value: &Value) -> String {
+fn format_value(value: &Value) -> String {
     match value.reveal() {
         Value::Bool(on) => flag(*on),
         Value::List(items) => items.iter().map(ToString::to_string).collect::<Vec<_>>().join(","),
@@ -435,10 +446,12 @@ fn vpn_properties(vpn: &Map) -> Properties {
     let (mut data, mut secrets, mut all) = (Vec::new(), Vec::new(), Properties::new());
     for (key, value) in vpn {
         match key.to_string().as_str() {
-            "service-type" => drop(all.insert("vpn.service-type".into(), text(value))),
-            "permissions" => drop(all.insert("connection.permissions".into(), text(value))),
-            key @ ("password" | "ipsec-psk") => secrets.push(format!("{key}={}", text(value))),
-            key => data.push(format!("{key}={}", text(value))),
+            "service-type" => drop(all.insert("vpn.service-type".into(), format_value(value))),
+            "permissions" => drop(all.insert("connection.permissions".into(), format_value(value))),
+            key @ ("password" | "ipsec-psk") => {
+                secrets.push(format!("{key}={}", format_value(value)))
+            }
+            key => data.push(format!("{key}={}", format_value(value))),
         }
     }
     all.extend((!data.is_empty()).then(|| ("vpn.data".to_string(), data.join(","))));
@@ -448,7 +461,7 @@ fn vpn_properties(vpn: &Map) -> Properties {
 
 /// Formats an item of `routes4_extended` or `routes6_extended` for nmcli:
 /// `10.2.0.0/16 10.1.1.9 100 mtu=1400 onlink=true`.
-fn route(route: &Map) -> String {
+fn format_route(route: &Map) -> String {
     let plain = ["ip", "next_hop", "metric"];
     let head = plain.iter().filter_map(|name| route.get(*name)).map(ToString::to_string);
     let given = route.iter().filter(|(key, value)| {
@@ -460,7 +473,7 @@ fn route(route: &Map) -> String {
 
 /// Normalises a property's value into a list of items, so that nmcli's spelling and the task's
 /// compare equal.
-fn plain(property: &str, text: &str) -> Vec<String> {
+fn normalize_value(property: &str, text: &str) -> Vec<String> {
     let word = |word: &str| {
         let word = word.to_lowercase();
         let (address, length) = word.split_once('/').unwrap_or((&word, ""));
@@ -517,7 +530,7 @@ mod tests {
     fn properties(given: serde_json::Value) -> String {
         let given = Value::from_json(&given);
         let args = Args::parse("nmcli", given.as_map().unwrap()).expect("valid");
-        wanted(&args, None)
+        desired_properties(&args, None)
             .iter()
             .filter(|(key, _)| !key.contains("ignore-auto"))
             .map(|(key, value)| format!("{key}={value}\n"))
@@ -571,11 +584,15 @@ mod tests {
             ("connection.permissions", "root", "user:root"),
             ("vpn.data", "user=me,gateway=a", "gateway = a, user = me"),
         ] {
-            assert_eq!(plain(property, one), plain(property, other), "{property}");
+            assert_eq!(
+                normalize_value(property, one),
+                normalize_value(property, other),
+                "{property}"
+            );
         }
         assert_ne!(
-            plain("802-11-wireless-security.psk", "Ab"),
-            plain("802-11-wireless-security.psk", "ab")
+            normalize_value("802-11-wireless-security.psk", "Ab"),
+            normalize_value("802-11-wireless-security.psk", "ab")
         );
     }
 

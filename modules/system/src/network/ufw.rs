@@ -120,7 +120,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let ports =
         args.to_port.as_deref().filter(|_| args.rule.is_some() && !args.route).unwrap_or_default();
-    let named: Vec<Opening> = openings(ports, args.proto.as_deref());
+    let named: Vec<Opening> = parse_ports(ports, args.proto.as_deref());
     let outcome = match host.published(&named)? {
         Some(port) => Outcome::new().warn(format!(
             "ufw does not decide about {port}: a container publishes it; {WHO_DECIDES}"
@@ -150,7 +150,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 }
 
 /// Parses the numeric ports of a rule, such as `80`, `80,443` or `8000:8010`.
-fn openings(ports: &str, protocol: Option<&str>) -> Vec<Opening> {
+fn parse_ports(ports: &str, protocol: Option<&str>) -> Vec<Opening> {
     let protocols: &[&str] = match protocol {
         None | Some("any") => &["tcp", "udp"],
         Some(ref one) => std::slice::from_ref(one),
@@ -258,7 +258,7 @@ fn set_rule(args: &Args, rule: Rule, host: &mut Host) -> Result<(), ModuleError>
                 environment: vec![("LC_ALL".into(), "C".into())],
                 ..Command::new(["ufw", "status", "numbered"])
             })?;
-            place(
+            absolute_rule_number(
                 insert,
                 args.insert_relative_to,
                 &numbered.require("cannot read the firewall's rules")?.text(),
@@ -271,21 +271,26 @@ fn set_rule(args: &Args, rule: Rule, host: &mut Host) -> Result<(), ModuleError>
         }
         insert => insert,
     };
-    let words = rule_words(&Args { insert, ..args.clone() }, rule);
-    let there = Value::str("present");
-    let wanted = if args.delete { Value::Null } else { there.clone() };
+    let words = rule_arguments(&Args { insert, ..args.clone() }, rule);
+    let present_value = Value::str("present");
+    let wanted = if args.delete { Value::Null } else { present_value.clone() };
     // Detect the rule with a dry run of adding it, since ufw lists rules in a different syntax than
     // it accepts.
     let mut dry = vec!["ufw".to_string(), "--dry-run".into()];
-    dry.extend(rule_words(&Args { delete: false, insert: None, ..args.clone() }, rule));
+    dry.extend(rule_arguments(&Args { delete: false, insert: None, ..args.clone() }, rule));
     let look = Command { environment: vec![("LC_ALL".into(), "C".into())], ..Command::new(dry) };
     let observe = |host: &mut Host| {
-        let said = host.query(&look)?.require("ufw refuses the rule")?;
-        let text = said.text() + &said.errors();
-        Ok(if text.contains("Skipping adding existing rule") { there.clone() } else { Value::Null })
+        let output = host.query(&look)?.require("ufw refuses the rule")?;
+        let text = output.text() + &output.errors();
+        Ok(if text.contains("Skipping adding existing rule") {
+            present_value.clone()
+        } else {
+            Value::Null
+        })
     };
-    let act = |_: &Value| vec![Command::new(line(args, &words))];
-    let name = rule_words(&Args { delete: false, insert: None, ..args.clone() }, rule).join(" ");
+    let act = |_: &Value| vec![Command::new(rule_command(args, &words))];
+    let name =
+        rule_arguments(&Args { delete: false, insert: None, ..args.clone() }, rule).join(" ");
     host.converge_setting(
         Setting { kind: "firewall rule", name: &name, field: "state" },
         &wanted,
@@ -314,7 +319,7 @@ fn count_rules(host: &mut Host) -> i64 {
 
 /// Converts a relative `insert` into an absolute rule number, by the output of
 /// `ufw status numbered`, in which IPv4 rules come first. `None` if that is past the last rule.
-fn place(insert: i64, relative: Relative, numbered: &str) -> Option<i64> {
+fn absolute_rule_number(insert: i64, relative: Relative, numbered: &str) -> Option<i64> {
     let rules = numbered.lines().filter(|line| line.trim_start().starts_with('['));
     let (of_6, of_4): (Vec<&str>, Vec<&str>) =
         rules.partition(|line| line.contains("(v6)") || line.contains("::"));
@@ -331,13 +336,13 @@ fn place(insert: i64, relative: Relative, numbered: &str) -> Option<i64> {
 
 /// Builds the command for a rule. Only deletion prompts for confirmation, and only then does ufw
 /// accept `--force`.
-fn line(args: &Args, words: &[String]) -> Vec<String> {
+fn rule_command(args: &Args, words: &[String]) -> Vec<String> {
     let force = args.delete.then(|| "--force".to_string());
     std::iter::once("ufw".to_string()).chain(force).chain(words.iter().cloned()).collect()
 }
 
 /// Returns the rule as ufw arguments.
-fn rule_words(args: &Args, rule: Rule) -> Vec<String> {
+fn rule_arguments(args: &Args, rule: Rule) -> Vec<String> {
     let mut words: Vec<String> = Vec::new();
     words.extend(args.route.then(|| "route".to_string()));
     words.extend(args.delete.then(|| "delete".to_string()));
@@ -389,9 +394,13 @@ mod tests {
             (1, Relative::LastIpv6, None),
             (-5, Relative::LastIpv4, Some(1)),
         ] {
-            assert_eq!(place(insert, relative, text), wanted, "{insert} {relative:?}");
+            assert_eq!(
+                absolute_rule_number(insert, relative, text),
+                wanted,
+                "{insert} {relative:?}"
+            );
         }
-        assert_eq!(place(0, Relative::FirstIpv6, "Status: active\n"), None);
+        assert_eq!(absolute_rule_number(0, Relative::FirstIpv6, "Status: active\n"), None);
     }
 
     #[test]
@@ -419,10 +428,10 @@ mod tests {
             ),
         ] {
             let args = Args::parse("ufw", Value::from_json(&given).as_map().unwrap()).unwrap();
-            let words = rule_words(&args, args.rule.unwrap());
+            let words = rule_arguments(&args, args.rule.unwrap());
             assert_eq!(words.join(" "), expected);
             assert_eq!(
-                line(&args, &words).contains(&"--force".to_string()),
+                rule_command(&args, &words).contains(&"--force".to_string()),
                 args.delete,
                 "ufw refuses it elsewhere"
             );

@@ -34,7 +34,7 @@ arguments! {
 
 /// apk's list of explicitly installed packages. Any other package is removed along with its last
 /// dependent.
-const WORLD: &str = "/etc/apk/world";
+const WORLD_FILE: &str = "/etc/apk/world";
 
 module! {
     name: "apk", collection: "community.general", aliases: [], effects: Local,
@@ -71,13 +71,13 @@ pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleEr
         Some(names) => {
             if args.state != State::Absent {
                 let missing = packages.missing(&program, names)?;
-                let there: Vec<String> =
+                let existing: Vec<String> =
                     names.iter().filter(|name| !missing.contains(name)).cloned().collect();
                 packages.keep_as(
                     &program,
-                    &there,
+                    &existing,
                     "explicit",
-                    |host| wanted(&args.world, host),
+                    |host| explicit_packages(&args.world, host),
                     &["add"],
                 )?;
             }
@@ -94,9 +94,9 @@ pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleEr
 
 /// Returns the explicitly installed packages: those in `/etc/apk/world` and in the world file
 /// `other`.
-fn wanted(other: &str, host: &mut Host) -> Result<Vec<String>, ModuleError> {
+fn explicit_packages(other: &str, host: &mut Host) -> Result<Vec<String>, ModuleError> {
     let mut all = Vec::new();
-    for list in [WORLD, other] {
+    for list in [WORLD_FILE, other] {
         let text = host.files().read(Path::new(list))?.unwrap_or_default();
         all.extend(String::from_utf8_lossy(&text).split_whitespace().map(String::from));
     }
@@ -194,7 +194,7 @@ esac
 "#;
         bench.program("apk", apk);
         bench.write("world", "other\n");
-        let told = |changes: Vec<protocol::change::Change>| {
+        let summarize = |changes: Vec<protocol::change::Change>| {
             let line = |change: protocol::change::Change| {
                 format!("{} {} {}", change.name, change.fields[0].name, change.fields[0].after)
             };
@@ -202,14 +202,14 @@ esac
         };
         let args = json!({"name": ["dep", "new"], "world": "/scratch/world", "repository": ["/a", "/b"], "no_cache": true});
         let (_, changes) = bench.law(&MODULE, args);
-        assert!(told(changes).starts_with("dep reason explicit, new version "));
-        let said = bench.read("said").unwrap();
+        assert!(summarize(changes).starts_with("dep reason explicit, new version "));
+        let call_log = bench.read("said").unwrap();
         assert!(
-            said.contains("--no-interactive --repository /a --repository /b --repositories-file=/dev/null --no-cache add new\n"),
-            "{said}"
+            call_log.contains("--no-interactive --repository /a --repository /b --repositories-file=/dev/null --no-cache add new\n"),
+            "{call_log}"
         );
         let (_, changes) = bench.apply(&MODULE, json!({"upgrade": true, "available": true}));
-        assert_eq!(told(changes), "dep version 1.1-r0");
+        assert_eq!(summarize(changes), "dep version 1.1-r0");
         assert!(bench.read("said").unwrap().ends_with("--no-interactive upgrade --available\n"));
     }
 

@@ -107,10 +107,10 @@ pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleEr
     let update = args.update_cache.unwrap_or(args.cache_valid_time > 0);
     let retries =
         Retries { times: args.update_cache_retries, longest: args.update_cache_retry_max_delay };
-    let alone = names.is_empty() && args.deb.is_none() && upgrade == UpgradeOf::No;
+    let has_no_targets = names.is_empty() && args.deb.is_none() && upgrade == UpgradeOf::No;
     let mut packages = host.packages();
     let updated =
-        update && packages.fetch_lists(args.cache_valid_time, retries, &options, alone)?;
+        update && packages.fetch_lists(args.cache_valid_time, retries, &options, has_no_targets)?;
     let mut output = match upgrade {
         UpgradeOf::No => None,
         UpgradeOf::Yes => packages.upgrade_apt(Upgrade::Safe, &options)?,
@@ -149,7 +149,7 @@ pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleEr
     let fetched = packages.lists_fetched();
     let mut outcome =
         Outcome::new().with("cache_updated", updated).with("cache_update_time", fetched);
-    if let Some(prepared) = output.as_ref().and_then(|output| prepared(&output.text())) {
+    if let Some(prepared) = output.as_ref().and_then(|output| extract_summary(&output.text())) {
         outcome = outcome.with("_diff", Value::map([("prepared", Value::from(prepared))]));
     }
     Ok(with_output(host, outcome, output))
@@ -157,8 +157,8 @@ pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleEr
 
 /// Extracts apt's summary for the diff from its stdout: from the first "The following …" line to
 /// the count of packages. `None` if there is none.
-fn prepared(said: &str) -> Option<String> {
-    let lines = said.lines().skip_while(|line| !line.starts_with("The following "));
+fn extract_summary(stdout: &str) -> Option<String> {
+    let lines = stdout.lines().skip_while(|line| !line.starts_with("The following "));
     let mut kept: Vec<&str> = Vec::new();
     for line in lines {
         kept.push(line);
@@ -227,22 +227,22 @@ pub(crate) fn with_output(host: &Host, outcome: Outcome, output: Option<Output>)
         };
     };
     let mut outcome = outcome;
-    outcome.returns.extend(crate::commands::command::texts(&output, true));
+    outcome.returns.extend(crate::commands::command::output_fields(&output, true));
     outcome
 }
 
 #[cfg(test)]
 mod tests {
-    use super::prepared;
+    use super::extract_summary;
 
     #[test]
     fn what_is_about_to_happen() {
-        let said = "Reading state information...\nThe following NEW packages will be installed:\n  foo\n0 upgraded, 1 newly installed, 0 to remove \
+        let stdout = "Reading state information...\nThe following NEW packages will be installed:\n  foo\n0 upgraded, 1 newly installed, 0 to remove \
                     and 0 not upgraded.\nSetting up foo (1.0) ...\n";
-        let told = "The following NEW packages will be installed:\n  foo\n0 upgraded, 1 newly installed, 0 to remove and 0 not upgraded.";
-        assert_eq!(prepared(said).as_deref(), Some(told));
+        let expected = "The following NEW packages will be installed:\n  foo\n0 upgraded, 1 newly installed, 0 to remove and 0 not upgraded.";
+        assert_eq!(extract_summary(stdout).as_deref(), Some(expected));
         assert_eq!(
-            prepared("0 upgraded, 0 newly installed, 0 to remove and 0 not upgraded.\n"),
+            extract_summary("0 upgraded, 0 newly installed, 0 to remove and 0 not upgraded.\n"),
             None
         );
     }

@@ -82,19 +82,19 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         host.files().converge(&path, &desired)?;
         return final_outcome(args, host, &path, outcome);
     }
-    let bytes = bytes(args, host)?;
+    let bytes = read_source(args, host)?;
     if let Some(checksum) = &checksum {
-        checksum.require(&bytes, source(args)).map_err(|failure| host.premature(failure))?;
+        checksum.require(&bytes, source_label(args)).map_err(|failure| host.premature(failure))?;
     }
-    let program = program(args, host, bytes, &path)?;
-    crate::files::edit::lineinfile::parents(host, &path)?;
+    let program = extract_program(args, host, bytes, &path)?;
+    crate::files::edit::lineinfile::create_parents(host, &path)?;
     let before = host.changed();
     let kept = host.edit(&path, Content::of(program), desired, args.backup, None)?;
     outcome = host.with_copy(outcome, kept);
     if let (Some(version), false, false) = (&args.version, before, host.changed()) {
-        let said = previous.as_deref().unwrap_or("no version");
+        let reported_version = previous.as_deref().unwrap_or("no version");
         outcome = outcome.warn(format!(
-            "{} says {said}, not {version}, although it is identical to the task's source: check `version`, `version_command` and `version_regex`",
+            "{} says {reported_version}, not {version}, although it is identical to the task's source: check `version`, `version_command` and `version_regex`",
             path.display()
         ));
     }
@@ -140,21 +140,22 @@ fn installed_version(
     let Ok(output) = host.query(&command) else {
         return Ok(None);
     };
-    let said = output.text() + "\n" + &output.errors();
+    let version_output = output.text() + "\n" + &output.errors();
     // Accept the desired version if it appears as a word anywhere in the output.
     let word = format!(r"(?<![\w.])[vV]?{}(?![\w.])", fancy_regex::escape(version));
     if args.version_regex.is_none()
-        && Pattern::new(&word, Flags::default()).is_ok_and(|word| word.found(&said))
+        && Pattern::new(&word, Flags::default()).is_ok_and(|word| word.found(&version_output))
     {
         return Ok(Some(version.clone()));
     }
-    let found =
-        pattern.search(&said).and_then(|captures| captures.get(1).or_else(|| captures.get(0)));
+    let found = pattern
+        .search(&version_output)
+        .and_then(|captures| captures.get(1).or_else(|| captures.get(0)));
     Ok(found.map(|version| version.as_str().trim().to_string()))
 }
 
 /// Returns the source's URL or file name for messages. A password in it is not yet redacted.
-fn source(args: &Args) -> &str {
+fn source_label(args: &Args) -> &str {
     args.url
         .as_deref()
         .or(args.src.as_deref())
@@ -164,7 +165,7 @@ fn source(args: &Args) -> &str {
 
 /// Returns the source's content: sent by the controller, downloaded from `url`, or read from `src`
 /// on the host.
-fn bytes(args: &Args, host: &mut Host) -> Result<LargeContent, ModuleError> {
+fn read_source(args: &Args, host: &mut Host) -> Result<LargeContent, ModuleError> {
     match (&args.blob, &args.url, &args.src) {
         (_, Some(_), Some(_)) => {
             Err(ModuleError::failed("`src` and `url` exclude each other: give one of them"))
@@ -209,13 +210,13 @@ fn bytes(args: &Args, host: &mut Host) -> Result<LargeContent, ModuleError> {
 }
 
 /// Returns the program's content, extracted from its archive or decompressed.
-fn program(
+fn extract_program(
     args: &Args,
     host: &mut Host,
     bytes: LargeContent,
     path: &Path,
 ) -> Result<LargeContent, ModuleError> {
-    let what = without_password(source(args));
+    let what = without_password(source_label(args));
     match unpack(bytes, &what, host)? {
         Unpacked::File(_) if args.member.is_some() => {
             Err(Failure::new(format!("{what} is not an archive, so it has no members"))
@@ -259,10 +260,10 @@ fn select_member(
             };
             let names: Vec<String> =
                 named.iter().take(8).map(|member| member.path.display().to_string()).collect();
-            let looked = args.member.clone().unwrap_or(name);
+            let member_name = args.member.clone().unwrap_or(name);
             let message = match several.len() {
-                0 => format!("{what} holds no file {looked}"),
-                n => format!("{what} holds {n} files {looked}"),
+                0 => format!("{what} holds no file {member_name}"),
+                n => format!("{what} holds {n} files {member_name}"),
             };
             Err(Failure::new(message)
                 .hint(format!("name one with `member`: {}", names.join(", ")))

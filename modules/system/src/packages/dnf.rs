@@ -91,7 +91,7 @@ module! {
 
 pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     validate_args(args)?;
-    let manager = manager(host)?;
+    let manager = detect_manager(host)?;
     let (names, options) = (args.name.as_deref().unwrap_or_default(), options(args));
     if args.list.is_some() {
         host.declare_nothing();
@@ -128,7 +128,7 @@ pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleEr
 
 /// Rejects mutually exclusive arguments.
 fn validate_args(args: &Args) -> Result<(), ModuleError> {
-    let apart = [
+    let conflicts = [
         ("best|nobest", args.best.is_some() && args.nobest.is_some()),
         (
             "name|list",
@@ -137,7 +137,7 @@ fn validate_args(args: &Args) -> Result<(), ModuleError> {
         ("autoremove|list", args.autoremove && args.list.is_some()),
         ("('use', 'use_backend')", args.backend.is_some() && args.older.is_some()),
     ];
-    match apart.iter().find(|(_, both)| *both) {
+    match conflicts.iter().find(|(_, both)| *both) {
         Some((names, _)) => {
             Err(ModuleError::failed(format!("parameters are mutually exclusive: {names}")))
         }
@@ -147,7 +147,7 @@ fn validate_args(args: &Args) -> Result<(), ModuleError> {
 
 /// Returns dnf if the host has it, else yum, whatever other package managers it has; fails if it
 /// has neither.
-fn manager(host: &Host) -> Result<Manager, ModuleError> {
+fn detect_manager(host: &Host) -> Result<Manager, ModuleError> {
     let found =
         [Manager::Dnf, Manager::Yum].into_iter().find(|manager| host.has_program(manager.name()));
     found.ok_or_else(|| {

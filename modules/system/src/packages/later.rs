@@ -27,7 +27,7 @@ const IDLE_TIMEOUT: Duration = Duration::from_millis(50);
 const MAX_WAIT: Duration = Duration::from_millis(500);
 
 /// Returns the package manager that a module uses.
-fn manager(module: &str) -> Option<Manager> {
+fn manager_for_module(module: &str) -> Option<Manager> {
     match module {
         "apt" => Some(Manager::Apt),
         "dnf" | "dnf5" | "yum" => Some(Manager::Dnf),
@@ -42,7 +42,7 @@ fn manager(module: &str) -> Option<Manager> {
 /// Returns the other arguments and the package names of a task that installs system packages;
 /// `None` for any other task.
 fn install_args(request: &Request) -> Option<(Map, Vec<String>)> {
-    manager(&request.module).and_then(|_| split_install_args(request))
+    manager_for_module(&request.module).and_then(|_| split_install_args(request))
 }
 
 /// Splits a task's arguments into those that affect how it installs, and the package names. `None`
@@ -86,8 +86,8 @@ pub fn await_others(
         return false;
     };
     // For the other managers, a plan only queries the installed packages, which is fast.
-    let manager =
-        manager(&request.module).filter(|manager| matches!(manager, Manager::Apt | Manager::Dnf));
+    let manager = manager_for_module(&request.module)
+        .filter(|manager| matches!(manager, Manager::Apt | Manager::Dnf));
     if !manager.is_some_and(|manager| host.packages().may_be_new(manager, &names)) {
         return false;
     }

@@ -106,8 +106,8 @@ fn merge_declarations() -> Vec<Argument> {
 /// Rejects unknown arguments, and a task that sets nothing but `use` and `state`.
 fn check(given: &Map) -> Result<(), ArgumentError> {
     args::refuse_unknown("package", given, declared())?;
-    let does = given.keys().any(|name| !matches!(name.as_str(), Some("use" | "state")));
-    if does { Ok(()) } else { args::refuse_missing("package", given, Common::declared()) }
+    let has_action = given.keys().any(|name| !matches!(name.as_str(), Some("use" | "state")));
+    if has_action { Ok(()) } else { args::refuse_missing("package", given, Common::declared()) }
 }
 
 fn converge(given: &Map, host: &mut Host) -> Result<Outcome, ModuleError> {

@@ -102,7 +102,7 @@ pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleEr
                     &program,
                     &named,
                     reason.word(),
-                    |host| explicit(&program, host),
+                    |host| explicit_packages(&program, host),
                     &["-D", flag],
                 )?;
             }
@@ -116,7 +116,7 @@ pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleEr
 }
 
 /// Returns the explicitly installed packages (`pacman -Qqe`).
-fn explicit(program: &Program, host: &mut Host) -> Result<Vec<String>, ModuleError> {
+fn explicit_packages(program: &Program, host: &mut Host) -> Result<Vec<String>, ModuleError> {
     let output =
         host.query(&Command::new([program.executable.as_deref().unwrap_or("pacman"), "-Qqe"]))?;
     Ok(output.text().lines().map(String::from).collect())
@@ -153,7 +153,7 @@ esac
         bench.program("other/pacman", PACMAN);
         bench.write("other/there", "old explicit\n");
         bench.write("other/said", "");
-        let mut told = |args: serde_json::Value| {
+        let mut run_task = |args: serde_json::Value| {
             let mut args = args;
             args["executable"] = json!("/scratch/other/pacman");
             bench.write("other/said", "");
@@ -171,37 +171,39 @@ esac
                 (&changes[1], ""),
                 "the plan is what happens, once: {args}"
             );
-            let said = bench.read("other/said").unwrap();
-            let done: Vec<&str> = said.lines().filter(|line| !line.contains("-Q")).collect();
+            let call_log = bench.read("other/said").unwrap();
+            let done: Vec<&str> = call_log.lines().filter(|line| !line.contains("-Q")).collect();
             (changes[0].clone(), done.join("; "))
         };
-        let expect = |changes: &str, said: &str| (changes.to_string(), said.to_string());
+        let expect = |changes: &str, call_log: &str| (changes.to_string(), call_log.to_string());
         assert_eq!(
-            told(json!({"name": ["old", "a"], "reason": "dependency", "extra_args": "--asked"})),
+            run_task(
+                json!({"name": ["old", "a"], "reason": "dependency", "extra_args": "--asked"})
+            ),
             expect(
                 "a version, a reason",
                 "--noconfirm -S --needed --noprogressbar --asked a; --noconfirm -D --asdeps a"
             )
         );
         assert_eq!(
-            told(json!({"name": ["old", "a"], "reason": "dependency", "reason_for": "all"})),
+            run_task(json!({"name": ["old", "a"], "reason": "dependency", "reason_for": "all"})),
             expect("old reason", "--noconfirm -D --asdeps old")
         );
         assert_eq!(
-            told(json!({"name": "a", "reason": "explicit", "reason_for": "all"})),
+            run_task(json!({"name": "a", "reason": "explicit", "reason_for": "all"})),
             expect("a reason", "--noconfirm -D --asexplicit a")
         );
         assert_eq!(
-            told(json!({"name": "a", "state": "absent", "force": true, "remove_nosave": true})),
+            run_task(json!({"name": "a", "state": "absent", "force": true, "remove_nosave": true})),
             expect("a version", "--noconfirm -R --noprogressbar --nodeps --nodeps --nosave a")
         );
         assert_eq!(
-            told(json!({"upgrade": true, "upgrade_extra_args": "--asked"})),
+            run_task(json!({"upgrade": true, "upgrade_extra_args": "--asked"})),
             expect("old version", "--noconfirm -Su --asked")
         );
         let twice = "--noconfirm --asked --refresh -Sy; --noconfirm --asked --refresh -Sy";
         assert_eq!(
-            told(
+            run_task(
                 json!({"update_cache": true, "update_cache_extra_args": "--asked", "force": true})
             ),
             expect("", twice)

@@ -54,9 +54,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         let name = snap_name(given);
         let before = match host.remembered(KIND, name) {
             Some(planned) => planned,
-            None => parse(&listed, name),
+            None => parse_snap_list(&listed, name),
         };
-        let Some((step, after)) = step(args, given, &before)? else {
+        let Some((step, after)) = state_command(args, given, &before)? else {
             options.extend(set_options(args, name, host)?);
             continue;
         };
@@ -101,7 +101,7 @@ fn snap_name(given: &str) -> &str {
 
 /// Returns a snap's channel and enabled state from the output of `snap list`, or null if it is not
 /// installed.
-fn parse(listed: &str, name: &str) -> Value {
+fn parse_snap_list(listed: &str, name: &str) -> Value {
     // The columns are name, version, revision, channel, publisher and notes.
     let words = listed.lines().skip(1).map(|line| line.split_whitespace().collect::<Vec<_>>());
     let Some(words) = words.into_iter().find(|words| words.first() == Some(&name)) else {
@@ -109,11 +109,11 @@ fn parse(listed: &str, name: &str) -> Value {
     };
     let disabled =
         words.last().is_some_and(|notes| notes.split(',').any(|note| note == "disabled"));
-    state(words.get(3).copied().unwrap_or_default(), !disabled)
+    state_value(words.get(3).copied().unwrap_or_default(), !disabled)
 }
 
 /// Builds the map of an installed snap's `channel` and `state`, `enabled` or `disabled`.
-fn state(channel: &str, enabled: bool) -> Value {
+fn state_value(channel: &str, enabled: bool) -> Value {
     Value::map([
         ("channel", Value::str(channel)),
         ("state", Value::str(if enabled { "enabled" } else { "disabled" })),
@@ -122,7 +122,11 @@ fn state(channel: &str, enabled: bool) -> Value {
 
 /// Returns the `snap` command that brings one snap into the wanted state, and its state afterwards;
 /// `None` if nothing is to do.
-fn step(args: &Args, given: &str, before: &Value) -> Result<Option<(Command, Value)>, ModuleError> {
+fn state_command(
+    args: &Args,
+    given: &str,
+    before: &Value,
+) -> Result<Option<(Command, Value)>, ModuleError> {
     let name = snap_name(given);
     let channel = args.channel.as_ref().map(|channel| {
         if channel.contains('/') { channel.clone() } else { format!("latest/{channel}") }
@@ -143,7 +147,7 @@ fn step(args: &Args, given: &str, before: &Value) -> Result<Option<(Command, Val
                 return Ok(None);
             }
             argv.push(if args.state == State::Enabled { "enable" } else { "disable" }.into());
-            state(is("channel"), args.state == State::Enabled)
+            state_value(is("channel"), args.state == State::Enabled)
         }
         (State::Present, _) => {
             let missing = *before == Value::Null;
@@ -155,7 +159,7 @@ fn step(args: &Args, given: &str, before: &Value) -> Result<Option<(Command, Val
             argv.extend((missing && args.dangerous).then(|| "--dangerous".to_string()));
             argv.extend(channel.iter().map(|channel| format!("--channel={channel}")));
             let enabled = missing || is("state") == "enabled";
-            state(channel.as_deref().unwrap_or("latest/stable"), enabled)
+            state_value(channel.as_deref().unwrap_or("latest/stable"), enabled)
         }
     };
     argv.push(
@@ -195,7 +199,7 @@ fn set_options(args: &Args, name: &str, host: &mut Host) -> Result<Vec<String>, 
         known
             .get(key)
             .or_else(|| key.split('.').try_fold(&known, |json, part| json.get(part)))
-            .map(words)
+            .map(format_option_value)
     };
     let missing: Vec<(&str, &str)> =
         wanted.into_iter().filter(|(key, value)| is(key).as_deref() != Some(value)).collect();
@@ -216,7 +220,7 @@ fn set_options(args: &Args, name: &str, host: &mut Host) -> Result<Vec<String>, 
 }
 
 /// Formats a setting's value as in `snap set`: a string without quotes, anything else as JSON.
-fn words(json: &Json) -> String {
+fn format_option_value(json: &Json) -> String {
     json.as_str().map_or_else(|| json.to_string(), str::to_string)
 }
 
@@ -237,7 +241,7 @@ code         5c3e652f   152    latest/stable    vscode✓     classic
 
     #[test]
     fn what_is_told_to_snap() {
-        for (given, told) in [
+        for (given, expected) in [
             (json!({"name": "hello-world"}), ""),
             (
                 json!({"name": "hello-world", "channel": "edge"}),
@@ -257,11 +261,15 @@ code         5c3e652f   152    latest/stable    vscode✓     classic
             (json!({"name": "/root/hello-world_29.snap"}), ""),
         ] {
             let args = Args::parse("snap", Value::from_json(&given).as_map().unwrap()).unwrap();
-            let step =
-                step(&args, &args.name[0], &parse(LISTED, snap_name(&args.name[0]))).unwrap();
+            let step = state_command(
+                &args,
+                &args.name[0],
+                &parse_snap_list(LISTED, snap_name(&args.name[0])),
+            )
+            .unwrap();
             assert_eq!(
                 step.map(|(command, _)| command.line()).unwrap_or_default(),
-                told,
+                expected,
                 "{given}"
             );
         }
@@ -270,6 +278,6 @@ code         5c3e652f   152    latest/stable    vscode✓     classic
             Value::from_json(&json!({"name": "none", "state": "enabled"})).as_map().unwrap(),
         )
         .unwrap();
-        assert!(step(&args, "none", &Value::Null).is_err());
+        assert!(state_command(&args, "none", &Value::Null).is_err());
     }
 }

@@ -99,15 +99,18 @@ pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleEr
     // 102 and 103 mean that the machine or zypper needs a restart; 107 means that a package script
     // failed.
     let done = [102, 103].into_iter().chain(args.skip_post_errors.then_some(107)).collect();
-    let program =
-        Program { of_command: of_command(args), done, ..Program::new(Manager::Zypper, options) };
+    let program = Program {
+        of_command: subcommand_options(args),
+        done,
+        ..Program::new(Manager::Zypper, options)
+    };
     let mut packages = host.packages();
     if args.update_cache {
         packages.fetch_lists_with(&program)?;
     }
     let output = match args.state {
         State::DistUpgrade => packages.follow_repositories(&program)?,
-        State::Latest if args.all() => packages.upgrade_with(&program)?,
+        State::Latest if args.targets_all_packages() => packages.upgrade_with(&program)?,
         State::Latest => packages.converge_with(&program, &args.name, Wanted::Latest)?,
         State::Present => packages.converge_with(&program, &args.name, Wanted::Present)?,
         State::Absent => packages.converge_with(&program, &args.name, Wanted::Absent)?,
@@ -117,25 +120,25 @@ pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleEr
 
 impl Args {
     /// Returns true if the task applies to all installed packages.
-    fn all(&self) -> bool {
+    fn targets_all_packages(&self) -> bool {
         self.state == State::DistUpgrade
             || self.state == State::Latest && self.name.iter().any(|name| name == "*")
     }
 }
 
 /// Returns the options for `zypper install`, `remove`, `update` or `dist-upgrade`.
-fn of_command(args: &Args) -> Vec<String> {
+fn subcommand_options(args: &Args) -> Vec<String> {
     // An explicit version should be installed even if that is a downgrade.
     let is_older = args.oldpackage || args.name.iter().any(|name| name.contains(['=', '<', '>']));
-    let comes = args.state != State::Absent;
+    let installs = args.state != State::Absent;
     let flags = [
-        (!comes && args.clean_deps, "--clean-deps"),
-        (comes, "--auto-agree-with-licenses"),
-        (comes && args.disable_recommends, "--no-recommends"),
-        (comes && !args.all() && args.force, "--force"),
+        (!installs && args.clean_deps, "--clean-deps"),
+        (installs, "--auto-agree-with-licenses"),
+        (installs && args.disable_recommends, "--no-recommends"),
+        (installs && !args.targets_all_packages() && args.force, "--force"),
         (args.force_resolution, "--force-resolution"),
-        (comes && !args.all() && is_older, "--oldpackage"),
-        (comes && args.replacefiles, "--replacefiles"),
+        (installs && !args.targets_all_packages() && is_older, "--oldpackage"),
+        (installs && args.replacefiles, "--replacefiles"),
         (args.state == State::DistUpgrade && args.allow_vendor_change, "--allow-vendor-change"),
     ];
     let flags = flags.iter().filter(|(given, _)| *given).map(|(_, flag)| (*flag).to_string());
@@ -154,7 +157,7 @@ mod tests {
     #[test]
     fn options_stand_where_zypper_reads_them() {
         let line = |json: serde_json::Value| {
-            of_command(
+            subcommand_options(
                 &Args::parse("zypper", protocol::value::Value::from_json(&json).as_map().unwrap())
                     .unwrap(),
             )
@@ -202,9 +205,9 @@ esac
             "#!/bin/sh\nfor name; do :; done\n[ -e \"$(dirname \"$0\")/$name\" ] && echo 1-1\n",
         );
         bench.program("zypper", ZYPPER);
-        let said =
+        let message =
             bench.failure(&MODULE, json!({"name": "x", "simple_errors": true, "quiet": false}));
-        assert!(said.ends_with("a script failed"), "{said}");
+        assert!(message.ends_with("a script failed"), "{message}");
         let args = json!({"name": "y", "skip_post_errors": true, "auto_import_keys": true, "extra_args_precommand": "--asked"});
         bench.apply(&MODULE, args);
         let line = "--quiet --non-interactive --gpg-auto-import-keys --asked install --auto-agree-with-licenses --no-recommends y\n";
@@ -227,7 +230,7 @@ esac
     #[test]
     fn patterns_are_not_taken_for_packages() {
         let mut bench = Bench::new();
-        let said = bench.failure(&MODULE, json!({"name": "x", "type": "pattern"}));
-        assert!(said.contains("`type: pattern` is not supported"), "{said}");
+        let message = bench.failure(&MODULE, json!({"name": "x", "type": "pattern"}));
+        assert!(message.contains("`type: pattern` is not supported"), "{message}");
     }
 }

@@ -50,14 +50,14 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return Err(Failure::new(message).hint("is SELinux installed on this host?").into());
     };
     let mut lines = Lines::of(&before);
-    set(&mut lines, "SELINUX", args.state.word())?;
+    set_config_key(&mut lines, "SELINUX", args.state.word())?;
     if let Some(policy) = &args.policy {
-        set(&mut lines, "SELINUXTYPE", policy)?;
+        set_config_key(&mut lines, "SELINUXTYPE", policy)?;
     }
     let entry = Some(Entry::File(Content::of(lines.bytes())));
     host.files()
         .converge(&args.configfile, &Desired { entry, follow: true, ..Desired::default() })?;
-    let now = mode(host)?;
+    let now = running_mode(host)?;
     let runs = now.as_str().is_some_and(|mode| mode != "disabled");
     let reboot = match (args.state, runs) {
         (State::Disabled, true) => true,
@@ -89,7 +89,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 }
 
 /// Returns the running kernel's SELinux mode.
-fn mode(host: &mut Host) -> Result<Value, ModuleError> {
+fn running_mode(host: &mut Host) -> Result<Value, ModuleError> {
     if !host.has_program("getenforce") {
         return Ok(Value::str("disabled"));
     }
@@ -97,15 +97,15 @@ fn mode(host: &mut Host) -> Result<Value, ModuleError> {
 }
 
 /// Sets a key in the configuration, appending it if it is missing.
-fn set(lines: &mut Lines, key: &str, value: &str) -> Result<(), ModuleError> {
+fn set_config_key(lines: &mut Lines, key: &str, value: &str) -> Result<(), ModuleError> {
     let is =
         |line: &str| line.trim_start().split_once('=').is_some_and(|(name, _)| name.trim() == key);
-    let there: Vec<usize> =
+    let existing: Vec<usize> =
         lines.texts().enumerate().filter(|(_, line)| is(line)).map(|(at, _)| at).collect();
     let wanted = format!("{key}={value}");
-    match there.is_empty() {
+    match existing.is_empty() {
         true => lines.push(&wanted),
-        false => there.into_iter().try_for_each(|at| lines.set(at, &wanted)),
+        false => existing.into_iter().try_for_each(|at| lines.set(at, &wanted)),
     }
 }
 
@@ -120,7 +120,7 @@ mod tests {
         let text = "# SELINUX= can be\nSELINUX=enforcing\nSELINUXTYPE=targeted\n";
         let with = |text: &str, key: &str, value: &str| {
             let mut lines = Lines::read(text);
-            set(&mut lines, key, value).unwrap();
+            set_config_key(&mut lines, key, value).unwrap();
             lines.whole()
         };
         assert_eq!(

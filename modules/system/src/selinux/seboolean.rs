@@ -39,8 +39,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         .with("persistent", args.persistent);
     let look = |host: &mut Host| host.query(&Command::new(["getsebool", &args.name]));
     let first = look(host)?;
-    let said = first.errors();
-    let disabled = !first.success() && said.contains("disabled");
+    let stderr = first.errors();
+    let disabled = !first.success() && stderr.contains("disabled");
     // The persistent value can be set even while SELinux is disabled.
     let later = disabled && args.ignore_selinux_state && args.persistent;
     if !first.success() && !later {
@@ -49,7 +49,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 .hint("with `persistent`, `ignore_selinux_state: true` sets it anyway"),
             false => Failure::new(format!("SELinux boolean {} does not exist.", args.name)),
         };
-        return Err(failure.with("stderr", said).into());
+        return Err(failure.with("stderr", stderr).into());
     }
     let lists = host.has_program("semanage");
     if later && !lists {

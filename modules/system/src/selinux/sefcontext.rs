@@ -72,7 +72,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         converge_equivalence(args, host)?;
     }
     if args.substitute.is_none() {
-        context(args, host)?;
+        converge_context(args, host)?;
     }
     let outcome =
         Outcome::new().with("target", args.target.as_str()).with("ftype", args.ftype.word());
@@ -97,8 +97,8 @@ fn semanage<'w>(args: &Args, words: impl IntoIterator<Item = &'w str>) -> Vec<Co
 }
 
 /// Adds, modifies or deletes the file context rule for `target` and `ftype`.
-fn context(args: &Args, host: &mut Host) -> Result<(), ModuleError> {
-    let before = context_of(&list_local_rules(host)?, &args.target, args.ftype);
+fn converge_context(args: &Args, host: &mut Host) -> Result<(), ModuleError> {
+    let before = find_context(&list_local_rules(host)?, &args.target, args.ftype);
     let part = |at: usize| {
         before.as_ref().and_then(|context| context.splitn(4, ':').nth(at)).map(str::to_string)
     };
@@ -109,7 +109,7 @@ fn context(args: &Args, host: &mut Host) -> Result<(), ModuleError> {
         _ => Value::Null,
     };
     let observe = |host: &mut Host| {
-        Ok(context_of(&list_local_rules(host)?, &args.target, args.ftype)
+        Ok(find_context(&list_local_rules(host)?, &args.target, args.ftype)
             .map_or(Value::Null, Value::from))
     };
     let act = |before: &Value| {
@@ -118,11 +118,15 @@ fn context(args: &Args, host: &mut Host) -> Result<(), ModuleError> {
             (_, Value::Null) => "-a",
             _ => "-m",
         };
-        let told = args.setype.as_deref().filter(|_| args.state == State::Present);
-        let told = told.into_iter().flat_map(|setype| ["-t", setype, "-s", &user, "-r", &range]);
+        let type_args = args.setype.as_deref().filter(|_| args.state == State::Present);
+        let type_args =
+            type_args.into_iter().flat_map(|setype| ["-t", setype, "-s", &user, "-r", &range]);
         semanage(
             args,
-            [verb, "-f", args.ftype.word()].into_iter().chain(told).chain([args.target.as_str()]),
+            [verb, "-f", args.ftype.word()]
+                .into_iter()
+                .chain(type_args)
+                .chain([args.target.as_str()]),
         )
     };
     let name = format!("{} ({})", args.target, args.ftype.word());
@@ -143,7 +147,8 @@ fn converge_equivalence(args: &Args, host: &mut Host) -> Result<(), ModuleError>
         .filter(|_| args.state == State::Present)
         .map_or(Value::Null, Value::str);
     let observe = |host: &mut Host| {
-        Ok(equal_to(&list_local_rules(host)?, &args.target).map_or(Value::Null, Value::from))
+        Ok(find_equivalent_path(&list_local_rules(host)?, &args.target)
+            .map_or(Value::Null, Value::from))
     };
     let act = |before: &Value| match (&wanted, before) {
         (Value::Null, Value::Str(old)) => semanage(args, ["-d", "-e", old, &args.target]),
@@ -155,7 +160,7 @@ fn converge_equivalence(args: &Args, host: &mut Host) -> Result<(), ModuleError>
 }
 
 /// Returns `semanage`'s name for a file type.
-fn words(kind: Kind) -> &'static str {
+fn file_type_name(kind: Kind) -> &'static str {
     match kind {
         Kind::All => "all files",
         Kind::Block => "block device",
@@ -170,16 +175,19 @@ fn words(kind: Kind) -> &'static str {
 
 /// Finds the context of `target` and `kind` in semanage's lines
 /// `TARGET   KIND   USER:ROLE:TYPE:RANGE`.
-fn context_of(text: &str, target: &str, kind: Kind) -> Option<String> {
+fn find_context(text: &str, target: &str, kind: Kind) -> Option<String> {
     text.lines().find_map(|line| {
-        let rest =
-            line.strip_prefix(target)?.strip_prefix(' ')?.trim_start().strip_prefix(words(kind))?;
+        let rest = line
+            .strip_prefix(target)?
+            .strip_prefix(' ')?
+            .trim_start()
+            .strip_prefix(file_type_name(kind))?;
         Some(rest.trim().to_string()).filter(|context| context.contains(':'))
     })
 }
 
 /// Finds the path that `target` is equivalent to in semanage's lines `TARGET = PATH`.
-fn equal_to(text: &str, target: &str) -> Option<String> {
+fn find_equivalent_path(text: &str, target: &str) -> Option<String> {
     text.lines().find_map(|line| {
         Some(line.strip_prefix(target)?.trim_start().strip_prefix("= ")?.trim().to_string())
     })
@@ -197,7 +205,7 @@ mod tests {
 
     #[test]
     fn contexts_of_listed_rules() {
-        let of = |target: &str, kind| context_of(LIST, target, kind);
+        let of = |target: &str, kind| find_context(LIST, target, kind);
         assert_eq!(
             of("/srv/web(/.*)?", Kind::All).as_deref(),
             Some("system_u:object_r:httpd_sys_content_t:s0")
@@ -208,7 +216,10 @@ mod tests {
         );
         assert_eq!((of("/srv/web(/.*)?", Kind::Regular), of("/srv/web", Kind::All)), (None, None));
         assert_eq!(
-            (equal_to(LIST, "/srv/home").as_deref(), equal_to(LIST, "/srv")),
+            (
+                find_equivalent_path(LIST, "/srv/home").as_deref(),
+                find_equivalent_path(LIST, "/srv")
+            ),
             (Some("/home"), None)
         );
     }

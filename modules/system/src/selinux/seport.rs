@@ -145,11 +145,11 @@ mod tests {
     fn what_is_no_port_is_refused() {
         let mut bench = Bench::new();
         for wrong in ["http", "0", "70000", "20-10", "10-l"] {
-            let said = bench.failure(
+            let message = bench.failure(
                 &MODULE,
                 json!({"ports": [wrong], "proto": "tcp", "setype": "http_port_t"}),
             );
-            assert_eq!(said, format!("{wrong:?} is not a valid port"));
+            assert_eq!(message, format!("{wrong:?} is not a valid port"));
         }
     }
 

@@ -80,9 +80,9 @@ module! {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    check(args)?;
+    validate_args(args)?;
     let of = match &args.cron_file {
-        Some(file) => Crontab::File(Path::new(entry::FOLDER).join(file)),
+        Some(file) => Crontab::File(Path::new(entry::CRON_DIR).join(file)),
         None => Crontab::User(args.user.clone()),
     };
     let mut warnings = Vec::new();
@@ -109,10 +109,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     if let Some(value) = args.job.as_deref().filter(|_| args.state == State::Present && args.env) {
         // The length limit includes the name, `=` and the quotes.
-        entry::require_short(&entry::variable(&args.name, value)?, host)?;
+        entry::check_line_length(&entry::format_variable(&args.name, value)?, host)?;
     }
     let before = host.crontab(&of)?;
-    let after = edited(&before, args)?;
+    let after = edit_crontab(&before, args)?;
     if let Some(file) = args.cron_file.as_ref().filter(|_| args.state == State::Present) {
         entry::warn_if_unreadable(file, &after, host);
     }
@@ -143,7 +143,7 @@ fn has_unescaped_percent(job: &str) -> bool {
 }
 
 /// Rejects missing or conflicting arguments.
-fn check(args: &Args) -> Result<(), ModuleError> {
+fn validate_args(args: &Args) -> Result<(), ModuleError> {
     let refuse = |message: &str| Err(Failure::new(message).into());
     let timed = [&args.minute, &args.hour, &args.day, &args.month, &args.weekday]
         .iter()
@@ -181,18 +181,18 @@ fn variable_name(line: &str) -> Option<&str> {
 
 /// Returns the crontab with the task's job or variable set or removed. Other lines are preserved
 /// byte for byte.
-fn edited(before: &str, args: &Args) -> Result<String, ModuleError> {
+fn edit_crontab(before: &str, args: &Args) -> Result<String, ModuleError> {
     let mut lines = Lines::read_strictly(before);
     match args.job.as_deref().filter(|_| args.state == State::Present) {
         Some(value) if args.env => set_variable(&mut lines, args, value)?,
         None if args.env => lines.retain(|line| variable_name(line) != Some(&args.name)),
-        job => set_job(&mut lines, &args.name, job.map(|job| entry(args, job)))?,
+        job => set_job(&mut lines, &args.name, job.map(|job| format_job(args, job)))?,
     }
     Ok(lines.whole())
 }
 
 fn set_variable(lines: &mut Lines, args: &Args, value: &str) -> Result<(), ModuleError> {
-    let line = entry::variable(&args.name, value)?;
+    let line = entry::format_variable(&args.name, value)?;
     if variable_name(&line) != Some(&args.name) {
         return Err(lines::refused(
             &args.name,
@@ -203,13 +203,13 @@ fn set_variable(lines: &mut Lines, args: &Args, value: &str) -> Result<(), Modul
     if let Some(at) = place(&args.name) {
         return lines.set(at, &line);
     }
-    let beside = |name: &str| {
+    let anchor = |name: &str| {
         place(name)
             .ok_or_else(|| ModuleError::failed(format!("Variable named '{name}' not found.")))
     };
     let at = match (&args.insertafter, &args.insertbefore) {
-        (Some(name), _) => beside(name)? + 1,
-        (None, Some(name)) => beside(name)?,
+        (Some(name), _) => anchor(name)? + 1,
+        (None, Some(name)) => anchor(name)?,
         (None, None) => 0,
     };
     lines.insert(at, &line)
@@ -248,7 +248,7 @@ fn set_job(lines: &mut Lines, name: &str, mut entry: Option<String>) -> Result<(
 }
 
 /// Formats a job's crontab line.
-fn entry(args: &Args, job: &str) -> String {
+fn format_job(args: &Args, job: &str) -> String {
     let disabled = if args.disabled { "#" } else { "" };
     let user = args
         .user
@@ -304,11 +304,11 @@ mod tests {
         let mut bench = Bench::new();
         let file = "/scratch/x";
         bench.write("x", "#Ansible: j\n* * * * * root l\n");
-        let variable = |name: &str, place: &str, beside: &str| {
+        let variable = |name: &str, place: &str, anchor: &str| {
             let mut args =
                 json!({"name": name, "env": true, "job": "v w", "user": "root", "cron_file": file});
             if !place.is_empty() {
-                args[place] = beside.into();
+                args[place] = anchor.into();
             }
             args
         };
@@ -339,8 +339,8 @@ mod tests {
     #[test]
     fn what_cron_would_refuse_leaves_the_file_alone() {
         let mut bench = Bench::new();
-        let there = "* * * * * root /usr/bin/backup\n";
-        bench.write("x", there);
+        let existing = "* * * * * root /usr/bin/backup\n";
+        bench.write("x", existing);
         for more in [
             json!({"hour": "24"}),
             json!({"minute": "*/0"}),
@@ -352,7 +352,7 @@ mod tests {
             let args =
                 json!({"name": "x", "job": "true", "user": "root", "cron_file": "/scratch/x"});
             bench.failure(&MODULE, contract::test_support::merged(args, &more));
-            assert_eq!(bench.read("x").as_deref(), Some(there), "{more}");
+            assert_eq!(bench.read("x").as_deref(), Some(existing), "{more}");
         }
         let args = json!({"name": "x", "job": "date +%F", "user": "root", "cron_file": "/scratch/x", "weekday": "fri-mon"});
         let ran = bench.run(true, &MODULE, args);

@@ -1,6 +1,6 @@
 //! The `service` module: manages services with the host's init system.
 
-use crate::services::systemd::{State, outcome};
+use crate::services::systemd::{State, service_outcome};
 use contract::arguments;
 use contract::module::{Effects, Foresight, Module, ModuleTraits, converge_with};
 use host::Host;
@@ -73,8 +73,8 @@ fn check(given: &Map) -> Result<(), ArgumentError> {
     args::refuse_unknown("service", given, declared)?;
     args::refuse_other_words("service", given, declared)?;
     // The `systemd` module, which handles these arguments, needs no unit name for them.
-    let by_itself = ["daemon_reload", "daemon-reload", "daemon_reexec", "daemon-reexec"];
-    if given.keys().any(|key| key.as_str().is_some_and(|key| by_itself.contains(&key))) {
+    let nameless_options = ["daemon_reload", "daemon-reload", "daemon_reexec", "daemon-reexec"];
+    if given.keys().any(|key| key.as_str().is_some_and(|key| nameless_options.contains(&key))) {
         return Ok(());
     }
     args::refuse_missing("service", given, declared)
@@ -128,7 +128,7 @@ fn converge_with_scripts(init: Init, args: &Args, host: &mut Host) -> Result<Out
         pause: args.sleep,
     };
     host.converge_service(&service)?;
-    Ok(outcome(&args.name, args.state, args.enabled, Map::default().into()))
+    Ok(service_outcome(&args.name, args.state, args.enabled, Map::default().into()))
 }
 
 #[cfg(test)]

@@ -60,7 +60,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if !program.contains('/') && !host.has_program(&program) {
         return Err(host.missing_program(&program, "install `supervisor`"));
     }
-    let server = server(args, host)?;
+    let server = resolve_server_url(args, host)?;
     let own = |words: &[&str]| command(args, &program, server.as_deref(), words);
     let status = |host: &mut Host| -> Result<Vec<(String, String)>, ModuleError> {
         let output = host.query(&own(&["status"]))?;
@@ -70,10 +70,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let setting = Setting { kind: "program", name: &args.name, field: "state" };
     match args.state {
         State::Present | State::Absent => {
-            let there = Value::str("present");
-            let wanted = if args.state == State::Present { there.clone() } else { Value::Null };
+            let present_value = Value::str("present");
+            let wanted =
+                if args.state == State::Present { present_value.clone() } else { Value::Null };
             let observe = |host: &mut Host| {
-                Ok(if status(host)?.is_empty() { Value::Null } else { there.clone() })
+                Ok(if status(host)?.is_empty() { Value::Null } else { present_value.clone() })
             };
             let act = |_: &Value| match args.state {
                 State::Present => vec![own(&["reread"]), own(&["add", &args.name])],
@@ -136,7 +137,7 @@ fn require_program(
 }
 
 /// supervisord's configuration files, in supervisorctl's search order.
-const CONFIGS: [&str; 4] = [
+const CONFIG_FILES: [&str; 4] = [
     "/etc/supervisord.conf",
     "/etc/supervisor/supervisord.conf",
     "supervisord.conf",
@@ -145,11 +146,11 @@ const CONFIGS: [&str; 4] = [
 
 /// Returns the server URL: the task's or, if the task has a password, the one in the configuration
 /// file.
-fn server(args: &Args, host: &mut Host) -> Result<Option<String>, ModuleError> {
+fn resolve_server_url(args: &Args, host: &mut Host) -> Result<Option<String>, ModuleError> {
     if args.password.is_none() || args.server_url.is_some() {
         return Ok(args.server_url.clone());
     }
-    let usual = CONFIGS.iter().map(PathBuf::from).filter(|_| args.config.is_none());
+    let usual = CONFIG_FILES.iter().map(PathBuf::from).filter(|_| args.config.is_none());
     for path in args.config.iter().cloned().chain(usual) {
         if let Some(bytes) = host.files().read(&path)? {
             return Ok(parse_server_url(&String::from_utf8_lossy(&bytes)));
@@ -228,18 +229,18 @@ mod tests {
     #[test]
     fn a_password_is_no_argument() {
         let mut bench = Bench::new();
-        let said = bench.path("said").display().to_string();
+        let call_log = bench.path("said").display().to_string();
         let ask = "cat >> SAID; echo \"$@ $SUPERVISOR_PASSWORD\" >> SAID; echo 'x RUNNING pid 1'"
-            .replace("SAID", &said);
+            .replace("SAID", &call_log);
         bench.program("ctl", format!("#!/bin/sh\n{ask}\n"));
         bench.write("s.conf", "[supervisorctl]\nserverurl = http://h:9001 ; where\n");
         let args = serde_json::json!({
             "name": "x", "state": "started", "username": "u", "password": "pa%s", "config": "/scratch/s.conf", "supervisorctl_path": "/scratch/ctl",
         });
         bench.apply(&MODULE, args);
-        let said = bench.read("said").unwrap();
-        assert!(said.contains("password=%(ENV_SUPERVISOR_PASSWORD)s\nusername=%(ENV_SUPERVISOR_USERNAME)s\nserverurl=http://h:9001\n"));
-        assert!(said.contains("-c /dev/stdin status pa%s\n"), "{said}");
+        let call_log = bench.read("said").unwrap();
+        assert!(call_log.contains("password=%(ENV_SUPERVISOR_PASSWORD)s\nusername=%(ENV_SUPERVISOR_USERNAME)s\nserverurl=http://h:9001\n"));
+        assert!(call_log.contains("-c /dev/stdin status pa%s\n"), "{call_log}");
     }
 
     #[test]
@@ -262,10 +263,10 @@ mod tests {
             &MODULE,
             args(serde_json::json!({"state": "absent", "stop_before_removing": true})),
         );
-        let said = ["signal HUP x", "reread", "stop x", "remove x"]
+        let expected = ["signal HUP x", "reread", "stop x", "remove x"]
             .map(|words| format!("-s http://h:9001 {words}\n"))
             .concat();
-        assert_eq!(bench.read("ctl.said"), Some(said));
+        assert_eq!(bench.read("ctl.said"), Some(expected));
     }
 
     #[test]

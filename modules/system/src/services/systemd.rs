@@ -104,10 +104,10 @@ pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleEr
             .with("status", protocol::value::Map::default()));
     };
     let offline = host.units(scope).offline()?;
-    let unit = unit(name, args, host)?;
+    let unit = resolve_unit_name(name, args, host)?;
     let found = host.units(scope).converge(&unit, &desired)?.found;
     // As in Ansible, `status` is the unit's state before the task.
-    let outcome = outcome(name, args.state, args.enabled, found.to_value());
+    let outcome = service_outcome(name, args.state, args.enabled, found.to_value());
     Ok(if offline { outcome.warn(OFFLINE_WARNING) } else { outcome })
 }
 
@@ -115,11 +115,11 @@ const OFFLINE_WARNING: &str = "Target is a chroot or systemd is offline. This ca
 
 /// Returns the full name of the unit that the task names. If a unit to be enabled is given by the
 /// path of its file, also links that file into `/etc/systemd/system`.
-fn unit(name: &str, args: &Args, host: &mut Host) -> Result<String, ModuleError> {
+fn resolve_unit_name(name: &str, args: &Args, host: &mut Host) -> Result<String, ModuleError> {
     let file = Path::new(name);
-    let told_by_path =
+    let named_by_path =
         file.is_absolute() && args.enabled == Some(true) && args.scope.scope() == Scope::System;
-    let is_file = told_by_path
+    let is_file = named_by_path
         && host.files().stat_followed(file)?.is_some_and(|stat| stat.kind == FileKind::File);
     let Some(unit) = file.file_name().filter(|_| is_file) else { return Ok(full_name(name)) };
     let place = Path::new("/etc/systemd/system").join(unit);
@@ -133,7 +133,7 @@ fn unit(name: &str, args: &Args, host: &mut Host) -> Result<String, ModuleError>
 }
 
 /// Builds the result of the `systemd` and `service` modules.
-pub(crate) fn outcome(
+pub(crate) fn service_outcome(
     name: &str,
     state: Option<State>,
     enabled: Option<bool>,

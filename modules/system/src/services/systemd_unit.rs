@@ -71,12 +71,12 @@ module! {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let (scope, name) = (args.scope.scope(), full_name(&args.name));
-    let file = folder(args, host).join(&name);
+    let file = unit_directory(args, host).join(&name);
     if args.state == State::Absent {
-        return remove(&name, scope, file, host);
+        return remove_unit(&name, scope, file, host);
     }
     let desired = Desired {
-        entry: Some(Entry::File(Content::of(text(args)?.into_bytes()))),
+        entry: Some(Entry::File(Content::of(render_unit(args)?.into_bytes()))),
         mode: Some(args.mode.clone().unwrap_or(Mode::Bits(0o644))),
         ..Desired::default()
     };
@@ -117,7 +117,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 }
 
 /// Returns the directory for the unit file: `path`, or the default of the scope.
-fn folder(args: &Args, host: &Host) -> PathBuf {
+fn unit_directory(args: &Args, host: &Host) -> PathBuf {
     let default = match args.scope {
         ManagerOf::System => "/etc/systemd/system",
         ManagerOf::User => "~/.config/systemd/user",
@@ -147,7 +147,7 @@ fn changed_since_start(
 }
 
 /// Stops and disables the unit, deletes its file and has systemd forget it.
-fn remove(
+fn remove_unit(
     name: &str,
     scope: Scope,
     file: PathBuf,
@@ -172,7 +172,7 @@ fn remove(
 }
 
 /// Returns the unit file's content.
-fn text(args: &Args) -> Result<String, ModuleError> {
+fn render_unit(args: &Args) -> Result<String, ModuleError> {
     let sections = [
         ("Unit", &args.unit),
         ("Service", &args.service),
@@ -195,7 +195,7 @@ fn text(args: &Args) -> Result<String, ModuleError> {
         .into()),
         None => {
             let given =
-                sections.iter().filter_map(|(name, s)| s.as_ref().map(|s| section(name, s)));
+                sections.iter().filter_map(|(name, s)| s.as_ref().map(|s| render_section(name, s)));
             Ok(given.collect::<Result<Vec<_>, _>>()?.join("\n"))
         }
     }
@@ -203,7 +203,7 @@ fn text(args: &Args) -> Result<String, ModuleError> {
 
 /// Renders one section of a unit file. A list repeats its key, and a multi-line value is continued
 /// with backslashes.
-fn section(name: &str, entries: &Map) -> Result<String, ModuleError> {
+fn render_section(name: &str, entries: &Map) -> Result<String, ModuleError> {
     let mut text = format!("[{name}]\n");
     for (key, value) in entries {
         let key = key.to_string();
@@ -245,14 +245,14 @@ mod tests {
                 "service": {"ExecStart": "/bin/x", "Environment": ["A=1", "B=2"], "RemainAfterExit": true, "LimitNOFILE": 10}}"#,
         );
         assert_eq!(
-            text(&given).unwrap(),
+            render_unit(&given).unwrap(),
             "[Unit]\nDescription=X\n\n[Service]\nExecStart=/bin/x\nEnvironment=A=1\nEnvironment=B=2\nRemainAfterExit=true\nLimitNOFILE=10\n\n[Install]\nWantedBy=multi-user.target\n"
         );
     }
 
     #[test]
     fn values_add_no_lines() {
-        let written = text(&args(
+        let written = render_unit(&args(
             r#"{"name": "x", "service": {"ExecStart": "/bin/x\n--port 80\n", "Nice": "5\\"}}"#,
         ))
         .unwrap();
@@ -263,7 +263,7 @@ mod tests {
             r#"{"[Install]": "1"}"#,
         ] {
             assert!(
-                text(&args(&format!(r#"{{"name": "x", "service": {wrong}}}"#))).is_err(),
+                render_unit(&args(&format!(r#"{{"name": "x", "service": {wrong}}}"#))).is_err(),
                 "{wrong}"
             );
         }
@@ -271,8 +271,11 @@ mod tests {
 
     #[test]
     fn content_and_sections_exclude_each_other() {
-        assert!(text(&args(r#"{"name": "x", "content": "a", "unit": {}}"#)).is_err());
-        assert!(text(&args(r#"{"name": "x"}"#)).is_err());
-        assert_eq!(text(&args(r#"{"name": "x", "content": "[Unit]"}"#)).unwrap(), "[Unit]\n");
+        assert!(render_unit(&args(r#"{"name": "x", "content": "a", "unit": {}}"#)).is_err());
+        assert!(render_unit(&args(r#"{"name": "x"}"#)).is_err());
+        assert_eq!(
+            render_unit(&args(r#"{"name": "x", "content": "[Unit]"}"#)).unwrap(),
+            "[Unit]\n"
+        );
     }
 }

@@ -39,7 +39,7 @@ module! {
 
 /// Builds the result `status`: `changed`, `rc`, `stdout` and `stderr`, once under `enabled` and
 /// once under the name of the wanted state.
-fn status(args: &Args, host: &Host) -> Value {
+fn status_result(args: &Args, host: &Host) -> Value {
     let is_changed = |enabled: bool| {
         host.changes()
             .iter()
@@ -48,13 +48,13 @@ fn status(args: &Args, host: &Host) -> Value {
     };
     let part = |changed: bool| {
         let done = changed && host.is_live();
-        let said = || if done { Value::str("") } else { Value::Null };
+        let output_value = || if done { Value::str("") } else { Value::Null };
         let code = if done { Value::Int(0) } else { Value::Null };
         Value::map([
             ("changed", changed.into()),
             ("rc", code),
-            ("stdout", said()),
-            ("stderr", said()),
+            ("stdout", output_value()),
+            ("stderr", output_value()),
         ])
     };
     let state = args.state.map_or("null", State::word);
@@ -85,7 +85,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         pause: Some(args.sleep),
     };
     host.converge_service(&service)?;
-    let status = status(args, host);
+    let status = status_result(args, host);
     // Ansible documents one key but returns the other, so provide both.
     let results = Value::map([("name", Value::str(&args.name)), ("status", status.clone())]);
     let outcome = Outcome::new()

@@ -56,7 +56,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     };
     let Some(path) = &args.path else {
         if args.state == State::Auto {
-            let automatic = automatic(args, program, host)?;
+            let automatic = set_auto_mode(args, program, host)?;
             return Ok(Outcome::new().with("msg", automatic));
         }
         return Err(ModuleError::failed(
@@ -94,20 +94,26 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if args.state != State::Absent && host.files().stat_followed(Path::new(path))?.is_none() {
         return Err(Failure::new(format!("Specified path {path} does not exist")).into());
     }
-    let followers = args
-        .subcommands
-        .as_ref()
-        .map_or_else(|| group.followers(path), |given| given.iter().map(SlaveLink::read).collect());
+    let followers = args.subcommands.as_ref().map_or_else(
+        || group.slave_links(path),
+        |given| given.iter().map(SlaveLink::read).collect(),
+    );
     let priority = group.paths.iter().find(|(p, _)| p == path).map(|(_, priority)| *priority);
-    let install =
-        install(args, program, path, link.as_deref().unwrap_or_default(), priority, &followers);
+    let install = install_command(
+        args,
+        program,
+        path,
+        link.as_deref().unwrap_or_default(),
+        priority,
+        &followers,
+    );
     let act = |_: &Value| match args.state {
         State::Absent => vec![Command::new([program, "--remove", &args.name, path])],
         _ => vec![install.clone()],
     };
-    let mut said = Vec::new();
+    let mut messages = Vec::new();
     if host.converge_setting(known, &wanted, observe, act)?.differed {
-        said.push(match args.state {
+        messages.push(match args.state {
             State::Absent => format!("Remove alternative '{path}' from '{}'.", args.name),
             _ => format!("Install alternative '{path}' for '{}'.", args.name),
         });
@@ -120,14 +126,14 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             Value::list(all.into_iter().map(Value::from))
         };
         let observe = |host: &mut Host| {
-            Ok(shown(&LinkGroup::read(program, &args.name, host)?.followers(path)))
+            Ok(shown(&LinkGroup::read(program, &args.name, host)?.slave_links(path)))
         };
         let setting = Setting { field: "subcommands", ..known };
         if host
             .converge_setting(setting, &shown(&followers), observe, |_| vec![install.clone()])?
             .differed
         {
-            said.push(format!("Install alternative '{path}' for '{}'.", args.name));
+            messages.push(format!("Install alternative '{path}' for '{}'.", args.name));
         }
     }
     if let (Some(now), Some(wanted)) = (priority, args.priority)
@@ -143,7 +149,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             .converge_setting(setting, &wanted.into(), observe, |_| vec![install.clone()])?
             .differed
         {
-            said.push(format!("Install alternative '{path}' for '{}'.", args.name));
+            messages.push(format!("Install alternative '{path}' for '{}'.", args.name));
         }
     }
     match args.state {
@@ -158,20 +164,19 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             let act = |_: &Value| vec![Command::new([program, "--set", &args.name, path])];
             let setting = Setting { kind: "alternative", name: &args.name, field: "path" };
             if host.converge_setting(setting, &path.as_str().into(), observe, act)?.differed {
-                said.push(format!("Set alternative '{path}' for '{}'.", args.name));
+                messages.push(format!("Set alternative '{path}' for '{}'.", args.name));
             }
         }
-        State::Auto => {
-            said.extend(Some(automatic(args, program, host)?).filter(|text| !text.is_empty()))
-        }
+        State::Auto => messages
+            .extend(Some(set_auto_mode(args, program, host)?).filter(|text| !text.is_empty())),
         State::Present | State::Absent => {}
     }
-    Ok(Outcome::new().with("msg", said.join(" ")))
+    Ok(Outcome::new().with("msg", messages.join(" ")))
 }
 
 /// Puts the link group into auto mode, where priority decides. Returns the message for the result,
 /// empty if nothing changed.
-fn automatic(args: &Args, program: &str, host: &mut Host) -> Result<String, ModuleError> {
+fn set_auto_mode(args: &Args, program: &str, host: &mut Host) -> Result<String, ModuleError> {
     let observe = |host: &mut Host| Ok(LinkGroup::read(program, &args.name, host)?.status.into());
     let act = |_: &Value| vec![Command::new([program, "--auto", &args.name])];
     let setting = Setting { kind: "alternative", name: &args.name, field: "mode" };
@@ -185,7 +190,7 @@ fn automatic(args: &Args, program: &str, host: &mut Host) -> Result<String, Modu
 
 /// Builds the `--install` command for a path with its slave links. The priority is the task's, else
 /// the current one `now`, else 50.
-fn install(
+fn install_command(
     args: &Args,
     program: &str,
     path: &str,
@@ -229,12 +234,12 @@ struct LinkGroup {
     links: Vec<(String, String)>,
     /// The slave targets of each alternative: its index in `paths`, the slave's name, and the
     /// target.
-    following: Vec<(usize, String, String)>,
+    slave_targets: Vec<(usize, String, String)>,
 }
 
 impl LinkGroup {
     /// Returns the slave links of the alternative `path`.
-    fn followers(&self, path: &str) -> Vec<SlaveLink> {
+    fn slave_links(&self, path: &str) -> Vec<SlaveLink> {
         let at = self.paths.iter().position(|(known, _)| known == path);
         let link = |name: &str| {
             self.links
@@ -243,7 +248,7 @@ impl LinkGroup {
                 .map(|(_, link)| link.clone())
                 .unwrap_or_default()
         };
-        let own = self.following.iter().filter(|(place, ..)| Some(*place) == at);
+        let own = self.slave_targets.iter().filter(|(place, ..)| Some(*place) == at);
         own.map(|(_, name, path)| SlaveLink {
             name: name.clone(),
             path: path.clone(),
@@ -261,7 +266,7 @@ impl LinkGroup {
                 ..Command::new([program, "--display", name])
             })?;
             let known = host.files().read(&Path::new("/var/lib/alternatives").join(name))?;
-            return Ok(LinkGroup::shown(
+            return Ok(LinkGroup::parse_display(
                 &shown.text(),
                 &String::from_utf8_lossy(&known.unwrap_or_default()),
             ));
@@ -299,7 +304,7 @@ impl LinkGroup {
                     };
                     match group.paths.len().checked_sub(1) {
                         None => group.links.push((name.into(), path.into())),
-                        Some(place) => group.following.push((place, name.into(), path.into())),
+                        Some(place) => group.slave_targets.push((place, name.into(), path.into())),
                     }
                 }
             }
@@ -309,7 +314,7 @@ impl LinkGroup {
 
     /// Parses a link group on a Red Hat-based host, from the output of `alternatives --display` and
     /// its state file in `/var/lib/alternatives`.
-    fn shown(text: &str, file: &str) -> LinkGroup {
+    fn parse_display(text: &str, file: &str) -> LinkGroup {
         let mut group = LinkGroup::default();
         for line in text.lines() {
             if let Some((_, status)) = line.split_once(" - status is ") {
@@ -326,7 +331,7 @@ impl LinkGroup {
             } else if let Some((name, path)) =
                 line.strip_prefix(" slave ").and_then(|rest| rest.split_once(": "))
             {
-                group.following.push((
+                group.slave_targets.push((
                     group.paths.len().saturating_sub(1),
                     name.into(),
                     path.into(),
@@ -352,7 +357,7 @@ mod tests {
     #[test]
     fn what_display_prints_of_red_hats_family() {
         let text = "java - status is manual.\n link currently points to /jvm/17/java\n/jvm/11/java - family java-11 priority 1110\n slave jre: /jvm/11\n/jvm/17/java - priority 1\n slave jre: /jvm/17\nCurrent `best' version is /jvm/11/java.\n";
-        let group = LinkGroup::shown(
+        let group = LinkGroup::parse_display(
             text,
             "manual\n/usr/bin/java\njre\n/usr/lib/jvm/jre\n\n/jvm/11/java\n1110\n",
         );
@@ -365,7 +370,7 @@ mod tests {
             [("/jvm/11/java".to_string(), 1110), ("/jvm/17/java".to_string(), 1)]
         );
         assert_eq!(
-            group.followers("/jvm/17/java"),
+            group.slave_links("/jvm/17/java"),
             [SlaveLink {
                 name: "jre".into(),
                 path: "/jvm/17".into(),
@@ -379,7 +384,8 @@ mod tests {
         let args = json!({"name": "editor", "path": "/bin/nano"});
         let args = Args::parse("alternatives", Value::from_json(&args).as_map().unwrap()).unwrap();
         let line = |now| {
-            install(&args, "update-alternatives", "/bin/nano", "/usr/bin/editor", now, &[]).line()
+            install_command(&args, "update-alternatives", "/bin/nano", "/usr/bin/editor", now, &[])
+                .line()
         };
         assert_eq!(
             line(Some(10)),
@@ -403,7 +409,7 @@ mod tests {
             link: "/usr/share/man/man1/editor.1.gz".into(),
         };
         assert_eq!(
-            (group.followers("/bin/nano"), group.followers("/usr/bin/vim")),
+            (group.slave_links("/bin/nano"), group.slave_links("/usr/bin/vim")),
             (vec![manual], vec![])
         );
     }
@@ -416,7 +422,8 @@ mod tests {
         let followers: Vec<SlaveLink> =
             args.subcommands.iter().flatten().map(SlaveLink::read).collect();
         assert_eq!(
-            install(&args, "alternatives", "/jvm/java", "/usr/bin/java", None, &followers).line(),
+            install_command(&args, "alternatives", "/jvm/java", "/usr/bin/java", None, &followers)
+                .line(),
             "alternatives --install /usr/bin/java java /jvm/java 5 --family java-17 --slave /usr/lib/jre jre /jvm"
         );
     }

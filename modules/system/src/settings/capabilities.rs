@@ -56,7 +56,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let wanted =
         if args.state == State::Present { Value::from(sorted(flags)) } else { Value::Null };
     let read = |host: &mut Host| {
-        Ok::<_, ModuleError>(parse(
+        Ok::<_, ModuleError>(parse_getcap(
             &host.query(&Command::new(["getcap", &path]))?.require("`getcap` failed")?.text(),
         ))
     };
@@ -91,7 +91,7 @@ fn sorted(flags: &str) -> String {
 
 /// Parses the output of `getcap`: `PATH cap_a,cap_b=ep cap_c+i`, or `PATH = cap_a+ep` in older
 /// versions.
-fn parse(text: &str) -> Capabilities {
+fn parse_getcap(text: &str) -> Capabilities {
     let clauses = text
         .lines()
         .next()
@@ -118,13 +118,13 @@ mod tests {
             "/srv/l = cap_chown,cap_net_raw+ep\n",
             "/srv/l cap_chown=pe cap_net_raw=ep",
         ] {
-            let found = parse(text);
+            let found = parse_getcap(text);
             assert_eq!(
                 found.into_iter().collect::<Vec<_>>(),
                 [("cap_chown", "ep"), ("cap_net_raw", "ep")].map(|(a, b)| (a.into(), b.into()))
             );
         }
-        assert!(parse("").is_empty());
+        assert!(parse_getcap("").is_empty());
     }
 
     #[test]

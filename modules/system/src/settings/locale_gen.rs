@@ -45,12 +45,14 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         &host.files().read(Path::new(SUPPORTED_LOCALES_FILE))?.unwrap_or_default(),
     )
     .into_owned();
-    let mut there = host.lines(Path::new(LOCALE_GEN_FILE))?;
-    let file = there.whole();
+    let mut existing = host.lines(Path::new(LOCALE_GEN_FILE))?;
+    let file = existing.whole();
     let lost: Vec<&str> = args
         .name
         .iter()
-        .filter(|name| line_of(name, &known).or_else(|| line_of(name, &file)).is_none())
+        .filter(|name| {
+            find_locale_line(name, &known).or_else(|| find_locale_line(name, &file)).is_none()
+        })
         .map(String::as_str)
         .collect();
     if !lost.is_empty() && !host.supposes() {
@@ -63,13 +65,15 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let present = args.state == State::Present;
     // If the locale lists are not installed yet, derive the line from the name.
     let line = |name: &String| {
-        line_of(name, &known).or_else(|| line_of(name, &file)).unwrap_or_else(|| default_line(name))
+        find_locale_line(name, &known)
+            .or_else(|| find_locale_line(name, &file))
+            .unwrap_or_else(|| default_line(name))
     };
     let lines: Vec<String> = args.name.iter().map(line).collect();
-    lines.iter().try_for_each(|line| edit(&mut there, line, present))?;
+    lines.iter().try_for_each(|line| set_locale_line(&mut existing, line, present))?;
     host.edit(
         Path::new(LOCALE_GEN_FILE),
-        Content::of(there.bytes()),
+        Content::of(existing.bytes()),
         Desired { follow: true, ..Desired::default() },
         false,
         None,
@@ -102,7 +106,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 
 /// Returns the `NAME CHARSET` line for a locale from a locale list, whether or not it is commented
 /// out.
-fn line_of(name: &str, text: &str) -> Option<String> {
+fn find_locale_line(name: &str, text: &str) -> Option<String> {
     let lines = text.lines().map(|l| l.trim().trim_start_matches('#').trim());
     let mut lines = lines.filter(|l| l.split_whitespace().count() == 2);
     lines
@@ -137,7 +141,7 @@ fn normalize_name(name: &str) -> String {
 
 /// Uncomments or appends the locale's line in locale.gen if `present` is true; else comments it
 /// out.
-fn edit(lines: &mut Lines, line: &str, present: bool) -> Result<(), ModuleError> {
+fn set_locale_line(lines: &mut Lines, line: &str, present: bool) -> Result<(), ModuleError> {
     let bare = |text: &str| text.trim().trim_start_matches('#').trim() == line;
     let asks = |text: &str| bare(text) && !text.trim_start().starts_with('#');
     if !present {
@@ -148,8 +152,8 @@ fn edit(lines: &mut Lines, line: &str, present: bool) -> Result<(), ModuleError>
     if lines.texts().any(asks) {
         return Ok(());
     }
-    let there = lines.texts().position(bare);
-    match there {
+    let existing = lines.texts().position(bare);
+    match existing {
         Some(at) => lines.set(at, line),
         None => lines.push(line),
     }
@@ -165,14 +169,14 @@ mod tests {
         assert_eq!(normalize_name("ca_ES.UTF-8@valencia"), "ca_ES.utf8@valencia");
         let text =
             "# comment of many words\n# de_DE ISO-8859-1\n# de_DE.UTF-8 UTF-8\nen_GB.UTF-8 UTF-8\n";
-        assert_eq!(line_of("de_DE.UTF-8", text).as_deref(), Some("de_DE.UTF-8 UTF-8"));
-        assert_eq!(line_of("de_DE", text).as_deref(), Some("de_DE ISO-8859-1"));
-        assert_eq!(line_of("en_GB.utf8", text).as_deref(), Some("en_GB.UTF-8 UTF-8"));
-        assert_eq!(line_of("xx_XX", text), None);
+        assert_eq!(find_locale_line("de_DE.UTF-8", text).as_deref(), Some("de_DE.UTF-8 UTF-8"));
+        assert_eq!(find_locale_line("de_DE", text).as_deref(), Some("de_DE ISO-8859-1"));
+        assert_eq!(find_locale_line("en_GB.utf8", text).as_deref(), Some("en_GB.UTF-8 UTF-8"));
+        assert_eq!(find_locale_line("xx_XX", text), None);
         let line = "de_DE.UTF-8 UTF-8";
         let edited = |text: &str, line: &str, present: bool| {
             let mut lines = Lines::read(text);
-            edit(&mut lines, line, present).unwrap();
+            set_locale_line(&mut lines, line, present).unwrap();
             lines.whole()
         };
         let with = edited(text, line, true);

@@ -47,14 +47,14 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             args.name
         )));
     }
-    let there = Value::str("loaded");
-    let wanted = if args.state == State::Present { there.clone() } else { Value::Null };
+    let present_value = Value::str("loaded");
+    let wanted = if args.state == State::Present { present_value.clone() } else { Value::Null };
     let name = args.name.replace('-', "_");
     let observe = |host: &mut Host| {
         let loaded = host.files().read(Path::new("/proc/modules"))?.unwrap_or_default();
         let loaded =
             String::from_utf8_lossy(&loaded).lines().any(|l| l.split(' ').next() == Some(&name));
-        Ok(if loaded || is_built_in(host, &name)? { there.clone() } else { Value::Null })
+        Ok(if loaded || is_built_in(host, &name)? { present_value.clone() } else { Value::Null })
     };
     let act = |_: &Value| {
         let words: Vec<String> = match args.state {
@@ -68,13 +68,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     };
     if !host.is_live() && args.state == State::Present && observe(host)? != wanted {
         let tried = host.query(&Command::new(["modprobe", "-n", "--", &args.name]));
-        if let Some(said) =
-            tried.ok().filter(|said| !said.success() && said.errors().contains("not found"))
+        if let Some(output) =
+            tried.ok().filter(|output| !output.success() && output.errors().contains("not found"))
         {
             let failure = Failure::new(format!(
                 "the kernel has no module {}: {}",
                 args.name,
-                said.errors().trim()
+                output.errors().trim()
             ));
             // An earlier task may install a package that provides it.
             if let failed @ ModuleError::Failed(_) = host.premature(failure) {

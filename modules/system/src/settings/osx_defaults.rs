@@ -53,8 +53,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let places = args
         .path
         .split(':')
-        .filter(|folder| !folder.is_empty())
-        .map(|folder| format!("{}/defaults", folder.trim_end_matches('/')));
+        .filter(|dir| !dir.is_empty())
+        .map(|dir| format!("{}/defaults", dir.trim_end_matches('/')));
     let Some(program) = places.into_iter().find(|program| host.has_program(program)) else {
         return Err(host.missing_program("defaults", "only macOS has it"));
     };
@@ -83,7 +83,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let present = before.map_or(Value::Null, |(_, value)| value);
     // Do not append values that the array already contains.
-    let (wanted, told) =
+    let (wanted, write_value) =
         match (args.array_add && args.kind == Type::Array, present.as_list(), wanted.as_list()) {
             (true, Some(has), Some(more)) => {
                 let missing: Vec<Value> =
@@ -99,7 +99,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let observe =
         |host: &mut Host| Ok(defaults.read(host)?.map_or(Value::Null, |(_, value)| value));
     let setting = Setting { kind: "default", name: &name, field: "value" };
-    host.converge_setting(setting, &wanted, observe, |_| vec![defaults.write(&told)])?;
+    host.converge_setting(setting, &wanted, observe, |_| {
+        vec![defaults.write_command(&write_value)]
+    })?;
     Ok(Outcome::new())
 }
 
@@ -129,8 +131,8 @@ impl Defaults<'_> {
         let output = host.query(&Command::new(self.command("read-type")))?;
         if !output.success() {
             // `defaults` prints "does not exist" for a missing domain or key.
-            let said = String::from_utf8_lossy(&output.stderr).into_owned();
-            return if said.contains("does not exist") {
+            let stderr = String::from_utf8_lossy(&output.stderr).into_owned();
+            return if stderr.contains("does not exist") {
                 Ok(None)
             } else {
                 output.require("defaults cannot read").map(|_| None)
@@ -146,14 +148,14 @@ impl Defaults<'_> {
             "boolean" => Value::Bool(text.trim() == "1"),
             "integer" => text.trim().parse().map_or_else(|_| Value::str(text), Value::Int),
             "float" => text.trim().parse().map_or_else(|_| Value::str(text), Value::Float),
-            "array" => Value::list(items(text)),
+            "array" => Value::list(parse_array(text)),
             _ => Value::str(text),
         };
         Ok(Some((kind, value)))
     }
 
     /// Builds the `defaults write` command for the value, or `defaults delete` for `state: absent`.
-    fn write(&self, value: &Value) -> Command {
+    fn write_command(&self, value: &Value) -> Command {
         if self.args.state == State::Absent {
             return Command::new(self.command("delete"));
         }
@@ -212,7 +214,7 @@ fn convert_to_type(kind: Type, value: &Value) -> Result<Value, ModuleError> {
 }
 
 /// Parses an array from `defaults read`, which prints one item per line, quoted if needed.
-fn items(text: &str) -> Vec<Value> {
+fn parse_array(text: &str) -> Vec<Value> {
     let lines = text
         .lines()
         .map(|line| line.trim().trim_end_matches(','))

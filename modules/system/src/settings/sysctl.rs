@@ -59,7 +59,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 .with("msg", "value cannot be None")
                 .into());
         }
-        (State::Present, Some(value)) => Some(number(one(value)?)),
+        (State::Present, Some(value)) => Some(normalize_value(one(value)?)),
         (State::Absent, _) => None,
     };
     let is_invalid = args.name.starts_with(['-', '#', ';'])
@@ -73,17 +73,22 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let file = PathBuf::from(&args.sysctl_file);
     let before = host.files().read(&file)?;
-    let there = Lines::of(before.as_deref().unwrap_or_default());
-    let after = edit(there.clone(), &args.name, wanted.as_deref())?;
+    let existing = Lines::of(before.as_deref().unwrap_or_default());
+    let after = edit(existing.clone(), &args.name, wanted.as_deref())?;
     if wanted.is_some() {
         host.declare_part(
             &file,
-            &there.whole(),
-            &Part::new(PartKind::KernelParameter, &dotted(&args.name), "setting", &args.name),
+            &existing.whole(),
+            &Part::new(
+                PartKind::KernelParameter,
+                &to_dotted_name(&args.name),
+                "setting",
+                &args.name,
+            ),
         )?;
     }
     let mut written = false;
-    if after != there || (before.is_none() && wanted.is_some()) {
+    if after != existing || (before.is_none() && wanted.is_some()) {
         let desired = Desired {
             entry: Some(Entry::File(Content::of(after.bytes()))),
             follow: true,
@@ -112,20 +117,19 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(Outcome::new().with("name", args.name.as_str()).with("value", args.value.clone()))
 }
 
-/// Symlinks `file` into `folder` (sysctl.d) so that it applies at boot, if systemd's `reader`
+/// Symlinks `file` into `dir` (sysctl.d) so that it applies at boot, if systemd's `reader`
 /// exists and no link points to the file yet. systemd reads only directories (sysctl.d(5)), and
 /// since Debian 13 no package ships the link.
 fn ensure_read_at_boot(
     host: &mut Host,
     file: &Path,
-    folder: &Path,
+    dir: &Path,
     reader: &Path,
 ) -> Result<(), ModuleError> {
     let reads = host.files().stat_followed(reader)?.is_some();
-    let Some(names) = host.files().list(folder)?.filter(|_| reads) else { return Ok(()) };
+    let Some(names) = host.files().list(dir)?.filter(|_| reads) else { return Ok(()) };
     for name in names.iter().filter(|name| name.ends_with(".conf")) {
-        if host.files().followed(&folder.join(name)).is_ok_and(|leads_to| normal(&leads_to) == file)
-        {
+        if host.files().followed(&dir.join(name)).is_ok_and(|leads_to| normal(&leads_to) == file) {
             return Ok(());
         }
     }
@@ -133,7 +137,7 @@ fn ensure_read_at_boot(
     let free = ["99-sysctl.conf", "99-zz-sysctl.conf"]
         .into_iter()
         .find(|name| !names.iter().any(|known| known == name));
-    let Some(link) = free.map(|name| folder.join(name)) else { return Ok(()) };
+    let Some(link) = free.map(|name| dir.join(name)) else { return Ok(()) };
     let target = Path::new("..").join(file.file_name().unwrap_or_default());
     host.files()
         .converge(&link, &Desired { entry: Some(Entry::Link(target)), ..Desired::default() })
@@ -146,7 +150,7 @@ fn collapse_whitespace(value: &str) -> String {
 }
 
 /// Normalises a value for the kernel: boolean words become `1` or `0`, and whitespace is collapsed.
-fn number(value: &str) -> String {
+fn normalize_value(value: &str) -> String {
     match value.trim().to_ascii_lowercase().as_str() {
         "true" | "yes" | "on" | "y" | "t" => "1".to_string(),
         "false" | "no" | "off" | "n" | "f" => "0".to_string(),
@@ -155,7 +159,7 @@ fn number(value: &str) -> String {
 }
 
 /// Normalises a parameter's name to dotted form.
-fn dotted(name: &str) -> String {
+fn to_dotted_name(name: &str) -> String {
     name.trim_start_matches('-').trim().replace('/', ".")
 }
 
@@ -165,7 +169,9 @@ fn edit(mut lines: Lines, name: &str, value: Option<&str>) -> Result<Lines, Modu
     let (mut placed, mut at) = (false, 0);
     while let Some(line) = lines.text(at) {
         let entry = line.split_once('=').filter(|_| !line.trim_start().starts_with(['#', ';']));
-        let Some((_, old)) = entry.filter(|(key, _)| dotted(key.trim()) == dotted(name)) else {
+        let Some((_, old)) =
+            entry.filter(|(key, _)| to_dotted_name(key.trim()) == to_dotted_name(name))
+        else {
             at += 1;
             continue;
         };
@@ -196,7 +202,7 @@ fn converge_parameter(
     lenient: bool,
 ) -> Result<(), ModuleError> {
     let now = host.query(&Command::new(["sysctl", "-n", "--", name]))?;
-    if now.success() && kernel_value::is_in_force(&dotted(name), &now.text(), value) {
+    if now.success() && kernel_value::is_in_effect(&to_dotted_name(name), &now.text(), value) {
         return Ok(());
     }
     if !now.success() && lenient {
@@ -230,7 +236,10 @@ mod tests {
 
     #[test]
     fn truth_values_are_numbers() {
-        assert_eq!(["True", "no", " 4096  1 ", "1"].map(number), ["1", "0", "4096 1", "1"]);
+        assert_eq!(
+            ["True", "no", " 4096  1 ", "1"].map(normalize_value),
+            ["1", "0", "4096 1", "1"]
+        );
     }
 
     #[test]
@@ -240,9 +249,9 @@ mod tests {
         bench.write("sysctl.d/10-other.conf", "");
         let links = |bench: &mut contract::test_support::Bench, reader: &str| {
             bench.host.begin(true, Vec::new());
-            let [file, folder, reader] =
+            let [file, dir, reader] =
                 ["sysctl.conf", "sysctl.d", reader].map(|name| bench.path(name));
-            ensure_read_at_boot(&mut bench.host, &file, &folder, &reader).unwrap();
+            ensure_read_at_boot(&mut bench.host, &file, &dir, &reader).unwrap();
             bench.host.finish().len()
         };
         assert_eq!(links(&mut bench, "no-reader"), 0, "without systemd the file itself is read");

@@ -66,10 +66,10 @@ fn set_zone(name: &str, host: &mut Host) -> Result<Option<String>, ModuleError> 
     }
     let link = PathBuf::from("/etc/localtime");
     let now = host.files().stat(&link)?.and_then(|s| s.target);
-    let leads = |to: &Path| {
+    let points_to_zone = |to: &Path| {
         to.to_string_lossy().trim_start_matches("..").ends_with(&format!("zoneinfo/{name}"))
     };
-    let differs = !now.as_deref().is_some_and(leads);
+    let differs = !now.as_deref().is_some_and(points_to_zone);
     if differs {
         // Remove it first, since it may be a copy of the zone file instead of a symlink.
         host.files()

@@ -71,11 +71,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             if args.state == State::Present {
                 let shared =
                     (!args.shared_path.is_empty()).then(|| args.path.join(&args.shared_path));
-                for folder in
+                for dir in
                     [Some(args.path.clone()), Some(releases.clone()), shared].into_iter().flatten()
                 {
                     host.files().converge(
-                        &folder,
+                        &dir,
                         &Desired { entry: Some(Entry::Directory), ..args.desired() },
                     )?;
                 }
@@ -85,7 +85,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 "ansible_facts",
                 Value::map([(
                     "deploy_helper",
-                    facts(args, &releases, &current, previous.as_deref(), host),
+                    build_facts(args, &releases, &current, previous.as_deref(), host),
                 )]),
             ))
         }
@@ -113,13 +113,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 &Desired { entry: Some(Entry::Link(release.clone())), ..Desired::default() },
             )?;
             if args.clean {
-                clean(args, &releases, Some(&release), host)?;
+                clean_releases(args, &releases, Some(&release), host)?;
             }
             Ok(outcome)
         }
         State::Clean => {
             let release = link.and_then(|stat| stat.target).map(|target| args.path.join(target));
-            clean(args, &releases, release.as_deref(), host)?;
+            clean_releases(args, &releases, release.as_deref(), host)?;
             Ok(outcome)
         }
         State::Absent => {
@@ -137,7 +137,7 @@ fn remove(path: &Path, host: &mut Host) -> Result<(), ModuleError> {
 
 /// Builds the `deploy_helper` fact: the project's paths and the previous and new release. An
 /// unnamed release is a timestamp, unknown in a plan.
-fn facts(
+fn build_facts(
     args: &Args,
     releases: &Path,
     current: &Path,
@@ -180,7 +180,7 @@ fn facts(
 
 /// Removes unfinished releases and all but the newest `keep_releases` of the others. Never removes
 /// the current release.
-fn clean(
+fn clean_releases(
     args: &Args,
     releases: &Path,
     current: Option<&Path>,

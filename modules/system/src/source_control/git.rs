@@ -6,7 +6,7 @@ mod signature;
 mod unpushed;
 mod version;
 
-use credentials::Address;
+use credentials::RepoUrl;
 use host::clients::http::without_password;
 use host::{Command, Host, Output};
 use protocol::change::{Action, Change};
@@ -88,7 +88,7 @@ contract::module! {
 /// The context of one run: the task's arguments and its checkout.
 struct Git<'a> {
     args: &'a Args,
-    address: Address,
+    address: RepoUrl,
     dest: PathBuf,
 }
 
@@ -107,12 +107,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             "parameters are mutually exclusive: separate_git_dir|bare",
         ));
     }
-    let git = Git { args, address: Address::of(&args.repo), dest };
+    let git = Git { args, address: RepoUrl::parse(&args.repo), dest };
     let config = if args.bare { git.dest.join("config") } else { git.dest.join(".git") };
     if args.dest.is_none() || host.files().stat_followed(&config)?.is_none() {
-        return git.fresh(host);
+        return git.clone_new(host);
     }
-    let before = git.ask(host, &["rev-parse", "HEAD"])?.success_text();
+    let before = git.query(host, &["rev-parse", "HEAD"])?.success_text();
     if !args.update {
         return Ok(git.outcome(before.clone(), before));
     }
@@ -122,9 +122,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 impl Git<'_> {
     /// Builds a git command with the task's umask, SSH options and credentials. It runs in the
     /// checkout if `inside` is true.
-    fn words<'w>(&self, inside: bool, words: impl IntoIterator<Item = &'w str>) -> Command {
+    fn git_command<'w>(&self, inside: bool, words: impl IntoIterator<Item = &'w str>) -> Command {
         let program = self.args.executable.as_deref().unwrap_or("git");
-        let (options, mut environment) = self.address.asked();
+        let (options, mut environment) = self.address.credential_helper_options();
         let umask = self
             .args
             .umask
@@ -165,23 +165,23 @@ impl Git<'_> {
 
     /// Runs a read-only git command in the checkout and returns its output, whatever the exit code.
     /// Fails on "dubious ownership".
-    fn ask(&self, host: &mut Host, words: &[&str]) -> Result<Output, ModuleError> {
-        self.require_trusted_owner(host.query(&self.words(true, words.iter().copied()))?)
+    fn query(&self, host: &mut Host, words: &[&str]) -> Result<Output, ModuleError> {
+        self.require_trusted_owner(host.query(&self.git_command(true, words.iter().copied()))?)
     }
 
     /// Fails with a hint if git reported "dubious ownership", because all other output would be
     /// wrong too. Otherwise returns the output unchanged.
     fn require_trusted_owner(&self, output: Output) -> Result<Output, ModuleError> {
-        let said = output.errors();
-        let Some((_, after)) = said.split_once("detected dubious ownership in repository at '")
+        let stderr = output.errors();
+        let Some((_, after)) = stderr.split_once("detected dubious ownership in repository at '")
         else {
             return Ok(output);
         };
-        let folder = after.split('\'').next().unwrap_or_default();
+        let dir = after.split('\'').next().unwrap_or_default();
         let failure = Failure::new(format!(
-            "git refuses to work in {folder}: it belongs to another user than the one that this task runs as"
+            "git refuses to work in {dir}: it belongs to another user than the one that this task runs as"
         ));
-        let trust = format!("git config --global --add safe.directory {folder}");
+        let trust = format!("git config --global --add safe.directory {dir}");
         Err(failure
             .hint(format!(
                 "run the task as its owner (`become_user`), or have this user trust it: `{trust}`"
@@ -191,9 +191,9 @@ impl Git<'_> {
 
     /// Clones the repository if no checkout exists yet. With `clone: false`, only looks up the
     /// version.
-    fn fresh(&self, host: &mut Host) -> Result<Outcome, ModuleError> {
+    fn clone_new(&self, host: &mut Host) -> Result<Outcome, ModuleError> {
         let args = self.args;
-        let names = match self.remote(host, false) {
+        let names = match self.list_remote_refs(host, false) {
             Err(ModuleError::Unknown(why))
                 if args.clone && args.dest.is_some() && !host.is_live() =>
             {
@@ -201,15 +201,15 @@ impl Git<'_> {
             }
             names => names?,
         };
-        let (after, is_branch) = self.wanted(&names)?;
+        let (after, is_branch) = self.resolve_version(&names)?;
         if args.clone && args.dest.is_some() && self.dest_is_occupied(host) {
             let failure = Failure::new(format!(
                 "cannot clone to {}: it already contains files and is not a checkout",
-                self.shown()
+                self.display_path()
             ));
-            return Err(failure.hint("is `dest` right? Move away what is there").into());
+            return Err(failure.hint("check `dest`, or move the existing files elsewhere").into());
         }
-        let change = Change::new(Action::Create, "checkout", self.shown()).field(
+        let change = Change::new(Action::Create, "checkout", self.display_path()).field(
             "version",
             Value::Null,
             after.as_str(),
@@ -218,7 +218,7 @@ impl Git<'_> {
             host.carry_out(change, &[])?;
             return Ok(self.outcome(None, Some(after)));
         }
-        let dest = self.shown();
+        let dest = self.display_path();
         let depth = args.depth.map(|depth| depth.to_string());
         let separate = args
             .separate_git_dir
@@ -243,31 +243,29 @@ impl Git<'_> {
             words.extend(["--branch", &args.version]);
         }
         words.extend(["--", &self.address.url, &dest]);
-        let mut steps = vec![self.words(false, words)];
+        let mut steps = vec![self.git_command(false, words)];
         if let Some(parent) = self.dest.parent() {
             steps.insert(0, Command::new(["mkdir", "-p", &parent.display().to_string()]));
         }
-        steps.extend(
-            args.refspec
-                .as_ref()
-                .map(|refspec| self.words(true, ["fetch", args.remote.as_str(), refspec.as_str()])),
-        );
+        steps.extend(args.refspec.as_ref().map(|refspec| {
+            self.git_command(true, ["fetch", args.remote.as_str(), refspec.as_str()])
+        }));
         if !args.bare && !is_branch && !named {
-            steps.push(self.words(true, ["checkout", "--force", args.version.as_str()]));
+            steps.push(self.git_command(true, ["checkout", "--force", args.version.as_str()]));
         }
         host.carry_out(change, &steps)?;
         if let Some(path) = args.separate_git_dir.as_ref().filter(|_| !host.is_live()) {
             host.leave_open(
                 Some(&format!("{}/", path.display())),
-                &format!("the checkout {}", self.shown()),
+                &format!("the checkout {}", self.display_path()),
             );
         }
-        self.verify(host, true)?;
-        self.submodules(host)?;
+        self.verify_signature(host, true)?;
+        self.update_submodules(host)?;
         if self.address.has_login() {
-            host.carry_out_quietly(&self.move_to_repo("set-url"))?;
+            host.carry_out_quietly(&self.set_remote_commands("set-url"))?;
         }
-        self.archive(host, &after, true)?;
+        self.write_archive(host, &after, true)?;
         let after = self.checked_out_commit(host, after)?;
         Ok(self.outcome(None, Some(after)))
     }
@@ -278,12 +276,12 @@ impl Git<'_> {
         let version = &self.args.version;
         let is_commit = version.len() == 40 && version.bytes().all(|byte| byte.is_ascii_hexdigit());
         let after = if is_commit { Value::str(version) } else { Value::unknown(why) };
-        let change = Change::new(Action::Create, "checkout", self.shown()).field(
+        let change = Change::new(Action::Create, "checkout", self.display_path()).field(
             "version",
             Value::Null,
             after.clone(),
         );
-        host.carry_out(change, &[self.words(false, ["clone"])])?;
+        host.carry_out(change, &[self.git_command(false, ["clone"])])?;
         Ok(Outcome::new().with("before", Value::Null).with("after", after))
     }
 
@@ -296,7 +294,7 @@ impl Git<'_> {
     /// unchanged.
     fn checked_out_commit(&self, host: &mut Host, after: String) -> Result<String, ModuleError> {
         match host.is_live() && !self.args.bare {
-            true => Ok(self.ask(host, &["rev-parse", "HEAD"])?.success_text().unwrap_or(after)),
+            true => Ok(self.query(host, &["rev-parse", "HEAD"])?.success_text().unwrap_or(after)),
             false => Ok(after),
         }
     }
@@ -305,30 +303,30 @@ impl Git<'_> {
     /// local work unless `force` is set.
     fn update(&self, host: &mut Host, before: Option<String>) -> Result<Outcome, ModuleError> {
         let args = self.args;
-        let status = self.ask(host, &["status", "--porcelain", "--untracked-files=no"])?;
-        let status =
-            status.require(&format!("cannot tell whether {} has local changes", self.shown()))?;
+        let status = self.query(host, &["status", "--porcelain", "--untracked-files=no"])?;
+        let status = status
+            .require(&format!("cannot tell whether {} has local changes", self.display_path()))?;
         let modified = !status.text().trim().is_empty();
         if modified && !args.force {
             return Err(Failure::new(format!(
                 "Local modifications exist in the destination: {} (force=no).",
-                self.shown()
+                self.display_path()
             ))
             .hint("`force: true` discards them")
             .with("before", before)
             .into());
         }
-        let (moved, url) = self.moved(host)?;
-        let names = self.remote(host, true)?;
-        let (after, is_branch) = self.wanted_here(host, &names)?;
+        let (moved, url) = self.remote_url_change(host)?;
+        let names = self.list_remote_refs(host, true)?;
+        let (after, is_branch) = self.resolve_version_with_checkout(host, &names)?;
         let same = before.as_deref() == Some(after.as_str());
         if same && !modified && !moved {
-            self.verify(host, false)?;
-            self.submodules(host)?;
-            self.archive(host, &after, false)?;
+            self.verify_signature(host, false)?;
+            self.update_submodules(host)?;
+            self.write_archive(host, &after, false)?;
             return Ok(self.outcome(before, Some(after)).with("remote_url_changed", false));
         }
-        let mut change = Change::new(Action::Update, "checkout", self.shown());
+        let mut change = Change::new(Action::Update, "checkout", self.display_path());
         if !same {
             change = change.field("version", before.clone(), after.as_str());
         }
@@ -336,7 +334,7 @@ impl Git<'_> {
             change = change.field("local changes", true, false);
         }
         for (what, lost) in
-            self.lost(host, &names, is_branch, before.as_deref().filter(|_| !same), &after)?
+            self.work_at_risk(host, &names, is_branch, before.as_deref().filter(|_| !same), &after)?
         {
             change = change.field(what, lost.join("\n"), Value::Null);
         }
@@ -344,22 +342,22 @@ impl Git<'_> {
         let mut steps = Vec::new();
         if moved {
             let how = if url.is_some() { "set-url" } else { "add" };
-            steps.extend(self.move_to_repo(how));
+            steps.extend(self.set_remote_commands(how));
         }
-        steps.extend(self.to_version(&names, is_branch, &after));
+        steps.extend(self.checkout_commands(&names, is_branch, &after));
         host.carry_out(change, &steps)?;
-        self.verify(host, true)?;
-        self.submodules(host)?;
-        self.archive(host, &after, true)?;
+        self.verify_signature(host, true)?;
+        self.update_submodules(host)?;
+        self.write_archive(host, &after, true)?;
         let after = self.checked_out_commit(host, after)?;
         Ok(self.outcome(before, Some(after)).with("remote_url_changed", moved))
     }
 
     /// Returns whether the checkout's remote URL differs from `repo`, and that URL if one is
     /// configured.
-    fn moved(&self, host: &mut Host) -> Result<(bool, Option<String>), ModuleError> {
+    fn remote_url_change(&self, host: &mut Host) -> Result<(bool, Option<String>), ModuleError> {
         let url = self
-            .ask(host, &["config", "--get", &format!("remote.{}.url", self.args.remote)])?
+            .query(host, &["config", "--get", &format!("remote.{}.url", self.args.remote)])?
             .success_text();
         Ok((url.as_deref() != Some(self.args.repo.as_str()), url))
     }
@@ -385,7 +383,7 @@ impl Git<'_> {
     ///
     /// # Errors
     /// There are any and `force` is not set.
-    fn lost(
+    fn work_at_risk(
         &self,
         host: &mut Host,
         names: &[(String, String)],
@@ -394,13 +392,13 @@ impl Git<'_> {
         after: &str,
     ) -> Result<Vec<(&'static str, Vec<String>)>, ModuleError> {
         let Some(before) = before else { return Ok(Vec::new()) };
-        let branch = self.branch(names).filter(|_| is_branch);
+        let branch = self.branch_name(names).filter(|_| is_branch);
         let files = self.lost_files(host, names, before, after)?;
         let commits = self.lost_commits(host, names, branch.as_deref())?;
         if !self.args.force && !files.is_empty() {
             let message = format!(
                 "files in {} that git does not know would be overwritten: {}",
-                self.shown(),
+                self.display_path(),
                 files.join(", ")
             );
             return Err(Failure::new(message)
@@ -411,7 +409,7 @@ impl Git<'_> {
         if !self.args.force && !commits.is_empty() {
             let message = format!(
                 "{} has commits that no server has, and would lose them: {}",
-                self.shown(),
+                self.display_path(),
                 commits.join(", ")
             );
             return Err(Failure::new(message)
@@ -425,16 +423,22 @@ impl Git<'_> {
 
     /// Returns the commands that point the remote at `repo`; `how` is `add` or `set-url`.
     /// Credentials stay off the command line.
-    fn move_to_repo(&self, how: &str) -> Vec<Command> {
-        let set = |url: &str| self.words(true, ["remote", how, self.args.remote.as_str(), url]);
+    fn set_remote_commands(&self, how: &str) -> Vec<Command> {
+        let set =
+            |url: &str| self.git_command(true, ["remote", how, self.args.remote.as_str(), url]);
         if !self.address.has_login() {
             return vec![set(&self.args.repo)];
         }
-        credentials::written(&self.args.repo, set, self.words(true, ["config", "--edit"])).to_vec()
+        credentials::write_secret_commands(
+            &self.args.repo,
+            set,
+            self.git_command(true, ["config", "--edit"]),
+        )
+        .to_vec()
     }
 
     /// Returns the commands that fetch, check out the version and hard-reset to `commit`.
-    fn to_version(
+    fn checkout_commands(
         &self,
         names: &[(String, String)],
         is_branch: bool,
@@ -449,10 +453,10 @@ impl Git<'_> {
         let tracking = format!("+refs/heads/*:refs/remotes/{}/*", args.remote);
         words.extend(["--tags", from, &tracking]);
         words.extend(args.refspec.as_deref());
-        let mut steps = vec![self.words(true, words)];
-        match self.branch(names).filter(|_| is_branch) {
+        let mut steps = vec![self.git_command(true, words)];
+        match self.branch_name(names).filter(|_| is_branch) {
             Some(branch) => {
-                steps.push(self.words(
+                steps.push(self.git_command(
                     true,
                     [
                         "checkout",
@@ -463,32 +467,32 @@ impl Git<'_> {
                     ],
                 ));
             }
-            None => steps.push(self.words(
+            None => steps.push(self.git_command(
                 true,
                 ["checkout", "--force", if is_branch { commit } else { &args.version }],
             )),
         }
-        steps.push(self.words(true, ["reset", "--hard", commit]));
+        steps.push(self.git_command(true, ["reset", "--hard", commit]));
         steps
     }
 
     /// Returns the commands that sync the submodules' URLs. Relative ones are resolved against the
     /// remote's URL without its credentials.
-    fn addressed(&self) -> Vec<Command> {
+    fn submodule_sync_commands(&self) -> Vec<Command> {
         if !self.address.has_login() {
-            return vec![self.words(true, ["submodule", "sync", "--recursive"])];
+            return vec![self.git_command(true, ["submodule", "sync", "--recursive"])];
         }
         let plain = format!("remote.{}.url={}", self.args.remote, self.address.url);
         vec![
-            self.words(true, ["-c", &plain, "submodule", "sync"]),
-            self.words(true, ["-c", &plain, "submodule", "init"]),
-            self.words(true, ["submodule", "foreach", "git submodule sync --recursive"]),
+            self.git_command(true, ["-c", &plain, "submodule", "sync"]),
+            self.git_command(true, ["-c", &plain, "submodule", "init"]),
+            self.git_command(true, ["submodule", "foreach", "git submodule sync --recursive"]),
         ]
     }
 
     /// Initialises and updates submodules that are not at their recorded commit, or all with
     /// `track_submodules`. Does nothing unless `recursive` is set.
-    fn submodules(&self, host: &mut Host) -> Result<(), ModuleError> {
+    fn update_submodules(&self, host: &mut Host) -> Result<(), ModuleError> {
         let args = self.args;
         let listed = self.dest.join(".gitmodules");
         if !args.recursive
@@ -497,7 +501,7 @@ impl Git<'_> {
         {
             return Ok(());
         }
-        let status = self.ask(host, &["submodule", "status", "--recursive"])?.text();
+        let status = self.query(host, &["submodule", "status", "--recursive"])?.text();
         let behind =
             args.track_submodules || status.lines().any(|line| line.starts_with(['-', '+', 'U']));
         if !behind {
@@ -507,20 +511,23 @@ impl Git<'_> {
         // Without `--force`, git keeps untracked files in submodules.
         words.extend(args.force.then_some("--force"));
         words.extend(args.track_submodules.then_some("--remote"));
-        let steps: Vec<Command> =
-            self.addressed().into_iter().chain([self.words(true, words)]).collect();
+        let steps: Vec<Command> = self
+            .submodule_sync_commands()
+            .into_iter()
+            .chain([self.git_command(true, words)])
+            .collect();
         if args.track_submodules {
             host.carry_out_quietly(&steps)?;
-            let now = self.ask(host, &["submodule", "status", "--recursive"])?.text();
+            let now = self.query(host, &["submodule", "status", "--recursive"])?.text();
             if now != status {
-                let change = Change::new(Action::Update, "submodules", self.shown())
+                let change = Change::new(Action::Update, "submodules", self.display_path())
                     .field("versions", status, now);
                 host.carry_out(change, &[])?;
             }
             return Ok(());
         }
         host.carry_out(
-            Change::new(Action::Update, "submodules", self.shown()).field(
+            Change::new(Action::Update, "submodules", self.display_path()).field(
                 "state",
                 "behind",
                 "checked out",
@@ -530,7 +537,12 @@ impl Git<'_> {
     }
 
     /// Writes the archive if it is missing or the version changed.
-    fn archive(&self, host: &mut Host, after: &str, changed: bool) -> Result<(), ModuleError> {
+    fn write_archive(
+        &self,
+        host: &mut Host,
+        after: &str,
+        changed: bool,
+    ) -> Result<(), ModuleError> {
         let Some(path) = &self.args.archive else { return Ok(()) };
         if !changed && host.files().stat_followed(path)?.is_some() {
             return Ok(());
@@ -546,11 +558,11 @@ impl Git<'_> {
             Value::Null,
             after,
         );
-        host.carry_out(change, &[self.words(true, words)])
+        host.carry_out(change, &[self.git_command(true, words)])
     }
 
     /// Returns the checkout's path as text.
-    fn shown(&self) -> String {
+    fn display_path(&self) -> String {
         self.dest.display().to_string()
     }
 

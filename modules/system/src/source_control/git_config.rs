@@ -1,6 +1,6 @@
 //! The `git_config` module: manages a git configuration setting.
 
-use crate::source_control::git::credentials::written;
+use crate::source_control::git::credentials::write_secret_commands;
 use contract::{arguments, module};
 use host::system::settings::Setting;
 use host::{Command, Host};
@@ -125,25 +125,29 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let setting =
         Setting { kind: "git setting", name: &format!("{} of {place}", args.name), field: "value" };
     let now = host.setting(setting, observe)?;
-    let there: Vec<Value> = now.as_list().unwrap_or_default().to_vec();
+    let existing: Vec<Value> = now.as_list().unwrap_or_default().to_vec();
     let value = args.value.clone().unwrap_or_default();
-    let has = there.contains(&Value::str(&value));
+    let has = existing.contains(&Value::str(&value));
     let set = |how: &str| match host.secret {
-        true => written(&value, |value| command(&[how, &args.name, value]), command(&["--edit"]))
-            .to_vec(),
+        true => write_secret_commands(
+            &value,
+            |value| command(&[how, &args.name, value]),
+            command(&["--edit"]),
+        )
+        .to_vec(),
         false => vec![command(&[how, &args.name, &value])],
     };
     let (wanted, steps) = match (args.state, args.add_mode) {
-        (State::Absent, _) if there.is_empty() => {
+        (State::Absent, _) if existing.is_empty() => {
             return Ok(Outcome::new().with("msg", "no setting to unset"));
         }
         (State::Absent, _) => (Value::Null, vec![command(&["--unset-all", &args.name])]),
         (State::Present, AddMode::Add) if has => return Ok(Outcome::new().with("msg", "")),
-        (State::Present, AddMode::ReplaceAll) if has && there.len() == 1 => {
+        (State::Present, AddMode::ReplaceAll) if has && existing.len() == 1 => {
             return Ok(Outcome::new().with("msg", ""));
         }
         (State::Present, AddMode::Add) => {
-            (Value::list(there.into_iter().chain([Value::str(&value)])), set("--add"))
+            (Value::list(existing.into_iter().chain([Value::str(&value)])), set("--add"))
         }
         (State::Present, AddMode::ReplaceAll) => {
             (Value::list([Value::str(&value)]), set("--replace-all"))

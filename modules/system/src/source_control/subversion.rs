@@ -76,7 +76,7 @@ impl Info {
     }
 
     /// Formats the two lines that Ansible returns.
-    fn shown(&self) -> Value {
+    fn summary_lines(&self) -> Value {
         Value::list(
             [format!("Revision: {}", self.revision), format!("URL: {}", self.url)].map(Value::from),
         )
@@ -92,64 +92,78 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             let message = "the destination directory must be specified unless checkout=no, update=no, and export=no";
             return Err(ModuleError::failed(message));
         }
-        return Ok(Outcome::new()
-            .with("after", format!("Revision: {}", remote(args, host, &args.repo)?.revision)));
+        return Ok(Outcome::new().with(
+            "after",
+            format!("Revision: {}", remote_info(args, host, &args.repo)?.revision),
+        ));
     };
     if !(args.checkout || args.update || args.export) {
-        return Ok(Outcome::new()
-            .with("after", format!("Revision: {}", remote(args, host, &args.repo)?.revision)));
+        return Ok(Outcome::new().with(
+            "after",
+            format!("Revision: {}", remote_info(args, host, &args.repo)?.revision),
+        ));
     }
-    let there = host.files().stat_followed(dest)?.is_some();
+    let dest_exists = host.files().stat_followed(dest)?.is_some();
     if args.export {
-        return export(args, host, &dest.display().to_string(), there);
+        return export(args, host, &dest.display().to_string(), dest_exists);
     }
     let shown = dest.display().to_string();
-    if there && let Some(before) = info(host, &svn(args, ["info", &target(&shown)]))? {
+    if dest_exists
+        && let Some(before) = query_info(host, &svn(args, ["info", &escape_peg_revision(&shown)]))?
+    {
         return if args.update { update(args, host, &shown, &before) } else { Ok(Outcome::new()) };
     }
-    if there && !args.in_place {
+    if dest_exists && !args.in_place {
         return Err(Failure::new(format!(
             "ERROR: {shown} folder already exists, but its not a subversion repository."
         ))
-        .hint("`in_place: true` checks out over what is there")
+        .hint("to check out over the existing files, set `in_place: true`")
         .into());
     }
     if !args.checkout {
         return Ok(Outcome::new());
     }
-    let after = remote(args, host, &args.repo)?;
+    let after = remote_info(args, host, &args.repo)?;
     let mut words = vec!["checkout", "-r", &args.revision];
-    words.extend(there.then_some("--force"));
+    words.extend(dest_exists.then_some("--force"));
     words.extend([args.repo.as_str(), &shown]);
     let mut steps = vec![svn(args, words)];
-    steps.extend((there && args.force).then(|| svn(args, ["revert", "-R", &target(&shown)])));
+    steps.extend(
+        (dest_exists && args.force)
+            .then(|| svn(args, ["revert", "-R", &escape_peg_revision(&shown)])),
+    );
     let change = Change::new(Action::Create, "checkout", shown).field(
         "revision",
         Value::Null,
         after.revision.as_str(),
     );
     host.carry_out(change, &steps)?;
-    Ok(Outcome::new().with("before", Value::Null).with("after", after.shown()))
+    Ok(Outcome::new().with("before", Value::Null).with("after", after.summary_lines()))
 }
 
-/// Runs `svn export`. An export has no revision to compare, so an existing `dest` (`there`) is
+/// Runs `svn export`. An export has no revision to compare, so an existing `dest` (`dest_exists`) is
 /// overwritten with `force` and is an error without.
-fn export(args: &Args, host: &mut Host, dest: &str, there: bool) -> Result<Outcome, ModuleError> {
+fn export(
+    args: &Args,
+    host: &mut Host,
+    dest: &str,
+    dest_exists: bool,
+) -> Result<Outcome, ModuleError> {
     let mut words = vec!["export", "-r", &args.revision];
     words.extend(args.force.then_some("--force"));
-    let place = target(dest);
+    let place = escape_peg_revision(dest);
     words.extend([args.repo.as_str(), &place]);
     let command = svn(args, words);
-    if there && !args.force {
+    if dest_exists && !args.force {
         return Err(Failure::new(format!("cannot export to {dest}: the folder already exists"))
-            .hint("`force: true` writes over it")
+            .hint("to overwrite it, set `force: true`")
             .into());
     }
-    if there {
+    if dest_exists {
         host.execute(&command)?.map(|output| output.require("the export failed")).transpose()?;
         return Ok(Outcome::new());
     }
-    let after = remote(args, host, &args.repo)?;
+    let after = remote_info(args, host, &args.repo)?;
     let change = Change::new(Action::Create, "checkout", dest).field(
         "revision",
         Value::Null,
@@ -162,10 +176,10 @@ fn export(args: &Args, host: &mut Host, dest: &str, there: bool) -> Result<Outco
 /// Updates or switches an existing checkout to the revision. Local changes are reverted with
 /// `force` and are an error without.
 fn update(args: &Args, host: &mut Host, dest: &str, before: &Info) -> Result<Outcome, ModuleError> {
-    let place = target(dest);
+    let place = escape_peg_revision(dest);
     let status = host
         .query(&svn(args, ["status", "--quiet", "--ignore-externals", &place]))?
-        .require("cannot look at the checkout")?;
+        .require("cannot inspect the checkout")?;
     let modified = !status.text().trim().is_empty();
     if modified && !args.force {
         return Err(Failure::new("ERROR: modified files exist in the repository.")
@@ -173,7 +187,7 @@ fn update(args: &Args, host: &mut Host, dest: &str, before: &Info) -> Result<Out
             .into());
     }
     let url = if args.switch { args.repo.trim_end_matches('/') } else { before.url.as_str() };
-    let after = remote(args, host, url)?;
+    let after = remote_info(args, host, url)?;
     let moved = before.url != after.url;
     let mut steps = Vec::new();
     steps.extend(modified.then(|| svn(args, ["revert", "-R", &place])));
@@ -197,21 +211,21 @@ fn update(args: &Args, host: &mut Host, dest: &str, before: &Info) -> Result<Out
         true => {}
         false => host.carry_out(change, &steps)?,
     }
-    Ok(Outcome::new().with("before", before.shown()).with("after", after.shown()))
+    Ok(Outcome::new().with("before", before.summary_lines()).with("after", after.summary_lines()))
 }
 
 /// Appends `@` to a path whose last component contains one, which svn would otherwise read as a peg
 /// revision.
-fn target(folder: &str) -> String {
-    if folder.rsplit('/').next().is_some_and(|name| name.contains('@')) {
-        format!("{folder}@")
+fn escape_peg_revision(dir: &str) -> String {
+    if dir.rsplit('/').next().is_some_and(|name| name.contains('@')) {
+        format!("{dir}@")
     } else {
-        folder.to_string()
+        dir.to_string()
     }
 }
 
 /// Runs `svn info` on the repository URL at the task's revision.
-fn remote(args: &Args, host: &mut Host, url: &str) -> Result<Info, ModuleError> {
+fn remote_info(args: &Args, host: &mut Host, url: &str) -> Result<Info, ModuleError> {
     let output = host.query(&svn(args, ["info", "-r", &args.revision, url]))?;
     let text = output.require(&format!("cannot ask the repository {url}"))?.text();
     Info::parse(&text).ok_or_else(|| {
@@ -221,7 +235,7 @@ fn remote(args: &Args, host: &mut Host, url: &str) -> Result<Info, ModuleError> 
 
 /// Runs the given `svn info` command and parses its output; `None` if it fails, as it does outside
 /// a checkout.
-fn info(host: &mut Host, command: &Command) -> Result<Option<Info>, ModuleError> {
+fn query_info(host: &mut Host, command: &Command) -> Result<Option<Info>, ModuleError> {
     let output = host.query(command)?;
     Ok(Info::parse(&output.text()).filter(|_| output.success()))
 }
@@ -290,7 +304,7 @@ esac
     #[test]
     fn names_with_an_at_are_no_revisions() {
         assert_eq!(
-            ["/srv/a@b", "/srv/a@b/c", "/srv/a"].map(target),
+            ["/srv/a@b", "/srv/a@b/c", "/srv/a"].map(escape_peg_revision),
             ["/srv/a@b@", "/srv/a@b/c", "/srv/a"]
         );
     }

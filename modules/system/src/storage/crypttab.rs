@@ -61,7 +61,7 @@ impl Line {
     }
     /// Formats the crypttab line. Fails if a field contains whitespace, for which crypttab(5) has
     /// no escape.
-    fn written(&self) -> Result<String, ModuleError> {
+    fn to_line(&self) -> Result<String, ModuleError> {
         let Line([name, device, password, options]) = self;
         let mut fields = vec![name, device];
         fields.extend((password != "none" || !options.is_empty()).then_some(password));
@@ -102,13 +102,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 .password
                 .as_ref()
                 .map_or_else(|| "none".into(), |path| path.display().to_string());
-            lines.push(&Line([name.into(), device.clone(), password, given.into()]).written()?)?;
+            lines.push(&Line([name.into(), device.clone(), password, given.into()]).to_line()?)?;
             "added line"
         }
         (state, Some((at, old))) => {
             let mut line = old.clone();
             match state {
-                State::OptsPresent => line.0[3] = with(&old.0[3], given),
+                State::OptsPresent => line.0[3] = merge_options(&old.0[3], given),
                 State::OptsAbsent => line.0[3] = remove_options(&old.0[3], given),
                 _ => {
                     line.0[1] = args.backing_device.clone().unwrap_or(line.0[1].clone());
@@ -120,7 +120,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 }
             }
             if line != old {
-                lines.set(at, &line.written()?)?;
+                lines.set(at, &line.to_line()?)?;
             }
             match (line != old, state) {
                 (false, _) => "?",
@@ -152,20 +152,20 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 }
 
 /// Returns the name of a `name=value` option.
-fn key(option: &str) -> &str {
+fn option_name(option: &str) -> &str {
     option.split('=').next().unwrap_or(option)
 }
 
-fn options(text: &str) -> impl Iterator<Item = &str> {
+fn split_options(text: &str) -> impl Iterator<Item = &str> {
     text.split(',').map(str::trim).filter(|option| !option.is_empty() && *option != "none")
 }
 
-/// Merges the comma-separated options `given` into `there`, replacing those of the same name and
+/// Merges the comma-separated options `given` into `existing`, replacing those of the same name and
 /// appending the others.
-fn with(there: &str, given: &str) -> String {
-    let mut all: Vec<&str> = options(there).collect();
-    for option in options(given) {
-        match all.iter_mut().find(|known| key(known) == key(option)) {
+fn merge_options(existing: &str, given: &str) -> String {
+    let mut all: Vec<&str> = split_options(existing).collect();
+    for option in split_options(given) {
+        match all.iter_mut().find(|known| option_name(known) == option_name(option)) {
             Some(known) => *known = option,
             None => all.push(option),
         }
@@ -173,11 +173,13 @@ fn with(there: &str, given: &str) -> String {
     all.join(",")
 }
 
-/// Removes the options named in `given` from the comma-separated list `there`, whatever their
+/// Removes the options named in `given` from the comma-separated list `existing`, whatever their
 /// values.
-fn remove_options(there: &str, given: &str) -> String {
-    options(there)
-        .filter(|known| !options(given).any(|option| key(option) == key(known)))
+fn remove_options(existing: &str, given: &str) -> String {
+    split_options(existing)
+        .filter(|known| {
+            !split_options(given).any(|option| option_name(option) == option_name(known))
+        })
         .collect::<Vec<_>>()
         .join(",")
 }

@@ -61,7 +61,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let setting = Setting { kind: "file system", name: &args.dev, field: "type" };
     let observe = |host: &mut Host| probe_device(&args.dev, host);
     if args.state == State::Absent {
-        return absent(args, setting, host);
+        return ensure_absent(args, setting, host);
     }
     let Some(fstype) = &args.fstype else {
         return Err(ModuleError::failed(
@@ -84,7 +84,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         let message =
             format!("'{}' is already used as {now}, use force=true to overwrite", args.dev);
         return Err(host.unless_prevented(
-            Failure::new(message).hint("what is on it would be lost; is it the right device?"),
+            Failure::new(message).hint("its data would be lost; is it the right device?"),
         ));
     }
     let command = mkfs_command(args, kind, now != Value::Null)?;
@@ -99,19 +99,19 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     // Wipe first: old file system or partition table signatures at other offsets would survive and
     // conflict with the new one.
     let mut steps: Vec<Command> =
-        (!found.is_empty()).then(|| wipe(&args.dev)).into_iter().collect();
+        (!found.is_empty()).then(|| wipe_command(&args.dev)).into_iter().collect();
     steps.push(command);
     if now == Value::str(kind) {
         // `force` recreates the file system even if the type already matches.
         let change = Change::new(Action::Update, setting.kind, setting.name);
         host.record(change.field(setting.field, now, format!("{kind} (made anew, and empty)")));
         host.carry_out_quietly(&steps)?;
-        uuid::predict(&args.dev, effective_uuid(args, kind), host);
+        uuid::record_planned_uuid(&args.dev, effective_uuid(args, kind), host);
         return Ok(Outcome::new());
     }
     host.converge_setting(setting, &Value::str(kind), observe, |_| steps)?;
     host.foresee_signatures(&args.dev, &[kind]);
-    uuid::predict(&args.dev, effective_uuid(args, kind), host);
+    uuid::record_planned_uuid(&args.dev, effective_uuid(args, kind), host);
     Ok(Outcome::new())
 }
 
@@ -126,7 +126,7 @@ fn effective_uuid<'a>(args: &'a Args, kind: &str) -> Option<&'a str> {
 }
 
 /// Builds the `wipefs` command that erases every signature on a device, partition tables included.
-pub(crate) fn wipe(device: &str) -> Command {
+pub(crate) fn wipe_command(device: &str) -> Command {
     // Without `--force`, wipefs leaves partition tables. Callers first check that the device is not
     // in use.
     Command::new(["wipefs", "--all", "--force", "--", device])
@@ -134,7 +134,11 @@ pub(crate) fn wipe(device: &str) -> Command {
 
 /// Implements `state: absent`: wipes the file system's signatures but leaves a partition table.
 /// Refuses a device that is in use.
-fn absent(args: &Args, setting: Setting<'_>, host: &mut Host) -> Result<Outcome, ModuleError> {
+fn ensure_absent(
+    args: &Args,
+    setting: Setting<'_>,
+    host: &mut Host,
+) -> Result<Outcome, ModuleError> {
     let observe = |host: &mut Host| {
         let found = host.signatures(&args.dev)?;
         Ok(if found.iter().all(|kind| is_table(kind)) {
@@ -218,18 +222,18 @@ fn mkfs_command(args: &Args, kind: &str, replace: bool) -> Result<Command, Modul
 }
 
 /// Returns the size in bytes of a device or image file.
-fn capacity(device: &str, host: &mut Host) -> Result<i64, ModuleError> {
+fn device_size_bytes(device: &str, host: &mut Host) -> Result<i64, ModuleError> {
     if let Some(stat) =
         host.files().stat_followed(Path::new(device))?.filter(|stat| stat.kind == FileKind::File)
     {
         return Ok(i64::try_from(stat.size).unwrap_or(i64::MAX));
     }
-    let said = host
+    let output = host
         .query(&Command::new(["blockdev", "--getsize64", device]))?
         .require("the device's size is not known")?
         .text();
-    said.trim().parse().map_err(|_| {
-        ModuleError::failed(format!("blockdev says {:?} of the size of {device}", said.trim()))
+    output.trim().parse().map_err(|_| {
+        ModuleError::failed(format!("blockdev says {:?} of the size of {device}", output.trim()))
     })
 }
 
@@ -241,7 +245,7 @@ fn grow(args: &Args, kind: &str, host: &mut Host) -> Result<(), ModuleError> {
     };
     match kind {
         "ext2" | "ext3" | "ext4" => {
-            let device = capacity(&args.dev, host)?;
+            let device = device_size_bytes(&args.dev, host)?;
             let observe = |host: &mut Host| {
                 let text = host.query(&Command::new(["dumpe2fs", "-h", &args.dev]))?.text();
                 let (blocks, size) = (
@@ -277,8 +281,8 @@ mod tests {
         let mut bench = contract::test_support::Bench::new();
         bench.write("image", [0; 2048]);
         let path = bench.path("image").display().to_string();
-        assert_eq!(capacity(&path, &mut bench.host).unwrap(), 2048);
-        assert!(capacity("/dev/null", &mut bench.host).is_err());
+        assert_eq!(device_size_bytes(&path, &mut bench.host).unwrap(), 2048);
+        assert!(device_size_bytes("/dev/null", &mut bench.host).is_err());
     }
 
     #[test]

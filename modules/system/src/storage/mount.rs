@@ -77,7 +77,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         // partially planned.
         host.files().stat_followed(Path::new(&args.path))?;
     }
-    let line = line(args);
+    let line = fstab_entry(args);
     let fstab = PathBuf::from(args.fstab.as_deref().unwrap_or("/etc/fstab"));
     let swap = line.fstype == "swap";
     let mut backup = None;
@@ -108,11 +108,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             // Unmount first, so that a busy file system keeps its fstab entry.
             host.mounts().unmount(&line)?;
             backup = host.mounts().converge_fstab(&fstab, &line, false, args.backup)?.1;
-            let folder = PathBuf::from(&line.path);
+            let dir = PathBuf::from(&line.path);
             // Keep any files that the mount was hiding.
-            if host.files().list(&folder).ok().flatten().is_some_and(|names| names.is_empty()) {
+            if host.files().list(&dir).ok().flatten().is_some_and(|names| names.is_empty()) {
                 host.files().converge(
-                    &folder,
+                    &dir,
                     &Desired { entry: Some(Entry::Absent), ..Desired::default() },
                 )?;
             }
@@ -122,7 +122,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 }
 
 /// Builds the fstab entry from the task's arguments, adding `noauto` if `boot` is false.
-fn line(args: &Args) -> Line {
+fn fstab_entry(args: &Args) -> Line {
     let mut options =
         args.opts.clone().filter(|o| !o.is_empty()).unwrap_or_else(|| "defaults".into());
     if !args.boot && !options.split(',').any(|o| o == "noauto") {

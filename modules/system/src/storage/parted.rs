@@ -1,6 +1,6 @@
 //! The `parted` module: manages disk partitions.
 
-use crate::storage::lvm::device;
+use crate::storage::lvm::canonical_device;
 use contract::{arguments, module};
 use host::system::devices::{described, is_table};
 use host::system::settings::Setting;
@@ -115,19 +115,19 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     // Only check that the device exists. parted should report the disk under the name that the task
     // uses.
-    device(&args.device, host)?;
+    canonical_device(&args.device, host)?;
     let mut script = Vec::new();
     if let Some(number) = args.number.filter(|_| args.state == State::Absent) {
-        if let Some(partition) = partition_of(&args.device, number, host) {
+        if let Some(partition) = partition_device(&args.device, number, host) {
             host.require_unused(&partition)?;
         }
         let words = vec!["rm".to_string(), number.to_string()];
         converge_partition(args, number, &Value::Null, &words, false, &mut script, host)?;
     } else if let Some(number) = args.number.filter(|_| args.state == State::Present) {
-        present(args, number, &mut script, host)?;
+        ensure_present(args, number, &mut script, host)?;
     }
     let unit = args.unit.word();
-    let (disk, partitions) = Disk::read(&args.device, unit, host)?.values(unit);
+    let (disk, partitions) = Disk::read(&args.device, unit, host)?.to_return_values(unit);
     let printed = Value::str(format!("unit {} print", unit.to_lowercase()));
     // The documented return value is `partition_info`, but playbooks use the top-level keys.
     let info = Value::map([
@@ -144,7 +144,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 
 /// Implements `state: present`: creates the partition table and the partition as needed, then sets
 /// end, name and flags. Appends the parted commands used to `script`.
-fn present(
+fn ensure_present(
     args: &Args,
     number: u64,
     script: &mut Vec<String>,
@@ -177,14 +177,14 @@ fn present(
     let named = matches!(args.label, Label::Gpt | Label::Mac);
     let mut words = vec!["mkpart".to_string()];
     words.push(match (&args.name, args.label) {
-        (Some(name), _) if named => quoted(name),
+        (Some(name), _) if named => quote_name(name),
         _ if matches!(args.label, Label::Sun) => String::new(),
         _ => args.part_type.word().to_string(),
     });
     words.extend(args.fs_type.clone());
     words.extend([args.part_start.clone(), args.part_end.clone()]);
     words.retain(|word| !word.is_empty());
-    let made = converge_partition(
+    let created = converge_partition(
         args,
         number,
         &Value::str("present"),
@@ -203,10 +203,10 @@ fn present(
         )
     };
     // A partition that the plan has yet to create will have the settings that it is created with.
-    let fresh = Cell::new(made);
-    if args.resize && !made {
+    let fresh = Cell::new(created);
+    if args.resize && !created {
         let whole = Disk::read(&args.device, "B", host)?.size as u64;
-        let wanted = bytes(&args.part_end, args.unit, whole).ok_or_else(|| {
+        let wanted = position_to_bytes(&args.part_end, args.unit, whole).ok_or_else(|| {
             Failure::new(format!("{:?} is not a valid size to resize to", args.part_end))
         })?;
         let observe = |host: &mut Host| {
@@ -231,7 +231,7 @@ fn present(
             true => Ok(Value::str(wanted)),
             false => Ok(of(host)?.map_or(Value::Null, |part| Value::from(part.name))),
         };
-        let words = vec!["name".to_string(), number.to_string(), quoted(wanted)];
+        let words = vec!["name".to_string(), number.to_string(), quote_name(wanted)];
         let setting = Setting { kind: "partition", name: &name, field: "name" };
         if host
             .converge_setting(setting, &Value::str(wanted), observe, |_| {
@@ -262,7 +262,7 @@ fn check_table_replacement(args: &Args, host: &mut Host) -> Result<(), ModuleErr
         return Ok(());
     }
     if !args.force {
-        let holds = match disk.partitions.len() {
+        let contents = match disk.partitions.len() {
             0 => described(&found),
             count => format!(
                 "{} with {count} partition{}",
@@ -271,7 +271,7 @@ fn check_table_replacement(args: &Args, host: &mut Host) -> Result<(), ModuleErr
             ),
         };
         let message = format!(
-            "{} is not empty: it holds {holds}, which a new table ({}) would take away",
+            "{} is not empty: it holds {contents}, which a new table ({}) would take away",
             args.device,
             args.label.word()
         );
@@ -299,7 +299,7 @@ fn check_table_replacement(args: &Args, host: &mut Host) -> Result<(), ModuleErr
 }
 
 /// Returns the Linux device path of a partition, or `None` if there is no such device.
-fn partition_of(disk: &str, number: u64, host: &mut Host) -> Option<String> {
+fn partition_device(disk: &str, number: u64, host: &mut Host) -> Option<String> {
     let disk = std::path::absolute(disk).ok()?.display().to_string();
     let between = if disk.ends_with(|last: char| last.is_ascii_digit()) { "p" } else { "" };
     let path = format!("{disk}{between}{number}");
@@ -394,7 +394,7 @@ fn converge_partition(
 }
 
 /// Quotes a name for parted's command parser.
-fn quoted(name: &str) -> String {
+fn quote_name(name: &str) -> String {
     format!("\"{name}\"")
 }
 
@@ -410,7 +410,7 @@ fn command(args: &Args, words: &[String]) -> Command {
 
 /// Converts a position to bytes from the start of the disk. Returns `None` for an unsupported
 /// notation.
-fn bytes(text: &str, unit: Unit, whole: u64) -> Option<u64> {
+fn position_to_bytes(text: &str, unit: Unit, whole: u64) -> Option<u64> {
     let text = text.trim();
     let digits = text.trim_end_matches(|c: char| c.is_ascii_alphabetic() || c == '%');
     let number: f64 = digits.parse().ok()?;
@@ -493,7 +493,7 @@ impl Disk {
     }
 
     /// Returns the results `disk` and `partitions`, labelled with `unit`.
-    fn values(&self, unit: &str) -> (Value, Value) {
+    fn to_return_values(&self, unit: &str) -> (Value, Value) {
         let unit = unit.to_lowercase();
         let disk = Value::map([
             ("dev", Value::str(&self.path)),
@@ -559,7 +559,7 @@ mod tests {
             ("5GiB", Unit::Kib, Some(1_000_000)),
             ("x", Unit::Kib, None),
         ] {
-            assert_eq!(bytes(text, unit, 1_000_000), wanted, "{text}");
+            assert_eq!(position_to_bytes(text, unit, 1_000_000), wanted, "{text}");
         }
     }
 }

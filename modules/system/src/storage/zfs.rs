@@ -49,7 +49,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if name.starts_with('-') {
         return Err(ModuleError::failed(format!("`{name}` is not a valid ZFS name")));
     }
-    let there = match host.remembered(KIND, name) {
+    let existing = match host.remembered(KIND, name) {
         Some(planned) => planned.as_map().map(|map| {
             map.iter().map(|(key, value)| (key.to_string(), value.to_string())).collect()
         }),
@@ -57,7 +57,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     };
     let outcome = Outcome::new().with("name", name).with("state", args.state.word());
     if args.state == State::Absent {
-        if there.is_some() {
+        if existing.is_some() {
             let mut change =
                 Change::new(Action::Delete, KIND, name).field("state", "present", Value::Null);
             let all = host
@@ -76,15 +76,15 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let wanted: Properties = args
         .extra_zfs_properties
         .iter()
-        .map(|(key, value)| (key.to_string(), text(value)))
+        .map(|(key, value)| (key.to_string(), format_value(value)))
         .collect();
-    let differs = |there: &Properties, key: &String, value: &String| {
-        there.get(key).map(|is| normalize_value(is)) != Some(normalize_value(value))
+    let differs = |existing: &Properties, key: &String, value: &String| {
+        existing.get(key).map(|is| normalize_value(is)) != Some(normalize_value(value))
     };
-    let steps = match &there {
-        None => vec![create(args, &wanted)],
-        Some(there) => {
-            let differing = wanted.iter().filter(|(key, value)| differs(there, key, value));
+    let steps = match &existing {
+        None => vec![create_command(args, &wanted)],
+        Some(existing) => {
+            let differing = wanted.iter().filter(|(key, value)| differs(existing, key, value));
             differing
                 .map(|(key, value)| {
                     Command::new([
@@ -101,12 +101,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return Ok(outcome);
     }
     let mut change =
-        Change::new(if there.is_some() { Action::Update } else { Action::Create }, KIND, name);
-    if there.is_none() {
+        Change::new(if existing.is_some() { Action::Update } else { Action::Create }, KIND, name);
+    if existing.is_none() {
         change = change.field("state", Value::Null, "present");
     }
-    let is_new = there.is_none();
-    let before = there.unwrap_or_default();
+    let is_new = existing.is_none();
+    let before = existing.unwrap_or_default();
     for (key, value) in wanted.iter().filter(|(key, value)| differs(&before, key, value)) {
         change = change.field(key, Value::from(before.get(key).cloned()), value.as_str());
     }
@@ -147,11 +147,11 @@ fn mount_point(
         return Ok(Some(given.clone()).filter(|given| given.starts_with('/')));
     }
     let Some((above, own)) = name.rsplit_once('/') else { return Ok(Some(format!("/{name}"))) };
-    let there = match host.remembered(KIND, above) {
+    let existing = match host.remembered(KIND, above) {
         Some(_) => None,
         None => read_properties(above, host)?,
     };
-    let above = mount_point(above, &there.unwrap_or_default(), host)?;
+    let above = mount_point(above, &existing.unwrap_or_default(), host)?;
     Ok(above.map(|above| format!("{}/{own}", above.trim_end_matches('/'))))
 }
 
@@ -178,7 +178,7 @@ fn read_properties(name: &str, host: &mut Host) -> Result<Option<Properties>, Mo
 }
 
 /// Builds the `zfs create`, `clone` or `snapshot` command with the wanted properties.
-fn create(args: &Args, wanted: &Properties) -> Command {
+fn create_command(args: &Args, wanted: &Properties) -> Command {
     let verb = match &args.origin {
         Some(_) => "clone",
         None if args.name.contains('@') => "snapshot",
@@ -199,7 +199,7 @@ fn create(args: &Args, wanted: &Properties) -> Command {
 }
 
 /// Formats a property's value for zfs: booleans as `on` or `off`.
-fn text(value: &Value) -> String {
+fn format_value(value: &Value) -> String {
     match value.reveal() {
         Value::Bool(on) => if *on { "on" } else { "off" }.to_string(),
         other => other.to_string(),
@@ -306,6 +306,9 @@ esac
             Value::from_json(&json!({"name": "tank/b", "state": "present", "origin": "tank/a@1"}));
         let args =
             <Args as protocol::arguments::Arguments>::parse("zfs", args.as_map().unwrap()).unwrap();
-        assert_eq!(create(&args, &Properties::default()).line(), "zfs clone -p tank/a@1 tank/b");
+        assert_eq!(
+            create_command(&args, &Properties::default()).line(),
+            "zfs clone -p tank/a@1 tank/b"
+        );
     }
 }

@@ -97,17 +97,17 @@ fn check_config(args: &Args, host: &mut Host) -> Result<(), ModuleError> {
     if output.success() {
         return Ok(());
     }
-    let said = output.errors().trim().to_string();
+    let stderr = output.errors().trim().to_string();
     // Apache's error code for a missing MPM.
-    let lacks_mpm = said.contains("AH00534");
+    let lacks_mpm = stderr.contains("AH00534");
     match args.ignore_configcheck {
         true if lacks_mpm && !args.warn_mpm_absent => {}
         true if lacks_mpm => host
             .warn("No MPM module loaded! apache2 reload AND other module actions will fail if no MPM module is loaded immediately.".into()),
-        true => host.warn(format!("Apache refuses its configuration: {said}")),
+        true => host.warn(format!("Apache refuses its configuration: {stderr}")),
         false => {
             let failure =
-                Failure::new(format!("Error executing {program}: {said}")).hint("to continue anyway, set `ignore_configcheck: true`");
+                Failure::new(format!("Error executing {program}: {stderr}")).hint("to continue anyway, set `ignore_configcheck: true`");
             return Err(host.premature(failure));
         }
     }

@@ -75,7 +75,7 @@ contract::module! {
 }
 
 /// The overall time limit for a download that keeps making progress.
-pub(crate) const DAY: Duration = Duration::from_secs(86_400);
+pub(crate) const MAX_DOWNLOAD_TIME: Duration = Duration::from_secs(86_400);
 
 fn request(args: &Args, url: &str) -> Request {
     let headers =
@@ -83,7 +83,7 @@ fn request(args: &Args, url: &str) -> Request {
     Request {
         headers: headers.collect(),
         // A large file can take much longer than `timeout`.
-        timeout: DAY,
+        timeout: MAX_DOWNLOAD_TIME,
         patience: Duration::from_secs(args.timeout.max(1)),
         validate_certs: args.validate_certs,
         use_proxy: args.use_proxy,
@@ -106,23 +106,28 @@ fn request(args: &Args, url: &str) -> Request {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let began = Instant::now();
-    let wanted = Checksum::wanted(args, host)?;
+    let wanted = Checksum::from_args(args, host)?;
     let into = is_dest_directory(args, host)?;
-    let there = if into { None } else { host.files().stat_followed(&args.dest)? };
-    if let Some(folder) = &args.tmp_dest
-        && host.files().stat_followed(folder)?.is_none_or(|stat| stat.kind != FileKind::Directory)
+    let existing = if into { None } else { host.files().stat_followed(&args.dest)? };
+    if let Some(dir) = &args.tmp_dest
+        && host.files().stat_followed(dir)?.is_none_or(|stat| stat.kind != FileKind::Directory)
     {
-        return Err(ModuleError::failed(format!("{} directory does not exist.", folder.display())));
+        return Err(ModuleError::failed(format!("{} directory does not exist.", dir.display())));
     }
     let outcome = Outcome::new().with("url", without_password(&args.url));
     let mut asked = request(args, &args.url);
-    if let (Some(stat), false) = (&there, args.force) {
+    if let (Some(stat), false) = (&existing, args.force) {
         match &wanted {
             Some(wanted)
                 if host.files().digest(&args.dest, &wanted.algorithm)?.as_deref()
                     == Some(&wanted.hex) =>
             {
-                return kept(args, host, outcome.with("msg", "file already exists"), began);
+                return keep_existing_file(
+                    args,
+                    host,
+                    outcome.with("msg", "file already exists"),
+                    began,
+                );
             }
             // The checksum does not match, so download regardless of the file's age.
             Some(_) => {}
@@ -131,13 +136,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let answer = match host.fetch(&asked) {
         // If the file does not exist yet, the task will create it whatever the server sends.
-        Err(ModuleError::Unknown(_)) if there.is_none() && !host.is_live() => {
+        Err(ModuleError::Unknown(_)) if existing.is_none() && !host.is_live() => {
             return plan_download(args, host, into, outcome);
         }
         answer => answer.map_err(|halt| with_url_and_dest(halt, args))?,
     };
     if answer.status == Some(304) {
-        return kept(
+        return keep_existing_file(
             args,
             host,
             outcome.with("msg", "HTTP Error 304: Not Modified").with("status_code", 304),
@@ -145,7 +150,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         );
     }
     if answer.status.is_some_and(|status| !(200..300).contains(&status)) {
-        return Err(host.premature_in_plan(refused(args, &answer)));
+        return Err(host.premature_in_plan(http_status_error(args, &answer)));
     }
     if let Some(wanted) = &wanted {
         wanted.require(&answer.body, &args.url).map_err(|failure| host.premature(failure))?;
@@ -186,7 +191,7 @@ fn with_url_and_dest(halt: ModuleError, args: &Args) -> ModuleError {
 }
 
 /// Returns the failure for a response with an unsuccessful HTTP status.
-fn refused(args: &Args, answer: &Response) -> Failure {
+fn http_status_error(args: &Args, answer: &Response) -> Failure {
     let status = answer.status.unwrap_or_default();
     Failure::new(format!(
         "Request failed: {} answered {status} {}",
@@ -219,7 +224,7 @@ fn is_dest_directory(args: &Args, host: &mut Host) -> Result<bool, ModuleError> 
 
 /// Finishes the task without a download: only sets the attributes of the existing file, and builds
 /// the result.
-fn kept(
+fn keep_existing_file(
     args: &Args,
     host: &mut Host,
     outcome: Outcome,
@@ -327,7 +332,7 @@ impl Checksum {
 
     /// Returns the checksum that the task requires, if any. For `ALGORITHM:URL`, downloads that
     /// list and looks up the file's digest in it.
-    fn wanted(args: &Args, host: &mut Host) -> Result<Option<Checksum>, ModuleError> {
+    fn from_args(args: &Args, host: &mut Host) -> Result<Option<Checksum>, ModuleError> {
         if !args.sha256sum.is_empty() {
             host.warn(
                 "`sha256sum` was removed from Ansible: write `checksum: sha256:…`".to_string(),
@@ -343,7 +348,7 @@ impl Checksum {
         };
         let answer = host.fetch(&request(args, list))?;
         if answer.status.is_some_and(|status| status != 200) {
-            return Err(host.premature(refused(args, &answer)));
+            return Err(host.premature(http_status_error(args, &answer)));
         }
         let text = String::from_utf8_lossy(&answer.body).into_owned();
         let name = file_name(&Response { url: args.url.clone(), ..Response::default() });
@@ -363,7 +368,7 @@ impl Checksum {
             return Ok(());
         }
         Err(Failure::new(format!("The checksum for {} did not match {}; it was {found}.", without_password(what), self.hex))
-            .hint("either the file was changed where it comes from, or the checksum in the task belongs to another version"))
+            .hint("either the file changed at its source, or the checksum in the task belongs to another version"))
     }
 }
 

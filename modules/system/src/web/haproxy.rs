@@ -77,7 +77,7 @@ impl Server {
             _ => State::Enabled,
         }
     }
-    fn shown(&self) -> Value {
+    fn to_value(&self) -> Value {
         Value::map(
             [("status", &self.status), ("weight", &self.weight), ("scur", &self.sessions)]
                 .map(|(key, text)| (key, Value::str(text))),
@@ -86,7 +86,7 @@ impl Server {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let servers = servers(args, host)?;
+    let servers = selected_servers(args, host)?;
     if servers.is_empty() {
         let name = format!("{}/{}", args.backend.as_deref().unwrap_or("*"), args.host);
         if args.fail_on_not_found {
@@ -98,16 +98,16 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             .with("state_before", Value::Null)
             .with("state_after", Value::Null));
     }
-    let before = Value::list(servers.iter().map(Server::shown));
-    let (mut said, mut answers) = (Vec::new(), Vec::new());
+    let before = Value::list(servers.iter().map(Server::to_value));
+    let (mut commands, mut answers) = (Vec::new(), Vec::new());
     for server in servers {
         let line = converge_server(args, &server, host)?;
-        said.extend(line.as_ref().map(|(line, _)| Value::str(line)));
+        commands.extend(line.as_ref().map(|(line, _)| Value::str(line)));
         answers.extend(line.map(|(_, answer)| Value::from(answer)));
     }
-    let after = Value::list(self::servers(args, host)?.iter().map(Server::shown));
+    let after = Value::list(selected_servers(args, host)?.iter().map(Server::to_value));
     Ok(Outcome::new()
-        .with("command", said)
+        .with("command", commands)
         .with("output", answers)
         .with("state_before", before)
         .with("state_after", after))
@@ -118,15 +118,14 @@ fn send_command(args: &Args, line: &str, host: &mut Host) -> Result<String, Modu
     host.ask_socket(&args.socket, line, TIMEOUT).map_err(|why| {
         let failure =
             Failure::new(format!("HAProxy does not answer on {}: {why}", args.socket.display()));
-        host.premature(
-            failure
-                .hint("does it run, and does its configuration have `stats socket … level admin`?"),
-        )
+        host.premature(failure.hint(
+            "is HAProxy running, and does its configuration have `stats socket … level admin`?",
+        ))
     })
 }
 
 /// Returns the servers that the task selects, including the changes of earlier tasks in a plan.
-fn servers(args: &Args, host: &mut Host) -> Result<Vec<Server>, ModuleError> {
+fn selected_servers(args: &Args, host: &mut Host) -> Result<Vec<Server>, ModuleError> {
     let mut servers = parse(&send_command(args, "show stat", host)?);
     servers.retain(|server| {
         let (backend, name) = server.name.split_once('/').unwrap_or_default();
@@ -180,7 +179,7 @@ fn converge_server(
         None => None,
     };
     let turns = server.state() != args.state;
-    let checks = checks(args, name, turns, host)?;
+    let checks = checks_to_toggle(args, name, turns, host)?;
     let weighs = weight.as_ref().filter(|weight| **weight != server.weight);
     if !turns && checks.is_empty() && weighs.is_none() {
         return Ok(None);
@@ -206,13 +205,13 @@ fn converge_server(
         State::Disabled => "MAINT",
         State::Drain => "DRAIN",
     };
-    let becomes = Value::map([
+    let planned = Value::map([
         ("status", Value::str(status)),
         ("weight", Value::str(weight.as_ref().unwrap_or(&server.weight))),
     ]);
-    let line = line(args, name, turns, &checks, weighs.map(String::as_str));
+    let line = state_commands(args, name, turns, &checks, weighs.map(String::as_str));
     let mut answer = String::new();
-    host.make_so(change, becomes, |host| {
+    host.make_so(change, planned, |host| {
         if args.drain && args.state == State::Disabled && turns {
             send_command(args, &format!("set server {name} state drain"), host)?;
             wait(args, name, host, "still has sessions", |server| server.sessions == "0")?;
@@ -223,7 +222,7 @@ fn converge_server(
         if args.wait || args.drain {
             return wait(args, name, host, "is not in its new state", settled);
         }
-        match servers(args, host)?.iter().find(|now| now.name == *name) {
+        match selected_servers(args, host)?.iter().find(|now| now.name == *name) {
             Some(now) if now.state() == args.state => Ok(()),
             _ => Err(Failure::new(format!(
                 "{name} did not become {}: HAProxy answers: {answer}",
@@ -238,7 +237,7 @@ fn converge_server(
 /// Returns which of the requested checks, `agent` and `health`, must be toggled: all if the
 /// server's state changes (`turns`), otherwise those that disagree with its state. Empty for
 /// `drain`.
-fn checks(
+fn checks_to_toggle(
     args: &Args,
     name: &str,
     turns: bool,
@@ -275,7 +274,13 @@ fn is_check_enabled(table: &str, name: &str, column: &str) -> Option<bool> {
 
 /// Builds the `;`-separated socket commands that switch a server's checks, its state if `turns` is
 /// true, and its weight.
-fn line(args: &Args, name: &str, turns: bool, checks: &[&str], weight: Option<&str>) -> String {
+fn state_commands(
+    args: &Args,
+    name: &str,
+    turns: bool,
+    checks: &[&str],
+    weight: Option<&str>,
+) -> String {
     let verb = if args.state == State::Enabled { "enable" } else { "disable" };
     let mut words: Vec<String> =
         checks.iter().map(|check| format!("{verb} {check} {name}")).collect();
@@ -300,13 +305,13 @@ fn wait(
     good: impl Fn(&Server) -> bool,
 ) -> Result<(), ModuleError> {
     let interval = Duration::from_secs(args.wait_interval);
-    let patience = Patience {
+    let retry_policy = Patience {
         delay: Duration::ZERO,
         timeout: interval * u32::try_from(args.wait_retries).unwrap_or(u32::MAX),
         interval,
     };
-    let found = host.wait_until(patience, name, |host| {
-        Ok(servers(args, host)?.into_iter().find(|now| now.name == name && good(now)))
+    let found = host.wait_until(retry_policy, name, |host| {
+        Ok(selected_servers(args, host)?.into_iter().find(|now| now.name == name && good(now)))
     })?;
     found.map(drop).ok_or_else(|| {
         ModuleError::failed(format!("{name} {otherwise} after {} looks", args.wait_retries))

@@ -1,6 +1,6 @@
 //! The `uri` module: sends HTTP requests.
 
-use crate::web::get_url::{DAY, file_name, http_date};
+use crate::web::get_url::{MAX_DOWNLOAD_TIME, file_name, http_date};
 use base64::Engine;
 use host::Host;
 use host::clients::http;
@@ -112,10 +112,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         if let Some(path) = path
             && host.files().stat_followed(path)?.is_some() == skip_if
         {
-            let said = format!("skipped, since '{}' {word}", path.display());
+            let skip_message = format!("skipped, since '{}' {word}", path.display());
             let mut outcome = Outcome::new()
-                .with("stdout_lines", Value::list([Value::str(&said)]))
-                .with("stdout", said);
+                .with("stdout_lines", Value::list([Value::str(&skip_message)]))
+                .with("stdout", skip_message);
             outcome.skipped = true;
             return Ok(outcome);
         }
@@ -141,7 +141,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             answer.reason
         );
         return Err(host.premature(
-            Failure { returns: outcome.returns, ..Failure::new(message) }.hint(address(args)),
+            Failure { returns: outcome.returns, ..Failure::new(message) }.hint(url_hint(args)),
         ));
     }
     let outcome = match status {
@@ -164,7 +164,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 
 /// Returns a hint with the requested URL, without its password, since the URL may point to a
 /// different host than the task's.
-fn address(args: &Args) -> String {
+fn url_hint(args: &Args) -> String {
     format!("the address was {}", without_password(&args.url))
 }
 
@@ -178,7 +178,7 @@ fn connection_failure(halt: ModuleError, args: &Args) -> ModuleError {
                 format!("Status code was -1 and not [{}]: {}", wanted.join(", "), failure.message);
             let failure = if args.return_content { failure.with("content", "") } else { *failure };
             let failure =
-                if failure.hint.is_some() { failure } else { failure.hint(address(args)) };
+                if failure.hint.is_some() { failure } else { failure.hint(url_hint(args)) };
             failure.with("url", without_password(&args.url)).with("redirected", false).into()
         }
         unknown => unknown,
@@ -197,7 +197,7 @@ fn request(args: &Args, host: &mut Host) -> Result<Request, ModuleError> {
             })?;
             (Some(bytes), None)
         }
-        (None, None) => body(args, host)?,
+        (None, None) => encode_body(args, host)?,
     };
     let kind = kind.or_else(|| match args.body_format {
         BodyFormat::Json if args.src.is_some() || args.blob.is_some() => {
@@ -231,7 +231,7 @@ fn request(args: &Args, host: &mut Host) -> Result<Request, ModuleError> {
         method,
         headers,
         body,
-        timeout: DAY,
+        timeout: MAX_DOWNLOAD_TIME,
         patience: Duration::from_secs(args.timeout),
         validate_certs: args.validate_certs,
         use_proxy: args.use_proxy,
@@ -258,7 +258,7 @@ type Body = (Option<Vec<u8>>, Option<String>);
 
 /// Encodes `body` according to `body_format`. Returns the bytes and the content type, each if there
 /// is one.
-fn body(args: &Args, host: &mut Host) -> Result<Body, ModuleError> {
+fn encode_body(args: &Args, host: &mut Host) -> Result<Body, ModuleError> {
     let Some(body) = &args.body else {
         return Ok((None, None));
     };
@@ -273,10 +273,11 @@ fn body(args: &Args, host: &mut Host) -> Result<Body, ModuleError> {
         (BodyFormat::FormUrlencoded, Value::Str(text)) => {
             (Some(text.as_bytes().to_vec()), Some("application/x-www-form-urlencoded".into()))
         }
-        (BodyFormat::FormUrlencoded, body) => {
-            (Some(form(body)?.into_bytes()), Some("application/x-www-form-urlencoded".into()))
-        }
-        (BodyFormat::FormMultipart, body) => multipart(body, host)?,
+        (BodyFormat::FormUrlencoded, body) => (
+            Some(encode_urlencoded_form(body)?.into_bytes()),
+            Some("application/x-www-form-urlencoded".into()),
+        ),
+        (BodyFormat::FormMultipart, body) => encode_multipart(body, host)?,
         (BodyFormat::Raw, body @ (Value::Map(_) | Value::List(_))) => (
             Some(body.revealed().to_json().to_string().into_bytes()),
             Some("application/json".into()),
@@ -287,10 +288,10 @@ fn body(args: &Args, host: &mut Host) -> Result<Body, ModuleError> {
 
 /// Encodes a dictionary or a list of pairs as `application/x-www-form-urlencoded`; a list value
 /// repeats its name.
-fn form(body: &Value) -> Result<String, ModuleError> {
+fn encode_urlencoded_form(body: &Value) -> Result<String, ModuleError> {
     let refused = || {
-        let told = "failed to parse body as form_urlencoded: too many values to unpack";
-        ModuleError::failed(format!("{told}; it must be a dictionary, a list of pairs or text"))
+        let prefix = "failed to parse body as form_urlencoded: too many values to unpack";
+        ModuleError::failed(format!("{prefix}; it must be a dictionary, a list of pairs or text"))
     };
     let mut pairs: Vec<(String, Value)> = Vec::new();
     match body {
@@ -321,7 +322,7 @@ fn form_encode(text: &str) -> String {
     host::formats::percent::encode_form(text.as_bytes())
 }
 
-fn multipart(body: &Value, host: &mut Host) -> Result<Body, ModuleError> {
+fn encode_multipart(body: &Value, host: &mut Host) -> Result<Body, ModuleError> {
     let map = body
         .as_map()
         .ok_or_else(|| ModuleError::failed("the `body` of form-multipart must be a dictionary"))?;
@@ -352,7 +353,7 @@ fn multipart(body: &Value, host: &mut Host) -> Result<Body, ModuleError> {
                 match (text("content"), path) {
                     (Some(content), _) => byte_text::restored(&content),
                     (None, Some(path)) => {
-                        let file = file_of(part, &path, host)?;
+                        let file = read_part_file(part, &path, host)?;
                         let (encoding, file) =
                             encode_part(file, text("multipart_encoding").as_deref());
                         head += &format!("\r\nContent-Transfer-Encoding: {encoding}");
@@ -367,8 +368,8 @@ fn multipart(body: &Value, host: &mut Host) -> Result<Body, ModuleError> {
             }
             other => {
                 let kind = other.type_name();
-                let told = "failed to parse body as form-multipart: value must be a string, or mapping, cannot be type";
-                return Err(ModuleError::failed(format!("{told} {kind} ({name})")));
+                let prefix = "failed to parse body as form-multipart: value must be a string, or mapping, cannot be type";
+                return Err(ModuleError::failed(format!("{prefix} {kind} ({name})")));
             }
         };
         out.extend_from_slice(format!("--{boundary}\r\n{head}\r\n\r\n").as_bytes());
@@ -381,7 +382,7 @@ fn multipart(body: &Value, host: &mut Host) -> Result<Body, ModuleError> {
 
 /// Reads a form part's file: the controller's copy if one was transferred, otherwise the file on
 /// the host.
-fn file_of(part: &Value, path: &str, host: &mut Host) -> Result<Vec<u8>, ModuleError> {
+fn read_part_file(part: &Value, path: &str, host: &mut Host) -> Result<Vec<u8>, ModuleError> {
     match part.get("_blob").map(ToString::to_string) {
         Some(blob) => host.content(&blob).map(LargeContent::into_vec),
         None => host
@@ -466,11 +467,11 @@ fn save_to_dest(
     let into =
         host.files().stat_followed(dest)?.is_some_and(|stat| stat.kind == FileKind::Directory);
     let path = if into { dest.join(file_name(&answer)) } else { dest.clone() };
-    if let Some(folder) = path.parent().filter(|folder| !folder.as_os_str().is_empty())
-        && host.files().stat_followed(folder)?.is_none()
+    if let Some(dir) = path.parent().filter(|dir| !dir.as_os_str().is_empty())
+        && host.files().stat_followed(dir)?.is_none()
     {
         let failure =
-            Failure::new(format!("Could not replace file: {} does not exist", folder.display()));
+            Failure::new(format!("Could not replace file: {} does not exist", dir.display()));
         return Err(failure.hint("create the directory first with `file: state=directory`").into());
     }
     // As with `get_url`, a symlink is replaced unless its target has the same content.
@@ -546,7 +547,7 @@ mod tests {
             ("a", Value::Int(1)),
             ("b", Value::list([Value::str("x"), Value::str("y z&")])),
         ]);
-        assert_eq!(form(&value).unwrap(), "a=1&b=x&b=y+z%26");
+        assert_eq!(encode_urlencoded_form(&value).unwrap(), "a=1&b=x&b=y+z%26");
     }
 
     #[test]

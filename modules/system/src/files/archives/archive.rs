@@ -100,21 +100,22 @@ pub(super) fn unpack_with_names(
     if bytes.starts_with(b"PK\x03\x04") || bytes.starts_with(b"PK\x05\x06") {
         return Ok(Unpacked::Archive(Archive {
             handler: "ZipArchive",
-            members: zip(bytes, what, stored_names)?,
+            members: parse_zip(bytes, what, stored_names)?,
         }));
     }
     let damaged = |e: std::io::Error| ModuleError::failed(format!("{what} is damaged: {e}"));
     let (handler, plain) = match &*bytes {
-        [0x1f, 0x8b, ..] => {
-            ("TgzArchive", whole(flate2::read::MultiGzDecoder::new(&*bytes)).map_err(damaged)?)
-        }
+        [0x1f, 0x8b, ..] => (
+            "TgzArchive",
+            read_limited(flate2::read::MultiGzDecoder::new(&*bytes)).map_err(damaged)?,
+        ),
         [0xfd, b'7', b'z', b'X', b'Z', 0, ..] => (
             "TarXzArchive",
-            whole(liblzma::read::XzDecoder::new_multi_decoder(&*bytes)).map_err(damaged)?,
+            read_limited(liblzma::read::XzDecoder::new_multi_decoder(&*bytes)).map_err(damaged)?,
         ),
         [0x28, 0xb5, 0x2f, 0xfd, ..] => (
             "TarZstdArchive",
-            zstd::stream::read::Decoder::new(&*bytes).and_then(whole).map_err(damaged)?,
+            zstd::stream::read::Decoder::new(&*bytes).and_then(read_limited).map_err(damaged)?,
         ),
         [b'B', b'Z', b'h', ..] => ("TarBzipArchive", bunzip(bytes, what, host)?),
         _ => ("TarArchive", bytes),
@@ -122,14 +123,14 @@ pub(super) fn unpack_with_names(
     if is_tar(&plain) {
         return Ok(Unpacked::Archive(Archive {
             handler,
-            members: tar(&plain, what, stored_names)?,
+            members: parse_tar(&plain, what, stored_names)?,
         }));
     }
     Ok(Unpacked::File(plain))
 }
 
 /// Reads a stream to its end, cutting it off at `MAX_UNPACKED_BYTES` bytes.
-fn whole(reader: impl Read) -> std::io::Result<LargeContent> {
+fn read_limited(reader: impl Read) -> std::io::Result<LargeContent> {
     LargeContent::read(reader.take(MAX_UNPACKED_BYTES))
 }
 
@@ -163,7 +164,7 @@ fn is_tar(bytes: &[u8]) -> bool {
 }
 
 /// Makes a member's path relative by dropping a leading `/` and any `.`; fails if it contains `..`.
-pub(super) fn inside(path: &Path, what: &str) -> Result<PathBuf, ModuleError> {
+pub(super) fn safe_relative_path(path: &Path, what: &str) -> Result<PathBuf, ModuleError> {
     let mut out = PathBuf::new();
     for part in path.components() {
         match part {
@@ -182,7 +183,7 @@ pub(super) fn inside(path: &Path, what: &str) -> Result<PathBuf, ModuleError> {
 
 /// Parses an uncompressed tar archive into its members, skipping devices and FIFOs and refusing
 /// path traversal.
-fn tar(
+fn parse_tar(
     bytes: &LargeContent,
     what: &str,
     stored_names: &mut Vec<PathBuf>,
@@ -192,7 +193,7 @@ fn tar(
     for entry in tar::Archive::new(Cursor::new(&**bytes)).entries().map_err(damaged)? {
         let mut entry = entry.map_err(damaged)?;
         let stored_name = entry.path().map_err(damaged)?.into_owned();
-        let path = inside(&stored_name, what)?;
+        let path = safe_relative_path(&stored_name, what)?;
         let target = entry
             .link_name()
             .map_err(damaged)?
@@ -212,7 +213,7 @@ fn tar(
         let kind = match header.entry_type() {
             tar::EntryType::Directory => Kind::Directory,
             tar::EntryType::Symlink => Kind::Link(target),
-            tar::EntryType::Link => Kind::Hard(inside(&target, what)?),
+            tar::EntryType::Link => Kind::Hard(safe_relative_path(&target, what)?),
             tar::EntryType::Regular | tar::EntryType::Continuous => {
                 let (start, size) = (entry.raw_file_position() as usize, entry.size() as usize);
                 let end = start.checked_add(size).filter(|end| *end <= bytes.len());
@@ -241,7 +242,7 @@ fn tar(
 }
 
 /// Extracts the members of a zip archive, refusing path traversal.
-fn zip(
+fn parse_zip(
     bytes: LargeContent,
     what: &str,
     stored_names: &mut Vec<PathBuf>,
@@ -254,7 +255,7 @@ fn zip(
     for number in 0..archive.len() {
         let mut file = archive.by_index(number).map_err(damaged)?;
         let stored_name = zip_member_name(&file, &bytes).map_err(damaged)?;
-        let path = inside(&stored_name, what)?;
+        let path = safe_relative_path(&stored_name, what)?;
         stored_names.push(stored_name);
         let mode = file.unix_mode().filter(|mode| mode & 0o777 != 0).map(|mode| mode & 0o7777);
         let (directory, link, start) = (file.is_dir(), file.is_symlink(), all.length());
@@ -375,9 +376,9 @@ mod tests {
     #[test]
     fn nothing_leads_out() {
         for path in ["../x", "a/../../x"] {
-            assert!(inside(Path::new(path), "x").is_err());
+            assert!(safe_relative_path(Path::new(path), "x").is_err());
         }
-        assert_eq!(inside(Path::new("/./a/b"), "x").unwrap(), Path::new("a/b"));
+        assert_eq!(safe_relative_path(Path::new("/./a/b"), "x").unwrap(), Path::new("a/b"));
         let member = |path: &str, kind| Member {
             path: path.into(),
             kind,

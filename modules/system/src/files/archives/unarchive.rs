@@ -86,8 +86,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if !args.include.is_empty() && !args.exclude.is_empty() {
         return Err(ModuleError::failed("parameters are mutually exclusive: include|exclude"));
     }
-    let what = without_password(source(args));
-    let bytes = bytes(args, host)?;
+    let what = without_password(source_label(args));
+    let bytes = read_archive(args, host)?;
     host.suppose_directory(&args.dest);
     if host.files().stat_followed(&args.dest)?.is_none_or(|stat| stat.kind != FileKind::Directory) {
         return Err(Failure::new(format!(
@@ -108,7 +108,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let options = Options::parse(&args.extra_opts, is_zip, &what)?;
     let members =
         selection::select_and_rename(archive.members, &stored_names, args, &options, &what)?;
-    let names: Vec<Value> = members.iter().map(|member| Value::str(name(member))).collect();
+    let names: Vec<Value> =
+        members.iter().map(|member| Value::str(listed_member_name(member))).collect();
     for member in members {
         if member.kind == Kind::Directory
             && !is_zip
@@ -128,13 +129,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 }
 
 /// Returns the archive's name for messages and results.
-fn source(args: &Args) -> &str {
+fn source_label(args: &Args) -> &str {
     args.src.as_deref().or(args.source_name.as_deref()).unwrap_or("the archive")
 }
 
 /// Returns the archive's content: sent by the controller, downloaded from a URL, or read from a
 /// path on the host.
-fn bytes(args: &Args, host: &mut Host) -> Result<LargeContent, ModuleError> {
+fn read_archive(args: &Args, host: &mut Host) -> Result<LargeContent, ModuleError> {
     if let Some(hash) = &args.blob {
         return host.content(hash);
     }
@@ -169,7 +170,7 @@ fn bytes(args: &Args, host: &mut Host) -> Result<LargeContent, ModuleError> {
 }
 
 /// Returns a member's path as the result `files` lists it, with a trailing slash for a directory.
-fn name(member: &Member) -> String {
+fn listed_member_name(member: &Member) -> String {
     let slash = if member.kind == Kind::Directory { "/" } else { "" };
     format!("{}{slash}", member.path.display())
 }
@@ -240,11 +241,11 @@ fn extract_member(
         }
     });
     // Many archives list files without their parent directories.
-    if let Some(folder) = path.parent()
-        && host.files().stat_followed(folder)?.is_none()
+    if let Some(dir) = path.parent()
+        && host.files().stat_followed(dir)?.is_none()
     {
         host.files().converge(
-            folder,
+            dir,
             &Desired { entry: Some(Entry::Directory), mode: None, ..args.desired() },
         )?;
     }

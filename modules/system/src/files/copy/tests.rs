@@ -52,12 +52,12 @@ fn much_takes_the_place_of_a_file_as_little_does() {
     for written in ["usual", "unsafe"] {
         let file = format!("{written}/file");
         bench.write(&file, "old");
-        let there = bench.path(&file);
-        std::fs::set_permissions(&there, PermissionsExt::from_mode(0o640)).unwrap();
-        let args = json!({"dest": there, "src": "much", "_blob": blob, "_source_name": "much", "unsafe_writes": written == "unsafe"});
+        let existing = bench.path(&file);
+        std::fs::set_permissions(&existing, PermissionsExt::from_mode(0o640)).unwrap();
+        let args = json!({"dest": existing, "src": "much", "_blob": blob, "_source_name": "much", "unsafe_writes": written == "unsafe"});
         bench.law(&MODULE, args);
-        assert!(std::fs::read(&there).unwrap() == much);
-        assert_eq!(std::fs::metadata(&there).unwrap().permissions().mode() & 0o7777, 0o640);
+        assert!(std::fs::read(&existing).unwrap() == much);
+        assert_eq!(std::fs::metadata(&existing).unwrap().permissions().mode() & 0o7777, 0o640);
         assert_eq!(
             std::fs::read_dir(bench.path(written)).unwrap().count(),
             1,

@@ -1,6 +1,6 @@
 //! Copies a directory tree, entry by entry.
 
-use super::{Args, attributes, directories};
+use super::{Args, directory_attributes, file_attributes};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD as BASE64;
 use host::Host;
@@ -15,8 +15,8 @@ use std::path::{Path, PathBuf};
 
 /// Changes show the content of a copied directory's new files up to this many files and bytes.
 /// Beyond that, they show only the digest.
-const SHOWN_FILES: usize = 1000;
-const SHOWN_BYTES: u64 = 8 << 20;
+const MAX_DIFF_FILES: usize = 1000;
+const MAX_DIFF_BYTES: u64 = 8 << 20;
 
 /// One entry of a tree, with its path relative to the destination.
 pub(super) struct Item {
@@ -46,7 +46,7 @@ fn path_escape_error(path: &Path) -> ModuleError {
 impl Item {
     /// Parses an entry of `_tree`, the format that preceded listings and that ledgers still
     /// contain. Refuses a path that escapes the tree.
-    pub(super) fn sent(item: &Map) -> Result<Item, ModuleError> {
+    pub(super) fn from_legacy_entry(item: &Map) -> Result<Item, ModuleError> {
         let text = |key: &str| item.get(key).and_then(Value::as_str);
         // A name that is not UTF-8 is sent as Base64 in a separate key.
         let named = |key: &str| {
@@ -81,7 +81,7 @@ impl Item {
     }
 
     /// Converts an entry of a `Listing`. Refuses a path that escapes the tree.
-    fn listed(listed: Listed<'_>) -> Result<Item, ModuleError> {
+    fn from_listing_entry(listed: Listed<'_>) -> Result<Item, ModuleError> {
         let Listed { path, mode, kind } = listed;
         if !stays_beneath(&path) {
             return Err(path_escape_error(&path));
@@ -97,13 +97,13 @@ impl Item {
 
 /// Copies a directory of the controller, described by `listing`, to `dest` and returns the task's
 /// result.
-pub(super) fn put_listed(
+pub(super) fn copy_listing(
     args: &Args,
     host: &mut Host,
     listing: &Listing,
 ) -> Result<Outcome, ModuleError> {
-    host.files().converge(&args.dest, &directories(args))?;
-    host.pass_through(|host| put_each(args, host, listing))?;
+    host.files().converge(&args.dest, &directory_attributes(args))?;
+    host.pass_through(|host| copy_listing_entries(args, host, listing))?;
     // For a directory with a single file, Ansible returns that file's attributes if it was written.
     let mut files =
         listing.entries().flatten().filter(|listed| matches!(listed.kind, ListedKind::File { .. }));
@@ -113,43 +113,47 @@ pub(super) fn put_listed(
     copy_outcome(args, host, &written)
 }
 
-/// Copies every entry of the listing. Beyond `SHOWN_FILES` or `SHOWN_BYTES`, changes may show a
+/// Copies every entry of the listing. Beyond `MAX_DIFF_FILES` or `MAX_DIFF_BYTES`, changes may show a
 /// digest instead of the content.
-fn put_each(args: &Args, host: &mut Host, listing: &Listing) -> Result<(), ModuleError> {
+fn copy_listing_entries(
+    args: &Args,
+    host: &mut Host,
+    listing: &Listing,
+) -> Result<(), ModuleError> {
     let (mut entries, mut files, mut bytes) = (listing.entries(), 0, 0);
     loop {
         let left = entries.left();
         let Some(listed) = entries.next() else { break };
         let listed = listed.map_err(ModuleError::failed)?;
         let size = if let ListedKind::File { size, .. } = listed.kind { Some(size) } else { None };
-        let mut item = Item::listed(listed)?;
+        let mut item = Item::from_listing_entry(listed)?;
         if let Some(size) = size {
-            let is_far = files >= SHOWN_FILES || bytes + size > SHOWN_BYTES;
+            let over_limit = files >= MAX_DIFF_FILES || bytes + size > MAX_DIFF_BYTES;
             (files, bytes) = (files + 1, bytes + size);
             // Diffs of existing files matter most, so show them unless there are very many changes.
-            let is_told = || host.count_changes() < SHOWN_FILES;
-            let is_brief =
-                is_far && (!is_told() || host.files().stat(&args.dest.join(&item.path))?.is_none());
+            let is_reported = || host.count_changes() < MAX_DIFF_FILES;
+            let is_brief = over_limit
+                && (!is_reported() || host.files().stat(&args.dest.join(&item.path))?.is_none());
             item.brief = is_brief.then_some(size);
             host.read_along(listing, left);
         }
-        put(args, host, &args.dest, item)?;
+        copy_item(args, host, &args.dest, item)?;
         host.tell_many();
     }
     Ok(())
 }
 
 /// Creates `dest`, copies all `items` into it and returns the task's result.
-pub(super) fn put_all(
+pub(super) fn copy_items(
     args: &Args,
     host: &mut Host,
     dest: &Path,
     items: Vec<Item>,
 ) -> Result<Outcome, ModuleError> {
-    host.files().converge(dest, &directories(args))?;
+    host.files().converge(dest, &directory_attributes(args))?;
     host.pass_through(|host| {
         items.into_iter().try_for_each(|item| {
-            put(args, host, dest, item)?;
+            copy_item(args, host, dest, item)?;
             host.tell_many();
             Ok::<_, ModuleError>(())
         })
@@ -167,16 +171,18 @@ fn copy_outcome(args: &Args, host: &mut Host, dest: &Path) -> Result<Outcome, Mo
 
 /// Creates or updates one directory, symlink or file beneath `dest`. Without `force`, an existing
 /// one is left alone.
-fn put(args: &Args, host: &mut Host, dest: &Path, item: Item) -> Result<(), ModuleError> {
+fn copy_item(args: &Args, host: &mut Host, dest: &Path, item: Item) -> Result<(), ModuleError> {
     let path = dest.join(&item.path);
     if !args.force && host.files().stat(&path)?.is_some() {
         return host.declare_path(&path);
     }
     let content = match item.entry {
-        ItemKind::Directory => return host.files().converge(&path, &directories(args)).map(|_| ()),
+        ItemKind::Directory => {
+            return host.files().converge(&path, &directory_attributes(args)).map(|_| ());
+        }
         // For a tree on the host, set the owner of the symlinks themselves, wherever they point.
         ItemKind::Link(target) => {
-            let given = attributes(args, None);
+            let given = file_attributes(args, None);
             let entry = Some(Entry::Link(target));
             let desired =
                 Desired { entry, mode: None, follow: given.follow && !args.remote_src, ..given };
@@ -188,7 +194,7 @@ fn put(args: &Args, host: &mut Host, dest: &Path, item: Item) -> Result<(), Modu
             Content::of(host.files().bulk(&other)?.unwrap_or_default())
         }
     };
-    let desired = Desired { brief: item.brief, ..attributes(args, item.mode) };
+    let desired = Desired { brief: item.brief, ..file_attributes(args, item.mode) };
     host.edit(&path, content, desired, args.backup, args.validate.as_deref()).map(|_| ())
 }
 

@@ -1,6 +1,6 @@
 //! The `blockinfile` module: manages a block of lines between marker lines.
 
-use crate::files::edit::lineinfile::{EncodedText, parents, plain, split};
+use crate::files::edit::lineinfile::{EncodedText, create_parents, normalize_crlf, split_lines};
 use host::Host;
 use host::files::Content;
 use host::files::edit::lines::{bare, end_of, one};
@@ -80,11 +80,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
         if !args.create {
             return Err(Failure::new(format!("Path {} does not exist !", args.path.display()))
-                .hint("`create: true` makes the file")
+                .hint("to create the file, set `create: true`")
                 .with("rc", 257)
                 .into());
         }
-        parents(host, &path)?;
+        create_parents(host, &path)?;
     }
     if args.state == State::Absent || args.block.is_empty() {
         host.in_words(|| {
@@ -127,7 +127,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 /// Returns the text with the marked block inserted or replaced, or removed if it is empty or
 /// `state` is `absent`.
 fn apply_block(args: &Args, before: &str) -> Result<String, ModuleError> {
-    let mut lines = split(before);
+    let mut lines = split_lines(before);
     let marker = one(&args.marker)?;
     let marker = |mark: &str| Ok::<_, ModuleError>(marker.replace("{mark}", one(mark)?));
     let (begin, end) = (marker(&args.marker_begin)?, marker(&args.marker_end)?);
@@ -145,16 +145,20 @@ fn apply_block(args: &Args, before: &str) -> Result<String, ModuleError> {
             .hint("`marker` needs `{mark}` in it, and no line of `block` may be a marker")
             .into());
     }
-    let break_of = end_of(if before.contains('\n') { before } else { &args.block });
+    let line_ending = end_of(if before.contains('\n') { before } else { &args.block });
     let present = args.state == State::Present;
     let block: Vec<String> = match present && !args.block.is_empty() {
         true => {
             // Preserve CR LF endings that the task's own block has.
             let written = args.block.split_inclusive('\n');
             let ended = written.map(|line| {
-                format!("{}{}", bare(line), if line.ends_with("\r\n") { "\r\n" } else { break_of })
+                format!(
+                    "{}{}",
+                    bare(line),
+                    if line.ends_with("\r\n") { "\r\n" } else { line_ending }
+                )
             });
-            let marker = |text: &str| format!("{text}{break_of}");
+            let marker = |text: &str| format!("{text}{line_ending}");
             std::iter::once(marker(&begin)).chain(ended).chain([marker(&end)]).collect()
         }
         false => Vec::new(),
@@ -169,16 +173,16 @@ fn apply_block(args: &Args, before: &str) -> Result<String, ModuleError> {
     };
     let is_blank = |line: &String| bare(line).is_empty();
     if at > 0 && !block.is_empty() && !lines[at - 1].ends_with('\n') {
-        lines[at - 1].push_str(break_of);
+        lines[at - 1].push_str(line_ending);
     }
     if args.prepend_newline && present && at != 0 && !is_blank(&lines[at - 1]) {
-        lines.insert(at, break_of.to_string());
+        lines.insert(at, line_ending.to_string());
         at += 1;
     }
     let below = at + block.len();
     lines.splice(at..at, block);
     if args.append_newline && present && lines.get(below).is_some_and(|line| !is_blank(line)) {
-        lines.insert(below, break_of.to_string());
+        lines.insert(below, line_ending.to_string());
     }
     Ok(lines.concat())
 }
@@ -210,7 +214,7 @@ fn insertion_index(args: &Args, text: &str, lines: &[String]) -> Result<usize, M
         let range = pattern.search(text).and_then(|captures| captures.get(0)).map(|m| m.range());
         range.map(|range| text[..if after { range.end } else { range.start }].matches('\n').count())
     } else {
-        lines.iter().rposition(|line| pattern.found(&plain(line)))
+        lines.iter().rposition(|line| pattern.found(&normalize_crlf(line)))
     };
     Ok(matched.map_or(lines.len(), |line| line + usize::from(after)).min(lines.len()))
 }

@@ -63,7 +63,7 @@ contract::module! {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     match args.state {
-        State::Own => own(args, host),
+        State::Own => read_own_genesis(args, host),
         State::Merged => merged(args, host),
     }
 }
@@ -80,19 +80,19 @@ fn own_copy_path(args: &Args) -> PathBuf {
 
 /// Implements `state: own`: reads this node's part from the saved copy, or else from the genesis
 /// file, which is then saved.
-fn own(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let aside = own_copy_path(args);
-    let (from, text) = match host.files().read(&aside)? {
-        Some(text) => (&aside, text),
+fn read_own_genesis(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    let copy_path = own_copy_path(args);
+    let (from, text) = match host.files().read(&copy_path)? {
+        Some(text) => (&copy_path, text),
         None => match host.files().read(&args.path)? {
             Some(text) => (&args.path, text),
             None => {
                 return Err(Failure::new(format!(
                     "{} does not exist, and there is no saved copy in {}",
                     args.path.display(),
-                    aside.display()
+                    copy_path.display()
                 ))
-                .hint("a task before this one has to make the node generate its genesis")
+                .hint("an earlier task must generate the node's genesis")
                 .into());
             }
         },
@@ -102,12 +102,12 @@ fn own(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     // Also return the text, because numbers wider than 64 bits do not survive parsing.
     let own_text = String::from_utf8_lossy(&text).into_owned();
     let desired = Desired { entry: Some(Entry::File(Content::of(text))), ..args.desired() };
-    host.files().converge(&aside, &desired)?;
+    host.files().converge(&copy_path, &desired)?;
     Ok(Outcome::new()
         .with("own", Value::from_json(&parsed))
         .with("own_text", own_text)
         .with("path", args.path.display().to_string())
-        .with("own_copy", aside.display().to_string()))
+        .with("own_copy", copy_path.display().to_string()))
 }
 
 /// Implements `state: merged`: merges all `parts`, saves this node's original, and writes the
@@ -122,8 +122,11 @@ fn merged(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if let Some(what) = parts.iter().find_map(Value::first_unknown) {
         return Err(ModuleError::Unknown(what.to_string()));
     }
-    let parts =
-        parts.iter().enumerate().map(|(i, part)| parse(part, i)).collect::<Result<Vec<_>, _>>()?;
+    let parts = parts
+        .iter()
+        .enumerate()
+        .map(|(i, part)| parse_part(part, i))
+        .collect::<Result<Vec<_>, _>>()?;
     let (genesis, counts) = merge_parts(args, parts)?;
     let mut text = pretty_json(&genesis, args.indent)?;
     text.push('\n');
@@ -143,14 +146,14 @@ fn merged(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 
 /// Saves the node's original genesis before the first merge, unless `state: own` already did.
 fn save_original(args: &Args, host: &mut Host, merged: &str) -> Result<(), ModuleError> {
-    let aside = own_copy_path(args);
-    if host.files().stat(&aside)?.is_some() {
+    let copy_path = own_copy_path(args);
+    if host.files().stat(&copy_path)?.is_some() {
         return Ok(());
     }
     match host.files().read(&args.path)? {
         Some(text) if text != merged.as_bytes() => {
             let desired = Desired { entry: Some(Entry::File(Content::of(text))), ..args.desired() };
-            host.files().converge(&aside, &desired).map(|_| ())
+            host.files().converge(&copy_path, &desired).map(|_| ())
         }
         _ => Ok(()),
     }
@@ -158,7 +161,7 @@ fn save_original(args: &Args, host: &mut Host, merged: &str) -> Result<(), Modul
 
 /// Converts one item of `parts`, JSON text or a dictionary, into a JSON object. `number` is its
 /// index, for errors.
-fn parse(part: &Value, number: usize) -> Result<Json, ModuleError> {
+fn parse_part(part: &Value, number: usize) -> Result<Json, ModuleError> {
     let json = match part.as_str() {
         Some(text) => serde_json::from_str(text).map_err(|e| {
             ModuleError::failed(format!("part {} of `parts` is not JSON: {e}", number + 1))
@@ -176,7 +179,7 @@ fn parse(part: &Value, number: usize) -> Result<Json, ModuleError> {
 }
 
 /// Looks up a dotted path in JSON; numbers index arrays.
-fn at<'a>(json: &'a Json, path: &str) -> Option<&'a Json> {
+fn get_path<'a>(json: &'a Json, path: &str) -> Option<&'a Json> {
     path.split('.').try_fold(json, |json, name| match json {
         Json::Array(items) => items.get(name.parse::<usize>().ok()?),
         json => json.get(name),
@@ -188,14 +191,14 @@ fn expand_wildcards(json: &Json, path: &str) -> Vec<String> {
     let Some((list, rest)) = path.split_once(".*") else {
         return vec![path.to_string()];
     };
-    let count = at(json, list).and_then(Json::as_array).map_or(0, Vec::len);
+    let count = get_path(json, list).and_then(Json::as_array).map_or(0, Vec::len);
     let paths =
         (0..count).flat_map(|number| expand_wildcards(json, &format!("{list}.{number}{rest}")));
-    paths.filter(|path| at(json, path).is_some()).collect()
+    paths.filter(|path| get_path(json, path).is_some()).collect()
 }
 
 /// Sets the value at a dotted path, creating missing objects on the way.
-fn put(json: &mut Json, path: &str, value: Json) -> Result<(), ModuleError> {
+fn set_path(json: &mut Json, path: &str, value: Json) -> Result<(), ModuleError> {
     let mut current = json;
     for name in path.split('.') {
         if current.is_null() {
@@ -219,12 +222,12 @@ fn put(json: &mut Json, path: &str, value: Json) -> Result<(), ModuleError> {
 
 /// Returns the items of the list or dictionary at `path`, each with its identity or name; `None` if
 /// the path is missing or null.
-fn members(
+fn items_with_identity(
     part: &Json,
     path: &str,
     key: Option<&str>,
 ) -> Result<Option<Vec<(String, Json)>>, ModuleError> {
-    match at(part, path) {
+    match get_path(part, path) {
         Some(Json::Array(items)) => items
             .iter()
             .map(|item| Ok((identity(item, key)?, item.clone())))
@@ -243,28 +246,28 @@ fn members(
 /// Returns an item's identity: the canonical JSON of its `key`, or of the whole item.
 fn identity(item: &Json, key: Option<&str>) -> Result<String, ModuleError> {
     match key {
-        Some(key) => at(item, key).map(canonical).ok_or_else(|| {
-            Failure::new(format!("an item to merge has no `{key}`: {}", canonical(item)))
+        Some(key) => get_path(item, key).map(canonical_json).ok_or_else(|| {
+            Failure::new(format!("an item to merge has no `{key}`: {}", canonical_json(item)))
                 .hint("`key` is the dotted path, inside an item, of what identifies it")
                 .into()
         }),
-        None => Ok(canonical(item)),
+        None => Ok(canonical_json(item)),
     }
 }
 
 /// Serialises JSON with sorted object keys, so that equal values give equal strings.
-fn canonical(json: &Json) -> String {
+fn canonical_json(json: &Json) -> String {
     match json {
         Json::Object(map) => {
             let mut pairs: Vec<_> = map
                 .iter()
-                .map(|(k, v)| format!("{}:{}", Json::from(k.as_str()), canonical(v)))
+                .map(|(k, v)| format!("{}:{}", Json::from(k.as_str()), canonical_json(v)))
                 .collect();
             pairs.sort();
             format!("{{{}}}", pairs.join(","))
         }
         Json::Array(items) => {
-            format!("[{}]", items.iter().map(canonical).collect::<Vec<_>>().join(","))
+            format!("[{}]", items.iter().map(canonical_json).collect::<Vec<_>>().join(","))
         }
         json => json.to_string(),
     }
@@ -290,19 +293,25 @@ fn merge_parts(args: &Args, parts: Vec<Json>) -> Result<(Json, Vec<(String, usiz
         let mut rank = Vec::new();
         for path in &merge {
             rank.extend(
-                members(&part, path, key)?.into_iter().flatten().map(|(identity, _)| identity),
+                items_with_identity(&part, path, key)?
+                    .into_iter()
+                    .flatten()
+                    .map(|(identity, _)| identity),
             );
         }
         rank.sort();
         // Sort parts with empty lists last, so that they do not supply the rest of the genesis.
-        ranked.push(((rank.is_empty(), rank, canonical(&part)), part));
+        ranked.push(((rank.is_empty(), rank, canonical_json(&part)), part));
     }
     ranked.sort_by(|a, b| a.0.cmp(&b.0));
     let parts: Vec<Json> = ranked.into_iter().map(|(_, part)| part).collect();
     let mut genesis = parts[0].clone();
     let mut counts = Vec::new();
     for path in &merge {
-        let kinds = parts.iter().filter_map(|part| at(part, path)).filter(|there| !there.is_null());
+        let kinds = parts
+            .iter()
+            .filter_map(|part| get_path(part, path))
+            .filter(|existing| !existing.is_null());
         let named = kinds.clone().any(Json::is_object);
         if named && kinds.clone().any(Json::is_array) {
             return Err(ModuleError::failed(format!(
@@ -311,11 +320,11 @@ fn merge_parts(args: &Args, parts: Vec<Json>) -> Result<(Json, Vec<(String, usiz
         }
         let mut items = BTreeMap::new();
         for part in &parts {
-            for (identity, item) in members(part, path, key)?.into_iter().flatten() {
+            for (identity, item) in items_with_identity(part, path, key)?.into_iter().flatten() {
                 items.entry(identity).or_insert(item);
             }
         }
-        if items.is_empty() && at(&genesis, path).is_none() {
+        if items.is_empty() && get_path(&genesis, path).is_none() {
             continue;
         }
         counts.push((path.clone(), items.len()));
@@ -324,10 +333,10 @@ fn merge_parts(args: &Args, parts: Vec<Json>) -> Result<(Json, Vec<(String, usiz
         } else {
             items.into_values().collect()
         };
-        put(&mut genesis, path, joined)?;
+        set_path(&mut genesis, path, joined)?;
     }
     for (path, value) in &args.set {
-        put(&mut genesis, &path.to_string(), value.revealed().to_json())?;
+        set_path(&mut genesis, &path.to_string(), value.revealed().to_json())?;
     }
     Ok((genesis, counts))
 }

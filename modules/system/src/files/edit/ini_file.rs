@@ -2,8 +2,8 @@
 
 mod entries;
 
-use crate::files::edit::lineinfile::{parents, read_text};
-use entries::{Entry, read};
+use crate::files::edit::lineinfile::{create_parents, read_text};
+use entries::{Entry, parse_entries};
 use host::Host;
 use host::files::edit::lines::{bare, field, one, refused};
 use host::files::{Content, Desired, FileKind, Mode};
@@ -101,7 +101,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         .hint("is the source list empty? To remove all values, set `state: absent`")
         .into());
     }
-    let had = args
+    let conditions = args
         .section_has_values
         .iter()
         .map(SectionCondition::read)
@@ -133,21 +133,22 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             .with("rc", 257)
             .into());
         }
-        parents(host, &path)?;
+        create_parents(host, &path)?;
     }
     // A byte order mark would hide the first section.
-    let there = before.as_deref().unwrap_or_default();
-    let (mark, there) = there.split_at(there.len() - there.trim_start_matches('\u{feff}').len());
-    let (entries, message) = apply_edit(args, &had, read(there), &values)?;
+    let existing = before.as_deref().unwrap_or_default();
+    let (mark, existing) =
+        existing.split_at(existing.len() - existing.trim_start_matches('\u{feff}').len());
+    let (entries, message) = apply_edit(args, &conditions, parse_entries(existing), &values)?;
     // Without `exclusive`, the task does not own the option's other values.
     if let Some(option) = args
         .option
         .as_deref()
-        .filter(|_| args.state == State::Present && args.exclusive && had.is_empty())
+        .filter(|_| args.state == State::Present && args.exclusive && conditions.is_empty())
     {
         host.declare_part(
             &path,
-            there,
+            existing,
             &Part::setting(args.section.as_deref().filter(|name| !name.is_empty()), option),
         )?;
     }
@@ -162,7 +163,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             None
         }
         (Some(_), _) => {
-            let desired = in_place_of_link(args.desired(), &path, host)?;
+            let desired = link_replacement_attributes(args.desired(), &path, host)?;
             host.edit(&path, content, desired, args.backup, None)?
         }
         (None, _) => host.edit(&path, content, args.desired(), args.backup, None)?,
@@ -174,7 +175,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 
 /// Returns the attributes for a file that replaces a symlink: mode, owner and group default to
 /// those of the link's target.
-fn in_place_of_link(
+fn link_replacement_attributes(
     desired: Desired,
     path: &Path,
     host: &mut Host,
@@ -209,13 +210,13 @@ impl SectionCondition {
 
     /// Returns true if the entries set this option, not commented out, to each of its values;
     /// without values, to anything.
-    fn is_in(&self, entries: &[Entry]) -> bool {
+    fn is_met_by(&self, entries: &[Entry]) -> bool {
         let has = |wanted: Option<&str>| {
             let mut settings = entries.iter().filter_map(|entry| entry.option.as_ref());
-            settings.any(|there| {
-                !there.inactive
-                    && there.name == self.option
-                    && (wanted.is_none() || there.value.as_deref() == wanted)
+            settings.any(|existing| {
+                !existing.inactive
+                    && existing.name == self.option
+                    && (wanted.is_none() || existing.value.as_deref() == wanted)
             })
         };
         if self.values.is_empty() {
@@ -227,11 +228,11 @@ impl SectionCondition {
 }
 
 /// Returns the start and exclusive end of the body of the first section that has this name and all
-/// options of `had`. Without a section, that of the entries before the first heading.
-fn range(
+/// options of `conditions`. Without a section, that of the entries before the first heading.
+fn section_range(
     entries: &[Entry],
     section: Option<&str>,
-    had: &[SectionCondition],
+    conditions: &[SectionCondition],
 ) -> Option<(usize, usize)> {
     let to_next = |start: usize| {
         let end = entries[start..]
@@ -246,12 +247,19 @@ fn range(
         .enumerate()
         .filter(|(_, entry)| entry.heading() == Some(section.trim()))
         .map(|(at, _)| to_next(at + 1));
-    starts.into_iter().find(|(start, end)| had.iter().all(|had| had.is_in(&entries[*start..*end])))
+    starts.into_iter().find(|(start, end)| {
+        conditions.iter().all(|conditions| conditions.is_met_by(&entries[*start..*end]))
+    })
 }
 
 /// Formats an option's line, honouring `no_extra_spaces`, with the line ending `end`. Refuses a
 /// name or value that would not parse back.
-fn line(args: &Args, name: &str, value: Option<&str>, end: &str) -> Result<Entry, ModuleError> {
+fn format_option(
+    args: &Args,
+    name: &str,
+    value: Option<&str>,
+    end: &str,
+) -> Result<Entry, ModuleError> {
     let begins = name.starts_with(['[', '#', ';']);
     if field(name, |c| c == '=')?.trim().is_empty() || begins {
         return Err(refused(
@@ -264,7 +272,7 @@ fn line(args: &Args, name: &str, value: Option<&str>, end: &str) -> Result<Entry
         Some(value) => format!("{name} = {value}{end}"),
         None => format!("{name}{end}"),
     };
-    Ok(Entry::line(text))
+    Ok(Entry::from_line(text))
 }
 
 type Edited = (Vec<Entry>, &'static str);
@@ -273,16 +281,16 @@ type Edited = (Vec<Entry>, &'static str);
 /// entries and the result's `msg`.
 fn apply_edit(
     args: &Args,
-    had: &[SectionCondition],
+    conditions: &[SectionCondition],
     (mut entries, end): Edited,
     values: &[String],
 ) -> Result<Edited, ModuleError> {
     let section = args.section.as_deref().filter(|section| !section.is_empty());
     if entries.is_empty() && args.state == State::Present {
         // Start a new file with a blank line, as Ansible does.
-        entries.push(Entry::line(end.to_string()));
+        entries.push(Entry::from_line(end.to_string()));
     }
-    let found = range(&entries, section, had);
+    let found = section_range(&entries, section, conditions);
     let Some(name) = &args.option else {
         return Ok(match (args.state, found, section) {
             (State::Absent, Some((start, end)), Some(_)) => {
@@ -290,7 +298,7 @@ fn apply_edit(
                 (entries, "section removed")
             }
             (State::Present, None, Some(section)) => {
-                open(&mut entries, section, end)?;
+                append_heading(&mut entries, section, end)?;
                 (entries, "only section added")
             }
             _ => (entries, "OK"),
@@ -305,25 +313,26 @@ fn apply_edit(
         (Some(range), _) => range,
         (None, State::Absent) => return Ok((entries, "OK")),
         (None, State::Present) => {
-            open(&mut entries, section.unwrap_or_default(), end)?;
-            for had in had.iter().filter(|had| had.option != *name) {
-                let values = if had.values.is_empty() {
+            append_heading(&mut entries, section.unwrap_or_default(), end)?;
+            for conditions in conditions.iter().filter(|conditions| conditions.option != *name) {
+                let values = if conditions.values.is_empty() {
                     vec![None]
                 } else {
-                    had.values.iter().map(|value| Some(value.as_str())).collect()
+                    conditions.values.iter().map(|value| Some(value.as_str())).collect()
                 };
                 values.into_iter().try_for_each(|value| {
-                    line(args, &had.option, value, end).map(|line| entries.push(line))
+                    format_option(args, &conditions.option, value, end)
+                        .map(|line| entries.push(line))
                 })?;
             }
-            let others = had
+            let others = conditions
                 .iter()
-                .filter(|had| had.option == *name && !args.exclusive)
-                .flat_map(|had| &had.values);
+                .filter(|conditions| conditions.option == *name && !args.exclusive)
+                .flat_map(|conditions| &conditions.values);
             let others =
                 others.filter(|value| !values.contains(value)).map(|value| Some(value.as_str()));
             wanted.into_iter().chain(others).try_for_each(|value| {
-                line(args, name, value, end).map(|line| entries.push(line))
+                format_option(args, name, value, end).map(|line| entries.push(line))
             })?;
             return Ok((entries, "section and option added"));
         }
@@ -332,33 +341,33 @@ fn apply_edit(
     let (mut body, mut spare) = (Vec::new(), None);
     let settings = entries[start..until].iter().filter_map(|entry| entry.option.as_ref());
     let active: Vec<_> = settings
-        .filter(|there| !there.inactive && there.name == *name)
-        .map(|there| there.value.clone())
+        .filter(|existing| !existing.inactive && existing.name == *name)
+        .map(|existing| existing.value.clone())
         .collect();
     // A comment that is only the option's name is documentation, unless the option is to have no
     // value.
-    let is_replaceable = |there: &entries::Setting| {
+    let is_replaceable = |existing: &entries::Setting| {
         args.modify_inactive_option
             && args.exclusive
-            && there.inactive
-            && there.name == *name
-            && (there.value.is_some() || values.is_empty())
+            && existing.inactive
+            && existing.name == *name
+            && (existing.value.is_some() || values.is_empty())
     };
     let mut message = "OK";
     for entry in entries.drain(start..until).collect::<Vec<_>>() {
-        let Some(there) = entry.option.clone().filter(|there| there.name == *name) else {
+        let Some(existing) = entry.option.clone().filter(|existing| existing.name == *name) else {
             body.push(entry);
             continue;
         };
-        let value = there.value.as_deref();
+        let value = existing.value.as_deref();
         let same = missing.iter().position(|wanted| *wanted == value);
-        match (args.state, there.inactive, same) {
+        match (args.state, existing.inactive, same) {
             (State::Present, false, Some(at)) => {
                 missing.remove(at);
                 let new = if args.ignore_spaces {
                     entry.clone()
                 } else {
-                    line(args, name, value, entry.end().unwrap_or(end))?
+                    format_option(args, name, value, entry.line_ending().unwrap_or(end))?
                 };
                 // The last line of a file may have no line ending.
                 let equal = entry.lines.concat() == bare(&new.lines.concat()) || new == entry;
@@ -366,13 +375,13 @@ fn apply_edit(
                 body.push(if equal { entry } else { new });
             }
             (State::Present, true, Some(at))
-                if args.modify_inactive_option && !active.contains(&there.value) =>
+                if args.modify_inactive_option && !active.contains(&existing.value) =>
             {
                 missing.remove(at);
                 message = "option changed";
-                body.push(line(args, name, value, entry.end().unwrap_or(end))?);
+                body.push(format_option(args, name, value, entry.line_ending().unwrap_or(end))?);
             }
-            (State::Present, true, _) if is_replaceable(&there) => {
+            (State::Present, true, _) if is_replaceable(&existing) => {
                 spare.get_or_insert(body.len());
                 body.push(entry);
             }
@@ -393,15 +402,16 @@ fn apply_edit(
         message =
             if message == "OK" && spare.is_none() { "option added" } else { "option changed" };
         // Insert before trailing comments, which may belong to the next section.
-        let at = spare
-            .unwrap_or(body.len() - body.iter().rev().take_while(|entry| entry.is_idle()).count());
+        let at = spare.unwrap_or(
+            body.len() - body.iter().rev().take_while(|entry| entry.is_blank_or_comment()).count(),
+        );
         let is_spare = |entry: &Entry| entry.option.as_ref().is_some_and(is_replaceable);
         if spare.is_some() && body.get(at).is_some_and(is_spare) {
             body.remove(at);
         }
         let new = missing
             .into_iter()
-            .map(|value| line(args, name, value, end))
+            .map(|value| format_option(args, name, value, end))
             .collect::<Result<Vec<_>, _>>()?;
         let above = if at == 0 { entries[..start].last_mut() } else { body.get_mut(at - 1) };
         above.into_iter().for_each(|above| terminate_last_line(above, end));
@@ -419,10 +429,10 @@ fn terminate_last_line(entry: &mut Entry, end: &str) {
 }
 
 /// Appends a section's heading to the entries; `end` is the line ending.
-fn open(entries: &mut Vec<Entry>, section: &str, end: &str) -> Result<(), ModuleError> {
+fn append_heading(entries: &mut Vec<Entry>, section: &str, end: &str) -> Result<(), ModuleError> {
     let heading = format!("[{}]{end}", field(section, |c| c == ']')?);
     entries.last_mut().into_iter().for_each(|last| terminate_last_line(last, end));
-    entries.push(Entry::line(heading));
+    entries.push(Entry::from_line(heading));
     Ok(())
 }
 

@@ -69,7 +69,7 @@ contract::module! {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    refuse_contradictions(args)?;
+    validate_args(args)?;
     let caret =
         " If this is desired, use '^' to match every line in the file and avoid this warning.";
     for (given, name, advice) in
@@ -85,7 +85,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let path = host.resolve(&args.path)?;
     let stored = EncodedText::read(host, &path, &args.path, &args.encoding)?;
     let before = stored.text.clone();
-    let lines = split(before.as_deref().unwrap_or_default());
+    let lines = split_lines(before.as_deref().unwrap_or_default());
     let (after, message, found) = match (args.state, &before) {
         (State::Absent, None) => {
             return Ok(Outcome::new().with("msg", "file not present").with("found", 0));
@@ -95,7 +95,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 "Destination {} does not exist !",
                 args.path.display()
             ))
-            .hint("`create: true` makes the file")
+            .hint("to create the file, set `create: true`")
             .with("rc", 257)
             .into());
         }
@@ -126,7 +126,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
     };
     if args.create && before.is_none() {
-        parents(host, &path)?;
+        create_parents(host, &path)?;
     }
     let content = stored.bytes(&after.concat(), host)?;
     let kept = host.edit(
@@ -149,9 +149,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 fn declared_part(args: &Args, lines: &[String]) -> Result<Option<Part>, ModuleError> {
     let text = args.line.as_deref().unwrap_or_default();
     let is_searched = args.regexp.is_some() || args.search_string.is_some();
-    let (spot, filled) =
-        if is_searched { find(args, lines, text)? } else { (Position::Nowhere, None) };
-    let replaced = if let Position::At(at) = spot { Some(lines[at].as_str()) } else { None };
+    let (position, filled) =
+        if is_searched { find_position(args, lines, text)? } else { (Position::Nowhere, None) };
+    let replaced = if let Position::At(at) = position { Some(lines[at].as_str()) } else { None };
     let has_line = encoding::is_utf8(&args.encoding) && (replaced.is_some() || !args.backrefs);
     Ok(has_line.then(|| Part::lines(filled.as_deref().unwrap_or(text)).replacing(replaced)))
 }
@@ -167,7 +167,7 @@ impl Args {
     }
 }
 
-fn refuse_contradictions(args: &Args) -> Result<(), ModuleError> {
+fn validate_args(args: &Args) -> Result<(), ModuleError> {
     let both = |a: bool, b: bool, names: &str| match a && b {
         true => Err(ModuleError::failed(format!("parameters are mutually exclusive: {names}"))),
         false => Ok(()),
@@ -263,11 +263,11 @@ pub(crate) fn read_text(
 }
 
 /// Creates the missing parent directories of a new file.
-pub(crate) fn parents(host: &mut Host, path: &Path) -> Result<(), ModuleError> {
+pub(crate) fn create_parents(host: &mut Host, path: &Path) -> Result<(), ModuleError> {
     let parent = path.parent().filter(|p| !p.as_os_str().is_empty());
     let Some(parent) = parent else { return Ok(()) };
     if host.files().stat_followed(parent)?.is_none() {
-        parents(host, parent)?;
+        create_parents(host, parent)?;
         let directory = host::files::Desired {
             entry: Some(host::files::Entry::Directory),
             ..Default::default()
@@ -278,33 +278,33 @@ pub(crate) fn parents(host: &mut Host, path: &Path) -> Result<(), ModuleError> {
 }
 
 /// Splits text into lines, keeping their line endings.
-pub(crate) fn split(text: &str) -> Vec<String> {
+pub(crate) fn split_lines(text: &str) -> Vec<String> {
     text.split_inclusive('\n').map(str::to_string).collect()
 }
 
 /// Normalises a line's CR LF ending to LF, so that `$` in a pattern matches at its end.
-pub(crate) fn plain(line: &str) -> Cow<'_, str> {
+pub(crate) fn normalize_crlf(line: &str) -> Cow<'_, str> {
     if line.ends_with("\r\n") { format!("{}\n", bare(line)).into() } else { line.into() }
 }
 
-fn compile(source: &str) -> Result<Pattern, ModuleError> {
+fn compile_regex(source: &str) -> Result<Pattern, ModuleError> {
     Pattern::new(source, Flags::default()).map_err(ModuleError::failed)
 }
 
 /// Splits the `line` argument into lines, most often one; a trailing newline adds no empty line.
-fn wanted(text: &str) -> Vec<&str> {
+fn wanted_lines(text: &str) -> Vec<&str> {
     text.strip_suffix('\n').unwrap_or(text).split('\n').collect()
 }
 
 /// Returns true if the `wanted` lines occur consecutively from index `at`, ignoring line endings.
 fn lines_match_at(lines: &[String], at: usize, wanted: &[&str]) -> bool {
-    lines.get(at..at + wanted.len()).is_some_and(|there| {
-        there.iter().zip(wanted).all(|(line, text)| bare(line) == bare_value(text))
+    lines.get(at..at + wanted.len()).is_some_and(|existing| {
+        existing.iter().zip(wanted).all(|(line, text)| bare(line) == strip_trailing_cr(text))
     })
 }
 
 /// Strips the trailing CR from a line of the `line` argument, which may itself end in CR LF.
-fn bare_value(text: &str) -> &str {
+fn strip_trailing_cr(text: &str) -> &str {
     text.strip_suffix('\r').unwrap_or(text)
 }
 
@@ -333,18 +333,18 @@ fn ensure_line(
     mut lines: Vec<String>,
 ) -> Result<(Vec<String>, &'static str), ModuleError> {
     let text = args.line.clone().unwrap_or_default();
-    let own = wanted(&text);
+    let own = wanted_lines(&text);
     let end = end_of(&lines.concat());
-    let (spot, filled) = find(args, &lines, &text)?;
-    let at = match spot {
+    let (position, filled) = find_position(args, &lines, &text)?;
+    let at = match position {
         Position::At(at) => {
-            let filled = filled.as_deref().map(wanted);
+            let filled = filled.as_deref().map(resolve_version);
             let wanted = filled.as_ref().unwrap_or(&own);
-            let there = &lines[at][bare(&lines[at]).len()..];
-            let new = with_line_endings(wanted, if there.is_empty() { end } else { there });
+            let existing = &lines[at][bare(&lines[at]).len()..];
+            let new = with_line_endings(wanted, if existing.is_empty() { end } else { existing });
             // For a multi-line value, the match may be on any of its lines.
-            let stands = |from: usize| lines.get(from..from + new.len()) == Some(&new);
-            if (at.saturating_sub(new.len() - 1)..=at).any(stands) {
+            let is_at = |from: usize| lines.get(from..from + new.len()) == Some(&new);
+            if (at.saturating_sub(new.len() - 1)..=at).any(is_at) {
                 return Ok((lines, ""));
             }
             lines.splice(at..=at, new);
@@ -384,7 +384,7 @@ fn ensure_line(
 
 /// Finds the line's position. With `backrefs`, also returns the line with its back-references
 /// expanded.
-fn find(
+fn find_position(
     args: &Args,
     lines: &[String],
     line: &str,
@@ -394,11 +394,11 @@ fn find(
     };
     let numbered = || lines.iter().enumerate();
     if let Some(regexp) = &args.regexp {
-        let pattern = compile(regexp)?;
+        let pattern = compile_regex(regexp)?;
         if let Some(at) =
-            pick(&mut numbered().filter(|(_, l)| pattern.found(&plain(l))).map(|(i, _)| i))
+            pick(&mut numbered().filter(|(_, l)| pattern.found(&normalize_crlf(l))).map(|(i, _)| i))
         {
-            let filled = match (args.backrefs, pattern.search(&plain(&lines[at]))) {
+            let filled = match (args.backrefs, pattern.search(&normalize_crlf(&lines[at]))) {
                 (true, Some(captures)) => {
                     Some(pattern.expand(&captures, line).map_err(ModuleError::failed)?)
                 }
@@ -414,16 +414,16 @@ fn find(
         return Ok((Position::At(at), None));
     }
     let (anchor, step) = match (&args.insertafter, &args.insertbefore) {
-        (Some(after), _) if after != "EOF" && after != "BOF" => (Some(compile(after)?), 1),
-        (None, Some(before)) if before != "BOF" => (Some(compile(before)?), 0),
+        (Some(after), _) if after != "EOF" && after != "BOF" => (Some(compile_regex(after)?), 1),
+        (None, Some(before)) if before != "BOF" => (Some(compile_regex(before)?), 0),
         _ => (None, 0),
     };
-    let own = wanted(line);
+    let own = wanted_lines(line);
     let (mut exact, mut near) = (None, None);
     for (at, current) in numbered() {
         if lines_match_at(lines, at, &own) {
             exact = Some(at);
-        } else if anchor.as_ref().is_some_and(|anchor| anchor.found(&plain(current))) {
+        } else if anchor.as_ref().is_some_and(|anchor| anchor.found(&normalize_crlf(current))) {
             near = Some(at + step);
             if args.firstmatch {
                 break;
@@ -436,18 +436,18 @@ fn find(
 /// Removes the matching lines for `state: absent`. Returns the remaining lines and how many were
 /// removed.
 fn remove_lines(args: &Args, lines: &[String]) -> Result<(Vec<String>, usize), ModuleError> {
-    let pattern = args.regexp.as_deref().map(compile).transpose()?;
-    let own = args.line.as_deref().map(wanted).unwrap_or_default();
+    let pattern = args.regexp.as_deref().map(compile_regex).transpose()?;
+    let own = args.line.as_deref().map(resolve_version).unwrap_or_default();
     let (mut kept, mut at) = (Vec::new(), 0);
     while let Some(current) = lines.get(at) {
-        let goes = match (&pattern, &args.search_string) {
-            (Some(pattern), _) => usize::from(pattern.found(&plain(current))),
+        let remove_count = match (&pattern, &args.search_string) {
+            (Some(pattern), _) => usize::from(pattern.found(&normalize_crlf(current))),
             (None, Some(text)) => usize::from(current.contains(text.as_str())),
             (None, None) if lines_match_at(lines, at, &own) => own.len(),
             (None, None) => 0,
         };
-        kept.extend((goes == 0).then(|| current.clone()));
-        at += goes.max(1);
+        kept.extend((remove_count == 0).then(|| current.clone()));
+        at += remove_count.max(1);
     }
     let found = lines.len() - kept.len();
     Ok((kept, found))

@@ -60,8 +60,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let marked = text.contains('\n') && text.matches('\n').count() == text.matches("\r\n").count();
     let marked = marked && !args.regexp.contains("\\r") && !args.regexp.contains('\r');
     let text = if marked { text.replace("\r\n", "\n") } else { text };
-    let Some((start, end)) = section(args, &text)? else {
-        let pattern = bounds(args).unwrap_or_default();
+    let Some((start, end)) = search_range(args, &text)? else {
+        let pattern = section_pattern(args).unwrap_or_default();
         let message =
             format!("Pattern for before/after params did not match the given file: {pattern}");
         if host.supposes() {
@@ -102,7 +102,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 
 /// Returns the pattern whose group `subsection` is the part of the file to search, or `None` to
 /// search the whole file.
-fn bounds(args: &Args) -> Option<String> {
+fn section_pattern(args: &Args) -> Option<String> {
     match (&args.after, &args.before) {
         (Some(after), Some(before)) => Some(format!("{after}(?P<subsection>.*?){before}")),
         (Some(after), None) => Some(format!("{after}(?P<subsection>.*)")),
@@ -113,8 +113,8 @@ fn bounds(args: &Args) -> Option<String> {
 
 /// Returns the byte range between `after` and `before`, or the whole text if neither is given;
 /// `None` if they do not match.
-fn section(args: &Args, text: &str) -> Result<Option<(usize, usize)>, ModuleError> {
-    let Some(source) = bounds(args) else {
+fn search_range(args: &Args, text: &str) -> Result<Option<(usize, usize)>, ModuleError> {
+    let Some(source) = section_pattern(args) else {
         return Ok(Some((0, text.len())));
     };
     let pattern = Pattern::new(&source, Flags { dotall: true, ..Flags::default() })

@@ -59,25 +59,25 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
         _ => Vec::new(),
     };
-    let is_there = |host: &mut Host| match switch.ask(host, &["br-exists", name])? {
+    let exists = |host: &mut Host| match switch.query(host, &["br-exists", name])? {
         output if output.success() => Ok(Value::str("present")),
         output if output.code == 2 => Ok(Value::Null),
-        output => output.require("cannot look for the bridge").map(|_| Value::Null),
+        output => output.require("cannot check whether the bridge exists").map(|_| Value::Null),
     };
     let setting = |field| Setting { kind: KIND, name, field };
     if args.state == State::Absent {
-        host.converge_setting(setting("state"), &Value::Null, is_there, |_| {
+        host.converge_setting(setting("state"), &Value::Null, exists, |_| {
             vec![switch.command(["del-br", name])]
         })?;
         return Ok(Outcome::new());
     }
     let make = || switch.command(["add-br".to_string(), name.to_string()].into_iter().chain(above));
-    host.converge_setting(setting("state"), &Value::str("present"), is_there, |_| vec![make()])?;
+    host.converge_setting(setting("state"), &Value::str("present"), exists, |_| vec![make()])?;
     // A plan cannot query a bridge that it has yet to create.
     let planned = host.remembered(KIND, &format!("{name} state")).is_some();
     let ask = |host: &mut Host, verb: &str| match planned {
         true => Ok(String::new()),
-        false => switch.answer(host, &[verb, name], "cannot look at the bridge"),
+        false => switch.query_stdout(host, &[verb, name], "cannot inspect the bridge"),
     };
     if let Some(mode) = &args.fail_mode {
         let observe = |host: &mut Host| {
@@ -149,8 +149,8 @@ esac
         let args = json!({"bridge": "in", "parent": "out", "vlan": 7, "external_ids": {"a": "b"}, "set": "bridge in stp_enable=true",
             "timeout": 9, "database_socket": "unix:/db"});
         bench.apply(&MODULE, args);
-        let said = bench.read("said").unwrap();
-        for (line, wanted) in said.lines().zip([
+        let call_log = bench.read("said").unwrap();
+        for (line, wanted) in call_log.lines().zip([
             "add-br in out 7",
             "br-set-external-id in old",
             "br-set-external-id in a b",
@@ -161,7 +161,7 @@ esac
                 "{line}"
             );
         }
-        assert_eq!(said.lines().count(), 4);
+        assert_eq!(call_log.lines().count(), 4);
         assert!(bench.failure(&MODULE, json!({"bridge": "in", "parent": "out"})).contains("vlan"));
     }
 }

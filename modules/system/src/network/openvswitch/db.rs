@@ -46,8 +46,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let place =
         key.as_ref().map_or_else(|| col.clone(), |key| format!("{col}:{}", quote_value(key)));
     let observe = |host: &mut Host| {
-        let doing = format!("cannot read {place} of {table} {record}");
-        let text = switch.answer(host, &["--if-exists", "get", table, record, &place], &doing)?;
+        let error_context = format!("cannot read {place} of {table} {record}");
+        let text = switch.query_stdout(
+            host,
+            &["--if-exists", "get", table, record, &place],
+            &error_context,
+        )?;
         Ok(plain(&text))
     };
     let (wanted, step) = match (args.state, value) {

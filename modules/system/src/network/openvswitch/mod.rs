@@ -23,7 +23,7 @@ impl Switch<'_> {
     }
 
     /// Runs a read-only `ovs-vsctl` command and returns its output, whatever the exit code.
-    fn ask(&self, host: &mut Host, words: &[&str]) -> Result<Output, ModuleError> {
+    fn query(&self, host: &mut Host, words: &[&str]) -> Result<Output, ModuleError> {
         if !host.has_program("ovs-vsctl") {
             return Err(host.missing_program(
                 "ovs-vsctl",
@@ -34,12 +34,17 @@ impl Switch<'_> {
     }
 
     /// Runs a read-only `ovs-vsctl` command and returns its stdout. If it fails, the error begins
-    /// with `doing`.
-    fn answer(&self, host: &mut Host, words: &[&str], doing: &str) -> Result<String, ModuleError> {
-        let output = self.ask(host, words)?;
+    /// with `error_context`.
+    fn query_stdout(
+        &self,
+        host: &mut Host,
+        words: &[&str],
+        error_context: &str,
+    ) -> Result<String, ModuleError> {
+        let output = self.query(host, words)?;
         if !output.success() {
             return Err(host.premature(
-                Failure::new(format!("{doing}: {}", output.errors().trim()))
+                Failure::new(format!("{error_context}: {}", output.errors().trim()))
                     .with("rc", output.code),
             ));
         }

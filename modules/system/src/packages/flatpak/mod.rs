@@ -15,7 +15,7 @@ choices! { pub enum Method { System = "system", User = "user" } }
 impl Method {
     /// Picks the resource kind for this scope: `whole` for a system-wide installation, `own` for a
     /// user's.
-    fn kind(self, whole: &'static str, own: &'static str) -> &'static str {
+    fn resource_kind(self, whole: &'static str, own: &'static str) -> &'static str {
         if self == Method::System { whole } else { own }
     }
 }
@@ -50,23 +50,23 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if !args.executable.contains('/') && !host.has_program(&args.executable) {
         return Err(host.missing_program(&args.executable, "install the package `flatpak`"));
     }
-    let kind = args.method.kind("flatpak", "user's flatpak");
+    let kind = args.method.resource_kind("flatpak", "user's flatpak");
     let mut newer = None;
     let mut lines = Vec::new();
     for name in &args.name {
-        let wanted = Reference::of(name, args, host)?;
-        let there = match host.remembered(kind, &wanted.label) {
+        let wanted = Reference::from_name(name, args, host)?;
+        let existing = match host.remembered(kind, &wanted.label) {
             Some(planned) => planned.truthy(),
-            None => listed(args, &["list"], host)?.iter().any(|line| wanted.is(line)),
+            None => list_refs(args, &["list"], host)?.iter().any(|line| wanted.matches_line(line)),
         };
-        let (action, verb) = match (args.state, there) {
+        let (action, verb) = match (args.state, existing) {
             (State::Absent, true) => (Action::Delete, "uninstall"),
             (State::Present | State::Latest, false) => (Action::Create, "install"),
             (State::Latest, true) if host.is_settled(kind, &wanted.label) => {
                 if newer.is_none() {
-                    newer = Some(listed(args, &["remote-ls", "--updates"], host)?);
+                    newer = Some(list_refs(args, &["remote-ls", "--updates"], host)?);
                 }
-                if !newer.iter().flatten().any(|line| wanted.is(line)) {
+                if !newer.iter().flatten().any(|line| wanted.matches_line(line)) {
                     continue;
                 }
                 (Action::Update, "update")
@@ -74,15 +74,17 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             _ => continue,
         };
         let present = args.state != State::Absent;
-        let word = |there: bool| if there { Value::str("installed") } else { Value::Null };
+        let word = |existing: bool| if existing { Value::str("installed") } else { Value::Null };
         let after = if action == Action::Update { Value::str("the newest") } else { word(present) };
         let command = command(args, verb, &wanted);
         lines.push(command.line());
         let change =
-            Change::new(action, kind, wanted.label.as_str()).field("state", word(there), after);
+            Change::new(action, kind, wanted.label.as_str()).field("state", word(existing), after);
         host.make_so(change, Value::Bool(present), |host| {
             host.carry_out_quietly(&[command])?;
-            if listed(args, &["list"], host)?.iter().any(|line| wanted.is(line)) != present {
+            if list_refs(args, &["list"], host)?.iter().any(|line| wanted.matches_line(line))
+                != present
+            {
                 return Err(Failure::new(format!(
                     "{} did not converge, though flatpak reported no error",
                     wanted.label
@@ -104,15 +106,15 @@ struct Reference {
     /// The ID with architecture and branch, if known.
     label: String,
     /// The argument for `flatpak install`.
-    told: String,
-    /// True if `told` is the URL of a `flatpakref` file, which specifies its own remote.
-    is_address: bool,
+    install_arg: String,
+    /// True if `install_arg` is the URL of a `flatpakref` file, which specifies its own remote.
+    is_url: bool,
 }
 
 impl Reference {
     /// Parses a name of the task into id and branch; for a URL, downloads the `flatpakref` file and
     /// reads them from it.
-    fn of(name: &str, args: &Args, host: &mut Host) -> Result<Reference, ModuleError> {
+    fn from_name(name: &str, args: &Args, host: &mut Host) -> Result<Reference, ModuleError> {
         if !name.starts_with("http://") && !name.starts_with("https://") {
             let mut parts = name.split('/');
             let id = parts.next().unwrap_or_default().to_string();
@@ -121,8 +123,8 @@ impl Reference {
                 id,
                 branch,
                 label: name.to_string(),
-                told: name.to_string(),
-                is_address: false,
+                install_arg: name.to_string(),
+                is_url: false,
             });
         }
         // For a removal, the file may no longer exist. Fall back to its file name as the ID.
@@ -140,12 +142,12 @@ impl Reference {
         let id = value("Name=").unwrap_or_else(|| file.to_string());
         let branch = value("Branch=");
         let label = branch.as_ref().map_or_else(|| id.clone(), |branch| format!("{id}//{branch}"));
-        Ok(Reference { id, branch, label, told: name.to_string(), is_address: true })
+        Ok(Reference { id, branch, label, install_arg: name.to_string(), is_url: true })
     }
 
     /// Returns true if an `ID BRANCH` line of flatpak's listing has this id and, if one is given,
     /// this branch.
-    fn is(&self, line: &str) -> bool {
+    fn matches_line(&self, line: &str) -> bool {
         let mut words = line.split_whitespace();
         words.next() == Some(self.id.as_str())
             && self.branch.as_ref().is_none_or(|branch| words.next() == Some(branch))
@@ -162,13 +164,13 @@ fn command(args: &Args, verb: &str, what: &Reference) -> Command {
     ];
     argv.extend((args.no_dependencies && verb != "uninstall").then(|| "--no-deps".to_string()));
     // Only `install` accepts URLs, which specify their own remote.
-    argv.extend((verb == "install" && !what.is_address).then(|| args.remote.clone()));
-    argv.push(if verb == "install" { &what.told } else { &what.label }.clone());
+    argv.extend((verb == "install" && !what.is_url).then(|| args.remote.clone()));
+    argv.push(if verb == "install" { &what.install_arg } else { &what.label }.clone());
     Command::new(argv)
 }
 
 /// Runs a listing subcommand of flatpak, such as `list`, and returns its `ID BRANCH` lines.
-fn listed(args: &Args, verb: &[&str], host: &mut Host) -> Result<Vec<String>, ModuleError> {
+fn list_refs(args: &Args, verb: &[&str], host: &mut Host) -> Result<Vec<String>, ModuleError> {
     let method = format!("--{}", args.method.word());
     let argv = [args.executable.as_str()]
         .into_iter()
@@ -208,24 +210,24 @@ esac
         bench.program("flatpak", FLATPAK);
         bench.write("list", "org.a.Base\t23\n");
         bench.write("newer", "");
-        let mut does = |mut args: serde_json::Value| {
+        let mut run_task = |mut args: serde_json::Value| {
             args["executable"] = json!("/scratch/flatpak");
             let _ = std::fs::remove_file(bench.path("log"));
             bench.law(&MODULE, args);
             bench.read("log").unwrap_or_default()
         };
         let (all, one) = (json!({"name": ["org.a.Base", "org.a.App"]}), "org.a.App");
-        assert_eq!(does(all), "install --system --noninteractive flathub org.a.App\n");
-        assert_eq!(does(json!({"name": one, "state": "latest"})), "");
+        assert_eq!(run_task(all), "install --system --noninteractive flathub org.a.App\n");
+        assert_eq!(run_task(json!({"name": one, "state": "latest"})), "");
         assert_eq!(
-            does(json!({"name": "org.a.Base//24"})),
+            run_task(json!({"name": "org.a.Base//24"})),
             "install --system --noninteractive flathub org.a.Base//24\n"
         );
         assert_eq!(
-            does(json!({"name": one, "state": "absent", "method": "user"})),
+            run_task(json!({"name": one, "state": "absent", "method": "user"})),
             "uninstall --user --noninteractive org.a.App\n"
         );
         let more = json!({"name": one, "remote": "own", "no_dependencies": true, "method": "user"});
-        assert_eq!(does(more), "install --user --noninteractive --no-deps own org.a.App\n");
+        assert_eq!(run_task(more), "install --user --noninteractive --no-deps own org.a.App\n");
     }
 }

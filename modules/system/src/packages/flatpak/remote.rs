@@ -41,7 +41,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if !args.executable.contains('/') && !host.has_program(&args.executable) {
         return Err(host.missing_program(&args.executable, "install the package `flatpak`"));
     }
-    let kind = args.method.kind("flatpak remote", "user's flatpak remote");
+    let kind = args.method.resource_kind("flatpak remote", "user's flatpak remote");
     let before = match host.remembered(kind, &args.name) {
         Some(planned) => planned,
         None => remote_state(args, host)?,
@@ -126,19 +126,19 @@ esac >"$here/remotes"
         let mut bench = Bench::new();
         bench.program("flatpak", FLATPAK);
         bench.write("remotes", "");
-        let mut does = |mut args: serde_json::Value| {
+        let mut run_task = |mut args: serde_json::Value| {
             (args["name"], args["executable"]) = (json!("own"), json!("/scratch/flatpak"));
             let _ = std::fs::remove_file(bench.path("log"));
             bench.law(&MODULE, args);
             bench.read("log").unwrap_or_default()
         };
         let new = |enabled: bool| json!({"flatpakrepo_url": "http://a/b.flatpakrepo", "enabled": enabled});
-        assert_eq!(does(new(true)), "remote-add --system own http://a/b.flatpakrepo\n");
-        assert_eq!(does(new(false)), "remote-modify --system --disable own\n");
-        assert_eq!(does(new(true)), "remote-modify --system --enable own\n");
-        assert_eq!(does(json!({"state": "absent"})), "remote-delete --system --force own\n");
+        assert_eq!(run_task(new(true)), "remote-add --system own http://a/b.flatpakrepo\n");
+        assert_eq!(run_task(new(false)), "remote-modify --system --disable own\n");
+        assert_eq!(run_task(new(true)), "remote-modify --system --enable own\n");
+        assert_eq!(run_task(json!({"state": "absent"})), "remote-delete --system --force own\n");
         assert_eq!(
-            does(new(false)),
+            run_task(new(false)),
             "remote-add --system own http://a/b.flatpakrepo\nremote-modify --system --disable own\n"
         );
         assert!(

@@ -1,7 +1,7 @@
 //! The `homebrew_cask` module: manages macOS applications with Homebrew.
 
 use super::formula::as_long_option;
-use super::{Brew, FOLDERS, Options, Wanted, build_outcome};
+use super::{Brew, DesiredState, INSTALL_DIRS, Options, build_outcome};
 use contract::{arguments, module};
 use host::Host;
 use protocol::choices;
@@ -31,7 +31,7 @@ arguments! {
         /// If true, also upgrade casks that update themselves.
         greedy: bool = false,
         /// The directories to search for `brew` before the task's `PATH`.
-        path: String = FOLDERS.to_string(),
+        path: String = INSTALL_DIRS.to_string(),
     }
 }
 
@@ -53,9 +53,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         changed = brew.upgrade_all("--cask", &greedy, host)?;
     }
     let wanted = match args.state {
-        State::Present | State::Installed => Wanted::Present,
-        State::Latest | State::Upgraded => Wanted::Latest,
-        State::Absent | State::Removed | State::Uninstalled => Wanted::Absent,
+        State::Present | State::Installed => DesiredState::Present,
+        State::Latest | State::Upgraded => DesiredState::Latest,
+        State::Absent | State::Removed | State::Uninstalled => DesiredState::Absent,
     };
     let mut install: Vec<String> =
         args.install_options.iter().map(|option| as_long_option(option)).collect();
@@ -89,23 +89,23 @@ mod tests {
         for (name, line) in [("firefox", "- 126 yes"), ("alfred", "4 5 yes")] {
             bench.write(&format!("packages/{name}"), line);
         }
-        let mut does = |mut args: serde_json::Value| {
+        let mut run_task = |mut args: serde_json::Value| {
             args["path"] = json!("/scratch");
             let _ = std::fs::remove_file(bench.path("log"));
             bench.law(&MODULE, args);
             bench.read("log").unwrap_or_default()
         };
         assert_eq!(
-            does(json!({"name": "firefox", "accept_external_apps": true})),
+            run_task(json!({"name": "firefox", "accept_external_apps": true})),
             "install --cask --adopt firefox\n"
         );
         assert_eq!(
-            does(json!({"name": "alfred", "state": "upgraded", "greedy": true})),
+            run_task(json!({"name": "alfred", "state": "upgraded", "greedy": true})),
             "upgrade --cask --greedy alfred\n"
         );
-        assert_eq!(does(json!({"upgrade_all": true})), "");
+        assert_eq!(run_task(json!({"upgrade_all": true})), "");
         assert_eq!(
-            does(json!({"name": ["alfred", "firefox"], "state": "absent"})),
+            run_task(json!({"name": ["alfred", "firefox"], "state": "absent"})),
             "uninstall --cask alfred\nuninstall --cask firefox\n"
         );
     }

@@ -1,6 +1,6 @@
 //! The `homebrew` module: manages Homebrew formulae.
 
-use super::{Brew, FOLDERS, Options, Wanted, build_outcome};
+use super::{Brew, DesiredState, INSTALL_DIRS, Options, build_outcome};
 use contract::{arguments, module};
 use host::Host;
 use protocol::choices;
@@ -31,7 +31,7 @@ arguments! {
         /// Accepted but ignored: names always refer to formulae, even if a cask has the same name.
         force_formula: bool = false,
         /// The directories to search for `brew` before the task's `PATH`.
-        path: String = FOLDERS.to_string(),
+        path: String = INSTALL_DIRS.to_string(),
     }
 }
 
@@ -52,11 +52,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         changed = brew.upgrade_all("--formula", &args.upgrade_options, host)?;
     }
     let wanted = match args.state {
-        State::Present | State::Installed | State::Head => Wanted::Present,
-        State::Latest | State::Upgraded => Wanted::Latest,
-        State::Linked => Wanted::Linked,
-        State::Unlinked => Wanted::Unlinked,
-        State::Absent | State::Removed | State::Uninstalled => Wanted::Absent,
+        State::Present | State::Installed | State::Head => DesiredState::Present,
+        State::Latest | State::Upgraded => DesiredState::Latest,
+        State::Linked => DesiredState::Linked,
+        State::Unlinked => DesiredState::Unlinked,
+        State::Absent | State::Removed | State::Uninstalled => DesiredState::Absent,
     };
     let mut install: Vec<String> =
         args.install_options.iter().map(|option| as_long_option(option)).collect();
@@ -97,28 +97,33 @@ mod tests {
         for (name, line) in [("jq", "- 1.7 no"), ("git", "2.40 2.44 yes"), ("old", "1 2 yes")] {
             bench.write(&format!("packages/{name}"), line);
         }
-        let mut does = |mut args: serde_json::Value| {
+        let mut run_task = |mut args: serde_json::Value| {
             args["path"] = json!("/nowhere:/scratch");
             let _ = std::fs::remove_file(bench.path("log"));
             bench.law(&MODULE, args);
             bench.read("log").unwrap_or_default()
         };
         assert_eq!(
-            does(json!({"name": ["jq", "git"], "install_options": ["quiet"]})),
+            run_task(json!({"name": ["jq", "git"], "install_options": ["quiet"]})),
             "install --formula --quiet jq\n"
         );
         assert_eq!(
-            does(json!({"name": ["jq", "git"], "state": "latest", "upgrade_options": ["--force"]})),
+            run_task(
+                json!({"name": ["jq", "git"], "state": "latest", "upgrade_options": ["--force"]})
+            ),
             "upgrade --formula --force git\n"
         );
-        assert_eq!(does(json!({"name": "jq", "state": "unlinked"})), "unlink jq\n");
-        assert_eq!(does(json!({"name": "jq", "state": "linked"})), "link jq\n");
-        assert_eq!(does(json!({"upgrade_all": true})), "upgrade --formula\n");
+        assert_eq!(run_task(json!({"name": "jq", "state": "unlinked"})), "unlink jq\n");
+        assert_eq!(run_task(json!({"name": "jq", "state": "linked"})), "link jq\n");
+        assert_eq!(run_task(json!({"upgrade_all": true})), "upgrade --formula\n");
         assert_eq!(
-            does(json!({"name": ["jq", "nosuch"], "state": "absent"})),
+            run_task(json!({"name": ["jq", "nosuch"], "state": "absent"})),
             "uninstall --formula jq\n"
         );
-        assert_eq!(does(json!({"name": "jq", "state": "head"})), "install --formula --HEAD jq\n");
+        assert_eq!(
+            run_task(json!({"name": "jq", "state": "head"})),
+            "install --formula --HEAD jq\n"
+        );
         assert!(
             bench
                 .failure(&MODULE, json!({"name": "nosuch", "path": "/scratch"}))

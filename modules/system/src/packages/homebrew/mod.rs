@@ -12,7 +12,7 @@ use serde_json::Value as Json;
 
 /// Where Homebrew installs `brew` on Intel Macs, on Apple silicon and on Linux
 /// (docs.brew.sh/Installation).
-const FOLDERS: &str = "/usr/local/bin:/opt/homebrew/bin:/home/linuxbrew/.linuxbrew/bin";
+const INSTALL_DIRS: &str = "/usr/local/bin:/opt/homebrew/bin:/home/linuxbrew/.linuxbrew/bin";
 
 /// The `brew` executable on a host.
 struct Brew {
@@ -33,7 +33,7 @@ struct PackageInfo {
 
 /// The desired state of a package.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Wanted {
+enum DesiredState {
     Present,
     Latest,
     Absent,
@@ -45,8 +45,8 @@ impl Brew {
     fn find(path: &str, host: &mut Host) -> Result<Brew, ModuleError> {
         let places = path
             .split(':')
-            .filter(|folder| !folder.is_empty())
-            .map(|folder| format!("{}/brew", folder.trim_end_matches('/')));
+            .filter(|dir| !dir.is_empty())
+            .map(|dir| format!("{}/brew", dir.trim_end_matches('/')));
         match places.chain(["brew".to_owned()]).find(|program| host.has_program(program)) {
             Some(program) => Ok(Brew { program }),
             None => Err(host.missing_program("brew", "to install Homebrew, see https://brew.sh")),
@@ -54,26 +54,26 @@ impl Brew {
     }
 
     /// Builds a `brew` command for a query, with auto-update turned off.
-    fn look(&self, words: &[&str]) -> Command {
-        let mut command = self.act(words);
+    fn query_command(&self, words: &[&str]) -> Command {
+        let mut command = self.command(words);
         command.environment.push(("HOMEBREW_NO_AUTO_UPDATE".into(), "1".into()));
         command
     }
 
     /// Builds a `brew` command with these arguments.
-    fn act(&self, words: &[&str]) -> Command {
+    fn command(&self, words: &[&str]) -> Command {
         Command::new([self.program.as_str()].into_iter().chain(words.iter().copied()))
     }
 
     /// Queries `brew info` for a package. Returns `None` if there is no such package. `kind` is
     /// `--cask` or `--formula`.
-    fn known(
+    fn package_info(
         &self,
         kind: &str,
         name: &str,
         host: &mut Host,
     ) -> Result<Option<PackageInfo>, ModuleError> {
-        let output = host.query(&self.look(&["info", "--json=v2", kind, name]))?;
+        let output = host.query(&self.query_command(&["info", "--json=v2", kind, name]))?;
         if !output.success() && String::from_utf8_lossy(&output.stderr).contains("No available ") {
             return Ok(None);
         }
@@ -92,15 +92,15 @@ impl Brew {
         &self,
         kind: &str,
         name: &str,
-        wanted: Wanted,
+        wanted: DesiredState,
         options: &Options<'_>,
         host: &mut Host,
     ) -> Result<bool, ModuleError> {
         let resource = if kind == "--cask" { "cask" } else { "formula" };
         let planned = host.remembered(resource, name);
-        let known = self.known(kind, name, host)?;
+        let known = self.package_info(kind, name, host)?;
         let Some(known) = known else {
-            if wanted == Wanted::Absent {
+            if wanted == DesiredState::Absent {
                 return Ok(false);
             }
             let failure = Failure::new(format!("there is no {resource} called {name}"));
@@ -113,17 +113,17 @@ impl Brew {
             Some(version) => version,
             None => known.installed.as_deref().map_or(Value::Null, Value::str),
         };
-        let is_there = before != Value::Null;
+        let exists = before != Value::Null;
         let (verb, action, after) = match wanted {
-            Wanted::Present | Wanted::Latest if !is_there => {
+            DesiredState::Present | DesiredState::Latest if !exists => {
                 ("install", Action::Create, Value::str(&known.newest))
             }
-            Wanted::Latest if known.outdated && !is_planned => {
+            DesiredState::Latest if known.outdated && !is_planned => {
                 ("upgrade", Action::Update, Value::str(&known.newest))
             }
-            Wanted::Absent if is_there => ("uninstall", Action::Delete, Value::Null),
-            Wanted::Linked | Wanted::Unlinked => {
-                return self.link(name, wanted == Wanted::Linked, is_there, &known, host);
+            DesiredState::Absent if exists => ("uninstall", Action::Delete, Value::Null),
+            DesiredState::Linked | DesiredState::Unlinked => {
+                return self.set_linked(name, wanted == DesiredState::Linked, exists, &known, host);
             }
             _ => return Ok(false),
         };
@@ -135,7 +135,7 @@ impl Brew {
         let mut words = vec![verb, kind];
         words.extend(given.iter().map(String::as_str));
         words.push(name);
-        let command = self.act(&words);
+        let command = self.command(&words);
         let change = Change::new(action, resource, name).field("version", before, after.clone());
         host.make_so(change, after, |host| host.carry_out_quietly(&[command]))?;
         Ok(true)
@@ -143,15 +143,15 @@ impl Brew {
 
     /// Links an installed formula if `wanted` is true, else unlinks it. Returns true if something
     /// changed.
-    fn link(
+    fn set_linked(
         &self,
         name: &str,
         wanted: bool,
-        is_there: bool,
+        exists: bool,
         known: &PackageInfo,
         host: &mut Host,
     ) -> Result<bool, ModuleError> {
-        if !is_there {
+        if !exists {
             return Err(Failure::new(format!("{name} is not installed"))
                 .hint("`state: present` installs it")
                 .into());
@@ -162,7 +162,7 @@ impl Brew {
         if linked == wanted {
             return Ok(false);
         }
-        let command = self.act(&[if wanted { "link" } else { "unlink" }, name]);
+        let command = self.command(&[if wanted { "link" } else { "unlink" }, name]);
         let change = Change::new(Action::Update, "link of the formula", name)
             .field("linked", linked, wanted);
         host.make_so(change, Value::Bool(wanted), |host| host.carry_out_quietly(&[command]))?;
@@ -181,8 +181,9 @@ impl Brew {
             .map(String::as_str)
             .filter(|option| option.starts_with("--greedy"))
             .collect();
-        let output =
-            host.query(&self.look(&[&["outdated", "--json=v2", kind], &greedy[..]].concat()))?;
+        let output = host.query(
+            &self.query_command(&[&["outdated", "--json=v2", kind], &greedy[..]].concat()),
+        )?;
         let output = output.require("brew cannot list the outdated packages")?;
         let all: Json = serde_json::from_slice(&output.stdout)
             .map_err(|e| ModuleError::failed(format!("brew's output is not valid JSON: {e}")))?;
@@ -212,14 +213,14 @@ impl Brew {
         if !names.is_empty() {
             let words: Vec<&str> =
                 ["upgrade", kind].into_iter().chain(options.iter().map(String::as_str)).collect();
-            host.carry_out_quietly(&[self.act(&words)])?;
+            host.carry_out_quietly(&[self.command(&words)])?;
         }
         Ok(names)
     }
 
     /// Runs `brew update`. Does nothing in a plan.
     fn update(&self, host: &mut Host) -> Result<(), ModuleError> {
-        host.carry_out_quietly(&[self.act(&["update"])])
+        host.carry_out_quietly(&[self.command(&["update"])])
     }
 }
 

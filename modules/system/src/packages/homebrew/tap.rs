@@ -1,6 +1,6 @@
 //! The `homebrew_tap` module: manages Homebrew taps.
 
-use super::{Brew, FOLDERS};
+use super::{Brew, INSTALL_DIRS};
 use contract::{arguments, module};
 use host::Host;
 use host::system::settings::Setting;
@@ -19,7 +19,7 @@ arguments! {
         /// Whether the taps should be added or removed.
         state: State = State::Present,
         /// The directories to search for `brew` before the task's `PATH`.
-        path: String = FOLDERS.to_string(),
+        path: String = INSTALL_DIRS.to_string(),
     }
 }
 
@@ -35,15 +35,17 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return Err(ModuleError::failed("`url` can only be given with a single tap"));
     }
     let brew = Brew::find(&args.path, host)?;
-    let there = Value::str("tapped");
+    let present_value = Value::str("tapped");
     for name in &args.name {
         // `brew tap` lists names in lower case and without the `homebrew-` prefix.
         let short = name.to_lowercase().replace("/homebrew-", "/");
         let observe = |host: &mut Host| {
-            let listed =
-                host.query(&brew.look(&["tap"]))?.require("brew does not list its taps")?.text();
+            let listed = host
+                .query(&brew.query_command(&["tap"]))?
+                .require("brew does not list its taps")?
+                .text();
             Ok(if listed.lines().any(|line| line.trim() == short) {
-                there.clone()
+                present_value.clone()
             } else {
                 Value::Null
             })
@@ -52,9 +54,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         let words = |_: &Value| {
             let mut words = vec![if present { "tap" } else { "untap" }, name];
             words.extend(args.url.as_deref().filter(|_| present));
-            vec![brew.act(&words)]
+            vec![brew.command(&words)]
         };
-        let wanted = if present { there.clone() } else { Value::Null };
+        let wanted = if present { present_value.clone() } else { Value::Null };
         host.converge_setting(
             Setting { kind: "tap", name, field: "state" },
             &wanted,
@@ -77,18 +79,21 @@ mod tests {
         let mut bench = Bench::new();
         bench.program("brew", BREW);
         bench.write("taps", "homebrew/core\n");
-        let mut does = |mut args: serde_json::Value| {
+        let mut run_task = |mut args: serde_json::Value| {
             args["path"] = json!("/scratch");
             let _ = std::fs::remove_file(bench.path("log"));
             bench.law(&MODULE, args);
             bench.read("log").unwrap_or_default()
         };
-        assert_eq!(does(json!({"name": "homebrew/homebrew-core"})), "");
+        assert_eq!(run_task(json!({"name": "homebrew/homebrew-core"})), "");
         assert_eq!(
-            does(json!({"name": "shop/tools", "url": "https://git.example.org/t.git"})),
+            run_task(json!({"name": "shop/tools", "url": "https://git.example.org/t.git"})),
             "tap shop/tools https://git.example.org/t.git\n"
         );
-        assert_eq!(does(json!({"name": "shop/tools", "state": "absent"})), "untap shop/tools\n");
+        assert_eq!(
+            run_task(json!({"name": "shop/tools", "state": "absent"})),
+            "untap shop/tools\n"
+        );
         assert!(
             bench
                 .failure(&MODULE, json!({"name": ["a/b", "c/d"], "url": "x", "path": "/scratch"}))

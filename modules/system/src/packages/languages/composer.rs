@@ -73,26 +73,26 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if args.composer_executable.is_none() && !host.has_program("composer") {
         return Err(host.missing_program("composer", "install the package `composer`"));
     }
-    if let Some(folder) = args.working_dir.as_ref().filter(|_| !args.global_command)
-        && host.files().stat_followed(folder)?.is_none()
+    if let Some(dir) = args.working_dir.as_ref().filter(|_| !args.global_command)
+        && host.files().stat_followed(dir)?.is_none()
     {
-        return Err(match host.may_still_come(HostObject::Path(folder)) {
-            Some(why) => ModuleError::Unknown(format!("the folder {} ({why})", folder.display())),
-            None => Failure::new(format!("there is no folder {}", folder.display())).into(),
+        return Err(match host.may_still_come(HostObject::Path(dir)) {
+            Some(why) => ModuleError::Unknown(format!("the folder {} ({why})", dir.display())),
+            None => Failure::new(format!("there is no folder {}", dir.display())).into(),
         });
     }
     let words =
         words(&args.arguments).map_err(|why| ModuleError::failed(format!("arguments: {why}")))?;
-    let options = options(args, host)?;
+    let options = supported_options(args, host)?;
     let command = command(args, &words, &options, false);
     // Ignore a failed dry run: the real run reports the error.
-    let foretold = match args.command.as_str() {
+    let dry_run = match args.command.as_str() {
         "install" | "update" => {
             Some(host.query(&self::command(args, &words, &options, true))?).filter(Output::success)
         }
         _ => None,
     };
-    let text = foretold.as_ref().map(said).unwrap_or_default();
+    let text = dry_run.as_ref().map(combined_output).unwrap_or_default();
     if text.contains(NOTHING_TO_DO)
         || matches!(args.command.as_str(), "require" | "remove")
             && is_satisfied(args, &words, host)?
@@ -100,15 +100,15 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         let text = if text.is_empty() { NOTHING_TO_DO.to_string() } else { text };
         return Ok(Outcome::new().with("msg", one_line(&text)).with("stdout", text));
     }
-    let steps = steps(&text);
+    let steps = parse_operations(&text);
     let output = if steps.is_empty() {
         host.execute(&command)?
     } else {
-        let folder = args
+        let dir = args
             .working_dir
             .as_ref()
-            .map_or_else(|| "global".to_string(), |folder| folder.display().to_string());
-        let change = Change::new(Action::Update, "composer project", folder).field(
+            .map_or_else(|| "global".to_string(), |dir| dir.display().to_string());
+        let change = Change::new(Action::Update, "composer project", dir).field(
             "libraries",
             Value::Null,
             steps,
@@ -119,7 +119,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let Some(output) = output else {
         return Ok(Outcome::new().with_unknown("msg").with_unknown("stdout"));
     };
-    let text = said(&output);
+    let text = combined_output(&output);
     if !output.success() {
         return Err(Failure::new(format!("`{}` failed: {}", command.line(), one_line(&text)))
             .with("stdout", text)
@@ -132,13 +132,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 }
 
 /// Extracts the install, upgrade and removal steps from Composer's output.
-fn steps(text: &str) -> Vec<String> {
+fn parse_operations(text: &str) -> Vec<String> {
     let lines = text.lines().filter_map(|line| line.trim().strip_prefix("- "));
     lines.filter(|line| !line.starts_with("Locking ")).map(str::to_string).collect()
 }
 
 /// Returns stdout followed by stderr, where Composer reports its work.
-fn said(output: &Output) -> String {
+fn combined_output(output: &Output) -> String {
     output.text() + &output.errors()
 }
 
@@ -148,7 +148,7 @@ fn one_line(text: &str) -> String {
 
 /// Returns the start of the command line that runs Composer, through the task's `php` if one is
 /// given.
-fn program(args: &Args) -> Vec<String> {
+fn base_argv(args: &Args) -> Vec<String> {
     let composer = args
         .composer_executable
         .as_ref()
@@ -170,8 +170,8 @@ fn program(args: &Args) -> Vec<String> {
 }
 
 /// Queries `composer help` for the names of the options that the task's command accepts.
-fn options(args: &Args, host: &mut Host) -> Result<Vec<String>, ModuleError> {
-    let argv = program(args)
+fn supported_options(args: &Args, host: &mut Host) -> Result<Vec<String>, ModuleError> {
+    let argv = base_argv(args)
         .into_iter()
         .chain(["help", &args.command, "--format=json", "--no-interaction"].map(str::to_string));
     let output = host
@@ -190,7 +190,7 @@ fn options(args: &Args, host: &mut Host) -> Result<Vec<String>, ModuleError> {
 /// Builds the Composer command with the arguments `words` and those of the task's flags that are in
 /// `known`. `look` makes it a dry run.
 fn command(args: &Args, words: &[String], known: &[String], look: bool) -> Command {
-    let mut argv = program(args);
+    let mut argv = base_argv(args);
     argv.extend(args.global_command.then(|| "global".to_string()));
     argv.push(args.command.clone());
     for (on, name) in [
@@ -210,8 +210,8 @@ fn command(args: &Args, words: &[String], known: &[String], look: bool) -> Comma
     ] {
         argv.extend((on && known.iter().any(|option| option == name)).then(|| format!("--{name}")));
     }
-    if let Some(folder) = args.working_dir.as_ref().filter(|_| !args.global_command) {
-        argv.extend(["--working-dir".to_string(), folder.display().to_string()]);
+    if let Some(dir) = args.working_dir.as_ref().filter(|_| !args.global_command) {
+        argv.extend(["--working-dir".to_string(), dir.display().to_string()]);
     }
     argv.extend(words.iter().cloned());
     // A dry run must not write to the cache.
@@ -222,11 +222,12 @@ fn command(args: &Args, words: &[String], known: &[String], look: bool) -> Comma
 /// Returns true if `composer.json` and the installed packages already satisfy the `require` or
 /// `remove`.
 fn is_satisfied(args: &Args, given: &[String], host: &mut Host) -> Result<bool, ModuleError> {
-    let folder = match args.working_dir.as_ref().filter(|_| !args.global_command) {
-        Some(folder) => folder.clone(),
+    let dir = match args.working_dir.as_ref().filter(|_| !args.global_command) {
+        Some(dir) => dir.clone(),
         None => {
-            let home =
-                program(args).into_iter().chain(["config", "--global", "home"].map(str::to_string));
+            let home = base_argv(args)
+                .into_iter()
+                .chain(["config", "--global", "home"].map(str::to_string));
             PathBuf::from(
                 host.query(&Command::new(home))?
                     .require("cannot query Composer's home directory")?
@@ -242,12 +243,10 @@ fn is_satisfied(args: &Args, given: &[String], host: &mut Host) -> Result<bool, 
             .and_then(|bytes| serde_json::from_slice(&bytes).ok())
             .unwrap_or_default())
     };
-    let (wanted, installed) = (
-        read(&folder.join("composer.json"))?,
-        read(&folder.join("vendor/composer/installed.json"))?,
-    );
+    let (wanted, installed) =
+        (read(&dir.join("composer.json"))?, read(&dir.join("vendor/composer/installed.json"))?);
     let libraries: Vec<&String> = given.iter().filter(|word| !word.starts_with('-')).collect();
-    let is_there = |name: &str| {
+    let exists = |name: &str| {
         installed["packages"].as_array().into_iter().flatten().any(|one| one["name"] == name)
     };
     let fits = |library: &&String| {
@@ -258,7 +257,7 @@ fn is_satisfied(args: &Args, given: &[String], host: &mut Host) -> Result<bool, 
         match args.command.as_str() {
             "remove" => asked.is_none(),
             _ => {
-                is_there(name)
+                exists(name)
                     && asked.is_some_and(|asked| version.is_none_or(|version| version == asked))
             }
         }

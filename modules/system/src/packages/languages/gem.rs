@@ -73,28 +73,28 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let outcome = Outcome::new().with("name", args.name.as_str()).with("state", args.state.word());
     let before = match host.remembered(KIND, &args.name) {
         Some(planned) => planned,
-        None => Value::from(installed(args, host)?),
+        None => Value::from(installed_versions(args, host)?),
     };
-    let there: Vec<String> =
+    let existing: Vec<String> =
         before.as_list().unwrap_or_default().iter().map(ToString::to_string).collect();
-    let newest = if args.state == State::Latest { newest(args, host)? } else { None };
+    let newest = if args.state == State::Latest { latest_version(args, host)? } else { None };
     let wanted = args.version.clone().or(newest);
     let outcome = match &wanted {
         Some(version) => outcome.with("version", version.as_str()),
         None => outcome,
     };
-    let is_there = wanted.as_ref().map_or(!there.is_empty(), |version| there.contains(version));
-    if is_there == (args.state != State::Absent) {
+    let exists = wanted.as_ref().map_or(!existing.is_empty(), |version| existing.contains(version));
+    if exists == (args.state != State::Absent) {
         return Ok(outcome);
     }
-    let shown = if there.is_empty() { Value::Null } else { Value::from(there.join(", ")) };
+    let shown = if existing.is_empty() { Value::Null } else { Value::from(existing.join(", ")) };
     let (action, after, left) = match args.state {
         State::Absent => (Action::Delete, Value::Null, Vec::new()),
         _ => {
             let version =
                 wanted.map_or_else(|| Value::unknown("the version that gem chooses"), Value::from);
             (
-                if there.is_empty() { Action::Create } else { Action::Update },
+                if existing.is_empty() { Action::Create } else { Action::Update },
                 version.clone(),
                 vec![version],
             )
@@ -107,7 +107,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 }
 
 /// Returns the start of a command line: `gem VERB`, with `--norc` if the task asks for it.
-fn program(args: &Args, verb: &str) -> Vec<String> {
+fn base_argv(args: &Args, verb: &str) -> Vec<String> {
     let program = args
         .executable
         .as_ref()
@@ -117,23 +117,23 @@ fn program(args: &Args, verb: &str) -> Vec<String> {
 }
 
 /// Returns the installed versions of the gem.
-fn installed(args: &Args, host: &mut Host) -> Result<Vec<String>, ModuleError> {
+fn installed_versions(args: &Args, host: &mut Host) -> Result<Vec<String>, ModuleError> {
     // List all gems, so that other tasks can reuse the cached output.
-    let argv = program(args, "list").into_iter().chain(["--local".to_string()]);
+    let argv = base_argv(args, "list").into_iter().chain(["--local".to_string()]);
     let output = host
-        .query_once(&Command { environment: home(args), ..Command::new(argv) })?
+        .query_once(&Command { environment: gem_home_env(args), ..Command::new(argv) })?
         .require("gem cannot list what is installed")?;
     Ok(parse_versions(&output.text(), &args.name))
 }
 
 /// Returns the latest available version of the gem.
-fn newest(args: &Args, host: &mut Host) -> Result<Option<String>, ModuleError> {
-    let mut argv = program(args, "list");
+fn latest_version(args: &Args, host: &mut Host) -> Result<Option<String>, ModuleError> {
+    let mut argv = base_argv(args, "list");
     argv.extend(["--remote".to_string(), format!("^{}$", args.name)]);
     argv.extend(args.repository.iter().flat_map(|source| ["--source".to_string(), source.clone()]));
     argv.extend(args.pre_release.then(|| "--prerelease".to_string()));
     let output =
-        host.query_once(&Command::new(argv))?.require("gem cannot ask for the newest version")?;
+        host.query_once(&Command::new(argv))?.require("gem cannot query the latest version")?;
     Ok(parse_versions(&output.text(), &args.name).into_iter().next())
 }
 
@@ -155,11 +155,11 @@ fn parse_versions(text: &str, name: &str) -> Vec<String> {
 }
 
 fn install(args: &Args) -> Command {
-    let mut argv = program(args, "install");
+    let mut argv = base_argv(args, "install");
     argv.extend(args.version.iter().flat_map(|version| ["--version".to_string(), version.clone()]));
     argv.extend(args.repository.iter().flat_map(|source| ["--source".to_string(), source.clone()]));
     argv.push(if args.user_install { "--user-install".into() } else { "--no-user-install".into() });
-    argv.extend(folder_options(args));
+    argv.extend(directory_options(args));
     for (on, option) in [
         (!args.include_dependencies, "--ignore-dependencies"),
         (args.pre_release, "--pre"),
@@ -182,8 +182,8 @@ fn install(args: &Args) -> Command {
 }
 
 fn uninstall(args: &Args) -> Command {
-    let mut argv = program(args, "uninstall");
-    argv.extend(folder_options(args));
+    let mut argv = base_argv(args, "uninstall");
+    argv.extend(directory_options(args));
     match &args.version {
         Some(version) => argv.extend(["--version".to_string(), version.clone()]),
         None => argv.push("--all".into()),
@@ -191,26 +191,21 @@ fn uninstall(args: &Args) -> Command {
     argv.push("--executables".into());
     argv.extend(args.force.then(|| "--force".to_string()));
     argv.push(args.name.clone());
-    Command { environment: home(args), ..Command::new(argv) }
+    Command { environment: gem_home_env(args), ..Command::new(argv) }
 }
 
 /// Returns the options `--install-dir` and `--bindir` with their values, if the task sets them.
-fn folder_options(args: &Args) -> impl Iterator<Item = String> {
+fn directory_options(args: &Args) -> impl Iterator<Item = String> {
     let given = [("--install-dir", &args.install_dir), ("--bindir", &args.bindir)];
     given
         .into_iter()
-        .filter_map(|(option, folder)| {
-            Some([option.to_string(), folder.as_ref()?.display().to_string()])
-        })
+        .filter_map(|(option, dir)| Some([option.to_string(), dir.as_ref()?.display().to_string()]))
         .flatten()
 }
 
 /// Returns the environment that sets `GEM_HOME` to `install_dir`; empty if that is not given.
-fn home(args: &Args) -> Vec<(String, String)> {
-    args.install_dir
-        .iter()
-        .map(|folder| ("GEM_HOME".to_string(), folder.display().to_string()))
-        .collect()
+fn gem_home_env(args: &Args) -> Vec<(String, String)> {
+    args.install_dir.iter().map(|dir| ("GEM_HOME".to_string(), dir.display().to_string())).collect()
 }
 
 #[cfg(test)]

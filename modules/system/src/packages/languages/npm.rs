@@ -76,21 +76,22 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         host.execute(&command.whole())?.map(|o| o.require("npm ci failed")).transpose()?;
         return Ok(Outcome::new());
     }
-    let folder =
-        args.path.as_ref().map_or_else(|| "global".to_string(), |p| p.display().to_string());
-    let key = format!("{folder} {}", args.name.as_deref().unwrap_or("package.json"));
+    let dir = args.path.as_ref().map_or_else(|| "global".to_string(), |p| p.display().to_string());
+    let key = format!("{dir} {}", args.name.as_deref().unwrap_or("package.json"));
     let wants = args.state != State::Absent;
     if host.remembered("npm", &key).is_some_and(|known| known.truthy() == wants) {
         return Ok(Outcome::new());
     }
-    let installed = listed(args, &program, host)?;
+    let installed = list_installed(args, &program, host)?;
     let label = args.name.clone().unwrap_or_default();
-    let (name, wanted) = split(&label);
+    let (name, wanted) = split_name_version(&label);
     let wanted = args.version.as_deref().or(wanted);
-    let there: Vec<&(String, Option<String>)> =
+    let existing: Vec<&(String, Option<String>)> =
         installed.iter().filter(|(n, _)| args.name.is_none() || n == name).collect();
-    let before: Vec<String> =
-        there.iter().map(|(n, v)| format!("{n}@{}", v.as_deref().unwrap_or("missing"))).collect();
+    let before: Vec<String> = existing
+        .iter()
+        .map(|(n, v)| format!("{n}@{}", v.as_deref().unwrap_or("missing")))
+        .collect();
     let target = || {
         args.name
             .as_ref()
@@ -99,7 +100,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let mut change = Change::new(Action::Update, "npm", key.as_str());
     let steps: Vec<Command> = match args.state {
         State::Absent => {
-            if !there.iter().any(|(_, v)| v.is_some()) {
+            if !existing.iter().any(|(_, v)| v.is_some()) {
                 return Ok(Outcome::new());
             }
             change.action = Action::Delete;
@@ -108,28 +109,28 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
         State::Present => {
             let missing = if args.name.is_some() {
-                !there
+                !existing
                     .iter()
                     .any(|(_, v)| v.as_deref().is_some_and(|v| wanted.is_none_or(|w| w == v)))
             } else {
-                there.iter().any(|(_, v)| v.is_none()) || there.is_empty()
+                existing.iter().any(|(_, v)| v.is_none()) || existing.is_empty()
             };
             if !missing {
                 return Ok(Outcome::new());
             }
-            change.action = if there.is_empty() { Action::Create } else { Action::Update };
+            change.action = if existing.is_empty() { Action::Create } else { Action::Update };
             let after =
                 wanted.map_or_else(|| Value::unknown("the version that npm chooses"), Value::str);
             change = change.field(
                 "version",
-                if there.is_empty() { Value::Null } else { Value::from(before.join(", ")) },
+                if existing.is_empty() { Value::Null } else { Value::from(before.join(", ")) },
                 after,
             );
             vec![command(args, &program, &["install"], &target().into_iter().collect::<Vec<_>>())]
         }
         State::Latest => {
-            let missing = there.is_empty() || there.iter().any(|(_, v)| v.is_none());
-            let old = outdated(args, &program, host)?;
+            let missing = existing.is_empty() || existing.iter().any(|(_, v)| v.is_none());
+            let old = list_outdated(args, &program, host)?;
             let stale: Vec<&(String, String)> =
                 old.iter().filter(|(n, _)| args.name.is_none() || n == name).collect();
             if !missing && stale.is_empty() {
@@ -151,15 +152,15 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             vec![command(args, &program, &[verb], &what.into_iter().collect::<Vec<_>>())]
         }
     };
-    if let Some(folder) = args.path.as_ref().filter(|_| wants && !args.global) {
+    if let Some(dir) = args.path.as_ref().filter(|_| wants && !args.global) {
         host.files()
-            .converge(folder, &Desired { entry: Some(Entry::Directory), ..Desired::default() })?;
+            .converge(dir, &Desired { entry: Some(Entry::Directory), ..Desired::default() })?;
     }
     host.make_so(change, Value::Bool(wants), |host| {
         host.carry_out_quietly(&steps)?;
-        let after = listed(args, &program, host)?;
-        let left = after.iter().any(|(n, v)| v.is_some() && n == name);
-        if args.name.is_some() && left == (args.state == State::Absent) {
+        let after = list_installed(args, &program, host)?;
+        let still_installed = after.iter().any(|(n, v)| v.is_some() && n == name);
+        if args.name.is_some() && still_installed == (args.state == State::Absent) {
             return Err(Failure::new(format!(
                 "{name} did not converge, though npm reported no error"
             ))
@@ -171,7 +172,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 }
 
 /// Splits `name@version` into its parts. A scoped name also begins with `@`.
-fn split(label: &str) -> (&str, Option<&str>) {
+fn split_name_version(label: &str) -> (&str, Option<&str>) {
     match label.get(1..).and_then(|rest| rest.find('@')) {
         Some(at) => (&label[..=at], Some(&label[at + 2..])),
         None => (label, None),
@@ -201,7 +202,7 @@ fn command(args: &Args, program: &str, verb: &[&str], what: &[String]) -> Comman
 
 /// Returns the top-level packages of `npm list` with their versions; a required one that is missing
 /// or invalid has no version.
-fn listed(
+fn list_installed(
     args: &Args,
     program: &str,
     host: &mut Host,
@@ -245,7 +246,7 @@ fn parse_list(text: &str) -> Vec<(String, Option<String>)> {
 }
 
 /// Returns the packages that `npm outdated` lists, each with its latest version.
-fn outdated(
+fn list_outdated(
     args: &Args,
     program: &str,
     host: &mut Host,
@@ -272,9 +273,9 @@ mod tests {
 
     #[test]
     fn names_and_lists() {
-        assert_eq!(split("left-pad@1.3.0"), ("left-pad", Some("1.3.0")));
-        assert_eq!(split("@scope/a@2"), ("@scope/a", Some("2")));
-        assert_eq!(split("@scope/a"), ("@scope/a", None));
+        assert_eq!(split_name_version("left-pad@1.3.0"), ("left-pad", Some("1.3.0")));
+        assert_eq!(split_name_version("@scope/a@2"), ("@scope/a", Some("2")));
+        assert_eq!(split_name_version("@scope/a"), ("@scope/a", None));
         let text = r#"{"dependencies": {"a": {"version": "1.0.0"}, "b": {"required": "^1", "missing": true}}}"#;
         assert_eq!(
             parse_list(text),

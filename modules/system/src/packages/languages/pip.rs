@@ -79,10 +79,10 @@ fn with_virtualenv_in_chdir(args: &Args) -> Args {
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     validate_args(args)?;
     let args = &with_virtualenv_in_chdir(args);
-    if let Some(folder) = &args.virtualenv {
-        make_environment(args, folder, host)?;
+    if let Some(dir) = &args.virtualenv {
+        ensure_virtualenv(args, dir, host)?;
     }
-    let mut specs = specs(args);
+    let mut specs = requested_specs(args);
     if let Some(file) = &args.requirements {
         specs.extend(read_requirements(args, file, host)?);
     }
@@ -95,13 +95,14 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if specs.is_empty() {
         return Ok(outcome);
     }
-    let pip = pip(args, host)?;
+    let pip = pip_argv(args, host)?;
     // An environment that exists only in the plan has no packages and no pip to query.
     let unborn = match &args.virtualenv {
-        Some(folder) => host.files().stat_followed(&folder.join("bin/pip"))?.is_none(),
+        Some(dir) => host.files().stat_followed(&dir.join("bin/pip"))?.is_none(),
         None => false,
     };
-    let before = match if unborn { Some(BTreeMap::new()) } else { installed(&pip, host)? } {
+    let before = match if unborn { Some(BTreeMap::new()) } else { installed_versions(&pip, host)? }
+    {
         Some(before) => before,
         None if host.supposes() => {
             host.suppose_blank();
@@ -109,18 +110,18 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
         None => return Err(ModuleError::Unknown("what pip has installed".into())),
     };
-    let steps = steps(args, &specs, &before, &pip, host)?;
+    let steps = pending_changes(args, &specs, &before, &pip, host)?;
     let command = command(args, &pip, &specs)?;
     let outcome = outcome.with("cmd", command.argv.clone());
     if steps.is_empty() {
         return Ok(outcome.with("stdout", "").with("stderr", ""));
     }
-    let said =
+    let query_output =
         host.converge_together(CHANGES, &steps, &command, &format!("{} failed", pip.join(" ")))?;
-    if said.is_some() {
-        verify(args, &specs, &pip, host)?;
+    if query_output.is_some() {
+        verify_converged(args, &specs, &pip, host)?;
     }
-    Ok(match said {
+    Ok(match query_output {
         Some(output) => outcome.with("stdout", output.text()).with("stderr", output.errors()),
         None => outcome,
     })
@@ -148,12 +149,12 @@ fn validate_args(args: &Args) -> Result<(), ModuleError> {
 }
 
 /// Creates the virtual environment if it does not exist.
-fn make_environment(args: &Args, folder: &Path, host: &mut Host) -> Result<(), ModuleError> {
-    let activate = folder.join("bin/activate");
-    let there = Value::str("present");
+fn ensure_virtualenv(args: &Args, dir: &Path, host: &mut Host) -> Result<(), ModuleError> {
+    let activate = dir.join("bin/activate");
+    let present_value = Value::str("present");
     let observe = |host: &mut Host| {
         Ok(if host.files().stat_followed(&activate)?.is_some() {
-            there.clone()
+            present_value.clone()
         } else {
             Value::Null
         })
@@ -161,7 +162,7 @@ fn make_environment(args: &Args, folder: &Path, host: &mut Host) -> Result<(), M
     let words =
         host::processes::command::words(&args.virtualenv_command).map_err(ModuleError::failed)?;
     let program = words.first().cloned().unwrap_or_default();
-    let name = folder.display().to_string();
+    let name = dir.display().to_string();
     let setting = Setting { kind: "virtual environment", name: &name, field: "state" };
     if host.setting(setting, observe)? != Value::Null {
         return Ok(());
@@ -169,7 +170,7 @@ fn make_environment(args: &Args, folder: &Path, host: &mut Host) -> Result<(), M
     if !program.contains('/') && !host.has_program(&program) {
         return Err(host.missing_program(
             &program,
-            "`virtualenv_command: python3 -m venv` needs no further program",
+            "`virtualenv_command: python3 -m venv` needs no additional program",
         ));
     }
     let mut argv = words.clone();
@@ -179,20 +180,20 @@ fn make_environment(args: &Args, folder: &Path, host: &mut Host) -> Result<(), M
     {
         let message = "virtualenv_python should not be used when using the venv module or pyvenv as virtualenv_command";
         return Err(Failure::new(message)
-            .hint("that Python is the one to call: `virtualenv_command: python3.11 -m venv`")
+            .hint("name the interpreter in the command instead: `virtualenv_command: python3.11 -m venv`")
             .into());
     }
     argv.extend(args.virtualenv_python.iter().map(|python| format!("-p{python}")));
     argv.push(name.clone());
-    let command = under_umask(args, argv);
-    host.converge_setting(setting, &there, observe, |_| vec![command]).map(drop)
+    let command = command_with_umask(args, argv);
+    host.converge_setting(setting, &present_value, observe, |_| vec![command]).map(drop)
 }
 
 /// Returns the command line that runs pip: that of the virtualenv, `executable`, `pip3`, `pip` or
 /// `python3 -m pip`, in that order of preference.
-fn pip(args: &Args, host: &mut Host) -> Result<Vec<String>, ModuleError> {
-    if let Some(folder) = &args.virtualenv {
-        return Ok(vec![folder.join("bin/pip").display().to_string()]);
+fn pip_argv(args: &Args, host: &mut Host) -> Result<Vec<String>, ModuleError> {
+    if let Some(dir) = &args.virtualenv {
+        return Ok(vec![dir.join("bin/pip").display().to_string()]);
     }
     if let Some(executable) = &args.executable {
         let name = executable.display().to_string();
@@ -274,7 +275,7 @@ impl Spec {
             let is_local = wanted.contains('+') || sign == "===";
             let version =
                 if is_local { version } else { version.split('+').next().unwrap_or(version) };
-            let order = compare(version, wanted.trim_end_matches(".*"));
+            let order = compare_versions(version, wanted.trim_end_matches(".*"));
             let begins = || {
                 format!("{version}.").starts_with(&format!("{}.", wanted.trim_end_matches(".*")))
             };
@@ -309,7 +310,7 @@ fn normalize_name(name: &str) -> String {
 
 /// Compares versions by their dotted numbers. A suffix makes a version older (`1.0rc1`), unless it
 /// is `post`.
-fn compare(a: &str, b: &str) -> Ordering {
+fn compare_versions(a: &str, b: &str) -> Ordering {
     let split = |v: &str| {
         let end = v.find(|c: char| !(c.is_ascii_digit() || c == '.')).unwrap_or(v.len());
         let mut numbers: Vec<u64> =
@@ -343,8 +344,8 @@ fn compare(a: &str, b: &str) -> Ordering {
 }
 
 /// Parses `name` into requirements; `version` is applied if there is just one.
-fn specs(args: &Args) -> Vec<Spec> {
-    let mut specs = named(args.name.iter().flatten());
+fn requested_specs(args: &Args) -> Vec<Spec> {
+    let mut specs = parse_specs(args.name.iter().flatten());
     if let (Some(version), [only]) = (&args.version, specs.as_mut_slice()) {
         let sign = if version.starts_with(['<', '>', '=', '!', '~']) { "" } else { "==" };
         *only = Spec::parse(&format!("{}{sign}{version}", only.written));
@@ -353,7 +354,7 @@ fn specs(args: &Args) -> Vec<Spec> {
 }
 
 /// Parses requirement strings, rejoining one like `a>=1,<2` that was split at its comma.
-fn named<'a>(names: impl Iterator<Item = &'a String>) -> Vec<Spec> {
+fn parse_specs<'a>(names: impl Iterator<Item = &'a String>) -> Vec<Spec> {
     let mut specs: Vec<Spec> = Vec::new();
     for name in names.filter(|n| !n.trim().is_empty()) {
         // If `name` was a string, `a>=1,<2` has been split at its comma.
@@ -386,7 +387,7 @@ fn read_requirements(args: &Args, file: &str, host: &mut Host) -> Result<Vec<Spe
 
 /// Returns the version of each installed package, or `None` in a plan in which an earlier task may
 /// install pip.
-fn installed(
+fn installed_versions(
     pip: &[String],
     host: &mut Host,
 ) -> Result<Option<BTreeMap<String, String>>, ModuleError> {
@@ -409,7 +410,7 @@ fn parse_freeze(text: &str) -> BTreeMap<String, String> {
 
 /// Returns the packages that have to change, each as (pip command and package name, version before,
 /// version after); null means not installed.
-fn steps(
+fn pending_changes(
     args: &Args,
     specs: &[Spec],
     before: &BTreeMap<String, String>,
@@ -420,14 +421,14 @@ fn steps(
         State::Latest if !before.is_empty() => {
             let words = ["list", "--outdated", "--format=json", "--disable-pip-version-check"]
                 .map(String::from);
-            let argv = [pip, &words[..], &sources(&extra(args)?)].concat();
-            let said = host
+            let argv = [pip, &words[..], &index_options(&split_extra_args(args)?)].concat();
+            let output = host
                 .query_once(&Command {
                     cwd: args.chdir.clone(),
                     ..Command::new(without_cwd_on_path(argv))
                 })?
                 .text();
-            let found: serde_json::Value = serde_json::from_str(&said).unwrap_or_default();
+            let found: serde_json::Value = serde_json::from_str(&output).unwrap_or_default();
             let text = |entry: &serde_json::Value, key: &str| {
                 entry[key].as_str().unwrap_or_default().to_string()
             };
@@ -474,13 +475,13 @@ fn steps(
 }
 
 /// Splits `extra_args` into words as a shell would.
-fn extra(args: &Args) -> Result<Vec<String>, ModuleError> {
+fn split_extra_args(args: &Args) -> Result<Vec<String>, ModuleError> {
     let words = shell_words::split(args.extra_args.as_deref().unwrap_or_default());
     words.map_err(|why| ModuleError::failed(format!("cannot split `extra_args`: {why}")))
 }
 
 /// Extracts the options that select package sources, which `pip list` also accepts.
-fn sources(extra: &[String]) -> Vec<String> {
+fn index_options(extra: &[String]) -> Vec<String> {
     const FLAGS: [&str; 2] = ["--no-index", "--pre"];
     const OPTIONS_WITH_VALUE: [&str; 9] = [
         "-i",
@@ -516,7 +517,7 @@ fn command(args: &Args, pip: &[String], specs: &[Spec]) -> Result<Command, Modul
     };
     argv.extend(words.iter().map(|w| w.to_string()));
     argv.extend(args.break_system_packages.then(|| "--break-system-packages".to_string()));
-    argv.extend(extra(args)?);
+    argv.extend(split_extra_args(args)?);
     match &args.requirements {
         Some(file) => argv.extend(["-r".into(), file.clone()]),
         None if args.state == State::Absent => {
@@ -526,12 +527,12 @@ fn command(args: &Args, pip: &[String], specs: &[Spec]) -> Result<Command, Modul
             args.editable.then(|| "-e".to_string()).into_iter().chain([s.written.clone()])
         })),
     }
-    Ok(under_umask(args, argv))
+    Ok(command_with_umask(args, argv))
 }
 
 /// Runs a module like `-m`, but without searching the current directory, which other users may be
 /// able to write to.
-const AS_MODULE: &str = "import sys; sys.path[:] = filter(None, sys.path); import runpy; \
+const RUN_MODULE_SCRIPT: &str = "import sys; sys.path[:] = filter(None, sys.path); import runpy; \
                       runpy.run_module(sys.argv.pop(1), run_name='__main__', alter_sys=True)";
 
 /// Rewrites a `python -m MODULE` command line so that the current directory is not on `sys.path`;
@@ -541,13 +542,13 @@ fn without_cwd_on_path(mut argv: Vec<String>) -> Vec<String> {
         program.rsplit('/').next().is_some_and(|name| name.starts_with("python"))
     });
     if is_python && argv.get(1).is_some_and(|word| word == "-m") {
-        argv.splice(1..2, ["-c".to_string(), AS_MODULE.to_string()]);
+        argv.splice(1..2, ["-c".to_string(), RUN_MODULE_SCRIPT.to_string()]);
     }
     argv
 }
 
 /// Builds a command that runs `argv` in `chdir` with the task's `umask`.
-fn under_umask(args: &Args, argv: Vec<String>) -> Command {
+fn command_with_umask(args: &Args, argv: Vec<String>) -> Command {
     let command = Command { cwd: args.chdir.clone(), ..Command::new(without_cwd_on_path(argv)) };
     match &args.umask {
         Some(umask) => {
@@ -564,8 +565,13 @@ fn under_umask(args: &Args, argv: Vec<String>) -> Command {
 
 /// Checks after pip has run that each named package is installed in an acceptable version, or gone
 /// for `state: absent`.
-fn verify(args: &Args, specs: &[Spec], pip: &[String], host: &mut Host) -> Result<(), ModuleError> {
-    let now = installed(pip, host)?.unwrap_or_default();
+fn verify_converged(
+    args: &Args,
+    specs: &[Spec],
+    pip: &[String],
+    host: &mut Host,
+) -> Result<(), ModuleError> {
+    let now = installed_versions(pip, host)?.unwrap_or_default();
     let wrong = |spec: &&Spec| {
         let version = spec.name.as_ref().and_then(|n| now.get(n));
         match args.state {

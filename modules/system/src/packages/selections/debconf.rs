@@ -45,10 +45,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let given = (args.question.as_ref(), args.vtype, args.value.as_ref());
     let (question, kind, value) = match given {
         (None, None, None) => {
-            let current = answers(host, &args.name)?;
+            let current = current_answers(host, &args.name)?;
             return Ok(Outcome::new().with("current", current).with("msg", ""));
         }
-        (Some(question), Some(kind), Some(value)) => (question, kind, text(kind, value)?),
+        (Some(question), Some(kind), Some(value)) => (question, kind, format_answer(kind, value)?),
         _ => {
             return Err(ModuleError::failed(
                 "parameters are required together: question, vtype, value",
@@ -58,9 +58,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     word(question)?;
     word(&args.name)?;
     one(&value)?;
-    let before = answers(host, &args.name)?;
+    let before = current_answers(host, &args.name)?;
     if kind == Kind::Password {
-        password(args, question, &value, host)?;
+        converge_password(args, question, &value, host)?;
         return answer_outcome(args, question, Value::str(&value).into_secret(), before, host);
     }
     let setting = Setting {
@@ -71,13 +71,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let (package, asked) = (args.name.clone(), question.clone());
     let listed = args.value.as_ref().is_some_and(|value| value.as_list().is_some());
     let observe = move |host: &mut Host| match kind {
-        Kind::Seen => Ok(Value::str(if seen(host, &asked)? { "true" } else { "false" })),
-        _ => Ok(answers(host, &package)?
+        Kind::Seen => Ok(Value::str(if is_seen(host, &asked)? { "true" } else { "false" })),
+        _ => Ok(current_answers(host, &package)?
             .get(asked.as_str())
-            .map_or(Value::Null, |v| Value::str(plain(kind, listed, &v.to_string())))),
+            .map_or(Value::Null, |v| Value::str(normalize_answer(kind, listed, &v.to_string())))),
     };
-    let wanted = Value::str(plain(kind, listed, &value));
-    let set = |_: &Value| vec![selection(args, question, kind, &value)];
+    let wanted = Value::str(normalize_answer(kind, listed, &value));
+    let set = |_: &Value| vec![set_selection_command(args, question, kind, &value)];
     host.converge_setting(setting, &wanted, observe, set)?;
     answer_outcome(args, question, Value::str(&value), before, host)
 }
@@ -93,7 +93,7 @@ fn answer_outcome(
 ) -> Result<Outcome, ModuleError> {
     let outcome = Outcome::new().with("msg", "");
     if !host.changed() {
-        return Ok(outcome.with("current", answers(host, &args.name)?));
+        return Ok(outcome.with("current", current_answers(host, &args.name)?));
     }
     // As in Ansible, `previous` holds the old answer or, if there was none, all other answers.
     match before.get(question).cloned() {
@@ -105,7 +105,12 @@ fn answer_outcome(
 
 /// Sets a password answer if it differs, without ever showing it. It is read with
 /// `debconf-communicate`, because debconf stores passwords separately, readable only by root.
-fn password(args: &Args, question: &str, value: &str, host: &mut Host) -> Result<(), ModuleError> {
+fn converge_password(
+    args: &Args,
+    question: &str,
+    value: &str,
+    host: &mut Host,
+) -> Result<(), ModuleError> {
     let setting = Setting { kind: "answer", name: question, field: "value" };
     let (package, asked) = (args.name.clone(), question.to_string());
     let observe = move |host: &mut Host| {
@@ -118,14 +123,14 @@ fn password(args: &Args, question: &str, value: &str, host: &mut Host) -> Result
         let (code, answer) = text.trim_end().split_once(' ').unwrap_or((text.trim_end(), ""));
         Ok(if code == "0" { Value::str(answer).into_secret() } else { Value::Null })
     };
-    let set = |_: &Value| vec![selection(args, question, Kind::Password, value)];
+    let set = |_: &Value| vec![set_selection_command(args, question, Kind::Password, value)];
     host.converge_setting(setting, &Value::str(value).into_secret(), observe, set)?;
     Ok(())
 }
 
 /// Converts `value` to debconf's text: a multiselect list comma-separated, a boolean as `true` or
 /// `false`.
-fn text(kind: Kind, value: &Value) -> Result<String, ModuleError> {
+fn format_answer(kind: Kind, value: &Value) -> Result<String, ModuleError> {
     match (kind, value.reveal()) {
         (Kind::Multiselect, Value::List(items)) if has_mixed_types(items) => {
             Err(ModuleError::failed(
@@ -149,7 +154,7 @@ fn has_mixed_types(items: &[Value]) -> bool {
 
 /// Normalises an answer for comparison: lower-cases a boolean, and sorts a multiselect if the task
 /// gave it as a list (`listed`).
-fn plain(kind: Kind, listed: bool, value: &str) -> String {
+fn normalize_answer(kind: Kind, listed: bool, value: &str) -> String {
     match kind {
         Kind::Boolean => value.to_lowercase(),
         Kind::Multiselect if listed => {
@@ -162,7 +167,7 @@ fn plain(kind: Kind, listed: bool, value: &str) -> String {
 }
 
 /// Builds the `debconf-set-selections` command that sets one answer.
-fn selection(args: &Args, question: &str, kind: Kind, value: &str) -> Command {
+fn set_selection_command(args: &Args, question: &str, kind: Kind, value: &str) -> Command {
     let unseen = args.unseen.then(|| "-u".to_string());
     let line = format!("{} {question} {} {value}\n", args.name, kind.word());
     // Pass the answer on standard input, because it may be a secret.
@@ -173,24 +178,24 @@ fn selection(args: &Args, question: &str, kind: Kind, value: &str) -> Command {
 }
 
 /// Returns true if the question's `seen` flag is set in debconf.
-fn seen(host: &mut Host, question: &str) -> Result<bool, ModuleError> {
+fn is_seen(host: &mut Host, question: &str) -> Result<bool, ModuleError> {
     let stdin = Some(format!("FGET {question} seen\n").into_bytes());
     let output = host.query(&Command { stdin, ..Command::new(["debconf-communicate"]) })?;
     Ok(output.text().trim().ends_with("true"))
 }
 
 /// Returns a package's current answers, by question.
-fn answers(host: &mut Host, package: &str) -> Result<Map, ModuleError> {
+fn current_answers(host: &mut Host, package: &str) -> Result<Map, ModuleError> {
     if !host.has_program("debconf-show") {
         return Err(host.missing_program("debconf-show", "is this a Debian-based host?"));
     }
     let output =
         host.query(&Command::new(["debconf-show", package]))?.require("debconf-show failed")?;
-    Ok(parse(&output.text()))
+    Ok(parse_answers(&output.text()))
 }
 
 /// Parses lines of the form `* question: answer`, where the star marks a seen question.
-fn parse(text: &str) -> Map {
+fn parse_answers(text: &str) -> Map {
     let pairs = text.lines().filter_map(|line| line.trim_start_matches(['*', ' ']).split_once(':'));
     pairs
         .map(|(question, answer)| (Value::str(question.trim()), Value::str(answer.trim())))
@@ -203,7 +208,8 @@ mod tests {
 
     #[test]
     fn answers_of_debconf_show() {
-        let found = Value::from(parse("* tzdata/Areas: Etc\n  tzdata/Zones/Etc: UTC\n  a/b:\n"));
+        let found =
+            Value::from(parse_answers("* tzdata/Areas: Etc\n  tzdata/Zones/Etc: UTC\n  a/b:\n"));
         assert_eq!(
             found.to_string(),
             "{'tzdata/Areas': 'Etc', 'tzdata/Zones/Etc': 'UTC', 'a/b': ''}"
@@ -212,18 +218,21 @@ mod tests {
 
     #[test]
     fn answers_compare_by_what_they_mean() {
-        assert_eq!(plain(Kind::Boolean, false, "True"), "true");
-        assert_eq!(plain(Kind::Multiselect, true, "b,a"), plain(Kind::Multiselect, true, "a, b"));
-        assert_ne!(
-            plain(Kind::Multiselect, false, "b, a"),
-            plain(Kind::Multiselect, false, "a, b")
+        assert_eq!(normalize_answer(Kind::Boolean, false, "True"), "true");
+        assert_eq!(
+            normalize_answer(Kind::Multiselect, true, "b,a"),
+            normalize_answer(Kind::Multiselect, true, "a, b")
         );
-        assert_ne!(plain(Kind::String, false, "A"), "a");
+        assert_ne!(
+            normalize_answer(Kind::Multiselect, false, "b, a"),
+            normalize_answer(Kind::Multiselect, false, "a, b")
+        );
+        assert_ne!(normalize_answer(Kind::String, false, "A"), "a");
     }
 
     #[test]
     fn several_choices_are_all_text() {
-        let list = |items: Vec<Value>| text(Kind::Multiselect, &Value::list(items));
+        let list = |items: Vec<Value>| format_answer(Kind::Multiselect, &Value::list(items));
         assert_eq!(list(vec![Value::str("b"), Value::str("a")]).unwrap(), "b, a");
         let refused = list(vec![Value::str("b"), Value::from(1)]);
         assert!(

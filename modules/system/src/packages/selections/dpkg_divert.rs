@@ -52,7 +52,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if !args.path.is_absolute() {
         return Err(ModuleError::failed(format!("the path {path} is not absolute")));
     }
-    let there = look(&path, host)?;
+    let existing = current_diversion(&path, host)?;
     let wanted = (args.state == State::Present).then(|| Diversion {
         divert: args
             .divert
@@ -76,24 +76,24 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     };
     let mut outcome =
         Outcome::new().with("diversion", shown(&wanted)).with("messages", Value::list([]));
-    if there == wanted {
+    if existing == wanted {
         return Ok(outcome.with("commands", Value::list([])));
     }
     let mut steps = Vec::new();
-    match (&there, &wanted) {
+    match (&existing, &wanted) {
         // The package's file is at the old diversion path; move it to the new one.
         (Some(old), Some(new)) => {
             steps.push(divert_command(&path, old, false, false));
             steps.push(divert_command(&path, new, true, false));
-            if moves(args, &old.divert, &new.divert, host)? {
+            if needs_move(args, &old.divert, &new.divert, host)? {
                 steps.push(Command::new(["mv", "-f", "--", &old.divert, &new.divert]));
             }
         }
-        (Some(old), None) => steps.extend(step(args, &path, old, false, host)?),
-        (None, Some(new)) => steps.extend(step(args, &path, new, true, host)?),
+        (Some(old), None) => steps.extend(diversion_commands(args, &path, old, false, host)?),
+        (None, Some(new)) => steps.extend(diversion_commands(args, &path, new, true, host)?),
         (None, None) => {}
     }
-    let action = match (&there, &wanted) {
+    let action = match (&existing, &wanted) {
         (None, _) => Action::Create,
         (_, None) => Action::Delete,
         _ => Action::Update,
@@ -104,16 +104,16 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     for (name, of) in
         [("divert", (|d| &d.divert) as fn(&Diversion) -> &String), ("holder", |d| &d.holder)]
     {
-        if part(&there, of) != part(&wanted, of) {
-            change = change.field(name, part(&there, of), part(&wanted, of));
+        if part(&existing, of) != part(&wanted, of) {
+            change = change.field(name, part(&existing, of), part(&wanted, of));
         }
     }
     let lines: Vec<String> = steps.iter().map(Command::line).collect();
-    let becomes =
+    let planned =
         wanted.as_ref().map_or(Value::Null, |d| Value::from(format!("{}\n{}", d.divert, d.holder)));
-    host.make_so(change, becomes, |host| {
+    host.make_so(change, planned, |host| {
         host.carry_out_quietly(&steps)?;
-        match look(&path, host)? {
+        match current_diversion(&path, host)? {
             after if after == wanted => Ok(()),
             after => Err(Failure::new(format!(
                 "the diversion of {path} did not converge: it is {after:?}"
@@ -127,7 +127,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 
 /// Returns the path's current diversion, or the one that the plan has already decided on; `None` if
 /// it is not diverted.
-fn look(path: &str, host: &mut Host) -> Result<Option<Diversion>, ModuleError> {
+fn current_diversion(path: &str, host: &mut Host) -> Result<Option<Diversion>, ModuleError> {
     if let Some(known) = host.remembered("diversion", path) {
         return Ok(known
             .as_str()
@@ -137,7 +137,7 @@ fn look(path: &str, host: &mut Host) -> Result<Option<Diversion>, ModuleError> {
     let ask = |flag: &str, host: &mut Host| {
         let output = host
             .query(&Command::new(["dpkg-divert", flag, path]))?
-            .require("cannot ask for the diversion")?;
+            .require("cannot query the diversion")?;
         Ok::<_, ModuleError>(output.text().trim_end_matches('\n').to_string())
     };
     let holder = ask("--listpackage", host)?;
@@ -148,7 +148,7 @@ fn look(path: &str, host: &mut Host) -> Result<Option<Diversion>, ModuleError> {
 }
 
 /// Returns the commands that add or remove a diversion and move the file.
-fn step(
+fn diversion_commands(
     args: &Args,
     path: &str,
     diversion: &Diversion,
@@ -157,8 +157,9 @@ fn step(
 ) -> Result<Vec<Command>, ModuleError> {
     let (from, to) =
         if add { (path, diversion.divert.as_str()) } else { (diversion.divert.as_str(), path) };
-    let taken =
-        args.rename && moves(args, from, to, host)? && host.files().stat(Path::new(to))?.is_some();
+    let taken = args.rename
+        && needs_move(args, from, to, host)?
+        && host.files().stat(Path::new(to))?.is_some();
     let mut steps: Vec<Command> =
         taken.then(|| Command::new(["rm", "-f", "--", to])).into_iter().collect();
     steps.push(divert_command(path, diversion, add, args.rename));
@@ -167,7 +168,7 @@ fn step(
 
 /// Returns true if a file exists at `from` and `to` is another path. Fails if `to` exists too,
 /// unless `force` is set.
-fn moves(args: &Args, from: &str, to: &str, host: &mut Host) -> Result<bool, ModuleError> {
+fn needs_move(args: &Args, from: &str, to: &str, host: &mut Host) -> Result<bool, ModuleError> {
     if from == to || host.files().stat(Path::new(from))?.is_none() {
         return Ok(false);
     }
@@ -214,7 +215,7 @@ mod tests {
             let args =
                 Args::parse("dpkg_divert", Value::from_json(&given).as_map().unwrap()).unwrap();
             let diversion = Diversion { divert: format!("{path}.distrib"), holder: "LOCAL".into() };
-            step(&args, &path, &diversion, add, host)
+            diversion_commands(&args, &path, &diversion, add, host)
                 .map(|s| s.iter().map(Command::line).collect::<Vec<_>>())
                 .map_err(|_| ())
         };

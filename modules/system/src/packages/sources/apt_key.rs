@@ -64,7 +64,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     {
         return Err(ModuleError::failed(format!("Invalid key_id: {id}")));
     }
-    let mut rings = rings(args, host)?;
+    let mut rings = keyrings_to_search(args, host)?;
     let before = fingerprints(host, &rings)?;
     let id = args.id.as_deref();
     let mut given = None;
@@ -73,10 +73,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             return Err(ModuleError::failed("key is required to remove a key"));
         };
         for ring in &rings {
-            remove(host, ring, id)?;
+            remove_key(host, ring, id)?;
         }
     } else if !(id.is_some() && has_key(host, &rings, id)?) {
-        given = match add(args, host, &mut rings) {
+        given = match add_keys(args, host, &mut rings) {
             Err(ModuleError::Unknown(why)) if !host.is_live() => {
                 return plan_unknown_keys(args, host, &rings, why);
             }
@@ -121,7 +121,7 @@ fn plan_unknown_keys(
 }
 
 /// Returns the keyrings to search.
-fn rings(args: &Args, host: &mut Host) -> Result<Vec<PathBuf>, ModuleError> {
+fn keyrings_to_search(args: &Args, host: &mut Host) -> Result<Vec<PathBuf>, ModuleError> {
     if let Some(ring) = &args.keyring {
         return Ok(vec![ring.clone()]);
     }
@@ -149,14 +149,14 @@ fn trusts_legacy_keyring(host: &mut Host) -> bool {
 }
 
 /// Returns the OpenPGP keys in a keyring file; none if it is missing or cannot be parsed.
-fn read(host: &mut Host, ring: &Path) -> Result<Vec<Key>, ModuleError> {
+fn read_keyring(host: &mut Host, ring: &Path) -> Result<Vec<Key>, ModuleError> {
     Ok(host.files().read(ring)?.and_then(|content| keys(&content)).unwrap_or_default())
 }
 
 fn fingerprints(host: &mut Host, rings: &[PathBuf]) -> Result<Vec<String>, ModuleError> {
     let mut all = Vec::new();
     for ring in rings {
-        all.extend(read(host, ring)?.into_iter().map(|k| k.fingerprint));
+        all.extend(read_keyring(host, ring)?.into_iter().map(|k| k.fingerprint));
     }
     Ok(all)
 }
@@ -164,7 +164,7 @@ fn fingerprints(host: &mut Host, rings: &[PathBuf]) -> Result<Vec<String>, Modul
 /// Returns true if one of the keyrings holds the key `id`.
 fn has_key(host: &mut Host, rings: &[PathBuf], id: Option<&str>) -> Result<bool, ModuleError> {
     for ring in rings {
-        if read(host, ring)?.iter().any(|key| id.is_some_and(|id| key.is(id))) {
+        if read_keyring(host, ring)?.iter().any(|key| id.is_some_and(|id| key.is(id))) {
             return Ok(true);
         }
     }
@@ -173,14 +173,14 @@ fn has_key(host: &mut Host, rings: &[PathBuf], id: Option<&str>) -> Result<bool,
 
 /// Adds the task's keys that no keyring has yet to `keyring` or `trusted.gpg`, else to a new file
 /// that it prepends to `rings`. Returns the fingerprint of the first key given.
-fn add(
+fn add_keys(
     args: &Args,
     host: &mut Host,
     rings: &mut Vec<PathBuf>,
 ) -> Result<Option<String>, ModuleError> {
-    let content = source(args, host)?;
+    let content = read_key_material(args, host)?;
     let new = keys(&content).ok_or_else(|| {
-        Failure::new("the data given contains no OpenPGP key").hint("is the address right?")
+        Failure::new("the data given contains no OpenPGP key").hint("is the URL correct?")
     })?;
     if let Some(id) = args.id.as_deref().filter(|id| !new.iter().any(|key| key.is(id))) {
         return Err(
@@ -209,7 +209,7 @@ fn add(
     if host
         .files()
         .read(ring)?
-        .is_some_and(|there| !there.trim_ascii().is_empty() && keys(&there).is_none())
+        .is_some_and(|existing| !existing.trim_ascii().is_empty() && keys(&existing).is_none())
     {
         let failure = Failure::new(format!(
             "{} contains data other than OpenPGP keys, which would be lost",
@@ -222,14 +222,14 @@ fn add(
             .into());
     }
     let own: Vec<u8> =
-        read(host, ring)?.into_iter().flat_map(|key| key.packets).chain(more).collect();
-    write(host, ring, own)?;
+        read_keyring(host, ring)?.into_iter().flat_map(|key| key.packets).chain(more).collect();
+    write_keyring(host, ring, own)?;
     Ok(first)
 }
 
 /// Removes the key `id` from a keyring, and deletes the file if no key is left.
-fn remove(host: &mut Host, ring: &Path, id: &str) -> Result<(), ModuleError> {
-    let all = read(host, ring)?;
+fn remove_key(host: &mut Host, ring: &Path, id: &str) -> Result<(), ModuleError> {
+    let all = read_keyring(host, ring)?;
     let left: Vec<Key> = all.iter().filter(|key| !key.is(id)).cloned().collect();
     if left.len() == all.len() {
         return Ok(());
@@ -239,10 +239,10 @@ fn remove(host: &mut Host, ring: &Path, id: &str) -> Result<(), ModuleError> {
             .converge(ring, &Desired { entry: Some(Entry::Absent), ..Desired::default() })?;
         return Ok(());
     }
-    write(host, ring, left.into_iter().flat_map(|key| key.packets).collect())
+    write_keyring(host, ring, left.into_iter().flat_map(|key| key.packets).collect())
 }
 
-fn write(host: &mut Host, ring: &Path, packets: Vec<u8>) -> Result<(), ModuleError> {
+fn write_keyring(host: &mut Host, ring: &Path, packets: Vec<u8>) -> Result<(), ModuleError> {
     // apt distinguishes armored from binary keyrings by their extension (apt-key(8)).
     let content = if ring.extension().is_some_and(|ending| ending == "asc") {
         armored(&packets).into_bytes()
@@ -258,7 +258,7 @@ fn write(host: &mut Host, ring: &Path, packets: Vec<u8>) -> Result<(), ModuleErr
 }
 
 /// Returns the key material from `data`, `file`, `url` or `keyserver`.
-fn source(args: &Args, host: &mut Host) -> Result<Vec<u8>, ModuleError> {
+fn read_key_material(args: &Args, host: &mut Host) -> Result<Vec<u8>, ModuleError> {
     if let Some(data) = &args.data {
         return Ok(byte_text::restored(data));
     }
@@ -271,7 +271,9 @@ fn source(args: &Args, host: &mut Host) -> Result<Vec<u8>, ModuleError> {
         return host.download_from(url, args.validate_certs).map(LargeContent::into_vec);
     }
     match (&args.keyserver, &args.id) {
-        (Some(server), Some(id)) => host.download(&lookup(server, id)).map(LargeContent::into_vec),
+        (Some(server), Some(id)) => {
+            host.download(&keyserver_url(server, id)).map(LargeContent::into_vec)
+        }
         (Some(_), None) => {
             Err(ModuleError::failed("the argument `keyserver` needs the key's `id`"))
         }
@@ -283,7 +285,7 @@ fn source(args: &Args, host: &mut Host) -> Result<Vec<u8>, ModuleError> {
 }
 
 /// Returns the HTTPS URL at which a keyserver serves the key `id`.
-pub(crate) fn lookup(server: &str, id: &str) -> String {
+pub(crate) fn keyserver_url(server: &str, id: &str) -> String {
     let host = server
         .split("://")
         .last()
@@ -349,7 +351,7 @@ mod tests {
         let message = bench.failure(&MODULE, nobody);
         assert!(message.contains("refused"), "{message}");
         assert_eq!(
-            lookup("hkp://keyserver.ubuntu.com:80", "0xab12"),
+            keyserver_url("hkp://keyserver.ubuntu.com:80", "0xab12"),
             "https://keyserver.ubuntu.com/pks/lookup?op=get&options=mr&search=0xAB12"
         );
     }

@@ -70,8 +70,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     else {
         return Err(ModuleError::failed(format!("Invalid repository string: {}", args.repo)));
     };
-    let files = files(host)?;
-    let before = contents(host, &files)?;
+    let files = source_files(host)?;
+    let before = read_source_files(host, &files)?;
     let (added, removed) = match args.state {
         State::Present => {
             let name = args
@@ -84,7 +84,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 .map(|c| if c.is_ascii_alphanumeric() || "._-".contains(c) { c } else { '_' })
                 .collect::<String>();
             (
-                add(
+                add_source(
                     args,
                     host,
                     &source,
@@ -94,7 +94,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 Vec::new(),
             )
         }
-        State::Absent => (Vec::new(), remove(host, &source, &files)?),
+        State::Absent => (Vec::new(), remove_source(host, &source, &files)?),
     };
     if args.update_cache && host.changed() {
         let retries = Retries {
@@ -104,7 +104,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         let options = AptOptions { lock_timeout: 60, ..AptOptions::default() };
         if let Err(why) = host.packages().fetch_lists(0, retries, &options, false) {
             // Roll back, because an unreachable source would break every later update.
-            restore(host, &before, &added)?;
+            restore_source_files(host, &before, &added)?;
             return Err(why);
         }
     }
@@ -149,7 +149,7 @@ impl Source {
     }
 
     /// Formats the source as an enabled line of sources.list, with its comment.
-    fn written(&self) -> String {
+    fn to_line(&self) -> String {
         if self.comment.is_empty() {
             self.line.clone()
         } else {
@@ -159,7 +159,7 @@ impl Source {
 }
 
 /// Returns `/etc/apt/sources.list` and the `.list` files in sources.list.d.
-fn files(host: &mut Host) -> Result<Vec<PathBuf>, ModuleError> {
+fn source_files(host: &mut Host) -> Result<Vec<PathBuf>, ModuleError> {
     let names = host.files().list(Path::new(SOURCES_DIR))?.unwrap_or_default();
     let lists =
         names.into_iter().filter(|n| n.ends_with(".list")).map(|n| Path::new(SOURCES_DIR).join(n));
@@ -167,13 +167,16 @@ fn files(host: &mut Host) -> Result<Vec<PathBuf>, ModuleError> {
 }
 
 /// Reads a file as lossy UTF-8; empty if it is missing.
-fn text(host: &mut Host, file: &Path) -> Result<String, ModuleError> {
+fn read_text(host: &mut Host, file: &Path) -> Result<String, ModuleError> {
     let bytes = host.files().read(file)?.unwrap_or_default();
     Ok(String::from_utf8_lossy(&bytes).into_owned())
 }
 
 /// Returns the content of each sources file that exists.
-fn contents(host: &mut Host, files: &[PathBuf]) -> Result<Vec<(PathBuf, Vec<u8>)>, ModuleError> {
+fn read_source_files(
+    host: &mut Host,
+    files: &[PathBuf],
+) -> Result<Vec<(PathBuf, Vec<u8>)>, ModuleError> {
     let mut all = Vec::new();
     for file in files {
         all.extend(host.files().read(file)?.map(|content| (file.clone(), content)));
@@ -182,13 +185,13 @@ fn contents(host: &mut Host, files: &[PathBuf]) -> Result<Vec<(PathBuf, Vec<u8>)
 }
 
 /// Restores the sources files to their content in `before`, and deletes newly created ones.
-fn restore(
+fn restore_source_files(
     host: &mut Host,
     before: &[(PathBuf, Vec<u8>)],
-    made: &[String],
+    created: &[String],
 ) -> Result<(), ModuleError> {
     for path in
-        made.iter().map(Path::new).filter(|path| !before.iter().any(|(file, _)| file == path))
+        created.iter().map(Path::new).filter(|path| !before.iter().any(|(file, _)| file == path))
     {
         host.files()
             .converge(path, &Desired { entry: Some(Entry::Absent), ..Desired::default() })?;
@@ -202,7 +205,7 @@ fn restore(
 
 /// Enables the source: uncomments it if it is commented out, otherwise appends it to the file
 /// `own`. Returns the file written, or nothing if the source was already enabled.
-fn add(
+fn add_source(
     args: &Args,
     host: &mut Host,
     source: &Source,
@@ -230,15 +233,15 @@ fn add(
             host.declare_part(
                 &file,
                 &lines.whole(),
-                &Part::lines(&source.written()).replacing(lines.text(at)),
+                &Part::lines(&source.to_line()).replacing(lines.text(at)),
             )?;
-            lines.set(at, &source.written())?;
+            lines.set(at, &source.to_line())?;
             (file, lines)
         }
         None => {
             let mut lines = host.lines(own)?;
-            host.declare_part(own, &lines.whole(), &Part::lines(&source.written()))?;
-            lines.push(&source.written())?;
+            host.declare_part(own, &lines.whole(), &Part::lines(&source.to_line()))?;
+            lines.push(&source.to_line())?;
             (own.to_path_buf(), lines)
         }
     };
@@ -251,13 +254,18 @@ fn add(
 
 /// Removes the source's enabled lines from all files, and deletes a file left empty, except
 /// sources.list. Returns the files deleted.
-fn remove(host: &mut Host, source: &Source, files: &[PathBuf]) -> Result<Vec<String>, ModuleError> {
+fn remove_source(
+    host: &mut Host,
+    source: &Source,
+    files: &[PathBuf],
+) -> Result<Vec<String>, ModuleError> {
     let mut removed = Vec::new();
     for file in files {
         let old = host.lines(file)?;
         let mut left = old.clone();
         left.retain(|line| {
-            !Source::parse(line).is_some_and(|there| there.enabled && there.line == source.line)
+            !Source::parse(line)
+                .is_some_and(|existing| existing.enabled && existing.line == source.line)
         });
         if left == old {
             continue;
@@ -289,7 +297,7 @@ fn resolve_ppa(args: &Args, ppa: &str, host: &mut Host) -> Result<(String, Strin
     let codename = match &args.codename {
         Some(codename) => word(codename)?.to_string(),
         None => {
-            let release = text(host, Path::new("/etc/os-release"))?;
+            let release = read_text(host, Path::new("/etc/os-release"))?;
             let field = release
                 .lines()
                 .find_map(|l| l.strip_prefix("VERSION_CODENAME="))
@@ -325,7 +333,7 @@ fn resolve_ppa(args: &Args, ppa: &str, host: &mut Host) -> Result<(String, Strin
                 "failed to fetch PPA information: {ppa} has no key"
             )));
         };
-        let answer = host.download(&crate::packages::sources::apt_key::lookup(
+        let answer = host.download(&crate::packages::sources::apt_key::keyserver_url(
             "keyserver.ubuntu.com",
             fingerprint,
         ))?;
@@ -354,11 +362,11 @@ mod tests {
         bench.write("a.list", "old\n");
         let files = [bench.path("a.list")];
         bench.host.begin(true, Vec::new());
-        let before = contents(&mut bench.host, &files).unwrap();
+        let before = read_source_files(&mut bench.host, &files).unwrap();
         bench.write("a.list", "new\n");
         bench.write("b.list", "new\n");
-        let made = [bench.path("b.list").display().to_string(), files[0].display().to_string()];
-        restore(&mut bench.host, &before, &made).unwrap();
+        let created = [bench.path("b.list").display().to_string(), files[0].display().to_string()];
+        restore_source_files(&mut bench.host, &before, &created).unwrap();
         assert_eq!((bench.read("a.list").as_deref(), bench.read("b.list")), (Some("old\n"), None));
     }
 
@@ -383,7 +391,7 @@ mod tests {
         }
         let off = Source::parse("#  deb   http://x.example/a b c # why").unwrap();
         assert_eq!(
-            (off.enabled, off.written().as_str()),
+            (off.enabled, off.to_line().as_str()),
             (false, "deb http://x.example/a b c # why")
         );
     }
@@ -411,7 +419,7 @@ mod tests {
         bench.write("a.list", "deb none\ndeb http://x.example/a b c\n");
         let files = [bench.path("a.list")];
         bench.host.begin(true, Vec::new());
-        remove(&mut bench.host, &Source::parse("deb none").unwrap(), &files).unwrap();
+        remove_source(&mut bench.host, &Source::parse("deb none").unwrap(), &files).unwrap();
         assert_eq!(bench.read("a.list").as_deref(), Some("deb http://x.example/a b c\n"));
     }
 }

@@ -81,14 +81,14 @@ module! {
 }
 
 const SOURCES_DIR: &str = "/etc/apt/sources.list.d";
-const KEYRINGS: &str = "/etc/apt/keyrings";
+const KEYRING_DIR: &str = "/etc/apt/keyrings";
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let slug = slug(&args.name);
     let dest = Path::new(SOURCES_DIR).join(format!("{slug}.sources"));
     let shown = dest.display().to_string();
     if args.state == State::Absent {
-        let keys = [format!("{KEYRINGS}/{slug}.gpg"), format!("{KEYRINGS}/{slug}.asc")];
+        let keys = [format!("{KEYRING_DIR}/{slug}.gpg"), format!("{KEYRING_DIR}/{slug}.asc")];
         for path in std::iter::once(&shown).chain(&keys) {
             host.files().converge(
                 Path::new(path),
@@ -99,10 +99,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return Ok(outcome.with("repo", protocol::value::Value::Null));
     }
     let (signed_by, key_file) = match &args.signed_by {
-        Some(given) => key(args, given, &slug, host)?,
+        Some(given) => resolve_signed_by(args, given, &slug, host)?,
         None => (None, None),
     };
-    let text = text(args, signed_by.as_deref())?;
+    let text = render_sources_file(args, signed_by.as_deref())?;
     let entry = Some(Entry::File(Content::of(text.clone().into_bytes())));
     host.files().converge(
         &dest,
@@ -122,7 +122,7 @@ fn slug(name: &str) -> String {
 
 /// Resolves `signed_by` into the value of `Signed-By` and the key file, if any. A URL is downloaded
 /// into `/etc/apt/keyrings`; an armored block is inlined.
-fn key(
+fn resolve_signed_by(
     args: &Args,
     given: &str,
     slug: &str,
@@ -143,12 +143,12 @@ fn key(
         return Err(ModuleError::failed(format!("the content of {given} is not an OpenPGP key")));
     }
     let end = if openpgp::is_armored(&content) { "asc" } else { "gpg" };
-    let folder = Desired { entry: Some(Entry::Directory), ..Desired::default() };
-    if host.files().stat_followed(Path::new(KEYRINGS))?.is_none() {
+    let dir = Desired { entry: Some(Entry::Directory), ..Desired::default() };
+    if host.files().stat_followed(Path::new(KEYRING_DIR))?.is_none() {
         host.files()
-            .converge(Path::new(KEYRINGS), &Desired { mode: Some(Mode::Bits(0o755)), ..folder })?;
+            .converge(Path::new(KEYRING_DIR), &Desired { mode: Some(Mode::Bits(0o755)), ..dir })?;
     }
-    let file = Path::new(KEYRINGS).join(format!("{slug}.{end}"));
+    let file = Path::new(KEYRING_DIR).join(format!("{slug}.{end}"));
     let entry = Some(Entry::File(Content::of(content)));
     host.files().converge(
         &file,
@@ -159,7 +159,7 @@ fn key(
 
 /// Returns the file's content. Fields are sorted by argument name and capitalised as in Ansible;
 /// apt ignores their case.
-fn text(args: &Args, signed_by: Option<&str>) -> Result<String, ModuleError> {
+fn render_sources_file(args: &Args, signed_by: Option<&str>) -> Result<String, ModuleError> {
     let list = |values: &Option<Vec<String>>| {
         values.as_ref().filter(|v| !v.is_empty()).map(|v| v.join(" "))
     };
@@ -218,10 +218,13 @@ mod tests {
         let given = json!({"name": "debian", "types": "deb", "uris": "http://deb.debian.org/debian", "suites": "stretch",
             "components": ["main", "contrib"], "allow_insecure": true, "date_max_future": 5, "languages": ["en", "none"], "check_date": false});
         let expected = "Allow-Insecure: yes\nCheck-Date: no\nComponents: main contrib\nDate-Max-Future: 5\nLanguages: en none\nX-Repolib-Name: debian\nSuites: stretch\nTypes: deb\nURIs: http://deb.debian.org/debian\n";
-        assert_eq!(text(&args(given), None).unwrap(), expected);
+        assert_eq!(render_sources_file(&args(given), None).unwrap(), expected);
         let given = json!({"name": "My repo", "types": ["deb", "deb-src"], "uris": "http://x.example/deb", "suites": "./", "enabled": false, "exclude": ["a", "b*"], "include": "c"});
         let expected = "Enabled: no\nExclude: a b*\nInclude: c\nX-Repolib-Name: My repo\nSigned-By: /usr/share/keyrings/x.gpg\nSuites: ./\nTypes: deb deb-src\nURIs: http://x.example/deb\n";
-        assert_eq!(text(&args(given), Some("/usr/share/keyrings/x.gpg")).unwrap(), expected);
+        assert_eq!(
+            render_sources_file(&args(given), Some("/usr/share/keyrings/x.gpg")).unwrap(),
+            expected
+        );
         assert_eq!(slug("My repo"), "my-repo");
     }
 
@@ -231,8 +234,8 @@ mod tests {
         let given =
             "-----BEGIN PGP PUBLIC KEY BLOCK-----\n\nmDMEYCQj\n-----END PGP PUBLIC KEY BLOCK-----";
         let args = args(json!({"name": "key", "signed_by": given}));
-        let (signed_by, _) = key(&args, given, "key", &mut bench.host).unwrap();
+        let (signed_by, _) = resolve_signed_by(&args, given, "key", &mut bench.host).unwrap();
         let expected = "X-Repolib-Name: key\nSigned-By:\n    -----BEGIN PGP PUBLIC KEY BLOCK-----\n    .\n    mDMEYCQj\n    -----END PGP PUBLIC KEY BLOCK-----\nTypes: deb\n";
-        assert_eq!(text(&args, signed_by.as_deref()).unwrap(), expected);
+        assert_eq!(render_sources_file(&args, signed_by.as_deref()).unwrap(), expected);
     }
 }

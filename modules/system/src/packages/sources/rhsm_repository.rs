@@ -55,7 +55,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             .hint("is the list of repositories empty? `name: '*'` with `state: disabled` means all")
             .into());
     }
-    let mut all = list(host)?;
+    let mut all = list_repositories(host)?;
     let wanted = args.state == State::Enabled;
     let is_named = |id: &str| args.name.iter().any(|name| matches(name, id));
     if let Some(name) = args.name.iter().find(|name| !all.iter().any(|one| matches(name, &one.id)))
@@ -63,7 +63,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         let failure = Failure::new(format!("{name} is not a valid repository ID"));
         return Err(host
             .premature(failure.hint(
-                "`subscription-manager repos --list` shows those that the subscription has",
+                "`subscription-manager repos --list` lists the subscription's repositories",
             )));
     }
     let word = |on: bool| Value::str(if on { "enabled" } else { "disabled" });
@@ -85,22 +85,22 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             "the repositories cannot be changed",
         )?;
     }
-    let told = all.into_iter().map(|one| {
+    let entries = all.into_iter().map(|one| {
         let texts = [("id", one.id), ("name", one.name), ("url", one.url)]
             .map(|(key, text)| (key, Value::from(text)));
         Value::map(texts.into_iter().chain([("enabled", one.enabled.into())]))
     });
-    Ok(Outcome::new().with("repositories", Value::list(told)))
+    Ok(Outcome::new().with("repositories", Value::list(entries)))
 }
 
 /// Lists the subscription's repositories, taking earlier tasks of a plan into account.
-fn list(host: &mut Host) -> Result<Vec<Repository>, ModuleError> {
+fn list_repositories(host: &mut Host) -> Result<Vec<Repository>, ModuleError> {
     let environment = vec![("LC_ALL".to_string(), "C".to_string())];
     let output = host.query(&Command {
         environment,
         ..Command::new(["subscription-manager", "repos", "--list"])
     })?;
-    let mut all = parse(&output.require("cannot list the repositories")?.text());
+    let mut all = parse_repositories(&output.require("cannot list the repositories")?.text());
     for one in &mut all {
         if let Some(planned) = host.remembered(KIND, &format!("{} state", one.id)) {
             one.enabled = planned.as_str() == Some("enabled");
@@ -110,7 +110,7 @@ fn list(host: &mut Host) -> Result<Vec<Repository>, ModuleError> {
 }
 
 /// Parses blocks of `Repo ID:`, `Repo Name:`, `Repo URL:` and `Enabled:` lines.
-fn parse(text: &str) -> Vec<Repository> {
+fn parse_repositories(text: &str) -> Vec<Repository> {
     let block = |block: &str| {
         let field = |name: &str| {
             block

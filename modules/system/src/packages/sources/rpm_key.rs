@@ -70,13 +70,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return Err(ModuleError::failed(message));
     }
     let short = id.get(id.len().saturating_sub(8)..).unwrap_or_default().to_lowercase();
-    let there = Value::str("present");
-    let wanted = if args.state == State::Present { there.clone() } else { Value::Null };
+    let present_value = Value::str("present");
+    let wanted = if args.state == State::Present { present_value.clone() } else { Value::Null };
     let observe = |host: &mut Host| {
-        let said =
+        let output =
             host.query(&Command::new(["rpm", "-q", "gpg-pubkey", "--qf", "%{VERSION}\n"]))?.text();
-        Ok(if said.lines().any(|l| l.trim().ends_with(&short)) {
-            there.clone()
+        Ok(if output.lines().any(|l| l.trim().ends_with(&short)) {
+            present_value.clone()
         } else {
             Value::Null
         })
@@ -104,8 +104,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         };
         return if known { Ok(Outcome::new()) } else { Err(failure().into()) };
     };
-    let folder = PrivateFolder::new()?;
-    let file = folder.path().join("key");
+    let dir = PrivateFolder::new()?;
+    let file = dir.path().join("key");
     host::files::edit::temporary::write(&file, &content)?;
     let act = |_: &Value| vec![Command::new(["rpm", "--import", &file.to_string_lossy()])];
     host.converge_setting(setting, &wanted, observe, act)?;

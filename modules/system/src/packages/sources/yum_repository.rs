@@ -148,7 +148,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let path = args.reposdir.join(format!("{}.repo", args.file.as_ref().unwrap_or(&args.name)));
     let before = host.lines(&path)?.whole();
-    let section = if present { Some(section(args)?) } else { None };
+    let section = if present { Some(render_section(args)?) } else { None };
     let after = replace_section(&before, &args.name, section.as_deref());
     if present {
         host.declare_part(
@@ -197,7 +197,7 @@ fn replace_section(text: &str, name: &str, section: Option<&str>) -> String {
 }
 
 /// Formats the repository's section, with its settings sorted by name.
-fn section(args: &Args) -> Result<String, ModuleError> {
+fn render_section(args: &Args) -> Result<String, ModuleError> {
     let flag = |value: Option<bool>| value.map(|v| if v { "1" } else { "0" }.to_string());
     let lines = |value: &Option<Vec<String>>| value.as_ref().map(|v| v.join("\n"));
     let words = |value: &Option<Vec<String>>| value.as_ref().map(|v| v.join(" "));

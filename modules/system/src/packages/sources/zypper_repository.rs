@@ -85,14 +85,14 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         refresh(None, host)?;
         return Ok(outcome);
     }
-    let wanted = wanted(args, host)?;
-    let known = known(host)?;
+    let wanted = desired_repository(args, host)?;
+    let known = list_repositories(host)?;
     let same = |one: &&Repository| {
         one.alias == wanted.alias || !wanted.url.is_empty() && one.url == wanted.url
     };
-    let there: Vec<&Repository> = known.iter().filter(same).collect();
-    if there.len() > 1 && !args.overwrite_multiple && args.state == State::Present {
-        let names: Vec<&str> = there.iter().map(|one| one.alias.as_str()).collect();
+    let existing: Vec<&Repository> = known.iter().filter(same).collect();
+    if existing.len() > 1 && !args.overwrite_multiple && args.state == State::Present {
+        let names: Vec<&str> = existing.iter().map(|one| one.alias.as_str()).collect();
         let message =
             format!("More than one repo matched \"{}\": \"{}\".", wanted.alias, names.join(" "));
         return Err(Failure::new(message)
@@ -100,26 +100,28 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             .into());
     }
     let target = match args.state {
-        State::Present => shown(&wanted, args),
+        State::Present => to_value(&wanted, args),
         State::Absent => Value::Null,
     };
-    let alias = there.first().map_or(wanted.alias.as_str(), |one| one.alias.as_str()).to_string();
+    let alias =
+        existing.first().map_or(wanted.alias.as_str(), |one| one.alias.as_str()).to_string();
     let setting = Setting {
         kind: "repository",
         name: if wanted.alias.is_empty() { &alias } else { &wanted.alias },
         field: "settings",
     };
     let observe = |host: &mut Host| {
-        let known = self::known(host)?;
-        let there: Vec<&Repository> = known.iter().filter(same).collect();
-        Ok(match there[..] {
+        let known = list_repositories(host)?;
+        let existing: Vec<&Repository> = known.iter().filter(same).collect();
+        Ok(match existing[..] {
             [] => Value::Null,
-            [one] => shown(one, args),
-            _ => Value::list(there.iter().map(|one| Value::str(&one.alias))),
+            [one] => to_value(one, args),
+            _ => Value::list(existing.iter().map(|one| Value::str(&one.alias))),
         })
     };
-    let settled =
-        host.converge_setting(setting, &target, observe, |_| steps(args, &wanted, &there))?;
+    let settled = host.converge_setting(setting, &target, observe, |_| {
+        repository_commands(args, &wanted, &existing)
+    })?;
     if args.state == State::Present
         && settled.differed
         && (args.runrefresh || args.auto_import_keys)
@@ -139,7 +141,7 @@ fn normalized_url(url: &str) -> String {
 
 /// Builds the repository that the task asks for; if `repo` names a `.repo` file, reads or downloads
 /// it for alias and URL.
-fn wanted(args: &Args, host: &mut Host) -> Result<Repository, ModuleError> {
+fn desired_repository(args: &Args, host: &mut Host) -> Result<Repository, ModuleError> {
     let mut wanted = Repository {
         alias: args.name.clone().unwrap_or_default(),
         url: normalized_url(args.repo.as_deref().unwrap_or_default()),
@@ -184,7 +186,7 @@ fn parse_repo_file(text: &str) -> Option<(String, String)> {
 }
 
 /// Returns the repositories configured on the host.
-fn known(host: &mut Host) -> Result<Vec<Repository>, ModuleError> {
+fn list_repositories(host: &mut Host) -> Result<Vec<Repository>, ModuleError> {
     let output =
         host.query(&Command::new(["zypper", "--quiet", "--non-interactive", "--xmlout", "repos"]))?;
     // Exit code 6 means that there are no repositories.
@@ -228,7 +230,7 @@ fn parse_repos(text: &str) -> Result<Vec<Repository>, String> {
 
 /// Returns the repository's settings as a map to compare and show; description and priority only if
 /// the task gives them.
-fn shown(one: &Repository, args: &Args) -> Value {
+fn to_value(one: &Repository, args: &Args) -> Value {
     let mut pairs = vec![
         ("alias", Value::str(&one.alias)),
         ("url", Value::str(&one.url)),
@@ -241,14 +243,14 @@ fn shown(one: &Repository, args: &Args) -> Value {
     Value::map(pairs)
 }
 
-/// Returns the commands that remove the matching repositories `there` and, unless `state` is
+/// Returns the commands that remove the matching repositories `existing` and, unless `state` is
 /// `absent`, add the wanted one: zypper cannot modify every setting in place.
-fn steps(args: &Args, wanted: &Repository, there: &[&Repository]) -> Vec<Command> {
+fn repository_commands(args: &Args, wanted: &Repository, existing: &[&Repository]) -> Vec<Command> {
     let zypper = |words: Vec<&str>| {
         Command::new(["zypper", "--quiet", "--non-interactive"].into_iter().chain(words))
     };
     let mut steps: Vec<Command> =
-        there.iter().map(|one| zypper(vec!["removerepo", &one.alias])).collect();
+        existing.iter().map(|one| zypper(vec!["removerepo", &one.alias])).collect();
     if args.state == State::Absent {
         return steps;
     }
@@ -303,8 +305,8 @@ mod tests {
         let known = parse_repos(REPOS).unwrap();
         let mut same = |given: serde_json::Value, at: usize| {
             let args = of(given);
-            let wanted = wanted(&args, &mut bench.host).unwrap();
-            shown(&wanted, &args) == shown(&known[at], &args)
+            let wanted = desired_repository(&args, &mut bench.host).unwrap();
+            to_value(&wanted, &args) == to_value(&known[at], &args)
         };
         let oss = "http://download.opensuse.org/tumbleweed/repo/oss/";
         assert!(same(json!({"name": "repo-oss", "repo": oss}), 0));
@@ -315,10 +317,14 @@ mod tests {
             json!({"name": "own", "repo": "http://x/own", "enabled": false, "refresh": false, "disable_gpg_check": true, "priority": 50}),
             1
         ));
-        let lines = |given: serde_json::Value, there: &[&Repository]| {
+        let lines = |given: serde_json::Value, existing: &[&Repository]| {
             let args = of(given);
-            let wanted = wanted(&args, &mut Bench::new().host).unwrap();
-            steps(&args, &wanted, there).iter().map(Command::line).collect::<Vec<_>>().join("; ")
+            let wanted = desired_repository(&args, &mut Bench::new().host).unwrap();
+            repository_commands(&args, &wanted, existing)
+                .iter()
+                .map(Command::line)
+                .collect::<Vec<_>>()
+                .join("; ")
         };
         assert_eq!(
             lines(
@@ -342,14 +348,14 @@ mod tests {
     fn several_repositories_make_way_for_one() {
         let mut bench = Bench::new();
         bench.write("repos", REPOS);
-        let said = "case \"$*\" in *repos) cat repos ;; *) echo \"$*\" >>said ;; esac";
-        bench.program("zypper", format!("#!/bin/sh\ncd \"$(dirname \"$0\")\"\n{said}\n"));
+        let script = "case \"$*\" in *repos) cat repos ;; *) echo \"$*\" >>said ;; esac";
+        bench.program("zypper", format!("#!/bin/sh\ncd \"$(dirname \"$0\")\"\n{script}\n"));
         let both = json!({"name": "repo-oss", "repo": "http://x/own"});
         assert_eq!(
             bench.failure(&MODULE, both.clone()),
             "More than one repo matched \"repo-oss\": \"repo-oss own\"."
         );
-        let told = |bench: &mut Bench, args: serde_json::Value, more: serde_json::Value| {
+        let run_task = |bench: &mut Bench, args: serde_json::Value, more: serde_json::Value| {
             std::fs::remove_file(bench.path("said")).ok();
             bench.run(true, &MODULE, merged(args, &more));
             bench
@@ -358,16 +364,19 @@ mod tests {
                 .replace("--quiet ", "")
                 .replace("--non-interactive ", "")
         };
-        let said = told(&mut bench, both, json!({"overwrite_multiple": true}));
+        let script = run_task(&mut bench, both, json!({"overwrite_multiple": true}));
         assert_eq!(
-            said,
+            script,
             "removerepo repo-oss\nremoverepo own\naddrepo --gpgcheck --refresh http://x/own repo-oss\n"
         );
-        let there = json!({"name": "repo-oss", "repo": "http://download.opensuse.org/tumbleweed/repo/oss/"});
-        assert_eq!(told(&mut bench, there.clone(), json!({})), "");
-        assert_eq!(told(&mut bench, there, json!({"runrefresh": true})), "refresh repo-oss\n");
+        let existing = json!({"name": "repo-oss", "repo": "http://download.opensuse.org/tumbleweed/repo/oss/"});
+        assert_eq!(run_task(&mut bench, existing.clone(), json!({})), "");
         assert_eq!(
-            told(&mut bench, json!({"repo": "*"}), json!({"runrefresh": true})),
+            run_task(&mut bench, existing, json!({"runrefresh": true})),
+            "refresh repo-oss\n"
+        );
+        assert_eq!(
+            run_task(&mut bench, json!({"repo": "*"}), json!({"runrefresh": true})),
             "refresh\n"
         );
     }

@@ -11,38 +11,38 @@ use protocol::outcome::{Failure, ModuleError};
 use std::path::Path;
 
 /// The directory that cron reads in addition to user crontabs.
-pub(super) const FOLDER: &str = "/etc/cron.d";
+pub(super) const CRON_DIR: &str = "/etc/cron.d";
 
 /// A time field: its name, minimum, maximum, and symbolic values.
-struct Field(&'static str, u32, u32, &'static [&'static str]);
+struct TimeField(&'static str, u32, u32, &'static [&'static str]);
 
-const FIELDS: [Field; 5] = [
-    Field("minute", 0, 59, &[]),
-    Field("hour", 0, 23, &[]),
-    Field("day", 1, 31, &[]),
-    Field(
+const TIME_FIELDS: [TimeField; 5] = [
+    TimeField("minute", 0, 59, &[]),
+    TimeField("hour", 0, 23, &[]),
+    TimeField("day", 1, 31, &[]),
+    TimeField(
         "month",
         1,
         12,
         &["jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec"],
     ),
     // Sunday is 0 and 7.
-    Field("weekday", 0, 7, &["sun", "mon", "tue", "wed", "thu", "fri", "sat"]),
+    TimeField("weekday", 0, 7, &["sun", "mon", "tue", "wed", "thu", "fri", "sat"]),
 ];
 
 /// The maximum length of a command or variable line in Debian's cron.
 const MAX_LINE_BYTES: usize = 998;
 
-impl Field {
+impl TimeField {
     /// Returns true if the text is valid for this time field: `*`, numbers, ranges, steps, and
     /// lists of these.
-    fn reads(&self, text: &str) -> bool {
-        !text.is_empty() && text.split(',').all(|part| self.part(part).is_some())
+    fn is_valid(&self, text: &str) -> bool {
+        !text.is_empty() && text.split(',').all(|part| self.check_item(part).is_some())
     }
 
     /// Checks one comma-separated item of the field: `None` if it is invalid, `Some(false)` for a
     /// reversed range, which never matches, else `Some(true)`.
-    fn part(&self, part: &str) -> Option<bool> {
+    fn check_item(&self, part: &str) -> Option<bool> {
         let (span, step) =
             part.split_once('/').map_or((part, None), |(span, step)| (span, Some(step)));
         if let Some(step) = step {
@@ -52,15 +52,15 @@ impl Field {
                 .filter(|step| digits && *step > 0 && (span == "*" || span.contains('-')))?;
         }
         match span.split_once(['-', '~']) {
-            Some((from, to)) => Some(self.number(from)? <= self.number(to)?),
+            Some((from, to)) => Some(self.parse_value(from)? <= self.parse_value(to)?),
             None if span == "*" => Some(true),
-            None => self.number(span).map(|_| true),
+            None => self.parse_value(span).map(|_| true),
         }
     }
 
     /// Parses a number or the name of a month or weekday; `None` if it is invalid or outside the
     /// field's range.
-    fn number(&self, text: &str) -> Option<u32> {
+    fn parse_value(&self, text: &str) -> Option<u32> {
         let word = self
             .3
             .iter()
@@ -75,9 +75,9 @@ impl Field {
 /// Rejects an entry that cron would reject.
 pub(super) fn check(args: &Args, job: &str, host: &mut Host) -> Result<(), ModuleError> {
     let given = [&args.minute, &args.hour, &args.day, &args.month, &args.weekday];
-    for (field, text) in FIELDS.iter().zip(given) {
-        if !field.reads(text.trim()) {
-            let Field(name, least, most, words) = field;
+    for (field, text) in TIME_FIELDS.iter().zip(given) {
+        if !field.is_valid(text.trim()) {
+            let TimeField(name, min, max, words) = field;
             let words = words
                 .first()
                 .zip(words.last())
@@ -87,27 +87,25 @@ pub(super) fn check(args: &Args, job: &str, host: &mut Host) -> Result<(), Modul
             );
             let failure = Failure::new(message);
             return Err(failure
-                .hint(format!(
-                    "`{name}` is {least} to {most}{words}, `*`, `*/2`, a range or a list"
-                ))
+                .hint(format!("`{name}` is {min} to {max}{words}, `*`, `*/2`, a range or a list"))
                 .into());
         }
-        if text.trim().split(',').any(|part| field.part(part) == Some(false)) {
+        if text.trim().split(',').any(|part| field.check_item(part) == Some(false)) {
             host.warn(format!(
                 "cron finds no time in the {} {text:?}: a range goes from the lower to the higher",
                 field.0
             ));
         }
     }
-    require_short(job, host)
+    check_line_length(job, host)
 }
 
 /// Warns about another invalid entry in the file, which would make cron ignore the task's entry
 /// too.
 pub(super) fn warn_if_unreadable(file: &Path, text: &str, host: &mut Host) {
-    let path = host.files().followed(&Path::new(FOLDER).join(file)).unwrap_or_default();
+    let path = host.files().followed(&Path::new(CRON_DIR).join(file)).unwrap_or_default();
     if let Some((number, line)) =
-        first_invalid_line(text).filter(|_| path.parent() == Some(Path::new(FOLDER)))
+        first_invalid_line(text).filter(|_| path.parent() == Some(Path::new(CRON_DIR)))
     {
         let shown = encoding::legible(line);
         host.warn(format!(
@@ -123,15 +121,15 @@ fn first_invalid_line(text: &str) -> Option<(usize, &str)> {
     let lines = text.lines().map(str::trim).zip(1..).filter(|(line, _)| is_timed(line));
     let reads = |line: &str| {
         let words: Vec<&str> = line.split_whitespace().collect();
-        words.len() > FIELDS.len()
-            && FIELDS.iter().zip(words).all(|(field, word)| field.reads(word))
+        words.len() > TIME_FIELDS.len()
+            && TIME_FIELDS.iter().zip(words).all(|(field, word)| field.is_valid(word))
     };
     lines.filter(|(line, _)| !reads(line)).map(|(line, number)| (number, line)).next()
 }
 
 /// Rejects text that is too long for cron. Cronie and BusyBox, whose daemon is called `crond`,
 /// accept longer lines.
-pub(super) fn require_short(text: &str, host: &Host) -> Result<(), ModuleError> {
+pub(super) fn check_line_length(text: &str, host: &Host) -> Result<(), ModuleError> {
     match text.len() > MAX_LINE_BYTES && !host.has_program("crond") {
         true => Err(lines::refused(
             text,
@@ -147,7 +145,7 @@ pub(super) fn require_short(text: &str, host: &Host) -> Result<(), ModuleError> 
 /// they may be meant for another system.
 pub(super) fn check_user(file: &Path, user: &str, host: &mut Host) -> Result<(), ModuleError> {
     lines::word(user)?;
-    if file.parent() != Some(Path::new(FOLDER)) || host.accounts().user(user)?.is_some() {
+    if file.parent() != Some(Path::new(CRON_DIR)) || host.accounts().user(user)?.is_some() {
         return Ok(());
     }
     let message = format!(
@@ -165,7 +163,7 @@ pub(super) fn check_user(file: &Path, user: &str, host: &mut Host) -> Result<(),
 pub(super) fn ignored_file_warning(file: &Path, host: &Host) -> Option<String> {
     let name = file
         .file_name()
-        .filter(|_| file.parent() == Some(Path::new(FOLDER)))?
+        .filter(|_| file.parent() == Some(Path::new(CRON_DIR)))?
         .to_string_lossy()
         .into_owned();
     let proper = match host.has_program("crond") {
@@ -182,7 +180,7 @@ pub(super) fn ignored_file_warning(file: &Path, host: &Host) -> Option<String> {
 
 /// Formats a crontab line `NAME="value"`, with single quotes if the value contains double quotes.
 /// Fails if it contains both kinds or a line break.
-pub(super) fn variable(name: &str, value: &str) -> Result<String, ModuleError> {
+pub(super) fn format_variable(name: &str, value: &str) -> Result<String, ModuleError> {
     lines::one(value)?;
     match (value.contains('"'), value.contains('\'')) {
         (false, _) => Ok(format!("{name}=\"{value}\"")),
@@ -201,7 +199,7 @@ mod tests {
     #[test]
     fn times_that_cron_reads() {
         let reads = |name: &str, text: &str| {
-            FIELDS.iter().find(|field| field.0 == name).unwrap().reads(text)
+            TIME_FIELDS.iter().find(|field| field.0 == name).unwrap().is_valid(text)
         };
         for (name, text) in [
             ("minute", "*"),
@@ -238,7 +236,10 @@ mod tests {
         ] {
             assert!(!reads(name, text), "{name} {text}");
         }
-        assert_eq!((FIELDS[0].part("0~9"), FIELDS[4].part("fri-mon")), (Some(true), Some(false)));
+        assert_eq!(
+            (TIME_FIELDS[0].check_item("0~9"), TIME_FIELDS[4].check_item("fri-mon")),
+            (Some(true), Some(false))
+        );
     }
 
     #[test]
@@ -256,8 +257,8 @@ mod tests {
     #[test]
     fn variables_are_quoted_as_they_can_be() {
         for (value, line) in [("a b", "X=\"a b\""), ("a\"b", "X='a\"b'"), ("it's", "X=\"it's\"")] {
-            assert_eq!(variable("X", value).unwrap(), line);
+            assert_eq!(format_variable("X", value).unwrap(), line);
         }
-        assert!(variable("X", "a\"b'c").is_err() && variable("X", "a\nb").is_err());
+        assert!(format_variable("X", "a\"b'c").is_err() && format_variable("X", "a\nb").is_err());
     }
 }

@@ -63,19 +63,23 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let setting = Setting { kind: "service", name: &args.name, field: "state" };
     let previous = Job::find(&args.name, host)?;
     let before = host.setting(setting, |_| Ok(previous.state()))?;
-    let steps =
-        steps(args, before.as_str().unwrap_or_default(), described, &plist.display().to_string());
+    let steps = launchctl_steps(
+        args,
+        before.as_str().unwrap_or_default(),
+        described,
+        &plist.display().to_string(),
+    );
     if let Some(wanted) = steps.wanted.clone() {
         run_launchctl(args, host, &before, &wanted, &steps.commands)?;
     }
-    let foreseen = !host.is_live() && steps.wanted.is_some();
-    let current = if foreseen { steps.wanted.unwrap_or_default() } else { before.clone() };
+    let is_predicted = !host.is_live() && steps.wanted.is_some();
+    let current = if is_predicted { steps.wanted.unwrap_or_default() } else { before.clone() };
     let mut status = vec![
         ("previous_state", before),
         ("previous_pid", previous.pid()),
         ("error", Value::str("")),
     ];
-    if foreseen {
+    if is_predicted {
         let runs = current.as_str() != Some("stopped") && current.as_str() != Some("unloaded");
         let pid = if runs { Value::unknown("the number of its process") } else { Value::str("-") };
         status.extend([
@@ -102,25 +106,27 @@ struct Steps {
 }
 
 /// Returns the `launchctl` commands that lead from the state `before` to the wanted one, and the
-/// resulting state. `anew` is true if the plist changed and has to be reloaded.
-fn steps(args: &Args, before: &str, anew: bool, file: &str) -> Steps {
+/// resulting state. `plist_changed` is true if the plist changed and has to be reloaded.
+fn launchctl_steps(args: &Args, before: &str, plist_changed: bool, file: &str) -> Steps {
     let (loaded, runs) = (before != "unloaded", before == "started");
-    let (wanted, reads, does) = match args.state {
-        Some(State::Started) if !runs => ("started", anew || !loaded, Some("start")),
-        Some(State::Stopped) if runs || loaded && anew => ("stopped", anew, Some("stop")),
+    let (wanted, needs_load, final_verb) = match args.state {
+        Some(State::Started) if !runs => ("started", plist_changed || !loaded, Some("start")),
+        Some(State::Stopped) if runs || loaded && plist_changed => {
+            ("stopped", plist_changed, Some("stop"))
+        }
         Some(State::Unloaded) if loaded => ("unloaded", false, None),
         Some(State::Restarted) => ("started", true, Some("start")),
         Some(State::Reloaded) => ("", true, None),
         _ => return Steps::default(),
     };
     let mut commands = Vec::new();
-    if loaded && (reads || wanted == "unloaded") {
+    if loaded && (needs_load || wanted == "unloaded") {
         commands.push(["unload".to_owned(), file.to_owned()]);
     }
-    if reads {
+    if needs_load {
         commands.push(["load".to_owned(), file.to_owned()]);
     }
-    commands.extend(does.map(|verb| [verb.to_owned(), args.name.clone()]));
+    commands.extend(final_verb.map(|verb| [verb.to_owned(), args.name.clone()]));
     // Whether the service runs after a reload depends on its plist.
     let wanted = if wanted.is_empty() {
         Value::unknown("whether it starts by itself")
@@ -140,10 +146,10 @@ fn run_launchctl(
 ) -> Result<(), ModuleError> {
     let Some((last, first)) = commands.split_last() else { return Ok(()) };
     let command = |[verb, what]: &[String; 2]| Command::new(["launchctl", verb, what]);
-    let doing = |[verb, what]: &[String; 2]| format!("`launchctl {verb} {what}` failed");
+    let error_context = |[verb, what]: &[String; 2]| format!("`launchctl {verb} {what}` failed");
     for step in first {
         host.perform(&command(step).whole())?
-            .map(|output| output.require(&doing(step)))
+            .map(|output| output.require(&error_context(step)))
             .transpose()?;
     }
     if let Some(state @ (State::Restarted | State::Reloaded)) = args.state {
@@ -154,11 +160,16 @@ fn run_launchctl(
             Value::str(state.word()),
         ));
         host.perform(&command(last).whole())?
-            .map(|output| output.require(&doing(last)))
+            .map(|output| output.require(&error_context(last)))
             .transpose()?;
     } else {
         let step = (args.name.clone(), before.clone(), wanted.clone());
-        host.converge_together(("service", "state"), &[step], &command(last), &doing(last))?;
+        host.converge_together(
+            ("service", "state"),
+            &[step],
+            &command(last),
+            &error_context(last),
+        )?;
     }
     Ok(())
 }
@@ -167,15 +178,15 @@ fn run_launchctl(
 /// none.
 fn find(args: &Args, host: &mut Host) -> Result<PathBuf, ModuleError> {
     let name = args.plist.clone().unwrap_or_else(|| format!("{}.plist", args.name));
-    for folder in PLIST_DIRS {
-        let path = host.expand_home(folder).join(&name);
+    for dir in PLIST_DIRS {
+        let path = host.expand_home(dir).join(&name);
         if host.files().stat_followed(&path)?.is_some() {
             return Ok(path);
         }
     }
     let failure =
         Failure::new(format!("Unable to find the plist file {name} for service {}", args.name));
-    Err(failure.hint(format!("it is looked for in {}", PLIST_DIRS.join(", "))).into())
+    Err(failure.hint(format!("searched in {}", PLIST_DIRS.join(", "))).into())
 }
 
 /// Sets `RunAtLoad` and `KeepAlive` in the plist as `enabled` and `force_stop` ask. Returns true if
@@ -187,22 +198,22 @@ fn update_plist(args: &Args, plist: &Path, host: &mut Host) -> Result<bool, Modu
     }
     let bytes = host.files().read(plist)?.unwrap_or_default();
     let mut text = String::from_utf8_lossy(&bytes).into_owned();
-    if keeps && !args.force_stop && property_list::has(&text, "KeepAlive") {
+    if keeps && !args.force_stop && property_list::is_enabled(&text, "KeepAlive") {
         host.warn(format!(
             "launchd starts {} again, as its `KeepAlive` says; `force_stop: true` changes that",
             args.name
         ));
     }
-    let off = (keeps && args.force_stop && property_list::has(&text, "KeepAlive"))
+    let off = (keeps && args.force_stop && property_list::is_enabled(&text, "KeepAlive"))
         .then_some(("KeepAlive", false));
     let start = args
         .enabled
-        .filter(|on| property_list::has(&text, "RunAtLoad") != *on)
+        .filter(|on| property_list::is_enabled(&text, "RunAtLoad") != *on)
         .map(|on| ("RunAtLoad", on));
     for (key, on) in off.into_iter().chain(start) {
-        text = property_list::with(&text, key, on).ok_or_else(|| {
+        text = property_list::with_boolean(&text, key, on).ok_or_else(|| {
             let failure = Failure::new(format!("{} is not an XML property list", plist.display()));
-            ModuleError::from(failure.hint("`plutil -convert xml1 FILE` makes it one"))
+            ModuleError::from(failure.hint("convert it with `plutil -convert xml1 FILE`"))
         })?;
     }
     if off.is_none() && start.is_none() {
@@ -285,27 +296,27 @@ esac
         let mut bench = Bench::new();
         bench.program("launchctl", LAUNCHCTL);
         bench.write("org.shop.plist", JOB);
-        let mut said = |args: serde_json::Value| {
+        let mut run_task = |args: serde_json::Value| {
             let (outcome, _) = bench.law(&MODULE, of(args));
-            let said = bench
+            let call_log = bench
                 .read("said")
                 .unwrap_or_default()
                 .replace(&bench.path("").display().to_string(), "");
             bench.write("said", "");
-            (said, returned(&outcome, "status"))
+            (call_log, returned(&outcome, "status"))
         };
-        let (steps, status) = said(json!({"state": "started"}));
+        let (steps, status) = run_task(json!({"state": "started"}));
         assert_eq!(steps, "load org.shop.plist\nstart org.shop\n");
         assert_eq!(
             status,
             "{'previous_state': 'unloaded', 'previous_pid': '-', 'error': '', 'current_state': 'started', 'current_pid': '42', 'status_code': '0'}"
         );
-        assert_eq!(said(json!({"state": "stopped"})).0, "stop org.shop\n");
-        assert_eq!(said(json!({"state": "started"})).0, "start org.shop\n");
-        let (steps, _) = said(json!({"state": "stopped", "force_stop": true, "enabled": true}));
+        assert_eq!(run_task(json!({"state": "stopped"})).0, "stop org.shop\n");
+        assert_eq!(run_task(json!({"state": "started"})).0, "start org.shop\n");
+        let (steps, _) = run_task(json!({"state": "stopped", "force_stop": true, "enabled": true}));
         assert_eq!(steps, "unload org.shop.plist\nload org.shop.plist\nstop org.shop\n");
-        assert_eq!(said(json!({"state": "unloaded"})).0, "unload org.shop.plist\n");
-        assert_eq!(said(json!({"state": "stopped"})).0, "");
+        assert_eq!(run_task(json!({"state": "unloaded"})).0, "unload org.shop.plist\n");
+        assert_eq!(run_task(json!({"state": "stopped"})).0, "");
         let file = JOB.replace("<true/>\n", "<false/>\n\t<key>RunAtLoad</key>\n\t<true/>\n");
         assert_eq!(bench.read("org.shop.plist"), Some(file));
     }

@@ -8,8 +8,8 @@ type Members<'a> = Vec<(&'a str, Range<usize>)>;
 
 /// Returns the XML plist with the boolean `key` of its top-level dictionary set to `on` and
 /// everything else unchanged. Returns `None` if the text is not such a plist.
-pub(super) fn with(text: &str, key: &str, on: bool) -> Option<String> {
-    let (members, end) = members(text)?;
+pub(super) fn with_boolean(text: &str, key: &str, on: bool) -> Option<String> {
+    let (members, end) = top_level_entries(text)?;
     let value = if on { "<true/>" } else { "<false/>" };
     if let Some((_, place)) = members.iter().find(|(name, _)| *name == key) {
         return Some([&text[..place.start], value, &text[place.end..]].concat());
@@ -26,14 +26,14 @@ pub(super) fn with(text: &str, key: &str, on: bool) -> Option<String> {
 }
 
 /// Returns true if the plist's top-level dictionary has `key` with any value but `<false/>`.
-pub(super) fn has(text: &str, key: &str) -> bool {
-    let members = members(text).unwrap_or_default().0;
+pub(super) fn is_enabled(text: &str, key: &str) -> bool {
+    let members = top_level_entries(text).unwrap_or_default().0;
     members.into_iter().any(|(name, place)| name == key && !text[place].starts_with("<false"))
 }
 
 /// Returns the keys of the top-level dictionary with the byte ranges of their values, and the
 /// offset of its closing tag.
-fn members(text: &str) -> Option<(Members<'_>, usize)> {
+fn top_level_entries(text: &str) -> Option<(Members<'_>, usize)> {
     let mut members = Vec::new();
     let (mut depth, mut at, mut start, mut key) = (0_usize, 0, 0, None);
     while let Some(open) = text[at..].find('<').map(|found| at + found) {
@@ -43,19 +43,19 @@ fn members(text: &str) -> Option<(Members<'_>, usize)> {
         if tag.starts_with(['?', '!']) || tag.trim_start_matches('/').starts_with("plist") {
             continue;
         }
-        let (closes, alone) = (tag.starts_with('/'), tag.ends_with('/'));
+        let (closes, self_closing) = (tag.starts_with('/'), tag.ends_with('/'));
         if closes {
             depth = depth.checked_sub(1)?;
         } else {
             if depth == 1 {
                 start = open;
             }
-            depth += usize::from(!alone);
+            depth += usize::from(!self_closing);
         }
         match depth {
             0 => return closes.then_some((members, open)),
             1 if tag == "/key" => key = Some(text[start..open].trim_start_matches("<key>").trim()),
-            1 if closes || alone => members.extend(key.take().map(|key| (key, start..at))),
+            1 if closes || self_closing => members.extend(key.take().map(|key| (key, start..at))),
             _ => {}
         }
     }
@@ -70,8 +70,8 @@ mod tests {
     fn only_the_outermost_dictionary_is_meant() {
         let text = "<?xml version=\"1.0\"?>\n<!DOCTYPE plist>\n<plist version=\"1.0\">\n<dict>\n\t<!-- <key>RunAtLoad</key> -->\n\t<key>Env</key>\n\t\
                     <dict><key>RunAtLoad</key><true/></dict>\n\t<key>KeepAlive</key>\n\t<dict>\n\t\t<key>A</key><false/>\n\t</dict>\n</dict>\n</plist>\n";
-        assert!(!has(text, "RunAtLoad") && has(text, "KeepAlive"));
-        let set = with(text, "RunAtLoad", true).unwrap();
+        assert!(!is_enabled(text, "RunAtLoad") && is_enabled(text, "KeepAlive"));
+        let set = with_boolean(text, "RunAtLoad", true).unwrap();
         assert_eq!(
             set,
             text.replace(
@@ -79,15 +79,15 @@ mod tests {
                 "\n\t<key>RunAtLoad</key>\n\t<true/>\n</dict>\n</plist>"
             )
         );
-        assert!(has(&set, "RunAtLoad"));
-        let kept = with(&set, "KeepAlive", false).unwrap();
+        assert!(is_enabled(&set, "RunAtLoad"));
+        let kept = with_boolean(&set, "KeepAlive", false).unwrap();
         assert!(
             kept.contains("<key>KeepAlive</key>\n\t<false/>\n\t<key>RunAtLoad</key>"),
             "{kept}"
         );
-        assert_eq!(with(&kept, "KeepAlive", false), Some(kept.clone()));
+        assert_eq!(with_boolean(&kept, "KeepAlive", false), Some(kept.clone()));
         assert_eq!(
-            with("<plist><dict></dict></plist>", "A", false).as_deref(),
+            with_boolean("<plist><dict></dict></plist>", "A", false).as_deref(),
             Some("<plist><dict>\t<key>A</key>\n\t<false/>\n</dict></plist>")
         );
         for wrong in [
@@ -99,7 +99,7 @@ mod tests {
             "<a",
             "<!--",
         ] {
-            assert_eq!(with(wrong, "A", true), None, "{wrong}");
+            assert_eq!(with_boolean(wrong, "A", true), None, "{wrong}");
         }
     }
 }

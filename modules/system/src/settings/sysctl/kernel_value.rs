@@ -5,22 +5,23 @@ use std::collections::BTreeSet;
 
 /// Returns true if writing `wanted` to the parameter `name` would leave the value that the kernel
 /// prints as `current`.
-pub(super) fn is_in_force(name: &str, current: &str, wanted: &str) -> bool {
+pub(super) fn is_in_effect(name: &str, current: &str, wanted: &str) -> bool {
     if current.split_whitespace().eq(wanted.split_whitespace()) {
         return true;
     }
     if name.ends_with("_reserved_ports") {
-        return ports(wanted).is_some_and(|wanted| ports(current) == Some(wanted));
+        return parse_port_list(wanted)
+            .is_some_and(|wanted| parse_port_list(current) == Some(wanted));
     }
     // Writing fewer numbers than a parameter has sets only the first ones.
-    integers(current)
-        .zip(integers(wanted))
+    parse_integers(current)
+        .zip(parse_integers(wanted))
         .is_some_and(|(current, wanted)| !wanted.is_empty() && current.starts_with(&wanted))
 }
 
 /// Parses a list such as `8080,9000-9010`. The kernel prints it sorted, with adjacent ports merged
 /// into ranges.
-fn ports(text: &str) -> Option<BTreeSet<u16>> {
+fn parse_port_list(text: &str) -> Option<BTreeSet<u16>> {
     let mut ports = BTreeSet::new();
     for item in text.split(',').map(str::trim).filter(|item| !item.is_empty()) {
         let (first, last) = item.split_once('-').unwrap_or((item, item));
@@ -31,7 +32,7 @@ fn ports(text: &str) -> Option<BTreeSet<u16>> {
 
 /// Parses decimal, hexadecimal (`0x10`) and octal (`020`) numbers. The kernel prints them all in
 /// decimal.
-fn integers(text: &str) -> Option<Vec<i128>> {
+fn parse_integers(text: &str) -> Option<Vec<i128>> {
     let integer = |word: &str| match word.strip_prefix("0x").or_else(|| word.strip_prefix("0X")) {
         Some(digits) => i128::from_str_radix(digits, 16).ok(),
         None => i128::from_str_radix(word, if word.starts_with('0') { 8 } else { 10 }).ok(),
@@ -41,7 +42,7 @@ fn integers(text: &str) -> Option<Vec<i128>> {
 
 #[cfg(test)]
 mod tests {
-    use super::is_in_force;
+    use super::is_in_effect;
 
     #[test]
     fn values_are_compared_by_meaning() {
@@ -60,7 +61,7 @@ mod tests {
             ("kernel.core_pattern", "core extra\n", "core", false),
         ] {
             assert_eq!(
-                is_in_force(name, current, wanted),
+                is_in_effect(name, current, wanted),
                 expected,
                 "{name}: {current:?} and {wanted:?}"
             );

@@ -22,11 +22,11 @@ impl Git<'_> {
             .chain(below)
             .copied()
             .collect::<Vec<_>>();
-        let said = self
-            .ask(host, &words)?
-            .require(&format!("cannot list the branches of {}", self.shown()))?
+        let output = self
+            .query(host, &words)?
+            .require(&format!("cannot list the branches of {}", self.display_path()))?
             .text();
-        Ok(said
+        Ok(output
             .lines()
             .filter_map(|line| line.split_once(' '))
             .map(|(commit, name)| (name.to_owned(), commit.to_owned()))
@@ -40,10 +40,10 @@ impl Git<'_> {
         host: &mut Host,
         before: Option<String>,
     ) -> Result<Outcome, ModuleError> {
-        let (moved, url) = self.moved(host)?;
-        let names = self.remote(host, true)?;
+        let (moved, url) = self.remote_url_change(host)?;
+        let names = self.list_remote_refs(host, true)?;
         // An unknown version is an error, even though all refs are fetched.
-        self.wanted_here(host, &names)?;
+        self.resolve_version_with_checkout(host, &names)?;
         let here = self.local_refs(host, &["refs/heads", "refs/tags"])?;
         let is_ref = |name: &str| {
             name.starts_with("refs/heads/")
@@ -51,20 +51,20 @@ impl Git<'_> {
         };
         let others: Vec<&(String, String)> =
             names.iter().filter(|pair| is_ref(&pair.0) && !here.contains(pair)).collect();
-        let shown = self.ask(host, &["symbolic-ref", "--quiet", "HEAD"])?.success_text();
+        let shown = self.query(host, &["symbolic-ref", "--quiet", "HEAD"])?.success_text();
         let after = names
             .iter()
             .find(|(name, _)| Some(name) == shown.as_ref())
             .map(|(_, commit)| commit.clone())
             .or(before.clone());
         if others.is_empty() && !moved {
-            self.verify(host, false)?;
-            self.archive(host, after.as_deref().unwrap_or("HEAD"), false)?;
+            self.verify_signature(host, false)?;
+            self.write_archive(host, after.as_deref().unwrap_or("HEAD"), false)?;
             return Ok(self.outcome(before.clone(), before).with("remote_url_changed", false));
         }
         let lost = self.lost_bare_commits(host, &names, &here, &others)?;
         let mut change = self.add_url_change(
-            Change::new(Action::Update, "repository", self.shown()),
+            Change::new(Action::Update, "repository", self.display_path()),
             moved,
             url.as_deref(),
         );
@@ -82,19 +82,19 @@ impl Git<'_> {
         }
         let mut steps = Vec::new();
         if moved {
-            steps.extend(self.move_to_repo(if url.is_some() { "set-url" } else { "add" }));
+            steps.extend(self.set_remote_commands(if url.is_some() { "set-url" } else { "add" }));
         }
         let mut fetched = vec!["+refs/heads/*:refs/heads/*", "+refs/tags/*:refs/tags/*"];
         fetched.extend(self.args.refspec.as_deref());
-        steps.push(self.fetched(&fetched));
+        steps.push(self.fetch_command(&fetched));
         // Record the remote's current commits, so that they do not count as unpushed if the remote
         // later drops them.
-        steps.push(self.fetched(&[&self.tracking_refspec()]));
+        steps.push(self.fetch_command(&[&self.tracking_refspec()]));
         host.carry_out(change, &steps)?;
-        self.verify(host, true)?;
-        self.archive(host, after.as_deref().unwrap_or("HEAD"), true)?;
+        self.verify_signature(host, true)?;
+        self.write_archive(host, after.as_deref().unwrap_or("HEAD"), true)?;
         let now = if host.is_live() {
-            self.ask(host, &["rev-parse", "HEAD"])?.success_text().or(after)
+            self.query(host, &["rev-parse", "HEAD"])?.success_text().or(after)
         } else {
             after
         };
@@ -107,13 +107,13 @@ impl Git<'_> {
     }
 
     /// Builds a forced `git fetch` of these refspecs from the repository's URL.
-    fn fetched(&self, what: &[&str]) -> Command {
+    fn fetch_command(&self, what: &[&str]) -> Command {
         let depth = self.args.depth.map(|depth| format!("--depth={depth}"));
         let words = ["fetch", "--force"]
             .into_iter()
             .chain(depth.as_deref())
             .chain([self.address.url.as_str()]);
-        self.words(true, words.chain(what.iter().copied()))
+        self.git_command(true, words.chain(what.iter().copied()))
     }
 
     /// Returns the commits that exist only in this repository and would no longer be on any branch,
@@ -132,9 +132,10 @@ impl Git<'_> {
             name.starts_with("refs/heads/") && others.iter().any(|(other, _)| other == name)
         });
         let replaced: Vec<&str> = replaced.map(|(_, commit)| commit.as_str()).collect();
-        let had = self.local_refs(host, &[&format!("refs/remotes/{}", self.args.remote)])?;
+        let tracking_refs =
+            self.local_refs(host, &[&format!("refs/remotes/{}", self.args.remote)])?;
         if replaced.is_empty()
-            || replaced.iter().all(|commit| had.iter().any(|(_, known)| known == commit))
+            || replaced.iter().all(|commit| tracking_refs.iter().any(|(_, known)| known == commit))
         {
             return Ok(Vec::new());
         }
@@ -142,22 +143,25 @@ impl Git<'_> {
         if !host.is_live() && names.iter().any(|(_, commit)| !self.has_commit(host, commit)) {
             return Ok(Vec::new());
         }
-        host.carry_out_quietly(&[self.fetched(&[&self.tracking_refspec()])])?;
-        let there: String =
-            names.iter().chain(&had).map(|(_, commit)| format!("^{commit}\n")).collect();
-        let most = format!("--max-count={}", MAX_LISTED + 1);
-        let words = ["log", "--ignore-missing", "--stdin", "--format=%h %s", &most]
+        host.carry_out_quietly(&[self.fetch_command(&[&self.tracking_refspec()])])?;
+        let exclusions: String =
+            names.iter().chain(&tracking_refs).map(|(_, commit)| format!("^{commit}\n")).collect();
+        let max_count = format!("--max-count={}", MAX_LISTED + 1);
+        let words = ["log", "--ignore-missing", "--stdin", "--format=%h %s", &max_count]
             .into_iter()
             .chain(replaced);
-        let command = Command { stdin: Some(there.into_bytes()), ..self.words(true, words) };
-        let said = host
-            .query(&command)?
-            .require(&format!("cannot determine which commits exist only in {}", self.shown()))?;
-        let lost = super::unpushed::shortened(said.text().lines().map(str::to_string).collect());
+        let command =
+            Command { stdin: Some(exclusions.into_bytes()), ..self.git_command(true, words) };
+        let output = host.query(&command)?.require(&format!(
+            "cannot determine which commits exist only in {}",
+            self.display_path()
+        ))?;
+        let lost =
+            super::unpushed::truncate_list(output.text().lines().map(str::to_string).collect());
         if !self.args.force && !lost.is_empty() {
             let message = format!(
                 "{} has commits that no server has, and would lose them: {}",
-                self.shown(),
+                self.display_path(),
                 lost.join(", ")
             );
             return Err(Failure::new(message)
@@ -169,6 +173,6 @@ impl Git<'_> {
 
     /// Returns true if the local repository has this object.
     fn has_commit(&self, host: &mut Host, commit: &str) -> bool {
-        self.ask(host, &["cat-file", "-e", commit]).is_ok_and(|output| output.success())
+        self.query(host, &["cat-file", "-e", commit]).is_ok_and(|output| output.success())
     }
 }

@@ -15,17 +15,17 @@ const CREDENTIAL_HELPER: &str = "!f() { [ \"$1\" = get ] && printf 'username=%s\
 
 /// A repository URL, with its credentials split off because git passes URLs to its subprocesses
 /// unchanged.
-pub(super) struct Address {
+pub(super) struct RepoUrl {
     pub(super) url: String,
     login: Option<(String, String)>,
 }
 
-impl Address {
+impl RepoUrl {
     /// Splits an HTTP(S) repository URL into its credentials and the URL without the password;
     /// other addresses stay as they are.
-    pub(super) fn of(repo: &str) -> Address {
+    pub(super) fn parse(repo: &str) -> RepoUrl {
         let login = login_in(repo).filter(|_| repo.starts_with("http"));
-        Address {
+        RepoUrl {
             url: if login.is_some() { without_password(repo) } else { repo.to_string() },
             login,
         }
@@ -37,7 +37,7 @@ impl Address {
 
     /// Returns the `-c credential.…helper` options and the environment variables that pass the
     /// credentials to git; both empty without credentials.
-    pub(super) fn asked(&self) -> (Vec<String>, Vec<(String, String)>) {
+    pub(super) fn credential_helper_options(&self) -> (Vec<String>, Vec<(String, String)>) {
         let Some((user, password)) = &self.login else { return Default::default() };
         let server = self
             .url
@@ -59,14 +59,14 @@ impl Address {
 /// Returns two commands that write a secret into git's config without it appearing on a command
 /// line. `set` builds the command that stores a placeholder; `edit`, a `git config --edit` of the
 /// same file, replaces it.
-pub(crate) fn written(
+pub(crate) fn write_secret_commands(
     value: &str,
     set: impl FnOnce(&str) -> Command,
     edit: Command,
 ) -> [Command; 2] {
     let own = [
         ("GIT_EDITOR".to_string(), EDITOR.to_string()),
-        ("ENGINE_GIT_VALUE".to_string(), quoted(value)),
+        ("ENGINE_GIT_VALUE".to_string(), quote_config_value(value)),
     ];
     [
         set(PLACEHOLDER),
@@ -75,7 +75,7 @@ pub(crate) fn written(
 }
 
 /// Escapes and, if needed, quotes a value for a git config file.
-fn quoted(value: &str) -> String {
+fn quote_config_value(value: &str) -> String {
     let escaped =
         value.replace('\\', "\\\\").replace('"', "\\\"").replace('\n', "\\n").replace('\t', "\\t");
     let plain = value.trim() == value && !value.contains([';', '#']);
@@ -112,7 +112,7 @@ mod tests {
             " s3cret `id` ",
             "s3cret\n\tand more",
         ] {
-            written(value, |value| git(&["a.b", value]), git(&["--edit"]))
+            write_secret_commands(value, |value| git(&["a.b", value]), git(&["--edit"]))
                 .iter()
                 .for_each(|step| drop(run(step)));
             assert_eq!(run(&git(&["--get", "a.b"])), format!("{value}\n"));

@@ -8,30 +8,37 @@ impl Git<'_> {
     /// With `verify_commit`, fails unless the tag or HEAD has a valid GPG signature, from a key in
     /// `gpg_allowlist` if given. Checks on every run, because a rejected checkout stays in place. A
     /// plan skips a version that has to be `fetched`.
-    pub(super) fn verify(&self, host: &mut Host, fetched: bool) -> Result<(), ModuleError> {
+    pub(super) fn verify_signature(
+        &self,
+        host: &mut Host,
+        fetched: bool,
+    ) -> Result<(), ModuleError> {
         let args = self.args;
         if !args.verify_commit || (fetched && !host.is_live()) {
             return Ok(());
         }
         let version = args.version.as_str();
         let is_tag = version != "HEAD"
-            && self.ask(host, &["cat-file", "-t", &format!("refs/tags/{version}")])?.text().trim()
+            && self
+                .query(host, &["cat-file", "-t", &format!("refs/tags/{version}")])?
+                .text()
+                .trim()
                 == "tag";
         let output = match is_tag {
-            true => self.ask(host, &["verify-tag", "--raw", version])?,
-            false => self.ask(host, &["verify-commit", "--raw", "HEAD"])?,
+            true => self.query(host, &["verify-tag", "--raw", version])?,
+            false => self.query(host, &["verify-commit", "--raw", "HEAD"])?,
         };
-        let said = output.errors();
+        let gpg_status = output.errors();
         if !output.success() {
             let failure =
                 Failure::new(format!("Failed to verify GPG signature of commit/tag \"{version}\""));
             return Err(failure
                 .with("rc", output.code)
-                .with("stderr", said)
+                .with("stderr", gpg_status)
                 .with("stdout", output.text())
                 .into());
         }
-        if !args.gpg_allowlist.is_empty() && !signed_by(&said, &args.gpg_allowlist) {
+        if !args.gpg_allowlist.is_empty() && !is_signed_by(&gpg_status, &args.gpg_allowlist) {
             return Err(ModuleError::failed(
                 "The gpg_allowlist does not include the public key of the signature of this version",
             ));
@@ -43,8 +50,8 @@ impl Git<'_> {
 /// Returns true if gpg reports a valid signature from one of these keys: `[GNUPG:] VALIDSIG
 /// FINGERPRINT … PRIMARY-FINGERPRINT`. Other lines are ignored, because they contain user names
 /// that anyone can choose.
-fn signed_by(said: &str, keys: &[String]) -> bool {
-    let mut fingerprints = said
+fn is_signed_by(gpg_status: &str, keys: &[String]) -> bool {
+    let mut fingerprints = gpg_status
         .lines()
         .filter_map(|line| line.strip_prefix("[GNUPG:] VALIDSIG "))
         .flat_map(str::split_whitespace);
@@ -61,20 +68,23 @@ fn signed_by(said: &str, keys: &[String]) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use super::signed_by;
+    use super::is_signed_by;
 
     #[test]
     fn keys_are_known_by_their_fingerprints() {
         let key = "A".repeat(40);
-        let said = |name: &str| {
+        let gpg_status = |name: &str| {
             format!(
                 "[GNUPG:] GOODSIG {} {name}\n[GNUPG:] VALIDSIG {key} 2026-01-01 1 0 4 0 1 10 00 {key}\n",
                 &key[..16]
             )
         };
-        assert!(signed_by(&said("Ann"), &[key.to_lowercase()]));
-        assert!(signed_by(&said("Ann"), &[key[24..].to_owned()]));
-        assert!(!signed_by(&said(&"B".repeat(40)), &["B".repeat(40)]), "a name is no key");
-        assert!(!signed_by(&said("Ann"), &["AAAA".to_owned()]), "anybody can make such a key");
+        assert!(is_signed_by(&gpg_status("Ann"), &[key.to_lowercase()]));
+        assert!(is_signed_by(&gpg_status("Ann"), &[key[24..].to_owned()]));
+        assert!(!is_signed_by(&gpg_status(&"B".repeat(40)), &["B".repeat(40)]), "a name is no key");
+        assert!(
+            !is_signed_by(&gpg_status("Ann"), &["AAAA".to_owned()]),
+            "anybody can make such a key"
+        );
     }
 }

@@ -43,8 +43,8 @@ fn submodules_beside_the_repository_get_no_login() {
     let args = json!({"repo": "https://me:s3cret@host/team/app", "dest": here});
     let args = Args::parse("git", Value::from_json(&args).as_map().expect("a dictionary"))
         .expect("arguments");
-    let checkout = Git { address: Address::of(&args.repo), dest: here.clone(), args: &args };
-    for step in checkout.addressed() {
+    let checkout = Git { address: Address::parse(&args.repo), dest: here.clone(), args: &args };
+    for step in checkout.submodule_sync_commands() {
         assert!(!step.line().contains("s3cret"), "{}", step.line());
         let done = Command::new(&step.argv[0])
             .args(&step.argv[1..])
@@ -177,12 +177,12 @@ fn commits_that_no_server_has_are_kept() {
 fn versions_are_compared_as_commits() {
     let mut bench = Bench::new();
     let origin = next_version(&bench);
-    let said = Command::new("git")
+    let output = Command::new("git")
         .args(["rev-parse", "v1^{commit}"])
         .current_dir(&origin)
         .output()
         .expect("git runs");
-    let commit = String::from_utf8(said.stdout).expect("text").trim().to_string();
+    let commit = String::from_utf8(output.stdout).expect("text").trim().to_string();
     for version in [
         commit.as_str(),
         &commit[..8],
@@ -264,13 +264,13 @@ fn repositories_without_a_working_tree_follow_all_branches() {
     let mut bench = Bench::new();
     let origin = next_version(&bench);
     let args = |force: bool| json!({"repo": "/scratch/origin", "dest": "/scratch/site.git", "bare": true, "force": force});
-    let names = |bench: &Bench, folder: &str| {
+    let names = |bench: &Bench, dir: &str| {
         let words =
             ["for-each-ref", "--format=%(objectname) %(refname)", "refs/heads", "refs/tags"];
         String::from_utf8(
             Command::new("git")
                 .args(words)
-                .current_dir(bench.path(folder))
+                .current_dir(bench.path(dir))
                 .output()
                 .expect("git runs")
                 .stdout,
@@ -302,8 +302,11 @@ fn repositories_without_a_working_tree_follow_all_branches() {
     git(&bench.path("work"), "push -q origin main");
     let pushed = names(&bench, "site.git");
     for _ in 0..2 {
-        let said = bench.failure(&MODULE, args(false));
-        assert!(said.contains("commits that no server has") && said.ends_with("mine"), "{said}");
+        let message = bench.failure(&MODULE, args(false));
+        assert!(
+            message.contains("commits that no server has") && message.ends_with("mine"),
+            "{message}"
+        );
     }
     assert_eq!(names(&bench, "site.git"), pushed);
     let (_, changes) = bench.law(&MODULE, args(true));

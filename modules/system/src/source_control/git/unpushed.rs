@@ -30,9 +30,9 @@ const SUBMODULE_MODE: &str = "160000";
 fn differences(raw: &[u8]) -> Vec<Difference> {
     let mut parts = raw.split(|byte| *byte == 0);
     let mut found = Vec::new();
-    while let (Some(told), Some(path)) = (parts.next(), parts.next()) {
-        let told = String::from_utf8_lossy(told).into_owned();
-        let words: Vec<&str> = told.trim_start_matches(':').split(' ').collect();
+    while let (Some(header), Some(path)) = (parts.next(), parts.next()) {
+        let header = String::from_utf8_lossy(header).into_owned();
+        let words: Vec<&str> = header.trim_start_matches(':').split(' ').collect();
         let [old, new, was, is, _] = words[..] else { continue };
         let path = PathBuf::from(OsString::from_vec(path.to_vec()));
         found.push(Difference {
@@ -52,11 +52,11 @@ impl Git<'_> {
         names: &[(String, String)],
         branch: Option<&str>,
     ) -> Result<Vec<String>, ModuleError> {
-        let detached = !self.ask(host, &["symbolic-ref", "--quiet", "HEAD"])?.success();
+        let detached = !self.query(host, &["symbolic-ref", "--quiet", "HEAD"])?.success();
         let own = branch.map(|branch| format!("refs/heads/{branch}"));
         let mut tips: Vec<&str> = detached.then_some("HEAD").into_iter().collect();
         if let Some(own) = &own
-            && self.ask(host, &["show-ref", "--verify", "--quiet", own])?.success()
+            && self.query(host, &["show-ref", "--verify", "--quiet", own])?.success()
         {
             tips.push(own);
         }
@@ -64,19 +64,21 @@ impl Git<'_> {
             return Ok(Vec::new());
         }
         // Exclude the commits that the remote has now, and those that it had at the last fetch.
-        let there: String = names.iter().map(|(_, commit)| format!("^{commit}\n")).collect();
+        let exclusions: String = names.iter().map(|(_, commit)| format!("^{commit}\n")).collect();
         let except = branch.map(|branch| format!("--exclude={branch}"));
-        let most = format!("--max-count={}", MAX_LISTED + 1);
-        let mut words = vec!["log", "--ignore-missing", "--stdin", "--format=%h %s", &most];
+        let max_count = format!("--max-count={}", MAX_LISTED + 1);
+        let mut words = vec!["log", "--ignore-missing", "--stdin", "--format=%h %s", &max_count];
         words.extend(tips);
         words.push("--not");
         words.extend(except.as_deref());
         words.extend(["--branches", "--remotes", "--tags"]);
-        let command = Command { stdin: Some(there.into_bytes()), ..self.words(true, words) };
-        let said = host
-            .query(&command)?
-            .require(&format!("cannot determine which commits exist only in {}", self.shown()))?;
-        Ok(shortened(said.text().lines().map(str::to_string).collect()))
+        let command =
+            Command { stdin: Some(exclusions.into_bytes()), ..self.git_command(true, words) };
+        let output = host.query(&command)?.require(&format!(
+            "cannot determine which commits exist only in {}",
+            self.display_path()
+        ))?;
+        Ok(truncate_list(output.text().lines().map(str::to_string).collect()))
     }
 
     /// Returns the files with untracked content that git would overwrite.
@@ -88,32 +90,32 @@ impl Git<'_> {
         after: &str,
     ) -> Result<Vec<String>, ModuleError> {
         let flags = self
-            .ask(host, &["ls-files", "-v", "-z"])?
+            .query(host, &["ls-files", "-v", "-z"])?
             .require("cannot list the files of the checkout")?
             .stdout;
         // `H` marks a normal file; `S` and `h` mark files whose changes git ignores.
-        let overlooked: HashSet<PathBuf> = flags
+        let unchecked_files: HashSet<PathBuf> = flags
             .split(|byte| *byte == 0)
             .filter_map(|line| line.strip_prefix(b"S ").or_else(|| line.strip_prefix(b"h ")))
-            .map(path)
+            .map(path_from_bytes)
             .collect();
         let others = self
-            .ask(host, &["ls-files", "--others", "--directory", "-z"])?
+            .query(host, &["ls-files", "--others", "--directory", "-z"])?
             .require("cannot list the files of the checkout")?;
-        if others.stdout.is_empty() && overlooked.is_empty() {
+        if others.stdout.is_empty() && unchecked_files.is_empty() {
             return Ok(Vec::new());
         }
         let differences = self.differences(host, names, before, after)?;
-        let goes: HashSet<&Path> = differences
+        let removed_paths: HashSet<&Path> = differences
             .iter()
             .filter(|one| one.before.0 != ABSENT_MODE)
             .map(|one| one.path.as_path())
             .collect();
-        let (mut lost, mut folders) = (Vec::new(), HashSet::new());
+        let (mut lost, mut dirs) = (Vec::new(), HashSet::new());
         for one in &differences {
             let is_known = one.before.0 != ABSENT_MODE;
             if is_known
-                && overlooked.contains(&one.path)
+                && unchecked_files.contains(&one.path)
                 && self.has_content(host, &one.path, &one.before.1)? == Some(false)
             {
                 lost.push(one.path.clone());
@@ -121,7 +123,7 @@ impl Git<'_> {
             if one.after.0 == ABSENT_MODE || one.after.0 == SUBMODULE_MODE {
                 continue;
             }
-            match self.find_blocking_path(host, &one.path, &mut folders, &goes) {
+            match self.find_blocking_path(host, &one.path, &mut dirs, &removed_paths) {
                 Some(other) => lost.push(other),
                 None if is_known => {}
                 None => {
@@ -132,58 +134,58 @@ impl Git<'_> {
         }
         lost.sort();
         lost.dedup();
-        Ok(shortened(lost.iter().map(|path| shown_path(path)).collect()))
+        Ok(truncate_list(lost.iter().map(|path| shown_path(path)).collect()))
     }
 
     /// Returns an untracked path that blocks the next version's file `path`: a non-directory among
-    /// its parents, or a file inside a directory at `path`. `goes` holds the tracked paths that
-    /// change; `folders` caches parents already checked.
+    /// its parents, or a file inside a directory at `path`. `removed_paths` holds the tracked paths that
+    /// change; `dirs` caches parents already checked.
     fn find_blocking_path(
         &self,
         host: &mut Host,
         path: &Path,
-        folders: &mut HashSet<PathBuf>,
-        goes: &HashSet<&Path>,
+        dirs: &mut HashSet<PathBuf>,
+        removed_paths: &HashSet<&Path>,
     ) -> Option<PathBuf> {
         let above: Vec<&Path> =
             path.ancestors().skip(1).filter(|above| !above.as_os_str().is_empty()).collect();
         for above in above.into_iter().rev() {
-            if folders.contains(above) {
+            if dirs.contains(above) {
                 continue;
             }
             match host.files().stat(&self.dest.join(above)).ok().flatten()?.kind {
-                FileKind::Directory => drop(folders.insert(above.to_path_buf())),
-                _ => return (!goes.contains(above)).then(|| above.to_path_buf()),
+                FileKind::Directory => drop(dirs.insert(above.to_path_buf())),
+                _ => return (!removed_paths.contains(above)).then(|| above.to_path_buf()),
             }
         }
-        let there = host.files().stat(&self.dest.join(path)).ok().flatten()?;
-        if there.kind == FileKind::Directory {
-            self.first_untracked_in(host, path, goes)
+        let existing = host.files().stat(&self.dest.join(path)).ok().flatten()?;
+        if existing.kind == FileKind::Directory {
+            self.first_untracked_in(host, path, removed_paths)
         } else {
             None
         }
     }
 
-    /// Returns the first file under `folder`, recursively, that is not among the tracked paths
-    /// `goes`.
+    /// Returns the first file under `dir`, recursively, that is not among the tracked paths
+    /// `removed_paths`.
     fn first_untracked_in(
         &self,
         host: &mut Host,
-        folder: &Path,
-        goes: &HashSet<&Path>,
+        dir: &Path,
+        removed_paths: &HashSet<&Path>,
     ) -> Option<PathBuf> {
-        for name in host.files().names(&self.dest.join(folder)).ok().flatten()? {
-            let path = folder.join(name);
-            let is_folder = host
+        for name in host.files().names(&self.dest.join(dir)).ok().flatten()? {
+            let path = dir.join(name);
+            let is_dir = host
                 .files()
                 .stat(&self.dest.join(&path))
                 .ok()
                 .flatten()
                 .is_some_and(|stat| stat.kind == FileKind::Directory);
-            let found = if is_folder {
-                self.first_untracked_in(host, &path, goes)
+            let found = if is_dir {
+                self.first_untracked_in(host, &path, removed_paths)
             } else {
-                (!goes.contains(path.as_path())).then_some(path)
+                (!removed_paths.contains(path.as_path())).then_some(path)
             };
             if found.is_some() {
                 return found;
@@ -204,9 +206,9 @@ impl Git<'_> {
             None => Ok(None),
             Some(FileKind::File) => {
                 let Some(name) = path.to_str() else { return Ok(Some(false)) };
-                let said =
-                    self.ask(host, &["hash-object", &format!("--path={name}"), "--", name])?;
-                Ok(Some(said.success_text().as_deref() == Some(hash)))
+                let output =
+                    self.query(host, &["hash-object", &format!("--path={name}"), "--", name])?;
+                Ok(Some(output.success_text().as_deref() == Some(hash)))
             }
             Some(_) => Ok(Some(false)),
         }
@@ -221,26 +223,30 @@ impl Git<'_> {
         before: &str,
         after: &str,
     ) -> Result<Vec<Difference>, ModuleError> {
-        let doing =
-            format!("cannot tell which files of {} the version {after} has as well", self.shown());
+        let error_context = format!(
+            "cannot tell which files of {} the version {after} has as well",
+            self.display_path()
+        );
         let compared = ["diff-tree", "-r", "--raw", "--no-renames", "-z", before, after];
-        if self.ask(host, &["cat-file", "-e", &format!("{after}^{{commit}}")])?.success() {
-            return Ok(differences(&self.ask(host, &compared)?.require(&doing)?.stdout));
+        if self.query(host, &["cat-file", "-e", &format!("{after}^{{commit}}")])?.success() {
+            return Ok(differences(&self.query(host, &compared)?.require(&error_context)?.stdout));
         }
-        let objects =
-            self.ask(host, &["rev-parse", "--git-path", "objects"])?.require(&doing)?.text();
+        let objects = self
+            .query(host, &["rev-parse", "--git-path", "objects"])?
+            .require(&error_context)?
+            .text();
         let objects = self.dest.join(objects.trim()).display().to_string();
-        let folder = PrivateFolder::new()?;
-        let aside = |words: &[&str]| {
-            let mut command = self.words(false, words.iter().copied());
+        let dir = PrivateFolder::new()?;
+        let scratch_git = |words: &[&str]| {
+            let mut command = self.git_command(false, words.iter().copied());
             command.environment.push(("GIT_ALTERNATE_OBJECT_DIRECTORIES".into(), objects.clone()));
-            Command { cwd: Some(folder.path().to_path_buf()), ..command }
+            Command { cwd: Some(dir.path().to_path_buf()), ..command }
         };
-        host.query(&aside(&["init", "--quiet", "--bare", "."]))?.require(&doing)?;
+        host.query(&scratch_git(&["init", "--quiet", "--bare", "."]))?.require(&error_context)?;
         let url = self.address.url.as_str();
         let name = names.iter().find(|(name, commit)| commit == after && name.starts_with("refs/"));
         let name = name.map_or(after, |(name, _)| name.trim_end_matches("^{}"));
-        let one = host.query(&aside(&[
+        let one = host.query(&scratch_git(&[
             "fetch",
             "--quiet",
             "--depth=1",
@@ -251,20 +257,20 @@ impl Git<'_> {
         ]))?;
         if !one.success() {
             // A server may refuse to send single commits, and cannot resolve abbreviated hashes.
-            host.query(&aside(&["fetch", "--quiet", "--force", url, "+refs/*:refs/*"]))?
-                .require(&doing)?;
+            host.query(&scratch_git(&["fetch", "--quiet", "--force", url, "+refs/*:refs/*"]))?
+                .require(&error_context)?;
         }
-        Ok(differences(&host.query(&aside(&compared))?.require(&doing)?.stdout))
+        Ok(differences(&host.query(&scratch_git(&compared))?.require(&error_context)?.stdout))
     }
 }
 
 /// Converts bytes from git's output into a path.
-fn path(bytes: &[u8]) -> PathBuf {
+fn path_from_bytes(bytes: &[u8]) -> PathBuf {
     PathBuf::from(OsStr::from_bytes(bytes))
 }
 
 /// Truncates a list to `MAX_LISTED` items, followed by `…` if it was longer.
-pub(super) fn shortened(mut all: Vec<String>) -> Vec<String> {
+pub(super) fn truncate_list(mut all: Vec<String>) -> Vec<String> {
     if all.len() > MAX_LISTED {
         all.truncate(MAX_LISTED);
         all.push("…".to_string());

@@ -7,13 +7,13 @@ use protocol::outcome::{Failure, ModuleError};
 impl Git<'_> {
     /// Runs `git ls-remote` and returns the remote's refs as (ref name, object hash). It runs in
     /// the checkout if `inside` is true.
-    pub(super) fn remote(
+    pub(super) fn list_remote_refs(
         &self,
         host: &mut Host,
         inside: bool,
     ) -> Result<Vec<(String, String)>, ModuleError> {
         let output =
-            host.query(&self.words(inside, ["ls-remote", "--", self.address.url.as_str()]))?;
+            host.query(&self.git_command(inside, ["ls-remote", "--", self.address.url.as_str()]))?;
         let output = match self
             .require_trusted_owner(output)?
             .require(&format!("cannot ask the repository {}", self.address.url))
@@ -30,7 +30,10 @@ impl Git<'_> {
 
     /// Resolves `version` against the remote's refs `names`. Returns the commit, and whether the
     /// version is a branch or HEAD; a hash is returned as given.
-    pub(super) fn wanted(&self, names: &[(String, String)]) -> Result<(String, bool), ModuleError> {
+    pub(super) fn resolve_version(
+        &self,
+        names: &[(String, String)],
+    ) -> Result<(String, bool), ModuleError> {
         let version = self.args.version.as_str();
         let of = |name: String| {
             names.iter().find(|(known, _)| *known == name).map(|(_, commit)| commit.clone())
@@ -50,11 +53,11 @@ impl Git<'_> {
             .iter()
             .filter_map(|spec| spec.split_once(':'))
             .find(|(_, here)| *here == version);
-        if let Some((there, _)) = fetched {
-            let there = there.trim_start_matches('+');
-            let commit = of(there.to_string())
-                .or_else(|| of(format!("refs/heads/{there}")))
-                .or_else(|| of(format!("refs/tags/{there}")));
+        if let Some((source_ref, _)) = fetched {
+            let source_ref = source_ref.trim_start_matches('+');
+            let commit = of(source_ref.to_string())
+                .or_else(|| of(format!("refs/heads/{source_ref}")))
+                .or_else(|| of(format!("refs/tags/{source_ref}")));
             return commit.map(|commit| (commit, false)).ok_or_else(|| self.unknown_version());
         }
         // An annotated tag's commit is listed under `NAME^{}`.
@@ -76,20 +79,20 @@ impl Git<'_> {
 
     /// Resolves `version` like `wanted`, then falls back on the checkout for abbreviated hashes and
     /// local-only names.
-    pub(super) fn wanted_here(
+    pub(super) fn resolve_version_with_checkout(
         &self,
         host: &mut Host,
         names: &[(String, String)],
     ) -> Result<(String, bool), ModuleError> {
-        let wanted = self.wanted(names);
+        let wanted = self.resolve_version(names);
         let version = self.args.version.as_str();
-        let is_told =
+        let is_advertised =
             wanted.as_ref().is_ok_and(|(commit, _)| names.iter().any(|(_, known)| known == commit));
-        if is_told || version.starts_with('-') {
+        if is_advertised || version.starts_with('-') {
             return wanted;
         }
         let known = self
-            .ask(host, &["rev-parse", "--verify", "--quiet", &format!("{version}^{{commit}}")])?
+            .query(host, &["rev-parse", "--verify", "--quiet", &format!("{version}^{{commit}}")])?
             .success_text();
         known.map_or(wanted, |commit| Ok((commit, false)))
     }
@@ -119,7 +122,7 @@ impl Git<'_> {
 
     /// Returns `version` as a branch name, or for `HEAD` the remote's default branch if one is
     /// found. It does not check that `version` is a branch.
-    pub(super) fn branch(&self, names: &[(String, String)]) -> Option<String> {
+    pub(super) fn branch_name(&self, names: &[(String, String)]) -> Option<String> {
         if self.args.version == "HEAD" {
             Self::default_branch(names)
         } else {

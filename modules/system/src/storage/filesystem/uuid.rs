@@ -16,10 +16,10 @@ pub(super) fn is_generated(uuid: &str) -> bool {
 
 /// Records the planned UUID of the file system on `device`. During a plan, the device itself still
 /// has the old one.
-pub(super) fn predict(device: &str, uuid: Option<&str>, host: &mut Host) {
+pub(super) fn record_planned_uuid(device: &str, uuid: Option<&str>, host: &mut Host) {
     let value = uuid
         .filter(|uuid| !is_generated(uuid))
-        .map_or_else(|| Value::unknown(format!("the UUID of {device}")), normalized);
+        .map_or_else(|| Value::unknown(format!("the UUID of {device}")), normalize_uuid);
     host.foresee(KIND, &format!("{device} {FIELD}"), value);
 }
 
@@ -41,26 +41,28 @@ pub(super) fn converge(
             "UUID",
             device,
         ]))?;
-        Ok(normalized(output.require(&format!("cannot read the UUID of {device}"))?.text().trim()))
+        Ok(normalize_uuid(
+            output.require(&format!("cannot read the UUID of {device}"))?.text().trim(),
+        ))
     };
     let current = host.setting(setting, observe)?;
     // FAT volume IDs and LVM's UUIDs may be written with or without dashes.
     let digits = |uuid: &Value| uuid.to_string().replace('-', "");
-    if digits(&current) == digits(&normalized(wanted)) {
+    if digits(&current) == digits(&normalize_uuid(wanted)) {
         return Ok(());
     }
     let command = command(device, kind, wanted)?;
     if is_generated(wanted) || wanted == "restore" {
         host.record(Change::new(Action::Update, KIND, device).field(FIELD, current, wanted));
         host.carry_out_quietly(&[command])?;
-        predict(device, None, host);
+        record_planned_uuid(device, None, host);
         return Ok(());
     }
-    host.converge_setting(setting, &normalized(wanted), observe, |_| vec![command]).map(drop)
+    host.converge_setting(setting, &normalize_uuid(wanted), observe, |_| vec![command]).map(drop)
 }
 
 /// Returns a UUID in lower case, or null for any notation of an empty UUID.
-fn normalized(uuid: &str) -> Value {
+fn normalize_uuid(uuid: &str) -> Value {
     let is_none = matches!(uuid, "clear" | "nil") || uuid.chars().all(|c| matches!(c, '0' | '-'));
     if is_none { Value::Null } else { Value::from(uuid.to_lowercase()) }
 }

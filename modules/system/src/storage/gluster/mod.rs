@@ -33,15 +33,15 @@ pub(crate) fn query(command: &Command, host: &mut Host) -> Result<Output, Module
 /// Reads the peers' hostnames (`what` is `peers`) or the volumes' names (`vols`) from
 /// `/var/lib/glusterd`, for a plan that has yet to start the daemon.
 pub(crate) fn read_state_names(what: &str, host: &mut Host) -> Result<Vec<String>, ModuleError> {
-    let folder = Path::new("/var/lib/glusterd").join(what);
-    let names = host.files().list(&folder)?.unwrap_or_default();
+    let dir = Path::new("/var/lib/glusterd").join(what);
+    let names = host.files().list(&dir)?.unwrap_or_default();
     if what != "peers" {
         return Ok(names);
     }
     let mut found = Vec::new();
     for name in names {
         let text =
-            String::from_utf8_lossy(&host.files().read(&folder.join(name))?.unwrap_or_default())
+            String::from_utf8_lossy(&host.files().read(&dir.join(name))?.unwrap_or_default())
                 .into_owned();
         found.extend(text.lines().filter_map(|line| {
             Some(line.strip_prefix("hostname")?.split_once('=')?.1.to_string())

@@ -44,11 +44,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let present = args.state == State::Present;
     for node in &args.nodes {
         let known = host.remembered("gluster peer", node);
-        let there = match known {
+        let existing = match known {
             Some(known) => known.truthy(),
             None => peers.contains(node) || is_among(node, &peers, host)?,
         };
-        if there == present || own.contains(node) || present && is_among(node, &own, host)? {
+        if existing == present || own.contains(node) || present && is_among(node, &own, host)? {
             continue;
         }
         let state = |on: bool| if on { Value::str("in the pool") } else { Value::Null };
@@ -68,7 +68,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 run_change(&["peer", "probe", node], host).map_err(|halt| match halt {
                     ModuleError::Failed(failure) => Failure::hint(
                         *failure,
-                        "does glusterd run there, and do all hosts know each other's names?",
+                        "is glusterd running on that node, and can all hosts resolve each other's names?",
                     )
                     .into(),
                     unknown => unknown,

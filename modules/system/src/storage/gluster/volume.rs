@@ -79,9 +79,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         .into());
     }
     let name = args.name.as_str();
-    let there = observe(name, host)?;
+    let existing = observe(name, host)?;
     if args.state == State::Absent {
-        if let Some(volume) = there {
+        if let Some(volume) = existing {
             let change = Change::new(Action::Delete, "gluster volume", name).field(
                 "state",
                 state(volume.started),
@@ -96,8 +96,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
         return Ok(Outcome::new());
     }
-    let wanted = bricks(args, host)?;
-    let there = match there {
+    let wanted = desired_bricks(args, host)?;
+    let existing = match existing {
         Some(volume) => volume,
         None if args.state == State::Present && !wanted.is_empty() => create(args, &wanted, host)?,
         None => {
@@ -109,9 +109,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             }));
         }
     };
-    add_bricks(args, &wanted, &there, host)?;
-    set_options(args, &there, host)?;
-    start_or_stop(args, &there, host)?;
+    add_bricks(args, &wanted, &existing, host)?;
+    set_options(args, &existing, host)?;
+    start_or_stop(args, &existing, host)?;
     Ok(Outcome::new())
 }
 
@@ -141,7 +141,7 @@ fn observe(name: &str, host: &mut Host) -> Result<Option<Volume>, ModuleError> {
     match query(&gluster(["--xml", "volume", "info"]), host) {
         Ok(output) => Ok(parse(&output.require("gluster volume info")?.text(), name)),
         Err(ModuleError::Unknown(_))
-            if !read_state_names("vols", host)?.iter().any(|there| there == name) =>
+            if !read_state_names("vols", host)?.iter().any(|existing| existing == name) =>
         {
             Ok(None)
         }
@@ -173,7 +173,7 @@ fn parse(text: &str, name: &str) -> Option<Volume> {
 
 /// Returns the wanted bricks as `host:/path`: each path on every host of `cluster`, or on this
 /// host, one path after the other.
-fn bricks(args: &Args, host: &mut Host) -> Result<Vec<String>, ModuleError> {
+fn desired_bricks(args: &Args, host: &mut Host) -> Result<Vec<String>, ModuleError> {
     let mut hosts = args.cluster.clone();
     if hosts.is_empty() && !args.bricks.is_empty() {
         hosts.push(match &args.host {
@@ -228,12 +228,13 @@ fn create(args: &Args, bricks: &[String], host: &mut Host) -> Result<Volume, Mod
 fn add_bricks(
     args: &Args,
     wanted: &[String],
-    there: &Volume,
+    existing: &Volume,
     host: &mut Host,
 ) -> Result<(), ModuleError> {
     let name = args.name.as_str();
-    let new: Vec<&String> = wanted.iter().filter(|brick| !there.bricks.contains(brick)).collect();
-    let left: Vec<&str> = there
+    let new: Vec<&String> =
+        wanted.iter().filter(|brick| !existing.bricks.contains(brick)).collect();
+    let left: Vec<&str> = existing
         .bricks
         .iter()
         .filter(|brick| !wanted.is_empty() && !wanted.contains(brick))
@@ -248,15 +249,15 @@ fn add_bricks(
     if new.is_empty() {
         return Ok(());
     }
-    let mut all = there.bricks.clone();
+    let mut all = existing.bricks.clone();
     all.extend(new.iter().map(|brick| brick.to_string()));
     let change = Change::new(Action::Update, "gluster volume", name).field(
         "bricks",
-        there.bricks.clone(),
+        existing.bricks.clone(),
         all.clone(),
     );
     let planned =
-        Value::map([("started", Value::Bool(there.started)), ("bricks", Value::from(all))]);
+        Value::map([("started", Value::Bool(existing.started)), ("bricks", Value::from(all))]);
     host.make_so(change, planned, |host| {
         let replicas = args.replicas.filter(|n| *n > 1).map(|n| n.to_string());
         let mut words = vec!["volume", "add-brick", name];
@@ -266,7 +267,7 @@ fn add_bricks(
         words.extend(new.iter().map(|brick| brick.as_str()));
         words.extend(args.force.then_some("force"));
         run_change(&words, host)?;
-        if args.rebalance && there.started {
+        if args.rebalance && existing.started {
             run_change(&["volume", "rebalance", name, "start"], host)
         } else {
             Ok(())
@@ -274,7 +275,7 @@ fn add_bricks(
     })
 }
 
-fn set_options(args: &Args, there: &Volume, host: &mut Host) -> Result<(), ModuleError> {
+fn set_options(args: &Args, existing: &Volume, host: &mut Host) -> Result<(), ModuleError> {
     let name = args.name.as_str();
     let mut change = Change::new(Action::Update, "gluster volume", name);
     let mut sets: Vec<Vec<String>> = Vec::new();
@@ -288,8 +289,11 @@ fn set_options(args: &Args, there: &Volume, host: &mut Host) -> Result<(), Modul
         let is_named = |name: &str| {
             name == option || name.strip_suffix(&option).is_some_and(|before| before.ends_with('.'))
         };
-        let now =
-            there.options.iter().find(|(name, _)| is_named(name)).map(|(_, value)| value.clone());
+        let now = existing
+            .options
+            .iter()
+            .find(|(name, _)| is_named(name))
+            .map(|(_, value)| value.clone());
         if now.as_ref() != Some(&value)
             && host
                 .remembered("gluster option", &format!("{name} {option}"))
@@ -301,21 +305,22 @@ fn set_options(args: &Args, there: &Volume, host: &mut Host) -> Result<(), Modul
         }
     }
     if let Some(quota) = &args.quota {
-        let enabled = there.options.iter().any(|(n, v)| n == "features.quota" && v == "on");
-        let folder = args.directory.clone().unwrap_or_else(|| "/".into());
-        let now = if enabled { current_quota(name, &folder, host)? } else { None };
-        let is_same =
-            |now: &String| now == quota || bytes(now).is_some() && bytes(now) == bytes(quota);
+        let enabled = existing.options.iter().any(|(n, v)| n == "features.quota" && v == "on");
+        let dir = args.directory.clone().unwrap_or_else(|| "/".into());
+        let now = if enabled { current_quota(name, &dir, host)? } else { None };
+        let is_same = |now: &String| {
+            now == quota || parse_size(now).is_some() && parse_size(now) == parse_size(quota)
+        };
         if !now.as_ref().is_some_and(is_same)
-            && host.remembered("gluster quota", &format!("{name} {folder}")).is_none()
+            && host.remembered("gluster quota", &format!("{name} {dir}")).is_none()
         {
-            change = change.field(&format!("quota {folder}"), now, quota.as_str());
-            host.foresee("gluster quota", &format!("{name} {folder}"), quota.as_str().into());
+            change = change.field(&format!("quota {dir}"), now, quota.as_str());
+            host.foresee("gluster quota", &format!("{name} {dir}"), quota.as_str().into());
             sets.extend(
                 (!enabled).then(|| ["volume", "quota", name, "enable"].map(String::from).to_vec()),
             );
             sets.push(
-                ["volume", "quota", name, "limit-usage", &folder, quota].map(String::from).to_vec(),
+                ["volume", "quota", name, "limit-usage", &dir, quota].map(String::from).to_vec(),
             );
         }
     }
@@ -331,10 +336,10 @@ fn set_options(args: &Args, there: &Volume, host: &mut Host) -> Result<(), Modul
 }
 
 /// Returns a directory's quota, converted from gluster's notation (`10.0GB`) to a task's (`10GB`).
-fn current_quota(name: &str, folder: &str, host: &mut Host) -> Result<Option<String>, ModuleError> {
-    let output = query(&gluster(["volume", "quota", name, "list", folder]), host)?;
+fn current_quota(name: &str, dir: &str, host: &mut Host) -> Result<Option<String>, ModuleError> {
+    let output = query(&gluster(["volume", "quota", name, "list", dir]), host)?;
     let text = output.text();
-    let line = text.lines().find(|line| line.split_whitespace().next() == Some(folder));
+    let line = text.lines().find(|line| line.split_whitespace().next() == Some(dir));
     let size = line.and_then(|line| line.split_whitespace().nth(1));
     Ok(size.map(|size| {
         let (number, unit) = size
@@ -344,7 +349,7 @@ fn current_quota(name: &str, folder: &str, host: &mut Host) -> Result<Option<Str
 }
 
 /// Parses a size in gluster's units into bytes. `1024MB` equals `1GB`.
-fn bytes(size: &str) -> Option<u64> {
+fn parse_size(size: &str) -> Option<u64> {
     let end =
         size.find(|letter: char| !letter.is_ascii_digit() && letter != '.').unwrap_or(size.len());
     let unit = match size[end..].trim().to_ascii_uppercase().trim_end_matches('B') {
@@ -361,24 +366,24 @@ fn bytes(size: &str) -> Option<u64> {
 }
 
 /// Starts or stops the volume for `state: started` or `stopped`, if needed.
-fn start_or_stop(args: &Args, there: &Volume, host: &mut Host) -> Result<(), ModuleError> {
+fn start_or_stop(args: &Args, existing: &Volume, host: &mut Host) -> Result<(), ModuleError> {
     let wanted = match args.state {
         State::Started => true,
         State::Stopped => false,
         _ => return Ok(()),
     };
-    if there.started == wanted {
+    if existing.started == wanted {
         return Ok(());
     }
     let name = args.name.as_str();
     let change = Change::new(Action::Update, "gluster volume", name).field(
         "state",
-        state(there.started),
+        state(existing.started),
         state(wanted),
     );
     let planned = Value::map([
         ("started", Value::Bool(wanted)),
-        ("bricks", Value::from(there.bricks.clone())),
+        ("bricks", Value::from(existing.bricks.clone())),
     ]);
     host.make_so(change, planned, |host| {
         run_change(&["volume", if wanted { "start" } else { "stop" }, name], host)
@@ -421,36 +426,36 @@ esac
     fn volumes_are_made_grown_and_limited_as_the_task_says() {
         let mut bench = Bench::new();
         bench.program("gluster", GLUSTER);
-        let mut said = |more: serde_json::Value, there: &str| {
+        let mut run_task = |more: serde_json::Value, existing: &str| {
             let given = merged(json!({"name": "a", "state": "present", "host": "me"}), &more);
-            bench.write("volume", there);
+            bench.write("volume", existing);
             bench.write("said", "");
             bench.apply(&MODULE, given);
             bench.read("said").unwrap().trim().replace('\n', "; ")
         };
         assert_eq!(
-            said(
+            run_task(
                 json!({"bricks": "/1,/2,/3", "disperses": 3, "redundancies": 1, "transport": "tcp,rdma", "start_on_create": false}),
                 ""
             ),
             "volume create a disperse 3 redundancy 1 transport tcp,rdma me:/1 me:/2 me:/3"
         );
         assert_eq!(
-            said(
+            run_task(
                 json!({"bricks": "/1,/2,/3", "replicas": 3, "arbiters": 1, "quota": "10GB", "directory": "/logs"}),
                 ""
             ),
             "volume create a replica 3 arbiter 1 transport tcp me:/1 me:/2 me:/3; volume start a; volume quota a enable; \
              volume quota a limit-usage /logs 10GB"
         );
-        let there = "<volume><name>a</name><statusStr>Started</statusStr><brick uuid=\"1\"><name>me:/1</name></brick><option>\
+        let existing = "<volume><name>a</name><statusStr>Started</statusStr><brick uuid=\"1\"><name>me:/1</name></brick><option>\
                      <name>features.quota</name><value>on</value></option></volume>";
         assert_eq!(
-            said(json!({"bricks": "/1,/2", "rebalance": true}), there),
+            run_task(json!({"bricks": "/1,/2", "rebalance": true}), existing),
             "volume add-brick a me:/2; volume rebalance a start"
         );
         assert_eq!(
-            said(json!({"quota": "20GB", "directory": "/logs"}), there),
+            run_task(json!({"quota": "20GB", "directory": "/logs"}), existing),
             "volume quota a limit-usage /logs 20GB"
         );
         bench.write("quota", "");
@@ -464,7 +469,7 @@ esac
         assert_eq!(bench.read("said").as_deref(), Some(""));
         bench.write(
             "volume",
-            there
+            existing
                 .replace("features.quota", "performance.cache-size")
                 .replace("<value>on", "<value>32MB"),
         );
@@ -481,8 +486,8 @@ esac
 
     #[test]
     fn striped_volumes_are_refused() {
-        let said =
+        let message =
             Bench::new().failure(&MODULE, json!({"name": "a", "state": "present", "stripes": 2}));
-        assert!(said.contains("no striped volumes"), "{said}");
+        assert!(message.contains("no striped volumes"), "{message}");
     }
 }

@@ -1,7 +1,9 @@
 //! The `lvg` module: manages LVM volume groups.
 
-use super::{Group, device, number, options, physical, report};
-use crate::storage::filesystem::wipe;
+use super::{
+    Group, canonical_device, numeric_field, physical_volume_rows, query_report, split_options,
+};
+use crate::storage::filesystem::wipe_command;
 use contract::{arguments, module};
 use host::system::devices::described;
 use host::system::settings::Setting;
@@ -62,7 +64,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         if Group::read(&vg, host)?.is_none() {
             return Ok(Value::Null);
         }
-        let mut devices: Vec<String> = members(host)?
+        let mut devices: Vec<String> = list_physical_volumes(host)?
             .into_iter()
             .filter(|(_, group)| *group == vg)
             .map(|(name, _)| name)
@@ -73,14 +75,14 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let now = host.setting(setting, observe)?;
     if args.state == State::Absent {
         let group = if now == Value::Null { None } else { Group::read(&args.vg, host)? };
-        let group_is_there = group.is_some();
+        let group_exists = group.is_some();
         if !args.force && group.is_some_and(|group| group.volumes > 0) {
             let message =
                 format!("Refuse to remove non-empty volume group {} without force=true", args.vg);
             return Err(host.premature(Failure::new(message).hint("its volumes would be lost")));
         }
-        if group_is_there {
-            for volume in report("lvs", "lv_name", Some(&args.vg), host)?
+        if group_exists {
+            for volume in query_report("lvs", "lv_name", Some(&args.vg), host)?
                 .into_iter()
                 .filter_map(|row| row.into_iter().next())
             {
@@ -103,9 +105,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if let Some(pvs) = &args.pvs {
         let mut wanted = Vec::new();
         for name in pvs {
-            wanted.push(device(name, host)?);
+            wanted.push(canonical_device(name, host)?);
         }
-        let known = members(host)?;
+        let known = list_physical_volumes(host)?;
         if let Some((name, group)) = known
             .iter()
             .find(|(name, group)| wanted.contains(name) && !group.is_empty() && *group != args.vg)
@@ -114,30 +116,32 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 "Device {name} is already in {group} volume group."
             )));
         }
-        let there: Vec<String> =
+        let existing: Vec<String> =
             now.as_list().unwrap_or_default().iter().map(Value::to_string).collect();
         if !args.remove_extra_pvs {
             wanted.extend(
-                there.iter().filter(|name| !wanted.contains(name)).cloned().collect::<Vec<_>>(),
+                existing.iter().filter(|name| !wanted.contains(name)).cloned().collect::<Vec<_>>(),
             );
         }
         wanted.sort();
         let known: Vec<&String> = known.iter().map(|(name, _)| name).collect();
-        let told =
+        let sets_autoactivation =
             args.vg_options.as_ref().is_some_and(|options| options.contains("--setautoactivation"));
-        let sleeps = now == Value::Null
+        let disable_autoactivation = now == Value::Null
             && args.state == State::Inactive
-            && !told
+            && !sets_autoactivation
             && supports_autoactivation(host)?;
-        let lost = claim(
+        let lost = check_devices(
             args,
-            wanted.iter().filter(|name| !known.contains(name) && !there.contains(name)),
+            wanted.iter().filter(|name| !known.contains(name) && !existing.contains(name)),
             host,
         )?;
-        let act = |before: &Value| steps(args, before, &wanted, &there, &known, &lost, sleeps);
+        let act = |before: &Value| {
+            group_commands(args, before, &wanted, &existing, &known, &lost, disable_autoactivation)
+        };
         host.converge_setting(setting, &Value::from(wanted.clone()), observe, act)?;
         if args.pvresize {
-            wanted.iter().try_for_each(|device| grow(device, host))?;
+            wanted.iter().try_for_each(|device| resize_physical_volume(device, host))?;
         }
     }
     for (asked, of, command) in [
@@ -161,7 +165,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         activate(&args.vg, args.state == State::Active, host)?;
         // A new group is already created with the right setting.
         if now != Value::Null && supports_autoactivation(host)? {
-            autoactivate(&args.vg, args.state == State::Active, host)?;
+            set_autoactivation(&args.vg, args.state == State::Active, host)?;
         }
     }
     Ok(Outcome::new())
@@ -169,7 +173,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 
 /// Checks that the devices may become physical volumes. Returns those with existing signatures that
 /// `force` allows overwriting, which must be wiped first.
-fn claim<'a>(
+fn check_devices<'a>(
     args: &Args,
     devices: impl Iterator<Item = &'a String>,
     host: &mut Host,
@@ -194,40 +198,40 @@ fn claim<'a>(
 }
 
 /// Lists all physical volumes as (device, volume group). The group is empty for an unassigned one.
-fn members(host: &mut Host) -> Result<Vec<(String, String)>, ModuleError> {
-    let rows = physical("vg_name", host)?;
+fn list_physical_volumes(host: &mut Host) -> Result<Vec<(String, String)>, ModuleError> {
+    let rows = physical_volume_rows("vg_name", host)?;
     Ok(rows
         .into_iter()
         .filter_map(|row| Some((row.first()?.clone(), row.get(1).cloned().unwrap_or_default())))
         .collect())
 }
 
-/// Returns the commands that create, extend or reduce the group from the devices `there` to
-/// `wanted`. `known` are physical volumes already, `lost` are wiped first, and `sleeps` turns off a
+/// Returns the commands that create, extend or reduce the group from the devices `existing` to
+/// `wanted`. `known` are physical volumes already, `lost` are wiped first, and `disable_autoactivation` turns off a
 /// new group's autoactivation.
-fn steps(
+fn group_commands(
     args: &Args,
     before: &Value,
     wanted: &[String],
-    there: &[String],
+    existing: &[String],
     known: &[&String],
     lost: &[String],
-    sleeps: bool,
+    disable_autoactivation: bool,
 ) -> Vec<Command> {
-    let new: Vec<String> = wanted.iter().filter(|name| !there.contains(name)).cloned().collect();
-    let old: Vec<String> = there.iter().filter(|name| !wanted.contains(name)).cloned().collect();
+    let new: Vec<String> = wanted.iter().filter(|name| !existing.contains(name)).cloned().collect();
+    let old: Vec<String> = existing.iter().filter(|name| !wanted.contains(name)).cloned().collect();
     let with = |words: &[&str], options: Vec<String>, names: &[String]| {
         let words = words.iter().map(|word| word.to_string());
         Command::new(words.chain(options).chain(names.iter().cloned()))
     };
     let raw: Vec<&String> = new.iter().filter(|name| !known.contains(name)).collect();
-    let mut steps: Vec<Command> = lost.iter().map(|name| wipe(name)).collect();
+    let mut steps: Vec<Command> = lost.iter().map(|name| wipe_command(name)).collect();
     // If pvcreate still finds a signature, it prompts, and without an answer it leaves the device
     // unchanged.
     let creation = |name| {
         with(
             &["pvcreate"],
-            options(args.pv_options.as_deref()).collect(),
+            split_options(args.pv_options.as_deref()).collect(),
             std::slice::from_ref(name),
         )
     };
@@ -235,13 +239,13 @@ fn steps(
     if *before == Value::Null {
         let size = args.pesize.to_lowercase();
         let size = if size.ends_with(|c: char| c.is_ascii_digit()) { size + "m" } else { size };
-        let asleep = sleeps
+        let autoactivation_args = disable_autoactivation
             .then_some(["--setautoactivation", "n"])
             .into_iter()
             .flatten()
             .map(str::to_string);
-        let options = options(args.vg_options.as_deref())
-            .chain(asleep)
+        let options = split_options(args.vg_options.as_deref())
+            .chain(autoactivation_args)
             .chain(["-s".to_string(), size, args.vg.clone()])
             .collect();
         steps.push(with(&["vgcreate"], options, &new));
@@ -257,10 +261,10 @@ fn steps(
 }
 
 /// Runs `pvresize` if the device has room for at least one more extent.
-fn grow(device: &str, host: &mut Host) -> Result<(), ModuleError> {
+fn resize_physical_volume(device: &str, host: &mut Host) -> Result<(), ModuleError> {
     let setting = Setting { kind: "physical volume", name: device, field: "size" };
     let row = |host: &mut Host| -> Result<Vec<String>, ModuleError> {
-        let rows = physical("pv_size,dev_size,pe_start,vg_extent_size", host)?;
+        let rows = physical_volume_rows("pv_size,dev_size,pe_start,vg_extent_size", host)?;
         Ok(rows
             .into_iter()
             .find(|row| row.first().is_some_and(|name| name == device))
@@ -271,13 +275,17 @@ fn grow(device: &str, host: &mut Host) -> Result<(), ModuleError> {
         // The plan has yet to create the physical volume, which will then fill the device.
         return Ok(());
     }
-    let (size, whole, start, extent) =
-        (number(&now, 1), number(&now, 2), number(&now, 3), number(&now, 4).max(1));
+    let (size, whole, start, extent) = (
+        numeric_field(&now, 1),
+        numeric_field(&now, 2),
+        numeric_field(&now, 3),
+        numeric_field(&now, 4).max(1),
+    );
     let usable = whole.saturating_sub(start) / extent * extent;
     if usable <= size {
         return Ok(());
     }
-    let observe = |host: &mut Host| Ok(Value::from(number(&row(host)?, 1) as i64));
+    let observe = |host: &mut Host| Ok(Value::from(numeric_field(&row(host)?, 1) as i64));
     host.converge_setting(setting, &Value::from(usable as i64), observe, |_| {
         vec![Command::new(["pvresize", device])]
     })
@@ -288,7 +296,7 @@ fn grow(device: &str, host: &mut Host) -> Result<(), ModuleError> {
 fn activate(vg: &str, active: bool, host: &mut Host) -> Result<(), ModuleError> {
     let setting = Setting { kind: "volume group", name: vg, field: "active" };
     let observe = |host: &mut Host| {
-        let rows = report("lvs", "lv_name,lv_attr", Some(vg), host)?;
+        let rows = query_report("lvs", "lv_name,lv_attr", Some(vg), host)?;
         let is =
             |row: &Vec<String>| row.get(1).is_some_and(|attr| attr.chars().nth(4) == Some('a'));
         Ok(Value::Bool(if active { rows.iter().all(is) } else { rows.iter().any(is) }))
@@ -306,10 +314,10 @@ fn supports_autoactivation(host: &mut Host) -> Result<bool, ModuleError> {
 }
 
 /// Sets whether a group's volumes are activated automatically at boot.
-fn autoactivate(vg: &str, active: bool, host: &mut Host) -> Result<(), ModuleError> {
+fn set_autoactivation(vg: &str, active: bool, host: &mut Host) -> Result<(), ModuleError> {
     let setting = Setting { kind: "volume group", name: vg, field: "active at boot" };
     let observe = |host: &mut Host| {
-        let rows = report("vgs", "vg_name,vg_autoactivation", None, host)?;
+        let rows = query_report("vgs", "vg_name,vg_autoactivation", None, host)?;
         let is = |row: &Vec<String>| {
             row.first().is_some_and(|name| name == vg)
                 && row.get(1).is_some_and(|word| word == "enabled")
@@ -334,13 +342,13 @@ mod tests {
         let given = json!({"vg": "data", "pvs": "x", "pesize": "32", "vg_options": "--shared", "pv_options": "-M2"});
         let args = Args::parse("lvg", Value::from_json(&given).as_map().unwrap()).unwrap();
         let names = |text: &str| text.split_whitespace().map(str::to_string).collect::<Vec<_>>();
-        let lines = |before: &Value, wanted: &str, there: &str, known: &str| {
+        let lines = |before: &Value, wanted: &str, existing: &str, known: &str| {
             let known = names(known);
-            let steps = steps(
+            let steps = group_commands(
                 &args,
                 before,
                 &names(wanted),
-                &names(there),
+                &names(existing),
                 &known.iter().collect::<Vec<_>>(),
                 &[],
                 false,

@@ -10,7 +10,7 @@ use std::path::Path;
 
 /// Runs `lvs`, `vgs` or `pvs` and returns its rows of `fields`, with sizes in bytes. `of` restricts
 /// it to one volume group; a missing group gives no rows.
-fn report(
+fn query_report(
     tool: &str,
     fields: &str,
     of: Option<&str>,
@@ -27,16 +27,16 @@ fn report(
     if output.code == 5 && output.errors().contains("not found") {
         return Ok(Vec::new());
     }
-    Ok(rows(&output.require(&format!("{tool} failed"))?.text()))
+    Ok(parse_rows(&output.require(&format!("{tool} failed"))?.text()))
 }
 
-fn rows(text: &str) -> Vec<Vec<String>> {
+fn parse_rows(text: &str) -> Vec<Vec<String>> {
     let lines = text.lines().map(str::trim).filter(|line| !line.is_empty());
     lines.map(|line| line.split(';').map(|field| field.trim().to_string()).collect()).collect()
 }
 
 /// Parses the field at index `at` as a number; 0 if it is missing or not a number.
-fn number(row: &[String], at: usize) -> u64 {
+fn numeric_field(row: &[String], at: usize) -> u64 {
     row.get(at).and_then(|field| field.parse().ok()).unwrap_or(0)
 }
 
@@ -51,20 +51,21 @@ struct Group {
 
 impl Group {
     fn read(name: &str, host: &mut Host) -> Result<Option<Group>, ModuleError> {
-        let rows = report("vgs", "vg_name,vg_size,vg_free,vg_extent_size,lv_count", None, host)?;
+        let rows =
+            query_report("vgs", "vg_name,vg_size,vg_free,vg_extent_size,lv_count", None, host)?;
         let row = rows.iter().find(|row| row.first().is_some_and(|first| first == name));
         Ok(row.map(|row| Group {
-            size: number(row, 1),
-            free: number(row, 2),
-            extent: number(row, 3).max(1),
-            volumes: number(row, 4),
+            size: numeric_field(row, 1),
+            free: numeric_field(row, 2),
+            extent: numeric_field(row, 3).max(1),
+            volumes: numeric_field(row, 4),
         }))
     }
 }
 
 /// Resolves a device path or symlink to its canonical name, for comparison. Fails if it does not
 /// exist; one that the plan will create is returned as given.
-pub(crate) fn device(name: &str, host: &mut Host) -> Result<String, ModuleError> {
+pub(crate) fn canonical_device(name: &str, host: &mut Host) -> Result<String, ModuleError> {
     if host.is_planned_device(name) {
         return Ok(name.to_string());
     }
@@ -78,10 +79,10 @@ pub(crate) fn device(name: &str, host: &mut Host) -> Result<String, ModuleError>
     Ok(host.kernel_name(&path).display().to_string())
 }
 
-/// Lists physical volumes. Each row is the device name, as [`device`] resolves it, followed by
+/// Lists physical volumes. Each row is the device name, as [`canonical_device`] resolves it, followed by
 /// `fields`.
-fn physical(fields: &str, host: &mut Host) -> Result<Vec<Vec<String>>, ModuleError> {
-    let mut rows = report("pvs", &format!("pv_name,{fields}"), None, host)?;
+fn physical_volume_rows(fields: &str, host: &mut Host) -> Result<Vec<Vec<String>>, ModuleError> {
+    let mut rows = query_report("pvs", &format!("pv_name,{fields}"), None, host)?;
     for name in rows.iter_mut().filter_map(|row| row.first_mut()) {
         // LVM reports no path for a missing device.
         let path = std::path::absolute(&*name).ok().filter(|_| name.starts_with('/'));
@@ -94,6 +95,6 @@ fn physical(fields: &str, host: &mut Host) -> Result<Vec<Vec<String>>, ModuleErr
 }
 
 /// Splits a string of extra command-line options at whitespace.
-fn options(text: Option<&str>) -> impl Iterator<Item = String> {
+fn split_options(text: Option<&str>) -> impl Iterator<Item = String> {
     text.unwrap_or_default().split_whitespace().map(str::to_string)
 }

@@ -1,6 +1,6 @@
 //! The `lvol` module: manages LVM logical volumes.
 
-use super::{Group, device, number, options, report};
+use super::{Group, canonical_device, numeric_field, query_report, split_options};
 use contract::{arguments, module};
 use host::system::settings::Setting;
 use host::{Command, Host};
@@ -83,12 +83,12 @@ struct Volume {
 }
 
 /// Reads a logical volume's size and state from `lvs`; `None` if it does not exist.
-fn volume(vg: &str, name: &str, host: &mut Host) -> Result<Option<Volume>, ModuleError> {
-    let rows = report("lvs", "lv_name,lv_size,lv_attr,pool_lv", Some(vg), host)?;
+fn read_volume(vg: &str, name: &str, host: &mut Host) -> Result<Option<Volume>, ModuleError> {
+    let rows = query_report("lvs", "lv_name,lv_size,lv_attr,pool_lv", Some(vg), host)?;
     let row =
         rows.iter().find(|row| row.first().is_some_and(|own| own.trim_matches(['[', ']']) == name));
     Ok(row.map(|row| Volume {
-        size: number(row, 1),
+        size: numeric_field(row, 1),
         active: match row.get(2).and_then(|attr| attr.chars().nth(4)) {
             Some('a') => Some(true),
             Some('-') => Some(false),
@@ -106,7 +106,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             .pvs
             .as_ref()
             .filter(|_| args.state == State::Present)
-            .map(|names| devices(names, host))
+            .map(|names| resolve_devices(names, host))
             .transpose()?,
         ..args.clone()
     };
@@ -124,12 +124,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             (State::Present, None) => Err(host.premature(failure)),
         };
     };
-    let mut there = volume(&args.vg, name, host)?;
+    let mut existing = read_volume(&args.vg, name, host)?;
     // Use the size planned by earlier tasks, if any.
-    if let (Some(there), Some(size)) = (&mut there, known.as_ref().and_then(Value::as_int)) {
-        there.size = u64::try_from(size).unwrap_or(0);
+    if let (Some(existing), Some(size)) = (&mut existing, known.as_ref().and_then(Value::as_int)) {
+        existing.size = u64::try_from(size).unwrap_or(0);
     }
-    let present = known.map_or(there.is_some(), |known| known != Value::Null);
+    let present = known.map_or(existing.is_some(), |known| known != Value::Null);
     if args.state == State::Absent {
         if present && !args.force {
             let message = format!("Sorry, no removal of logical volume {name} without force=true.");
@@ -148,7 +148,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return Ok(Outcome::new());
     }
     let origin = match (&args.snapshot, &args.lv) {
-        (Some(_), Some(lv)) => Some(volume(&args.vg, lv, host)?.ok_or_else(|| {
+        (Some(_), Some(lv)) => Some(read_volume(&args.vg, lv, host)?.ok_or_else(|| {
             Failure::new(format!(
                 "Snapshot origin LV {lv} does not exist in volume group {}.",
                 args.vg
@@ -156,24 +156,24 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         })?),
         _ => None,
     };
-    let now = there.as_ref().map(|there| there.size);
+    let now = existing.as_ref().map(|existing| existing.size);
     let target = size
         .as_ref()
-        .map(|size| size.target(now, &group, origin.as_ref().map(|origin| origin.size)));
-    let Some(there) = there else {
+        .map(|size| size.target_bytes(now, &group, origin.as_ref().map(|origin| origin.size)));
+    let Some(existing) = existing else {
         if !present {
             create(args, name, size.as_ref(), target, &group, origin.as_ref(), host)?;
         }
         return Ok(Outcome::new());
     };
     if let Some(target) = target.transpose().map_err(ModuleError::failed)?.flatten() {
-        resize(args, name, &there, target, &group, host)?;
+        resize(args, name, &existing, target, &group, host)?;
     }
-    if let Some(active) = there.active {
+    if let Some(active) = existing.active {
         let setting = Setting { field: "active", ..setting };
         let observe = |host: &mut Host| {
-            Ok(volume(&args.vg, name, host)?
-                .and_then(|there| there.active)
+            Ok(read_volume(&args.vg, name, host)?
+                .and_then(|existing| existing.active)
                 .unwrap_or(active)
                 .into())
         };
@@ -186,13 +186,14 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 }
 
 /// Resolves devices to the names that LVM uses, keeping any extent range, as in `/dev/sdb:0-99`.
-fn devices(names: &[String], host: &mut Host) -> Result<Vec<String>, ModuleError> {
+fn resolve_devices(names: &[String], host: &mut Host) -> Result<Vec<String>, ModuleError> {
     let one = |name: &String, host: &mut Host| {
         let (path, pieces) = name
             .split_once(':')
             .map_or((name.as_str(), None), |(path, pieces)| (path, Some(pieces)));
         // Anything other than a path is an LVM tag, which selects the devices that have it.
-        let path = if path.starts_with('/') { device(path, host)? } else { path.to_string() };
+        let path =
+            if path.starts_with('/') { canonical_device(path, host)? } else { path.to_string() };
         Ok(pieces.map_or(path.clone(), |pieces| format!("{path}:{pieces}")))
     };
     names.iter().map(|name| one(name, host)).collect()
@@ -206,16 +207,16 @@ fn observed_size(
     wanted: Option<(u64, u64)>,
     host: &mut Host,
 ) -> Result<Value, ModuleError> {
-    let size = volume(vg, name, host)?.map(|there| match wanted {
-        Some((wanted, slack)) if there.size.abs_diff(wanted) <= slack => wanted,
-        _ => there.size,
+    let size = read_volume(vg, name, host)?.map(|existing| match wanted {
+        Some((wanted, slack)) if existing.size.abs_diff(wanted) <= slack => wanted,
+        _ => existing.size,
     });
     Ok(size.map_or(Value::Null, |size| Value::from(size as i64)))
 }
 
 /// Returns the tolerance for LVM's rounding. Stripes and mirrors allocate equally on each device,
 /// so they can round further.
-fn slack(args: &Args, group: &Group) -> u64 {
+fn rounding_tolerance(args: &Args, group: &Group) -> u64 {
     if args.opts.is_some() { 64 * group.extent } else { group.extent }
 }
 
@@ -244,8 +245,9 @@ fn create(
     let setting = Setting { kind: "logical volume", name: &full, field: "size" };
     let wanted = target.or(origin.map(|origin| origin.size)).unwrap_or(0);
     let act = |_: &Value| vec![lvcreate_command(args, name, target, thin_snapshot)];
-    let observe =
-        |host: &mut Host| observed_size(&args.vg, name, Some((wanted, slack(args, group))), host);
+    let observe = |host: &mut Host| {
+        observed_size(&args.vg, name, Some((wanted, rounding_tolerance(args, group))), host)
+    };
     host.converge_setting(setting, &Value::from(wanted as i64), observe, act).map(|_| ())
 }
 
@@ -264,23 +266,23 @@ fn lvcreate_command(args: &Args, name: &str, target: Option<u64>, thin_snapshot:
         (Some(_), lv, _) => {
             argv.extend(if thin_snapshot { vec!["-kn".to_string()] } else { flag("-L") });
             argv.extend(["-s".into(), "-n".into(), name.into()]);
-            argv.extend(options(args.opts.as_deref()));
+            argv.extend(split_options(args.opts.as_deref()));
             argv.push(format!("{}/{}", args.vg, lv.as_deref().unwrap_or_default()));
             return Command::new(argv);
         }
         (None, Some(_), Some(pool)) => {
             argv.extend(["-n".into(), name.into()].into_iter().chain(flag("-V")));
-            argv.extend(options(args.opts.as_deref()));
+            argv.extend(split_options(args.opts.as_deref()));
             argv.extend(["-T".into(), format!("{}/{pool}", args.vg)]);
         }
         (None, None, Some(pool)) => {
             argv.extend(flag("-L"));
-            argv.extend(options(args.opts.as_deref()));
+            argv.extend(split_options(args.opts.as_deref()));
             argv.extend(["-T".into(), format!("{}/{pool}", args.vg)]);
         }
         _ => {
             argv.extend(["-n".into(), name.into()].into_iter().chain(flag("-L")));
-            argv.extend(options(args.opts.as_deref()));
+            argv.extend(split_options(args.opts.as_deref()));
             argv.push(args.vg.clone());
         }
     }
@@ -293,18 +295,18 @@ fn lvcreate_command(args: &Args, name: &str, target: Option<u64>, thin_snapshot:
 fn resize(
     args: &Args,
     name: &str,
-    there: &Volume,
+    existing: &Volume,
     target: u64,
     group: &Group,
     host: &mut Host,
 ) -> Result<(), ModuleError> {
     let full = format!("{}/{name}", args.vg);
-    let grows = target > there.size;
-    if !grows && (!args.shrink || there.size - target <= slack(args, group)) {
+    let grows = target > existing.size;
+    if !grows && (!args.shrink || existing.size - target <= rounding_tolerance(args, group)) {
         return Ok(());
     }
-    if grows && !there.thin && target - there.size > group.free && args.opts.is_none() {
-        let (needed, free) = (target - there.size, group.free);
+    if grows && !existing.thin && target - existing.size > group.free && args.opts.is_none() {
+        let (needed, free) = (target - existing.size, group.free);
         let message = format!(
             "Logical Volume {name} could not be extended. Not enough free space left ({needed}b required / {free}b available)"
         );
@@ -315,7 +317,7 @@ fn resize(
     }
     if !grows && !args.force {
         return Err(Failure::new(format!("Sorry, no shrinking of {name} without force=true."))
-            .hint("what is on it may be lost")
+            .hint("its data may be lost")
             .into());
     }
     let setting = Setting { kind: "logical volume", name: &full, field: "size" };
@@ -341,7 +343,7 @@ fn resize(
         observed_size(
             &args.vg,
             name,
-            Some((target, slack(args, group).min(target.abs_diff(there.size) / 2))),
+            Some((target, rounding_tolerance(args, group).min(target.abs_diff(existing.size) / 2))),
             host,
         )
     };
@@ -391,7 +393,7 @@ impl Size {
 
     /// Returns the size in bytes that the volume should have, in whole extents; `None` if `N%FREE`
     /// would not enlarge it.
-    fn target(
+    fn target_bytes(
         &self,
         now: Option<u64>,
         group: &Group,
@@ -436,7 +438,7 @@ mod tests {
         let group = Group { size: 400 * MIB, free: 100 * MIB, extent: 4 * MIB, volumes: 1 };
         let of = |text: &str, now: Option<u64>| {
             Size::parse(text)
-                .and_then(|size| size.target(now.map(|n| n * MIB), &group, Some(80 * MIB)))
+                .and_then(|size| size.target_bytes(now.map(|n| n * MIB), &group, Some(80 * MIB)))
         };
         for (text, now, wanted) in [
             ("50", None, Some(52)),
@@ -454,13 +456,13 @@ mod tests {
         ] {
             assert_eq!(of(text, now), Ok(wanted.map(|mib| mib * MIB)), "{text}");
         }
-        for (text, said) in [
+        for (text, expected) in [
             ("x", "Bad size specification of 'x'"),
             ("5q", "Bad size specification for unit q"),
             ("120%VG", "Size percentage cannot be larger than 100%"),
             ("5%all", "Specify extents"),
         ] {
-            assert!(of(text, None).unwrap_err().starts_with(said), "{text}");
+            assert!(of(text, None).unwrap_err().starts_with(expected), "{text}");
         }
     }
 
@@ -495,7 +497,7 @@ mod tests {
     #[test]
     fn what_the_tools_report() {
         // Output of `lvs` from LVM 2.03.16.
-        let rows = super::super::rows(
+        let rows = super::super::parse_rows(
             "  lv1;54525952;-wi-XX----;\n  [pool_tmeta];4194304;ewi-ao----;\n\n",
         );
         assert_eq!(
@@ -505,6 +507,6 @@ mod tests {
                 vec!["[pool_tmeta]", "4194304", "ewi-ao----", ""]
             ]
         );
-        assert_eq!(number(&rows[0], 1), 54_525_952);
+        assert_eq!(numeric_field(&rows[0], 1), 54_525_952);
     }
 }

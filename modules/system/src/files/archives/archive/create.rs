@@ -1,8 +1,8 @@
 //! The `archive` module: packs files and directories on the host into an archive.
 
-use super::pack::{compressed, tar, zip};
+use super::pack::{build_tar, build_zip, compress};
 use super::{Kind, Member, Owner, Unpacked, remove, unpack};
-use crate::commands::command::matches as paths_of;
+use crate::commands::command::expand_glob;
 use contract::{arguments, module};
 use host::Host;
 use host::files::content::large_content::LargeContent;
@@ -65,13 +65,13 @@ struct Sources {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let sources = Sources::of(args, host)?;
+    let sources = Sources::from_args(args, host)?;
     let dest = match &args.dest {
         Some(dest) => host.resolve(dest)?,
         None if sources.single
             || sources.expanded.len() == 1
                 && !args.force_archive
-                && !sources.has_folder(host)? =>
+                && !sources.has_directory(host)? =>
         {
             let first =
                 sources.expanded.first().map(|path| path.display().to_string()).unwrap_or_default();
@@ -83,27 +83,27 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             ));
         }
     };
-    let Packed { members, left } = sources.members(args, &dest, host)?;
-    let there = host.files().stat_followed(&dest)?.is_some();
+    let CollectedMembers { members, left } = sources.collect_members(args, &dest, host)?;
+    let existing = host.files().stat_followed(&dest)?.is_some();
     if args.remove {
         sources.require_removable(&dest, host)?;
     }
     // If an earlier run archived and removed the files, the leftover directories must not replace
     // the archive.
     let done =
-        args.remove && there && members.iter().all(|(_, member)| member.kind == Kind::Directory);
+        args.remove && existing && members.iter().all(|(_, member)| member.kind == Kind::Directory);
     if !sources.targets.is_empty() && !done {
-        let content = packed(args, &sources, &members, &dest, host)?;
+        let content = desired_archive_bytes(args, &sources, &members, &dest, host)?;
         host.edit(&dest, Content::of(content), args.desired(), false, None)?;
         if args.remove {
-            remove::packed(&sources.targets, &members, &left, host)?;
+            remove::remove_archived(&sources.targets, &members, &left, host)?;
         }
-    } else if there {
+    } else if existing {
         host.files().converge(&dest, &args.desired())?;
     }
     let list =
         |paths: &[PathBuf]| Value::list(paths.iter().map(|path| Value::from(shown_path(path))));
-    let state = match (sources.targets.is_empty(), there) {
+    let state = match (sources.targets.is_empty(), existing) {
         (true, false) => "absent",
         // The sources are gone, so detect the state from the file itself.
         (true, true) => match unpack(
@@ -119,10 +119,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         (false, _) => "archive",
     };
     // Like Ansible, do not list the directories of a zip archive.
-    let told = members
+    let member_names = members
         .iter()
         .filter(|(_, member)| args.format != Format::Zip || member.kind != Kind::Directory);
-    let archived: Vec<PathBuf> = told.map(|(path, _)| path.clone()).collect();
+    let archived: Vec<PathBuf> = member_names.map(|(path, _)| path.clone()).collect();
     let outcome = Outcome::new()
         .with("archived", list(&archived))
         .with("arcroot", String::from_utf8_lossy(&sources.root).into_owned())
@@ -131,16 +131,20 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         .with("expanded_paths", list(&sources.expanded))
         .with("expanded_exclude_paths", list(&sources.excluded))
         .with("missing", list(&sources.missing));
-    if sources.targets.is_empty() && !there { Ok(outcome) } else { host.describe(&dest, outcome) }
+    if sources.targets.is_empty() && !existing {
+        Ok(outcome)
+    } else {
+        host.describe(&dest, outcome)
+    }
 }
 
 impl Sources {
     /// Expands the task's path patterns and sorts the results into existing, missing and excluded
     /// paths. Fails if no path results, unless the archive exists already.
-    fn of(args: &Args, host: &mut Host) -> Result<Sources, ModuleError> {
+    fn from_args(args: &Args, host: &mut Host) -> Result<Sources, ModuleError> {
         let mut sources =
-            Sources { excluded: expanded(&args.exclude_path, host)?, ..Sources::default() };
-        sources.expanded = expanded(&args.path, host)?;
+            Sources { excluded: expand_globs(&args.exclude_path, host)?, ..Sources::default() };
+        sources.expanded = expand_globs(&args.path, host)?;
         if let Some(dest) = &args.dest {
             // Do not let a pattern match the archive from an earlier run.
             let at = host.files().followed(dest)?;
@@ -173,17 +177,17 @@ impl Sources {
                 None => sources.missing.push(path),
             }
         }
-        sources.root = root(&sources.expanded);
+        sources.root = common_parent(&sources.expanded);
         let several = args.path.len() > 1
             || sources.expanded.len() > 1
             || args.path.iter().any(|path| is_pattern(path));
         let archives =
             matches!(args.format, Format::Tar | Format::Zip) || args.force_archive || several;
-        sources.single = !archives && !sources.has_folder(host)?;
+        sources.single = !archives && !sources.has_directory(host)?;
         Ok(sources)
     }
 
-    fn has_folder(&self, host: &mut Host) -> Result<bool, ModuleError> {
+    fn has_directory(&self, host: &mut Host) -> Result<bool, ModuleError> {
         for target in &self.targets {
             if host
                 .files()
@@ -198,12 +202,17 @@ impl Sources {
 
     /// Collects the members, each with its path on the host. A directory is a member only if it is
     /// inside a target.
-    fn members(&self, args: &Args, dest: &Path, host: &mut Host) -> Result<Packed, ModuleError> {
-        let mut all = Packed::default();
+    fn collect_members(
+        &self,
+        args: &Args,
+        dest: &Path,
+        host: &mut Host,
+    ) -> Result<CollectedMembers, ModuleError> {
+        let mut all = CollectedMembers::default();
         let dest = host.files().followed(dest)?;
         for target in &self.targets {
             let inside = match host.files().stat_followed(target)? {
-                Some(stat) if stat.kind == FileKind::Directory => below(target, host)?,
+                Some(stat) if stat.kind == FileKind::Directory => list_recursively(target, host)?,
                 _ => vec![target.clone()],
             };
             for path in inside {
@@ -221,7 +230,7 @@ impl Sources {
                         .iter()
                         .any(|pattern| wildcard::matches(pattern, &text));
                 match if wanted {
-                    member(args.format == Format::Zip || self.single, &path, name, host)?
+                    read_member(args.format == Format::Zip || self.single, &path, name, host)?
                 } else {
                     None
                 } {
@@ -241,9 +250,9 @@ impl Sources {
                 (Some(above), Some(name)) => host.files().followed(above)?.join(name),
                 _ => host.files().followed(&target)?,
             };
-            let is_folder =
+            let is_dir =
                 host.files().stat(&at)?.is_some_and(|stat| stat.kind == FileKind::Directory);
-            if !is_folder
+            if !is_dir
                 && host
                     .files()
                     .stat_followed(&at)?
@@ -258,9 +267,7 @@ impl Sources {
                     .into());
             }
             // The same directory can be visible at several paths.
-            if dest.starts_with(&at)
-                || is_folder && dest.ancestors().any(|above| is_one(above, &at))
-            {
+            if dest.starts_with(&at) || is_dir && dest.ancestors().any(|above| is_one(above, &at)) {
                 let message = format!(
                     "the archive {} would be inside {}, which `remove` deletes",
                     dest.display(),
@@ -278,7 +285,7 @@ impl Sources {
 
 /// The paths examined for an archive.
 #[derive(Debug, Default)]
-struct Packed {
+struct CollectedMembers {
     /// The members, each with its path on the host.
     members: Vec<(PathBuf, Member)>,
     /// The skipped paths: excluded by the task, or sockets and devices.
@@ -295,11 +302,11 @@ fn is_pattern(path: &Path) -> bool {
 }
 
 /// Expands the glob patterns among `paths`; other paths are returned as they are.
-fn expanded(paths: &[PathBuf], host: &mut Host) -> Result<Vec<PathBuf>, ModuleError> {
+fn expand_globs(paths: &[PathBuf], host: &mut Host) -> Result<Vec<PathBuf>, ModuleError> {
     let mut all = Vec::new();
     for path in paths {
         match is_pattern(path) {
-            true => all.extend(paths_of(host, path)?),
+            true => all.extend(expand_glob(host, path)?),
             false => all.push(path.clone()),
         }
     }
@@ -308,31 +315,30 @@ fn expanded(paths: &[PathBuf], host: &mut Host) -> Result<Vec<PathBuf>, ModuleEr
 
 /// Returns the deepest parent directory that all `paths` share, with a trailing slash; empty if
 /// there is none.
-fn root(paths: &[PathBuf]) -> Vec<u8> {
-    let folder = |path: &'_ PathBuf| {
+fn common_parent(paths: &[PathBuf]) -> Vec<u8> {
+    let dir = |path: &'_ PathBuf| {
         let bytes = path.as_os_str().as_bytes();
         Some(bytes[..=bytes.iter().rposition(|byte| *byte == b'/')?].to_vec())
     };
-    let folders: Vec<Vec<u8>> = paths.iter().filter_map(folder).collect();
-    let Some(first) = folders.first() else { return Vec::new() };
+    let dirs: Vec<Vec<u8>> = paths.iter().filter_map(dir).collect();
+    let Some(first) = dirs.first() else { return Vec::new() };
     let shared =
         |other: &Vec<u8>| first.iter().zip(other).take_while(|(one, other)| one == other).count();
-    let common = folders.iter().map(shared).min().unwrap_or(0);
+    let common = dirs.iter().map(shared).min().unwrap_or(0);
     let end = first[..common].iter().rposition(|byte| *byte == b'/').map_or(0, |at| at + 1);
     first[..end].to_vec()
 }
 
 /// Lists all paths under a directory recursively, each directory before its content, without
 /// following symlinks.
-pub(super) fn below(folder: &Path, host: &mut Host) -> Result<Vec<PathBuf>, ModuleError> {
+pub(super) fn list_recursively(dir: &Path, host: &mut Host) -> Result<Vec<PathBuf>, ModuleError> {
     let mut all = Vec::new();
-    for name in host.files().names(folder)?.unwrap_or_default() {
-        let path = folder.join(name);
-        let is_folder =
-            host.files().stat(&path)?.is_some_and(|stat| stat.kind == FileKind::Directory);
+    for name in host.files().names(dir)?.unwrap_or_default() {
+        let path = dir.join(name);
+        let is_dir = host.files().stat(&path)?.is_some_and(|stat| stat.kind == FileKind::Directory);
         all.push(path.clone());
-        if is_folder {
-            all.extend(below(&path, host)?);
+        if is_dir {
+            all.extend(list_recursively(&path, host)?);
         }
     }
     Ok(all)
@@ -340,7 +346,7 @@ pub(super) fn below(folder: &Path, host: &mut Host) -> Result<Vec<PathBuf>, Modu
 
 /// Reads `path` as the archive member `name`; with `follows`, a symlink to a file is dereferenced.
 /// `None` for sockets, devices and missing paths.
-fn member(
+fn read_member(
     follows: bool,
     path: &Path,
     name: &Path,
@@ -381,44 +387,44 @@ fn owner(stat: &Stat, host: &mut Host) -> Result<Owner, ModuleError> {
 
 /// Returns the desired content of `dest`: its current bytes if it already has the same members,
 /// otherwise a newly packed archive.
-fn packed(
+fn desired_archive_bytes(
     args: &Args,
     sources: &Sources,
     members: &[(PathBuf, Member)],
     dest: &Path,
     host: &mut Host,
 ) -> Result<LargeContent, ModuleError> {
-    let there = match host.files().stat_followed(dest)? {
+    let existing = match host.files().stat_followed(dest)? {
         Some(stat) if stat.kind == FileKind::File => host.files().bulk(dest)?,
         _ => None,
     };
     let members: Vec<&Member> = members.iter().map(|(_, member)| member).collect();
-    if let Some(there) = there
+    if let Some(existing) = existing
         // A file that cannot be unpacked is simply replaced.
-        && let Ok(old) = unpack(there.clone(), &dest.display().to_string(), host)
-        && holds(args, sources, &members, &old)
+        && let Ok(old) = unpack(existing.clone(), &dest.display().to_string(), host)
+        && has_same_members(args, sources, &members, &old)
     {
-        return Ok(there);
+        return Ok(existing);
     }
     if sources.single {
         let content = members.iter().find_map(|member| {
             if let Kind::File(content) = &member.kind { Some(content.clone()) } else { None }
         });
-        return compressed(args.format, content.unwrap_or_default(), host);
+        return compress(args.format, content.unwrap_or_default(), host);
     }
     match args.format {
-        Format::Zip => zip(&members, host).map(LargeContent::from),
+        Format::Zip => build_zip(&members, host).map(LargeContent::from),
         format => {
-            let tar = tar(&members)
+            let tar = build_tar(&members)
                 .map_err(|e| Failure::new(format!("cannot pack {}: {e}", dest.display())))?;
-            compressed(format, tar, host)
+            compress(format, tar, host)
         }
     }
 }
 
 /// Returns true if the existing archive `old` holds exactly these members, in the wanted archive
 /// format.
-fn holds(args: &Args, sources: &Sources, members: &[&Member], old: &Unpacked) -> bool {
+fn has_same_members(args: &Args, sources: &Sources, members: &[&Member], old: &Unpacked) -> bool {
     let old = match old {
         Unpacked::File(content) => {
             return sources.single

@@ -21,7 +21,7 @@ impl Rng {
         (self.next() % end.max(1) as u64) as usize
     }
     /// Picks a pseudo-random item of `all`.
-    fn of<T: Copy>(&mut self, all: &[T]) -> T {
+    fn choose<T: Copy>(&mut self, all: &[T]) -> T {
         all[self.below(all.len())]
     }
 }
@@ -44,15 +44,15 @@ const NAMES: [&[u8]; 14] = [
 ];
 
 /// Builds a random tar archive with escaping member names, links to other places and wrong sizes.
-fn odd_tar(numbers: &mut Rng) -> Vec<u8> {
+fn random_hostile_tar(numbers: &mut Rng) -> Vec<u8> {
     let mut bytes = Vec::new();
     for _ in 0..=numbers.below(5) {
         let mut header = tar::Header::new_gnu();
-        let name = numbers.of(&NAMES);
+        let name = numbers.choose(&NAMES);
         header.as_old_mut().name[..name.len()].copy_from_slice(name);
-        let target = numbers.of(&NAMES);
+        let target = numbers.choose(&NAMES);
         header.as_old_mut().linkname[..target.len()].copy_from_slice(target);
-        header.as_old_mut().linkflag = [numbers.of(b"0125340SLKxg7V")];
+        header.as_old_mut().linkflag = [numbers.choose(b"0125340SLKxg7V")];
         let content = vec![b'x'; numbers.below(700)];
         header.set_size(if numbers.below(4) == 0 {
             numbers.next() >> numbers.below(60)
@@ -73,24 +73,24 @@ fn odd_tar(numbers: &mut Rng) -> Vec<u8> {
 }
 
 /// Builds a random zip archive with hostile member names and symlinks that point outside it.
-fn odd_zip(numbers: &mut Rng) -> Vec<u8> {
+fn random_hostile_zip(numbers: &mut Rng) -> Vec<u8> {
     let mut writer = zip::ZipWriter::new(std::io::Cursor::new(Vec::new()));
     for at in 0..=numbers.below(4) {
-        let name = format!("{}{at}", String::from_utf8_lossy(numbers.of(&NAMES)));
+        let name = format!("{}{at}", String::from_utf8_lossy(numbers.choose(&NAMES)));
         let options = zip::write::SimpleFileOptions::default();
-        let made = match numbers.below(3) {
+        let added = match numbers.below(3) {
             0 => writer.add_symlink(name, "../..", options),
             1 => writer.add_directory(name, options),
             _ => writer.start_file(name, options).and_then(|()| Ok(writer.write_all(b"content")?)),
         };
         // The writer refuses some names.
-        let _ = made;
+        let _ = added;
     }
     writer.finish().expect("an archive").into_inner()
 }
 
 /// Randomly changes, duplicates or truncates some bytes.
-fn damage(bytes: &mut Vec<u8>, numbers: &mut Rng) {
+fn corrupt(bytes: &mut Vec<u8>, numbers: &mut Rng) {
     for _ in 0..numbers.below(4) {
         let at = numbers.below(bytes.len());
         match numbers.below(6) {
@@ -110,19 +110,19 @@ fn readers_come_to_an_end_and_stay_inside() {
     let good = tarball(&[("d/", "", 0o755), ("d/f", "text", 0o600)]);
     for round in 0..400 {
         let mut bytes = match round % 3 {
-            0 => odd_tar(&mut numbers),
-            1 => odd_zip(&mut numbers),
+            0 => random_hostile_tar(&mut numbers),
+            1 => random_hostile_zip(&mut numbers),
             _ => good.clone(),
         };
-        damage(&mut bytes, &mut numbers);
+        corrupt(&mut bytes, &mut numbers);
         let mut bench = Bench::new();
         if let Ok(Unpacked::Archive(archive)) = unpack(bytes.clone().into(), "x", &mut bench.host) {
-            let leads_out = |path: &std::path::Path| {
+            let escapes_root = |path: &std::path::Path| {
                 path.is_absolute()
                     || path.components().any(|part| part == std::path::Component::ParentDir)
             };
             assert!(
-                archive.members.iter().all(|member| !leads_out(&member.path)),
+                archive.members.iter().all(|member| !escapes_root(&member.path)),
                 "round {round}: {archive:?}"
             );
         }

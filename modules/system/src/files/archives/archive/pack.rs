@@ -10,7 +10,7 @@ use std::io::{Cursor, Write};
 use std::time::Duration;
 
 /// Builds an uncompressed tar archive.
-pub(super) fn tar(members: &[&Member]) -> std::io::Result<LargeContent> {
+pub(super) fn build_tar(members: &[&Member]) -> std::io::Result<LargeContent> {
     let mut builder = tar::Builder::new(Gathering::default());
     for member in members {
         let mut header = tar::Header::new_gnu();
@@ -43,14 +43,14 @@ pub(super) fn tar(members: &[&Member]) -> std::io::Result<LargeContent> {
 }
 
 /// Builds a zip archive.
-pub(super) fn zip(members: &[&Member], host: &mut Host) -> Result<Vec<u8>, ModuleError> {
-    let east = host.time_zone().0;
+pub(super) fn build_zip(members: &[&Member], host: &mut Host) -> Result<Vec<u8>, ModuleError> {
+    let utc_offset = host.time_zone().0;
     let broken = |e: zip::result::ZipError| ModuleError::failed(format!("cannot pack: {e}"));
     let mut writer = zip::ZipWriter::new(Cursor::new(Vec::new()));
     for member in members {
         let at = Moment::at(
             Duration::from_secs(member.modified.map_or(0, |seconds| seconds.max(0.0) as u64)),
-            east,
+            utc_offset,
         );
         let part = |number: u32| u8::try_from(number).unwrap_or(0);
         let year = u16::try_from(at.year).unwrap_or(1980);
@@ -72,7 +72,7 @@ pub(super) fn zip(members: &[&Member], host: &mut Host) -> Result<Vec<u8>, Modul
                 "cannot pack {}: its name is not UTF-8, as names in zip archives are",
                 shown_path(&member.path)
             ));
-            return Err(failure.hint("another `format` keeps names as they are").into());
+            return Err(failure.hint("use another `format` to preserve such names").into());
         };
         match &member.kind {
             Kind::File(content) => {
@@ -98,7 +98,7 @@ pub(super) fn zip(members: &[&Member], host: &mut Host) -> Result<Vec<u8>, Modul
 
 /// Compresses the bytes with gzip, xz or bzip2; for the formats tar and zip, returns them
 /// unchanged.
-pub(super) fn compressed(
+pub(super) fn compress(
     format: Format,
     plain: LargeContent,
     host: &mut Host,

@@ -1,6 +1,6 @@
 //! Removes source files once they are safely archived, and nothing else.
 
-use super::create::below;
+use super::create::list_recursively;
 use super::{Kind, Member};
 use host::Host;
 use host::files::{Desired, Entry, FileKind, shown_path};
@@ -14,7 +14,7 @@ use std::path::{Path, PathBuf};
 /// # Errors
 /// Fails if a file appeared or changed since it was packed. Nothing is removed then, so the next
 /// archive can include it.
-pub(super) fn packed(
+pub(super) fn remove_archived(
     targets: &[PathBuf],
     members: &[(PathBuf, Member)],
     left: &HashSet<PathBuf>,
@@ -25,16 +25,17 @@ pub(super) fn packed(
     let mut all = Vec::new();
     for target in targets {
         let target: PathBuf = target.components().collect();
-        let is_folder =
+        let is_dir =
             host.files().stat(&target)?.is_some_and(|stat| stat.kind == FileKind::Directory);
-        let inside = if is_folder { below(&target, host)? } else { Vec::new() };
-        all.push((target, is_folder, inside));
+        let inside = if is_dir { list_recursively(&target, host)? } else { Vec::new() };
+        all.push((target, is_dir, inside));
     }
     for path in all
         .iter()
-        .flat_map(|(target, is_folder, inside)| inside.iter().chain((!is_folder).then_some(target)))
+        .flat_map(|(target, is_dir, inside)| inside.iter().chain((!is_dir).then_some(target)))
     {
-        if !left.contains(path) && !is_as_packed(path, members.get(path.as_path()).copied(), host)?
+        if !left.contains(path)
+            && !is_archived_unchanged(path, members.get(path.as_path()).copied(), host)?
         {
             let failure = Failure::new(format!(
                 "{} was created or modified while the archive was being written: nothing was removed",
@@ -60,7 +61,7 @@ pub(super) fn packed(
 
 /// Returns true if the path is a member of the archive and, for a file, still has the size and
 /// mtime that were packed.
-fn is_as_packed(
+fn is_archived_unchanged(
     path: &Path,
     member: Option<&Member>,
     host: &mut Host,

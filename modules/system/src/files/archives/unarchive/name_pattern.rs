@@ -21,12 +21,12 @@ pub(super) struct NamePattern {
 }
 
 impl NamePattern {
-    pub(super) fn selecting(text: &str, matching: Matching) -> NamePattern {
+    pub(super) fn for_include(text: &str, matching: Matching) -> NamePattern {
         NamePattern { text: text.trim_end_matches('/').to_owned(), matching, excludes: false }
     }
 
-    pub(super) fn excluding(text: &str, matching: Matching) -> NamePattern {
-        NamePattern { excludes: true, ..NamePattern::selecting(text, matching) }
+    pub(super) fn for_exclude(text: &str, matching: Matching) -> NamePattern {
+        NamePattern { excludes: true, ..NamePattern::for_include(text, matching) }
     }
 
     /// Returns true if the pattern matches the name or one of its parent directories.

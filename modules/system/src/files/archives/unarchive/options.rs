@@ -6,12 +6,12 @@ use super::transform::Transform;
 use protocol::outcome::{Failure, ModuleError};
 
 /// Options that only affect output or compression, or that request the default behaviour.
-const WITHOUT_EFFECT: &str = "-v --verbose -q -qq -z --gzip --gunzip -J --xz --bzip2 --zstd -a --auto-compress -x --extract --overwrite -p \
+const IGNORED_OPTIONS: &str = "-v --verbose -q -qq -z --gzip --gunzip -J --xz --bzip2 --zstd -a --auto-compress -x --extract --overwrite -p \
     --preserve-permissions --same-permissions --same-owner --show-transformed-names --show-stored-names --overwrite-dir --no-acls \
     --no-xattrs --no-selinux --delay-directory-restore --force-local";
 
 /// Options that take a value. tar ignores `--owner`, `--group` and `--mode` when it extracts.
-const WITH_VALUE: &str = "--strip-components --strip --transform --xform --exclude --add-file --owner --group --mode --warning";
+const OPTIONS_WITH_VALUE: &str = "--strip-components --strip --transform --xform --exclude --add-file --owner --group --mode --warning";
 
 #[derive(Debug, Default)]
 pub(super) struct Options {
@@ -53,8 +53,8 @@ impl Options {
             let (name, value) =
                 word.split_once('=').map_or((word, None), |(name, value)| (name, Some(value)));
             if !word.starts_with('-') {
-                options.members.push(NamePattern::selecting(word, options.matching));
-            } else if is_listed(WITH_VALUE, name) {
+                options.members.push(NamePattern::for_include(word, options.matching));
+            } else if is_listed(OPTIONS_WITH_VALUE, name) {
                 let missing =
                     || ModuleError::failed(format!("{name} in `extra_opts` needs a value"));
                 options.set_value(name, value.or_else(|| words.next()).ok_or_else(missing)?)?;
@@ -87,8 +87,8 @@ impl Options {
                 };
                 self.transforms.extend(Transform::parse_all(value).map_err(invalid)?);
             }
-            "--exclude" => self.excluded.push(NamePattern::excluding(value, self.matching)),
-            "--add-file" => self.members.push(NamePattern::selecting(value, self.matching)),
+            "--exclude" => self.excluded.push(NamePattern::for_exclude(value, self.matching)),
+            "--add-file" => self.members.push(NamePattern::for_include(value, self.matching)),
             _ => {}
         }
         Ok(())
@@ -119,7 +119,7 @@ impl Options {
             ("--no-same-permissions", _) => self.apply_umask = true,
             ("--touch" | "-m", _) => self.ignore_times = true,
             // unzip's `-x` begins a list of exclusions, and its `-a` converts line endings.
-            _ if is_listed(WITHOUT_EFFECT, flag) && !(is_zip && matches!(flag, "-x" | "-a")) => {}
+            _ if is_listed(IGNORED_OPTIONS, flag) && !(is_zip && matches!(flag, "-x" | "-a")) => {}
             _ => {
                 let failure =
                     Failure::new(format!("the option {flag} in `extra_opts` is not understood"));

@@ -4,7 +4,7 @@ use super::Args;
 use super::name_pattern::{Matching, NamePattern};
 use super::options::Options;
 use super::transform::NameKind;
-use crate::files::archives::archive::{Kind, Member, check_symlinks, inside};
+use crate::files::archives::archive::{Kind, Member, check_symlinks, safe_relative_path};
 use protocol::byte_text::{lossless, restored};
 use protocol::outcome::ModuleError;
 use std::collections::HashMap;
@@ -24,9 +24,9 @@ pub(super) fn select_and_rename(
     let with_wildcards =
         Matching { wildcards: options.matching.wildcards.or(Some(true)), ..options.matching };
     let included: Vec<_> =
-        args.include.iter().map(|text| NamePattern::selecting(text, with_wildcards)).collect();
+        args.include.iter().map(|text| NamePattern::for_include(text, with_wildcards)).collect();
     let excluded: Vec<_> =
-        args.exclude.iter().map(|text| NamePattern::excluding(text, options.matching)).collect();
+        args.exclude.iter().map(|text| NamePattern::for_exclude(text, options.matching)).collect();
     let stored_by_path: HashMap<PathBuf, &PathBuf> =
         members.iter().map(|member| member.path.clone()).zip(stored_names).collect();
     let mut unmatched: Vec<&NamePattern> = options.members.iter().collect();
@@ -81,13 +81,17 @@ fn rename(
     let components: Vec<&str> = name.split('/').filter(|component| !component.is_empty()).collect();
     let skipped =
         if options.flatten { components.len().saturating_sub(1) } else { options.strip_components };
-    let path =
-        inside(&to_path(&components.get(skipped..).unwrap_or_default().join("/")), archive_name)?;
+    let path = safe_relative_path(
+        &to_path(&components.get(skipped..).unwrap_or_default().join("/")),
+        archive_name,
+    )?;
     if path.as_os_str().is_empty() {
         return Ok(None);
     }
     match options.top_level.as_deref().map(to_path) {
-        Some(top) if !path.starts_with(&top) => inside(&top.join(path), archive_name).map(Some),
+        Some(top) if !path.starts_with(&top) => {
+            safe_relative_path(&top.join(path), archive_name).map(Some)
+        }
         _ => Ok(Some(path)),
     }
 }

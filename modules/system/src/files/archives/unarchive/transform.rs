@@ -18,7 +18,7 @@ const MAX_NAME_BYTES: usize = 4096;
 #[derive(Debug)]
 pub(super) struct Transform {
     pattern: Regex,
-    replacement: Vec<Piece>,
+    replacement: Vec<ReplacementPart>,
     /// The number of the first match to replace, counted from 1.
     occurrence: usize,
     is_global: bool,
@@ -27,7 +27,7 @@ pub(super) struct Transform {
 }
 
 #[derive(Debug)]
-enum Piece {
+enum ReplacementPart {
     Literal(char),
     Group(usize),
 }
@@ -67,14 +67,14 @@ impl Transform {
             .filter(|flag| !flag.is_ascii_digit() && !"gix".contains(*flag))
             .try_for_each(|flag| set_scope(&mut scope, flag))?;
         let occurrence = flags.trim_matches(|c: char| !c.is_ascii_digit()).parse().unwrap_or(1);
-        let pattern = RegexBuilder::new(&translate(pattern, flags.contains('x')))
+        let pattern = RegexBuilder::new(&translate_posix_regex(pattern, flags.contains('x')))
             .case_insensitive(flags.contains('i'))
             .build();
         let pattern = pattern.map_err(|error| error.to_string())?;
         let replacement = parse_replacement(replacement)?;
         if replacement
             .iter()
-            .any(|piece| matches!(piece, Piece::Group(number) if *number >= pattern.captures_len()))
+            .any(|piece| matches!(piece, ReplacementPart::Group(number) if *number >= pattern.captures_len()))
         {
             return Err("it refers to a group that it does not have".into());
         }
@@ -95,8 +95,8 @@ impl Transform {
             result.push_str(&name[copied..whole.start()]);
             for piece in &self.replacement {
                 match piece {
-                    Piece::Literal(c) => result.push(*c),
-                    Piece::Group(number) => {
+                    ReplacementPart::Literal(c) => result.push(*c),
+                    ReplacementPart::Group(number) => {
                         result.push_str(captures.get(*number).map_or("", |group| group.as_str()))
                     }
                 }
@@ -132,19 +132,19 @@ fn split_unescaped(text: &str, delimiter: char) -> Result<(&str, &str), String> 
     Err(format!("a {delimiter} is missing"))
 }
 
-fn parse_replacement(text: &str) -> Result<Vec<Piece>, String> {
+fn parse_replacement(text: &str) -> Result<Vec<ReplacementPart>, String> {
     let (mut pieces, mut chars) = (Vec::new(), text.chars());
     while let Some(c) = chars.next() {
         pieces.push(match c {
-            '&' => Piece::Group(0),
+            '&' => ReplacementPart::Group(0),
             '\\' => match chars.next().unwrap_or('\\') {
-                digit @ '0'..='9' => Piece::Group(usize::from(digit as u8 - b'0')),
+                digit @ '0'..='9' => ReplacementPart::Group(usize::from(digit as u8 - b'0')),
                 letter if letter.is_ascii_alphabetic() => {
                     return Err(format!("\\{letter} is not supported"));
                 }
-                other => Piece::Literal(other),
+                other => ReplacementPart::Literal(other),
             },
-            other => Piece::Literal(other),
+            other => ReplacementPart::Literal(other),
         });
     }
     Ok(pieces)
@@ -152,7 +152,7 @@ fn parse_replacement(text: &str) -> Result<Vec<Piece>, String> {
 
 /// Translates a POSIX basic or extended regular expression, with GNU's extensions, to the syntax of
 /// fancy-regex.
-fn translate(pattern: &str, is_extended: bool) -> String {
+fn translate_posix_regex(pattern: &str, is_extended: bool) -> String {
     let (mut result, mut chars) = (String::new(), pattern.chars());
     let mut is_at_start = true;
     while let Some(c) = chars.next() {

@@ -25,8 +25,8 @@ pub(super) struct Setting {
 
 impl Entry {
     /// Makes an entry of a single line, parsing the option in it if there is one.
-    pub(super) fn line(text: String) -> Entry {
-        Entry { option: setting(&text), lines: vec![text] }
+    pub(super) fn from_line(text: String) -> Entry {
+        Entry { option: parse_setting(&text), lines: vec![text] }
     }
 
     /// Returns the section name if this entry is a heading.
@@ -35,8 +35,8 @@ impl Entry {
     }
 
     /// Returns true if the entry is blank or a comment.
-    pub(super) fn is_idle(&self) -> bool {
-        self.lines.iter().all(|line| is_idle(line))
+    pub(super) fn is_blank_or_comment(&self) -> bool {
+        self.lines.iter().all(|line| is_blank_or_comment(line))
     }
 
     /// Returns the comments between the entry's lines, which are kept if its option is removed.
@@ -44,23 +44,23 @@ impl Entry {
         self.lines
             .into_iter()
             .skip(1)
-            .filter(|line| is_idle(line))
+            .filter(|line| is_blank_or_comment(line))
             .map(|line| Entry { lines: vec![line], option: None })
     }
 
     /// Returns the line ending of the entry's first line; `None` if it has none.
-    pub(super) fn end(&self) -> Option<&str> {
+    pub(super) fn line_ending(&self) -> Option<&str> {
         self.lines.first().map(|line| &line[bare(line).len()..]).filter(|end| !end.is_empty())
     }
 }
 
 /// Parses INI text into entries, joining continuation lines. Returns them with the file's line
 /// ending.
-pub(super) fn read(text: &str) -> (Vec<Entry>, &'static str) {
+pub(super) fn parse_entries(text: &str) -> (Vec<Entry>, &'static str) {
     let mut entries: Vec<Entry> = Vec::new();
     let mut lines = text.split_inclusive('\n').peekable();
     while let Some(line) = lines.next() {
-        let mut entry = Entry::line(line.to_string());
+        let mut entry = Entry::from_line(line.to_string());
         if let Some(setting) = entry.option.as_mut().filter(|setting| !setting.inactive) {
             let mut last = line;
             // Blank lines and comments belong to the value only if it continues below them.
@@ -71,11 +71,11 @@ pub(super) fn read(text: &str) -> (Vec<Entry>, &'static str) {
                 if next.trim().is_empty() && last.trim_end().ends_with('\\') {
                     break;
                 }
-                if is_idle(next) {
+                if is_blank_or_comment(next) {
                     held.push(next.to_string());
                     continue;
                 }
-                if !continues(line, last, next) {
+                if !is_continuation(line, last, next) {
                     break;
                 }
                 entry.lines.append(&mut held);
@@ -95,7 +95,7 @@ pub(super) fn read(text: &str) -> (Vec<Entry>, &'static str) {
 /// currently ends at line `last`. A line continues after a backslash, as in systemd units
 /// (systemd.syntax(7)), or by deeper indentation, as in Python's configparser. Because some files
 /// indent their options, a line that looks like an option is treated as one.
-fn continues(first: &str, last: &str, next: &str) -> bool {
+fn is_continuation(first: &str, last: &str, next: &str) -> bool {
     let indent = |line: &str| line.len() - line.trim_start().len();
     let named = |name: &str| {
         name.starts_with(char::is_alphabetic)
@@ -118,7 +118,7 @@ fn has_value(line: &str) -> bool {
 }
 
 /// Returns true if the line is blank or a comment.
-fn is_idle(line: &str) -> bool {
+fn is_blank_or_comment(line: &str) -> bool {
     line.trim().is_empty() || line.trim_start().starts_with(['#', ';'])
 }
 
@@ -129,7 +129,7 @@ fn heading(line: &str) -> Option<&str> {
 
 /// Parses `name = value` or a bare name, also if commented out; `None` for blank lines and
 /// headings.
-fn setting(line: &str) -> Option<Setting> {
+fn parse_setting(line: &str) -> Option<Setting> {
     let text = line.trim();
     // Several comment characters mark prose or an example, not a disabled option.
     let plain = text.strip_prefix(['#', ';']).unwrap_or(text).trim_start();
@@ -149,16 +149,16 @@ mod tests {
 
     #[test]
     fn whatever_a_file_holds_is_kept() {
-        let mut chance = Chance(2);
+        let mut rng = Chance(2);
         for _ in 0..5000 {
-            let text = chance.text(
+            let text = rng.text(
                 &[
                     "a", "=", "[", "]", "\\", "\n", "\r\n", "\n  ", "#", ";", ",", "\u{e9}", " ",
                     "\t",
                 ],
                 20,
             );
-            let (entries, _) = read(&text);
+            let (entries, _) = parse_entries(&text);
             assert_eq!(
                 entries.iter().flat_map(|entry| entry.lines.clone()).collect::<String>(),
                 text
@@ -181,7 +181,7 @@ mod tests {
             ("a=x \\\n[b]\n", vec![1, 1]),
             ("a = https://x\r\n  https://y?z=1\r\n", vec![2]),
         ] {
-            let (entries, _) = read(text);
+            let (entries, _) = parse_entries(text);
             assert_eq!(
                 entries.iter().map(|entry| entry.lines.len()).collect::<Vec<_>>(),
                 lines,

@@ -86,13 +86,13 @@ enum Task {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    refuse_contradictions(args)?;
+    validate_args(args)?;
     let spaces: Vec<(String, String)> = args
         .namespaces
         .iter()
         .map(|(prefix, space)| (prefix.to_string(), space.to_string()))
         .collect();
-    let (path, before) = source(args, host)?;
+    let (path, before) = read_source(args, host)?;
     let reading = Reading { no_blanks: args.pretty_print, no_cdata: args.strip_cdata_tags };
     let what = args
         .path
@@ -118,8 +118,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             ("state", Value::str(args.state.word())),
         ]),
     );
-    let (outcome, task) =
-        run(args, expression.as_ref(), &mut editor, outcome).map_err(ModuleError::failed)?;
+    let (outcome, task) = run_operation(args, expression.as_ref(), &mut editor, outcome)
+        .map_err(ModuleError::failed)?;
     let after = editor.tree.write(args.pretty_print);
     let differs = matches!(task, Task::Change) && after != was;
     let after = if end_of(&before) == "\r\n" { after.replace('\n', "\r\n") } else { after };
@@ -153,7 +153,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(host.with_copy(outcome, kept))
 }
 
-fn refuse_contradictions(args: &Args) -> Result<(), ModuleError> {
+fn validate_args(args: &Args) -> Result<(), ModuleError> {
     let both = |given: &[bool], names: &str| match given.iter().filter(|is| **is).count() > 1 {
         true => Err(ModuleError::failed(format!("parameters are mutually exclusive: {names}"))),
         false => Ok(()),
@@ -193,7 +193,7 @@ fn refuse_contradictions(args: &Args) -> Result<(), ModuleError> {
 
 /// Returns the resolved path of the XML file and its text, decoded as it declares; for `xmlstring`,
 /// no path and that text.
-fn source(args: &Args, host: &mut Host) -> Result<(Option<PathBuf>, String), ModuleError> {
+fn read_source(args: &Args, host: &mut Host) -> Result<(Option<PathBuf>, String), ModuleError> {
     let Some(path) = &args.path else {
         return Ok((None, args.xmlstring.clone().unwrap_or_default()));
     };
@@ -225,7 +225,7 @@ fn source(args: &Args, host: &mut Host) -> Result<(Option<PathBuf>, String), Mod
 
 /// Runs the task's query or edit on the document. Returns the result and whether it was a query, an
 /// edit or only pretty-printing.
-fn run(
+fn run_operation(
     args: &Args,
     expression: Option<&Expression>,
     editor: &mut Editor<'_>,
@@ -239,7 +239,7 @@ fn run(
     };
     if args.print_match {
         let places: Vec<String> =
-            editor.items(expression)?.iter().map(|item| place(editor, item)).collect();
+            editor.items(expression)?.iter().map(|item| xpath_location(editor, item)).collect();
         let msg = format!(
             "selector '{}' match: {}",
             editor.shown,
@@ -255,15 +255,15 @@ fn run(
         ));
     }
     if let Some(shown) = args.content {
-        return Ok((content(shown, editor, expression, outcome)?, Task::Look));
+        return Ok((add_matched_content(shown, editor, expression, outcome)?, Task::Look));
     }
     if args.state == State::Absent {
         editor.delete(expression)?;
     } else if let Some(children) = &args.set_children {
-        let children = children_of(args, children, editor)?;
+        let children = build_children(args, children, editor)?;
         editor.set(expression, &children)?;
     } else if let Some(children) = &args.add_children {
-        let children = children_of(args, children, editor)?;
+        let children = build_children(args, children, editor)?;
         editor.add(
             expression,
             &children,
@@ -279,7 +279,7 @@ fn run(
 }
 
 /// Returns the XPath location of a matched node or attribute, for `print_match`.
-fn place(editor: &Editor<'_>, item: &Item) -> String {
+fn xpath_location(editor: &Editor<'_>, item: &Item) -> String {
     let attribute = item.attribute.and_then(|at| editor.tree.attributes(item.node).get(at));
     let attribute = attribute.map(|(name, _)| format!("/@{}", name.written())).unwrap_or_default();
     editor.tree.place(item.node) + &attribute
@@ -287,7 +287,7 @@ fn place(editor: &Editor<'_>, item: &Item) -> String {
 
 /// Adds the texts or attributes of the matched elements to the result as `matches`, with their
 /// `count`. Fails if none match.
-fn content(
+fn add_matched_content(
     shown: Shown,
     editor: &Editor<'_>,
     expression: &Expression,
@@ -320,7 +320,7 @@ fn content(
 
 /// Builds unattached elements from the values of `add_children` or `set_children`, parsed according
 /// to `input_type`.
-fn children_of(
+fn build_children(
     args: &Args,
     given: &[Value],
     editor: &mut Editor<'_>,

@@ -304,8 +304,8 @@ fn refuses_what_is_wrong() {
         (json!({"path": "/scratch/circle", "xpath": "/a"}), "grows without end"),
         (json!({"path": "/scratch/rings", "xpath": "/a"}), "grows without end"),
     ] {
-        let said = bench.failure(&MODULE, args.clone());
-        assert!(said.contains(message), "{args}: {said}");
+        let error_message = bench.failure(&MODULE, args.clone());
+        assert!(error_message.contains(message), "{args}: {error_message}");
     }
     let deep = format!("{}{}", "<a>".repeat(5000), "</a>".repeat(5000));
     bench.write("deep", deep);
@@ -336,7 +336,7 @@ fn changes_where_a_link_leads_and_keeps_the_old() {
 
 #[test]
 fn whatever_is_given_comes_to_an_end() {
-    let mut chance = contract::test_support::Chance(5);
+    let mut rng = contract::test_support::Chance(5);
     let (markup, words) = (
         [
             "<a>",
@@ -401,8 +401,8 @@ fn whatever_is_given_comes_to_an_end() {
     );
     let tree = Tree::parse("<a b='1'>x<a><a/></a><!--c--></a>", Reading::default()).unwrap();
     for _ in 0..4000 {
-        let text = format!("<!DOCTYPE a [<!ENTITY e 'x'>]><a>{}</a>", chance.text(&markup, 10));
-        for text in [text, chance.text(&markup, 12)] {
+        let text = format!("<!DOCTYPE a [<!ENTITY e 'x'>]><a>{}</a>", rng.text(&markup, 10));
+        for text in [text, rng.text(&markup, 12)] {
             if let Ok(tree) = Tree::parse(&text, Reading::default()) {
                 let written = tree.write(false);
                 let again = Tree::parse(&written, Reading::default())
@@ -410,7 +410,7 @@ fn whatever_is_given_comes_to_an_end() {
                 assert_eq!(again.write(false), written, "{text:?}");
             }
         }
-        if let Ok(expression) = host::formats::xml::xpath::parse(&chance.text(&words, 10)) {
+        if let Ok(expression) = host::formats::xml::xpath::parse(&rng.text(&words, 10)) {
             let _ = host::formats::xml::evaluate::evaluate(&tree, &[], &expression, tree.root());
         }
     }

@@ -38,11 +38,11 @@ fn versions_that_satisfy() {
 
 #[test]
 fn lists_split_at_commas_come_together_again() {
-    let found = specs(&args(json!({"name": "django>1.11.0,<1.12.0,bottle>0.10"})));
+    let found = requested_specs(&args(json!({"name": "django>1.11.0,<1.12.0,bottle>0.10"})));
     let written: Vec<&str> = found.iter().map(|s| s.written.as_str()).collect();
     assert_eq!(written, ["django>1.11.0,<1.12.0", "bottle>0.10"]);
     assert_eq!(
-        specs(&args(json!({"name": "bottle", "version": "0.11"})))[0].written,
+        requested_specs(&args(json!({"name": "bottle", "version": "0.11"})))[0].written,
         "bottle==0.11"
     );
 }
@@ -52,7 +52,7 @@ fn commands() {
     let pip = ["pip3".to_string()];
     let line = |json| {
         let args = args(json);
-        command(&args, &pip, &specs(&args)).unwrap().line()
+        command(&args, &pip, &requested_specs(&args)).unwrap().line()
     };
     assert_eq!(
         line(json!({"name": "a==1", "extra_args": "-i https://x", "break_system_packages": true})),
@@ -74,7 +74,7 @@ fn newer_versions_are_looked_for_where_packages_come_from() {
     let extra =
         ["--user", "--no-index", "-f", "/wheels", "--index-url=https://x", "--timeout", "3"]
             .map(String::from);
-    assert_eq!(sources(&extra), ["--no-index", "-f", "/wheels", "--index-url=https://x"]);
+    assert_eq!(index_options(&extra), ["--no-index", "-f", "/wheels", "--index-url=https://x"]);
 }
 
 #[test]

@@ -39,28 +39,28 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return Err(host.missing_program("dpkg-divert", "is this a Debian-based host?"));
     }
     let path = args.path.display().to_string();
-    let there = super::look(&path, host)?;
+    let existing = super::current_diversion(&path, host)?;
     let ending = if args.package == "LOCAL" { "dpkg-divert" } else { "distrib" };
     let divert = args.divert.clone().unwrap_or_else(|| PathBuf::from(format!("{path}.{ending}")));
-    if let Some(there) = &there {
-        let elsewhere = there.divert != divert.display().to_string()
+    if let Some(existing) = &existing {
+        let elsewhere = existing.divert != divert.display().to_string()
             && (args.state == State::Present || args.divert.is_some());
-        if !args.force && (there.holder != args.package || elsewhere) {
+        if !args.force && (existing.holder != args.package || elsewhere) {
             let failure = Failure::new(format!(
                 "{path} is diverted to {} by {} already",
-                there.divert, there.holder
+                existing.divert, existing.holder
             ));
             return Err(failure.hint("to proceed anyway, set `force: true`").into());
         }
     }
     // The source and destination of the move.
-    let (from, to) = match (&there, args.state) {
-        (Some(there), State::Absent) => (PathBuf::from(&there.divert), args.path.clone()),
+    let (from, to) = match (&existing, args.state) {
+        (Some(existing), State::Absent) => (PathBuf::from(&existing.divert), args.path.clone()),
         _ => (args.path.clone(), divert.clone()),
     };
     let exists = |path: &Path, host: &mut Host| host.files().stat(path).map(|stat| stat.is_some());
     let deletes =
-        args.delete && args.state == State::Absent && there.is_some() && exists(&from, host)?;
+        args.delete && args.state == State::Absent && existing.is_some() && exists(&from, host)?;
     let given = super::Args {
         path: args.path.clone(),
         state: args.state,

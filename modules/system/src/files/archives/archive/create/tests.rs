@@ -237,8 +237,8 @@ fn refuses_what_is_wrong() {
         (json!({"path": "/scratch/no*", "dest": "/scratch/o"}), "no source paths were found"),
         (json!({"path": "/scratch/d", "dest": "/scratch/none/o"}), "none"),
     ] {
-        let said = bench.failure(&MODULE, args.clone());
-        assert!(said.contains(message), "{args}: {said}");
+        let error_message = bench.failure(&MODULE, args.clone());
+        assert!(error_message.contains(message), "{args}: {error_message}");
     }
     let (outcome, changes) =
         bench.law(&MODULE, json!({"path": "/scratch/none", "dest": "/scratch/o"}));
