@@ -5,7 +5,7 @@ use language::diagnostic::Diagnostic;
 use std::io::IsTerminal;
 use std::time::Duration;
 use terminal::legible;
-use terminal::output::tell;
+use terminal::output::eprint;
 use terminal::paint::Paint;
 use terminal::prompt::Screen;
 
@@ -30,11 +30,11 @@ impl Progress {
     }
 
     pub(crate) fn line(&self, text: &str) {
-        self.0.suspend(|| tell(&format!("{text}\n")));
+        self.0.suspend(|| eprint(&format!("{text}\n")));
     }
 
     pub(crate) fn warn(&self, warning: &Diagnostic) {
-        self.0.suspend(|| tell(&warning.render_warning(Paint::stderr().colour)));
+        self.0.suspend(|| eprint(&warning.render_warning(Paint::stderr().colour)));
     }
 }
 

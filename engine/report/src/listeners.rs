@@ -34,7 +34,7 @@ use serde_json::{Map, Value as Json};
 use std::collections::HashSet;
 use std::sync::Mutex;
 use std::time::Duration;
-use terminal::output::tell;
+use terminal::output::eprint;
 
 /// The timeout for delivering a message, which blocks the run.
 const DELIVERY_TIMEOUT: Duration = Duration::from_secs(10);
@@ -54,7 +54,7 @@ fn qualified_task_name(data: &Map<String, Json>) -> String {
 
 /// Warns on stderr that a callback or notification failed. Such failures never fail the run.
 fn warn_failure(what: &str, why: &str) {
-    tell(&format!("[WARNING]: {what}: {}\n", terminal::legible::line(why)));
+    eprint(&format!("[WARNING]: {what}: {}\n", terminal::legible::line(why)));
 }
 
 /// Posts JSON to a URL, with `agent` as the user agent.

@@ -18,7 +18,7 @@ use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 use tally::{ResultLine, Tally};
 use terminal::legible::{self, json, lines};
-use terminal::output::tell;
+use terminal::output::eprint;
 use terminal::paint::Paint;
 
 /// Shows a run on standard error.
@@ -70,7 +70,7 @@ impl Live {
                         progress.waiting_line(tally, paint)
                     };
                     drop(state);
-                    waits.into_iter().for_each(|line| tell(&format!("{line}\n")));
+                    waits.into_iter().for_each(|line| eprint(&format!("{line}\n")));
                     std::thread::sleep(Duration::from_secs(1));
                 }
             });
@@ -82,10 +82,10 @@ impl Live {
     fn print_line(&self, text: &str) {
         match &self.bars {
             // Clear the bars, print the line, and redraw them below it.
-            Some(bars) => bars.suspend(|| tell(&format!("{text}\n"))),
+            Some(bars) => bars.suspend(|| eprint(&format!("{text}\n"))),
             None => {
                 lock(&self.state).progress.reset_silence_timer();
-                tell(&format!("{text}\n"));
+                eprint(&format!("{text}\n"));
             }
         }
     }

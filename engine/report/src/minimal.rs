@@ -5,7 +5,7 @@ use plan::event::{Changed, Event, Observer, Status, TaskName, TaskResult};
 use playbook::short_name;
 use protocol::value::{Map, Value};
 use terminal::legible::{json, lines};
-use terminal::output::{print, tell};
+use terminal::output::{print, eprint};
 use terminal::paint::Paint;
 
 /// Writes to standard output.
@@ -168,7 +168,7 @@ impl Observer for Minimal {
                 self.print_result(task, host, result)
             }
             Event::Warning { text, .. } => {
-                tell(&format!("{}\n", self.paint.yellow(&format!("[WARNING]: {text}"))))
+                eprint(&format!("{}\n", self.paint.yellow(&format!("[WARNING]: {text}"))))
             }
             Event::Message { text, .. } => print_line(text),
             _ => {}

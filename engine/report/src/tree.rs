@@ -8,7 +8,7 @@ use playbook::short_name;
 use protocol::value::{Map, Value};
 use serde_json::Value as Json;
 use std::path::{Path, PathBuf};
-use terminal::output::tell;
+use terminal::output::eprint;
 
 /// Writes results to a directory.
 #[derive(Debug)]
@@ -42,7 +42,7 @@ impl Tree {
         }
         let path = self.folder.join(host);
         if let Err(error) = std::fs::write(&path, familiar_json(result).trim_end()) {
-            tell(&format!("[WARNING]: Unable to write to {}'s file: {error}\n", path.display()));
+            eprint(&format!("[WARNING]: Unable to write to {}'s file: {error}\n", path.display()));
         }
     }
 }

@@ -33,7 +33,7 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use terminal::output::{print, tell};
+use terminal::output::{print, eprint};
 use terminal::paint::Paint;
 use terminal::prompt::Terminal;
 use tokio::signal::unix::{SignalKind, signal};
@@ -183,14 +183,14 @@ impl Apply {
                 EXIT_DONE => "Apply these changes?",
                 EXIT_UNREACHABLE => "Apply these changes to the hosts that can be reached?",
                 _ => {
-                    tell(
+                    eprint(
                         "\nNothing was changed, since the plan failed. To run the tasks before the failure anyway, use `--yes`.\n",
                     );
                     return Ok(code);
                 }
             };
             if !confirm_plan(question, &plan, &unreported)? {
-                tell("Nothing was changed.\n");
+                eprint("Nothing was changed.\n");
                 return Ok(EXIT_INTERRUPTED);
             }
             reviewed = Some(Reviewed { plan, unreported: Some(unreported), is_interactive: true });
@@ -210,7 +210,7 @@ impl Apply {
             {
                 break;
             }
-            tell(&format!(
+            eprint(&format!(
                 "\nLost the connection to {}. The run continues on hosts that other workers can reach.\n\n",
                 lost_workers.join(", ")
             ));
@@ -233,7 +233,7 @@ impl Apply {
     /// Prints a notice if confirmation is skipped because there is no terminal.
     fn warn_if_no_terminal(&self) {
         if !self.yes && Terminal::open().is_none() {
-            tell(
+            eprint(
                 "There is no terminal to prompt on: applying without confirmation, as with `--yes`.\n",
             );
         }
@@ -311,7 +311,7 @@ impl Apply {
                 &plan,
                 extras.unreported.as_deref().unwrap_or_default(),
             )? {
-                tell("Nothing was changed.\n");
+                eprint("Nothing was changed.\n");
                 return Ok(EXIT_INTERRUPTED);
             }
         }
@@ -402,10 +402,10 @@ impl Apply {
         if let Some(unnecessary_tasks) =
             guard.as_ref().and_then(|guard| settled::told(guard.saved(), &recorder.plan()))
         {
-            tell(&format!("{unnecessary_tasks}\n"));
+            eprint(&format!("{unnecessary_tasks}\n"));
         }
         if outcome.is_ok() || !run.progress.counts().is_empty() {
-            tell(&final_summary(&run, &live));
+            eprint(&final_summary(&run, &live));
         }
         guard.iter().for_each(|guard| report_deviations(guard));
         if let Some((path, timeline)) = self.report.as_deref().zip(timeline) {
@@ -504,16 +504,16 @@ async fn handle_signals(
     // Hosts keep access changes when the controller goes away, so this is the last chance to undo a
     // lockout.
     if run.has_unchecked_access() {
-        tell("Checking that hosts still accept logins. Interrupt again to skip the check.\n");
+        eprint("Checking that hosts still accept logins. Interrupt again to skip the check.\n");
     }
     let skipped = "The login check was skipped: changes to SSH access stay in place, even if they lock you out.\n";
     tokio::select! {
         checked = run.check_access_before_abort() => checked.unwrap_or_else(|lockouts| super::exit::print_errors(&lockouts)),
-        () = wait_for_sigterm() => tell(skipped),
-        Ok(()) = tokio::signal::ctrl_c() => tell(skipped),
+        () = wait_for_sigterm() => eprint(skipped),
+        Ok(()) = tokio::signal::ctrl_c() => eprint(skipped),
     }
     // The terminal may already be closed.
-    tell(&format!("{why}{}", final_summary(&run, &live)));
+    eprint(&format!("{why}{}", final_summary(&run, &live)));
     // Agents exit when their connections close and terminate their child processes, except for
     // package managers and similar programs.
     std::process::exit(EXIT_INTERRUPTED.into());
@@ -529,7 +529,7 @@ async fn wait_for_second_ctrl_c(run: &Arc<Run>, interrupted: &AtomicBool) {
     run.stop();
     let stopped = run.clone();
     tokio::spawn(async move { stopped.forget_on_bus().await });
-    tell(
+    eprint(
         "Interrupted: waiting for running tasks; no new tasks will start. Interrupt again to exit immediately.\n",
     );
     if tokio::signal::ctrl_c().await.is_err() {

@@ -7,7 +7,7 @@ use super::exit::CommandResult;
 use super::setup::session::runtime;
 use language::diagnostic::EXIT_DONE;
 use std::path::PathBuf;
-use terminal::output::{print, tell};
+use terminal::output::{print, eprint};
 use transport::bus::{
     BusAddress, BusFolder, Reach, WorkerOptions, checked_name, permissions, serve,
 };
@@ -78,7 +78,7 @@ pub(super) fn run_worker(place: BusOptions, reach: Reach) -> CommandResult {
     let name = place.name.unwrap_or_else(local_hostname);
     let ready = {
         let name = name.clone();
-        move || tell(&format!("`{name}` waits for controllers\n"))
+        move || eprint(&format!("`{name}` waits for controllers\n"))
     };
     runtime()?
         .block_on(serve(WorkerOptions { address, name, reach }, ready))
@@ -94,12 +94,12 @@ impl Bus {
                 let key = folder.public_key().map_err(|error| vec![*error])?;
                 let name = name.unwrap_or_else(local_hostname);
                 print(&format!("{} {key}\n", checked_name(&name).map_err(|error| vec![*error])?));
-                tell(
+                eprint(
                     "If this machine is a worker, add this line to the `workers` file on each controller. If it is a controller, add it to the `controllers` file on each worker.\n",
                 );
                 let [workers, controllers] =
                     ["workers", "controllers"].map(|file| folder.file(file).display().to_string());
-                tell(&format!("On this machine, these files are {workers} and {controllers}.\n"));
+                eprint(&format!("On this machine, these files are {workers} and {controllers}.\n"));
             }
             BusCommand::Permissions => print(permissions()),
         }

@@ -9,7 +9,7 @@ use report::live::Live;
 use report::plan::{text, unreported};
 use std::io::IsTerminal;
 use std::sync::{Arc, Mutex};
-use terminal::output::{lost, print};
+use terminal::output::{write_error, print};
 use terminal::paint::Paint;
 use terminal::prompt;
 use terminal::prompt::Terminal;
@@ -35,7 +35,7 @@ pub(super) fn confirm_plan(
     unreported: &[Unreported],
 ) -> Result<bool, Vec<Diagnostic>> {
     print(&unreported::text(unreported, plan.hosts().len(), Paint::stdout()));
-    if let Some(why) = lost() {
+    if let Some(why) = write_error() {
         let error =
             Diagnostic::new(Kind::System, "the plan cannot be shown, so it cannot be confirmed")
                 .note(why);

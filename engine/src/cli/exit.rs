@@ -4,17 +4,17 @@ use language::diagnostic::{
     Diagnostic, EXIT_DONE, EXIT_FAILED, EXIT_INPUT, EXIT_STALE, EXIT_UNREACHABLE, Kind,
 };
 use std::process::ExitCode;
-use terminal::output::{print, tell};
+use terminal::output::{print, eprint};
 use terminal::paint::Paint;
 
 /// Prints errors to stderr.
 pub(super) fn print_errors(errors: &[Diagnostic]) {
-    tell(&language::diagnostic::render_all(errors, Paint::stderr().colour));
+    eprint(&language::diagnostic::render_all(errors, Paint::stderr().colour));
 }
 
 /// Returns an error if writing to stdout has failed, so that the output is incomplete.
 pub(super) fn stdout_error() -> Option<Diagnostic> {
-    let why = terminal::output::lost()?;
+    let why = terminal::output::write_error()?;
     Some(
         Diagnostic::new(
             Kind::System,
@@ -31,7 +31,7 @@ pub(super) fn report_clap_error(error: &clap::Error, usage: u8) -> ExitCode {
     let paint = if is_usage_error { Paint::stderr() } else { Paint::stdout() };
     let text = if paint.colour { text.ansi().to_string() } else { text.to_string() };
     if is_usage_error {
-        tell(&text)
+        eprint(&text)
     } else {
         print(&text)
     }

@@ -6,7 +6,7 @@
 
 use language::diagnostic::Diagnostic;
 use std::io;
-use terminal::output::tell_painted;
+use terminal::output::eprint_painted;
 use tracing::Metadata;
 use tracing_subscriber::filter::{EnvFilter, filter_fn};
 use tracing_subscriber::layer::SubscriberExt;
@@ -68,7 +68,7 @@ struct EscapedStderr;
 
 impl io::Write for EscapedStderr {
     fn write(&mut self, line: &[u8]) -> io::Result<usize> {
-        tell_painted(&String::from_utf8_lossy(line), false);
+        eprint_painted(&String::from_utf8_lossy(line), false);
         Ok(line.len())
     }
 

@@ -11,7 +11,7 @@ use std::os::unix::process::CommandExt;
 use std::sync::Arc;
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::Duration;
-use terminal::output::{lost, print, tell};
+use terminal::output::{write_error, print, eprint};
 use terminal::paint::Paint;
 use terminal::prompt::Terminal;
 
@@ -272,7 +272,7 @@ impl MachineScope {
             });
         }
         if boots {
-            tell(&render(&plans, Paint::stderr()));
+            eprint(&render(&plans, Paint::stderr()));
             let error = Diagnostic::input(
                 "this plan cannot be made until the machines are running as declared",
             )
@@ -283,7 +283,7 @@ impl MachineScope {
             "some machines are no longer declared, and this plan does not remove them",
         )
         .hint("to remove them, run `engine machines up`");
-        tell(&warning.render_warning(Paint::stderr().colour));
+        eprint(&warning.render_warning(Paint::stderr().colour));
         Ok(PendingMachineChanges::Nothing)
     }
 
@@ -294,7 +294,7 @@ impl MachineScope {
             return Ok(None);
         }
         let code = confirm_and_apply(&plans, yes, Terminal::open().is_some())?;
-        tell("\n");
+        eprint("\n");
         Ok((code != EXIT_DONE).then_some(code))
     }
 
@@ -310,7 +310,7 @@ impl MachineScope {
             return test();
         }
         if plans.iter().any(Plan::is_destructive) {
-            tell(&render(&plans, Paint::stderr()));
+            eprint(&render(&plans, Paint::stderr()));
             let error = Diagnostic::input("a test does not replace or remove existing machines");
             return Err(vec![
                 error.hint("run `engine machines up` or `engine machines destroy` first"),
@@ -399,7 +399,7 @@ fn confirm_and_apply(plans: &[Plan<'_>], yes: bool, always_asks: bool) -> Comman
                 .note("there is no terminal to prompt on; nothing was changed");
             return Err(vec![error.hint("to delete the machines' disks, add `--yes`")]);
         }
-        if let Some(why) = lost() {
+        if let Some(why) = write_error() {
             let error = Diagnostic::new(Kind::System, "the plan cannot be printed").note(why);
             return Err(vec![error.note("nothing was changed")]);
         }
@@ -409,7 +409,7 @@ fn confirm_and_apply(plans: &[Plan<'_>], yes: bool, always_asks: bool) -> Comman
             "Make these changes to the machines?"
         };
         if !ask_confirmation(question) {
-            tell("Nothing was changed.\n");
+            eprint("Nothing was changed.\n");
             return Ok(EXIT_INTERRUPTED);
         }
     }
@@ -419,7 +419,7 @@ fn confirm_and_apply(plans: &[Plan<'_>], yes: bool, always_asks: bool) -> Comman
 fn apply(plans: &[Plan<'_>]) -> CommandResult {
     for plan in plans {
         if plan.apply()? == Outcome::Interrupted {
-            tell("Interrupted.\n");
+            eprint("Interrupted.\n");
             return Ok(EXIT_INTERRUPTED);
         }
     }

@@ -21,7 +21,7 @@ use run::apply::{HostExit, Run};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use terminal::legible;
-use terminal::output::{print, tell};
+use terminal::output::{print, eprint};
 use terminal::paint::Paint;
 use transport::quote;
 
@@ -178,7 +178,7 @@ impl Plan {
             Ok(saved.plan)
         })?;
         if let Some(path) = &self.out {
-            tell(&saved_message(path, &plan));
+            eprint(&saved_message(path, &plan));
         }
         let has_changes = plan.totals().any() || pending == PendingMachineChanges::Removal;
         Ok(match run_exit_code(&run) {
@@ -239,7 +239,7 @@ pub(super) fn run_plan<T>(
     let shown = outcome.and_then(|()| {
         show(plan, Extras { unreported: Some(recorder.take_unreported()), whole: false, commits })
     });
-    tell(&live.failures());
+    eprint(&live.failures());
     profile.print_profile(profiler.as_deref(), &run)?;
     let plan = shown?;
     match run.unmatched_start() {

@@ -18,7 +18,7 @@ use plan::saved::{Command, Extra, Extras, FORMAT, Saved, VERSION};
 use plan::staleness;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use terminal::output::{print, tell};
+use terminal::output::{print, eprint};
 use terminal::paint::Paint;
 
 /// Show a saved plan.
@@ -48,7 +48,7 @@ impl Show {
             .hint("plan again, and review the new plan");
             match self.show.is_text() {
                 true => print(&format!("{}\n", warning.render_warning(Paint::stdout().colour))),
-                false => tell(&warning.render_warning(Paint::stderr().colour)),
+                false => eprint(&warning.render_warning(Paint::stderr().colour)),
             }
         }
         self.show.print(
@@ -192,7 +192,7 @@ pub(super) fn warn_about_external_files(command: &Command) {
         );
         let warning = Diagnostic::input(summary)
             .note("files outside the project are not included in its clones");
-        tell(&warning.render_warning(Paint::stderr().colour));
+        eprint(&warning.render_warning(Paint::stderr().colour));
     }
 }
 
@@ -338,7 +338,7 @@ pub(super) fn load_and_validate(
 pub(super) fn succeed_if_already_applied(errors: Vec<Diagnostic>) -> CommandResult {
     match errors.as_slice() {
         [only] if only.kind == Kind::Applied => {
-            tell(&format!("Nothing to do: {}.\n", only.summary));
+            eprint(&format!("Nothing to do: {}.\n", only.summary));
             Ok(EXIT_DONE)
         }
         _ => Err(errors),
@@ -379,7 +379,7 @@ pub(super) fn print_deviations(host: &str, found: &[Deviation], summary: &str) {
         error = error.note(note_text);
     }
     let error = error.hint("plan again, and have it reviewed");
-    tell(&language::diagnostic::render_all(&[error], Paint::stderr().colour));
+    eprint(&language::diagnostic::render_all(&[error], Paint::stderr().colour));
 }
 
 /// Rebuilds the options of a saved plan. Login and vault options may be overridden. Fails on

@@ -15,7 +15,7 @@ use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
-use terminal::output::tell;
+use terminal::output::eprint;
 use tokio::io::{AsyncBufReadExt, AsyncRead, BufReader};
 use tokio::net::TcpListener;
 use tokio::signal::unix::{SignalKind, signal};
@@ -109,7 +109,7 @@ impl Serve {
                     .map_err(|e| system_error(&format!("cannot listen on {}", self.listen), &e))?;
                 let address =
                     listener.local_addr().map_err(|e| system_error("cannot listen", &e))?;
-                tell(&format!("metrics are at http://{address}/metrics\n"));
+                eprint(&format!("metrics are at http://{address}/metrics\n"));
                 tokio::spawn(serve_metrics(listener, server.clone()));
             }
             let mut signals = [SignalKind::terminate(), SignalKind::interrupt()].map(signal);
@@ -183,7 +183,7 @@ impl Server {
         let code = done.unwrap_or(EXIT_DONE);
         self.metrics().record_finish(&job.name, code, began.elapsed(), drifted);
         if done.is_some() {
-            tell(&format!(
+            eprint(&format!(
                 "{}: exited with code {code} after {:.1}s\n",
                 job.name,
                 began.elapsed().as_secs_f64()
@@ -236,7 +236,7 @@ impl Server {
         {
             Ok(child) => child,
             Err(error) => {
-                tell(&format!("{job}: cannot start: {error}\n"));
+                eprint(&format!("{job}: cannot start: {error}\n"));
                 return (language::diagnostic::EXIT_FAILED, None);
             }
         };
@@ -253,7 +253,7 @@ impl Server {
             .unwrap_or(language::diagnostic::EXIT_FAILED);
         let drifted = counts.then(|| count_drifted_resources(&printed));
         for (host, count) in drifted.iter().flatten() {
-            tell(&format!(
+            eprint(&format!(
                 "{job}: {count} resource{} of {host} drifted\n",
                 if *count == 1 { "" } else { "s" }
             ));
@@ -273,7 +273,7 @@ impl Server {
                 .filter(|path| path.extension().is_some_and(|end| end == "json"))
                 .collect::<Vec<_>>(),
             Err(error) => {
-                tell(&format!("{job}: cannot read {}: {error}\n", folder.display()));
+                eprint(&format!("{job}: cannot read {}: {error}\n", folder.display()));
                 return EXIT_INPUT;
             }
         };
@@ -298,7 +298,7 @@ impl Server {
                 std::fs::rename(&plan, target.join(plan.file_name().unwrap_or_default()))
             });
             if let Err(error) = moved {
-                tell(&format!(
+                eprint(&format!(
                     "{job}: cannot move {} to {}: {error}\n",
                     plan.display(),
                     target.display()
@@ -312,7 +312,7 @@ impl Server {
 /// Prints a line of a job's output to stderr, prefixed with the job's name, if `shown` is true.
 fn print_job_line(job: &str, line: &str, shown: bool) {
     if shown {
-        tell(&format!("{job}: {line}\n"));
+        eprint(&format!("{job}: {line}\n"));
     }
 }
 

@@ -14,7 +14,7 @@ use report::plan::text;
 use run::apply::{Disturbed, Prune, Run};
 use std::path::PathBuf;
 use std::sync::Arc;
-use terminal::output::{print, tell};
+use terminal::output::{print, eprint};
 use terminal::paint::Paint;
 use terminal::prompt::Terminal;
 
@@ -63,7 +63,7 @@ impl Test {
         let session = Session::open(&self.hosts, &self.playbook, &self.connection, true)?;
         let hosts = session.require_selected_hosts("all")?;
         if !self.confirm_destructive_test(&hosts)? {
-            tell("Nothing was changed.\n");
+            eprint("Nothing was changed.\n");
             return Ok(EXIT_INTERRUPTED);
         }
         MachineScope::for_session(&session)?
@@ -115,7 +115,7 @@ impl Test {
                     .hint("to continue, pass `--yes`; use only disposable hosts"),
             ]);
         }
-        tell(&Diagnostic::input(warning).render_warning(Paint::stderr().colour));
+        eprint(&Diagnostic::input(warning).render_warning(Paint::stderr().colour));
         Ok(super::confirm::ask_confirmation("Continue?"))
     }
 }

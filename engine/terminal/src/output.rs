@@ -1,5 +1,5 @@
 //! The only path to stdout and stderr. Text is escaped by [`super::legible`], and a write error
-//! never aborts the current operation. Callers that print a result check [`lost`] at the end.
+//! never aborts the current operation. Callers that print a result check [`write_error`] at the end.
 
 use super::legible::{escape_controls, json};
 use super::paint::Paint;
@@ -68,13 +68,13 @@ pub fn print_bytes(bytes: &[u8]) {
 }
 
 /// Prints text to stderr with control characters escaped, ignoring write errors.
-pub fn tell(text: &str) {
-    tell_painted(text, Paint::stderr().colour);
+pub fn eprint(text: &str) {
+    eprint_painted(text, Paint::stderr().colour);
 }
 
 /// Prints text to stderr with control characters escaped. With `colours`, this program's colour
 /// codes are kept, even without a terminal.
-pub fn tell_painted(text: &str, colours: bool) {
+pub fn eprint_painted(text: &str, colours: bool) {
     let text = escape_controls(text, colours);
     let mut err = std::io::stderr().lock();
     // There is nowhere left to report this error.
@@ -82,6 +82,6 @@ pub fn tell_painted(text: &str, colours: bool) {
 }
 
 /// Returns the first error in writing to stdout, if there was one. A broken pipe does not count.
-pub fn lost() -> Option<&'static str> {
+pub fn write_error() -> Option<&'static str> {
     STDOUT_ERROR.get().map(String::as_str)
 }

@@ -126,7 +126,7 @@ impl TermLike for Screen {
 /// Shows a prompt on the terminal, or on stderr if there is no terminal.
 pub fn prompt(text: &str) {
     if Terminal::open().is_none_or(|terminal| terminal.write_escaped(text).is_err()) {
-        super::output::tell(text);
+        super::output::eprint(text);
     }
 }
 

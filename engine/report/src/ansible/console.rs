@@ -5,7 +5,7 @@ use std::fs::File;
 use std::io::Write;
 use std::path::Path;
 use std::sync::Mutex;
-use terminal::output::{print_painted, tell_painted};
+use terminal::output::{print_painted, eprint_painted};
 
 /// Prints lines and optionally logs them.
 #[derive(Debug, Default)]
@@ -36,7 +36,7 @@ impl Console {
 
     /// Prints a line to stderr and adds it to the log at `level`.
     pub(super) fn print_error(&self, level: &str, text: &str) {
-        tell_painted(&format!("{text}\n"), true);
+        eprint_painted(&format!("{text}\n"), true);
         self.append_to_log(level, text);
     }
 

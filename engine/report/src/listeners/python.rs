@@ -6,7 +6,7 @@ use language::plugins::callbacks::{Callbacks, Said};
 use serde_json::{Value as Json, json};
 use std::path::PathBuf;
 use std::sync::Mutex;
-use terminal::output::{print_painted, tell_painted};
+use terminal::output::{print_painted, eprint_painted};
 
 /// A plugin with its options.
 #[derive(Debug)]
@@ -61,7 +61,7 @@ impl PythonCallbacks {
 fn print_plugin_output(output: Said<'_>) {
     match output {
         Said::Text(text) => print_painted(text, true),
-        Said::Complaint(text) => tell_painted(text, true),
+        Said::Complaint(text) => eprint_painted(text, true),
         Said::Usual => {}
     }
 }

@@ -15,7 +15,7 @@ use run::apply::Run;
 use serde_json::{Value as Json, json};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use terminal::output::{print, tell};
+use terminal::output::{print, eprint};
 
 /// Options shared by the commands that run ad hoc tasks.
 #[derive(Debug, Clone, clap::Args)]
@@ -256,7 +256,7 @@ impl AdHoc {
             && self.args(&config).trim().is_empty()
             && !self.at.list_hosts
         {
-            tell(&format!("[ERROR]: No argument passed to {module} module\n"));
+            eprint(&format!("[ERROR]: No argument passed to {module} module\n"));
             return Ok(EXIT_OPTIONS_ERROR);
         }
         Ok(self.execute()?.map_or(0, |run| super::playbook::ansible_exit_code(&run)))

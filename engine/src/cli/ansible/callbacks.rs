@@ -13,7 +13,7 @@ use report::tree::Tree;
 use serde_json::{Map, Value as Json, json};
 use std::path::{Path, PathBuf};
 use std::time::Instant;
-use terminal::output::tell;
+use terminal::output::eprint;
 
 /// The built-in stdout callbacks. `awx_display` is the one that ansible-runner uses.
 const BUILTIN_STDOUT_CALLBACKS: [&str; 7] =
@@ -60,7 +60,7 @@ pub(crate) fn start_callbacks(config: &Config, about: &RunInfo) -> Option<JobEve
             }
             _ if short_name(name) == "json" => json = Some(JsonOutput::default()),
             _ if is_builtin_stdout_callback(name) => {}
-            _ => tell(&format!(
+            _ => eprint(&format!(
                 "[WARNING]: the stdout callback `{name}` was not found; using the default\n"
             )),
         }
@@ -73,7 +73,7 @@ pub(crate) fn start_callbacks(config: &Config, about: &RunInfo) -> Option<JobEve
         } else if let Some(path) = find_in_collection(name, about) {
             python.push(python_callback(config, name, path));
         } else if !is_builtin_stdout_callback(name) {
-            tell(&format!("[WARNING]: Skipping callback plugin '{name}', unable to load\n"));
+            eprint(&format!("[WARNING]: Skipping callback plugin '{name}', unable to load\n"));
         }
     }
     let auto_enabled = files.iter().filter(|file| {
@@ -272,7 +272,7 @@ fn builtin_callback(config: &Config, name: &str) -> Option<Option<Box<dyn Listen
             match Tree::of(&folder.unwrap_or_else(|| config.path("~/.ansible/tree"))) {
                 Ok(tree) => Some(Box::new(tree)),
                 Err(error) => {
-                    tell(&format!("[WARNING]: {}\n", error.summary));
+                    eprint(&format!("[WARNING]: {}\n", error.summary));
                     None
                 }
             }
@@ -280,7 +280,7 @@ fn builtin_callback(config: &Config, name: &str) -> Option<Option<Box<dyn Listen
         "slack" => {
             let setting = |variable: &str, key: &str| config.text(variable, "callback_slack", key);
             let Some(url) = setting("SLACK_WEBHOOK_URL", "webhook_url") else {
-                tell(
+                eprint(
                     "[WARNING]: Slack Webhook URL was not provided. The Slack Webhook URL can be provided using the `SLACK_WEBHOOK_URL` environment variable.\n",
                 );
                 return Some(None);
@@ -302,7 +302,7 @@ fn builtin_callback(config: &Config, name: &str) -> Option<Option<Box<dyn Listen
         "mail" => {
             let list = |key: &str| config.list("", "callback_mail", key);
             let Some(from) = config.text("", "callback_mail", "sender") else {
-                tell(
+                eprint(
                     "[WARNING]: the callback `mail` needs `sender` in the section `callback_mail`\n",
                 );
                 return Some(None);
@@ -362,7 +362,7 @@ fn configured_notifications(config: &Config) -> Option<Notices> {
         Some("change") => When::Change,
         Some("failure") => When::Failure,
         Some(other) => {
-            tell(&format!(
+            eprint(&format!(
                 "[WARNING]: `on` in the section `notify` must be always, change or failure, not `{other}`; using always\n"
             ));
             When::Always

@@ -10,7 +10,7 @@ use language::diagnostic::{Diagnostic, EXIT_DONE};
 use playbook::{known_module, library};
 use std::io::{BufRead, IsTerminal};
 use std::path::PathBuf;
-use terminal::output::{print, tell};
+use terminal::output::{print, eprint};
 
 /// Run tasks interactively, with the options of `ansible-console`.
 #[derive(Debug, Parser)]
@@ -91,7 +91,7 @@ impl ConsoleProgram {
                 Ok(Next::Continue) => {}
                 Ok(Next::Exit) => return Ok(EXIT_DONE),
                 Err(errors) => errors.iter().for_each(|error| {
-                    tell(&format!("[ERROR]: {}\n", super::program_name::format_error(error)))
+                    eprint(&format!("[ERROR]: {}\n", super::program_name::format_error(error)))
                 }),
             }
         }

@@ -20,7 +20,7 @@ use serde_json::{Map, Value as Json, json};
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
 use terminal::legible::{line, lines};
-use terminal::output::{print, tell};
+use terminal::output::{print, eprint};
 
 /// Show documentation for modules, plugins and roles, with the options of `ansible-doc`.
 #[derive(Debug, Parser)]
@@ -104,7 +104,7 @@ impl DocProgram {
                 Some(entry) => {
                     _ = found.insert(name.clone(), catalog.documentation(&self.kind, &entry))
                 }
-                None => tell(&format!("[WARNING]: {} was not found\n", line(name))),
+                None => eprint(&format!("[WARNING]: {} was not found\n", line(name))),
             }
         }
         if self.json {
@@ -175,7 +175,7 @@ impl DocProgram {
             // A role without argument specs has no documentation and is treated as missing.
             match roles.documentation(name, self.entry_point.as_deref()) {
                 Some(documented) => _ = found.insert(name.clone(), documented),
-                None => tell(&format!(
+                None => eprint(&format!(
                     "[WARNING]: the role {} was not found, or has no argument specs\n",
                     line(name)
                 )),
@@ -217,7 +217,7 @@ pub(super) fn plugin_options(path: &Path) -> Json {
 
 /// Prints the error for a missing name and returns its exit code.
 fn report_missing_name() -> u8 {
-    tell("[ERROR]: Missing name(s), incorrect options passed for detailed documentation.\n");
+    eprint("[ERROR]: Missing name(s), incorrect options passed for detailed documentation.\n");
     EXIT_OPTIONS_ERROR
 }
 

@@ -9,7 +9,7 @@ use protocol::value::Value;
 use serde_json::{Value as Json, json};
 use std::collections::HashSet;
 use std::path::PathBuf;
-use terminal::output::{print, print_yaml, tell};
+use terminal::output::{print, print_yaml, eprint};
 
 /// Show an inventory, with the options of `ansible-inventory`.
 ///
@@ -77,7 +77,7 @@ impl Listing {
         let options = InventoryOptions { lenient: true, ..self.hosts.clone() };
         let inventory = read_inventory_with_extra_vars(&options, &self.extra_vars)?
             .beside_dir(&playbook_directory(self.playbook_dir.as_deref()))?;
-        inventory.warnings.iter().for_each(|warning| tell(&format!("[WARNING]: {warning}\n")));
+        inventory.warnings.iter().for_each(|warning| eprint(&format!("[WARNING]: {warning}\n")));
         let hosts = match self.hosts.limit.as_deref().filter(|limit| !limit.is_empty()) {
             Some(limit) => Some(inventory.select(limit)?.into_iter().collect::<HashSet<String>>()),
             None => None,
@@ -146,7 +146,7 @@ impl Listing {
         host: &str,
     ) -> Result<Option<String>, Vec<Diagnostic>> {
         if !inventory.hosts.contains_key(host) && !LOCAL_NAMES.contains(&host) {
-            tell(&format!("[WARNING]: Could not match supplied host pattern, ignoring: {host}\n"));
+            eprint(&format!("[WARNING]: Could not match supplied host pattern, ignoring: {host}\n"));
             return Ok(None);
         }
         let variables = inventory.raw_variables(host, None);
@@ -165,7 +165,7 @@ impl Listing {
 
 /// Prints an error about the options to stderr, and returns its exit code.
 fn report_option_error(text: &str) -> u8 {
-    tell(&format!("[ERROR]: {text}\n"));
+    eprint(&format!("[ERROR]: {text}\n"));
     super::EXIT_OPTIONS_ERROR
 }
 

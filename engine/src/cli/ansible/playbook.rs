@@ -13,7 +13,7 @@ use report::minimal::Minimal;
 use run::apply::{HostExit, PlayUse, Run};
 use std::process::ExitCode;
 use std::sync::Arc;
-use terminal::output::{print, tell};
+use terminal::output::{print, eprint};
 use terminal::paint::Paint;
 
 /// Run playbooks, with the options and exit codes of `ansible-playbook`.
@@ -73,7 +73,7 @@ impl Options {
     pub(super) fn run_and_report(mut self) -> u8 {
         self.connection.verbose += super::configured_verbosity(&Config::read());
         if self.playbook.playbooks.is_empty() {
-            tell("ERROR! You must specify a playbook file to run\n");
+            eprint("ERROR! You must specify a playbook file to run\n");
             return EXIT_USAGE;
         }
         match self.run() {
@@ -86,7 +86,7 @@ impl Options {
                 None => code,
             },
             Err(errors) => {
-                errors.iter().for_each(|error| tell(&Paint::stderr().red(&complaint(error))));
+                errors.iter().for_each(|error| eprint(&Paint::stderr().red(&complaint(error))));
                 let missing = errors.iter().any(is_missing_file_error);
                 if missing { EXIT_ERROR } else { EXIT_PARSE_ERROR }
             }
@@ -183,7 +183,7 @@ impl Options {
         // As in Ansible, an unmatched `--start-at-task` does not fail the run.
         run.unmatched_start()
             .iter()
-            .for_each(|error| tell(&Paint::stderr().red(&complaint(error))));
+            .for_each(|error| eprint(&Paint::stderr().red(&complaint(error))));
         self.write_retry_file(&config, &run);
         Ok(ansible_exit_code(&run))
     }
@@ -236,7 +236,7 @@ impl Options {
             language::files::write::shared(&path, format!("{}\n", failed.join("\n")).as_bytes())
         }) {
             Ok(()) => print(&format!("\tto retry, use: --limit @{}\n", path.display())),
-            Err(error) => tell(&format!(
+            Err(error) => eprint(&format!(
                 "[WARNING]: Could not create retry file '{}'. {error}\n",
                 path.display()
             )),
@@ -348,7 +348,7 @@ fn open_console(config: &Config) -> Console {
     let path =
         if std::env::var("ANSIBLE_LOG_PATH").is_ok() { path.into() } else { config.path(&path) };
     Console::logging(&path).unwrap_or_else(|error| {
-        tell(&format!("[WARNING]: log file at '{}' is not writeable and we cannot create it, aborting: {error}\n", path.display()));
+        eprint(&format!("[WARNING]: log file at '{}' is not writeable and we cannot create it, aborting: {error}\n", path.display()));
         Console::default()
     })
 }

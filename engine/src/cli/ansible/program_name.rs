@@ -10,7 +10,7 @@ use clap::Parser;
 use language::diagnostic::{Diagnostic, EXIT_INPUT, Kind};
 use std::path::PathBuf;
 use std::process::ExitCode;
-use terminal::output::tell;
+use terminal::output::eprint;
 
 /// Encrypt and decrypt files and values, with the options of `ansible-vault`.
 #[derive(Debug, Parser)]
@@ -84,7 +84,7 @@ fn run_parsed<T>(
     match outcome {
         Ok(code) => ExitCode::from(code),
         Err(errors) => {
-            errors.iter().for_each(|error| tell(&format!("[ERROR]: {}\n", format_error(error))));
+            errors.iter().for_each(|error| eprint(&format!("[ERROR]: {}\n", format_error(error))));
             ExitCode::from(if errors.iter().any(|error| error.kind == Kind::Usage) {
                 EXIT_OPTIONS_ERROR
             } else {

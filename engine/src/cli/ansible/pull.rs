@@ -9,7 +9,7 @@ use language::collections::installed::home;
 use language::diagnostic::{Diagnostic, EXIT_DONE, Kind};
 use serde_json::{Map, Value as Json, json};
 use std::path::{Path, PathBuf};
-use terminal::output::{print, tell};
+use terminal::output::{print, eprint};
 
 /// Check out a repository and run its playbooks on this machine, with the options and exit codes of
 /// `ansible-pull`.
@@ -129,7 +129,7 @@ impl PullProgram {
             return Ok(code);
         }
         if code != 0 {
-            tell(
+            eprint(
                 "[WARNING]: Unable to update repository. Continuing with (forced) run of playbook.\n",
             );
         } else if self.only_if_changed
@@ -226,7 +226,7 @@ impl PullProgram {
             let removal =
                 std::env::set_current_dir("/").and_then(|()| std::fs::remove_dir_all(folder));
             removal.unwrap_or_else(|error| {
-                tell(&format!("[WARNING]: cannot remove {}: {error}\n", folder.display()))
+                eprint(&format!("[WARNING]: cannot remove {}: {error}\n", folder.display()))
             });
         }
         Ok(code)

@@ -10,7 +10,7 @@ use galaxy::{Done as InstallResult, Installer};
 use language::diagnostic::{Diagnostic, EXIT_DONE, Kind as ErrorKind};
 use std::path::{Path, PathBuf};
 use terminal::legible::line;
-use terminal::output::{print, tell};
+use terminal::output::{print, eprint};
 use terminal::paint::Paint;
 
 /// Options shared by `role install` and `collection install`.
@@ -112,7 +112,7 @@ impl Roles {
             let all = wanted.len();
             wanted.retain(|requirement| requirement.kind == Kind::Role);
             if wanted.len() < all && plain {
-                tell(
+                eprint(
                     "[WARNING]: skipping the collections in the requirements file, because --roles-path applies only to roles\n",
                 );
             }
@@ -191,7 +191,7 @@ fn install(
                 Err(errors) if ignore_errors => {
                     errors
                         .iter()
-                        .for_each(|error| tell(&error.render_warning(Paint::stderr().colour)));
+                        .for_each(|error| eprint(&error.render_warning(Paint::stderr().colour)));
                     has_failed = true;
                 }
                 Err(errors) => return Err(errors),

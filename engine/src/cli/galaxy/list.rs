@@ -9,7 +9,7 @@ use language::diagnostic::{Diagnostic, EXIT_DONE};
 use serde_json::{Value as Json, json};
 use std::path::PathBuf;
 use terminal::legible::line;
-use terminal::output::{print, print_json, tell};
+use terminal::output::{print, print_json, eprint};
 
 /// `ansible-galaxy collection list`.
 #[derive(Debug, clap::Args)]
@@ -176,7 +176,7 @@ impl Remove {
                     remove_role(folder, name)?;
                     print(&format!("- successfully removed {}\n", line(name)));
                 }
-                None => tell(&format!("- {} is not installed, skipping.\n", line(name))),
+                None => eprint(&format!("- {} is not installed, skipping.\n", line(name))),
             }
         }
         Ok(EXIT_DONE)

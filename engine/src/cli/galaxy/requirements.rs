@@ -17,7 +17,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 use terminal::legible::line;
-use terminal::output::{print, tell};
+use terminal::output::{print, eprint};
 use terminal::paint::Paint;
 use terminal::prompt::Screen;
 
@@ -204,7 +204,7 @@ impl InstallerOptions {
         let done = work(&installer);
         progress.end();
         let warnings = installer.warnings.into_inner().unwrap_or_else(PoisonError::into_inner);
-        warnings.iter().for_each(|warning| tell(&warning.render_warning(Paint::stderr().colour)));
+        warnings.iter().for_each(|warning| eprint(&warning.render_warning(Paint::stderr().colour)));
         done
     }
 }
@@ -260,7 +260,7 @@ pub(crate) fn read_files(
     let mut wanted = Vec::new();
     for file in &found {
         let (more, warnings) = requirements::read(file)?;
-        warnings.iter().for_each(|warning| tell(&warning.render_warning(Paint::stderr().colour)));
+        warnings.iter().for_each(|warning| eprint(&warning.render_warning(Paint::stderr().colour)));
         wanted.extend(more);
     }
     Ok((wanted, first.with_extension("lock")))
@@ -416,7 +416,7 @@ impl Progress {
                 bar.set_message(format!("now {}", line(name)));
                 bar.inc(1);
             }
-            None => tell(&format!("fetching {}\n", line(name))),
+            None => eprint(&format!("fetching {}\n", line(name))),
         }
     }
 

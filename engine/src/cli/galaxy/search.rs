@@ -14,7 +14,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 use terminal::legible::{line, lines};
-use terminal::output::{print, tell};
+use terminal::output::{print, eprint};
 
 /// `ansible-galaxy role search`.
 #[derive(Debug, clap::Args)]
@@ -101,7 +101,7 @@ impl SearchRoles {
         }
         let found = first_server(&self.servers)?.search_roles(&search)?;
         if found.is_empty() {
-            tell("[WARNING]: No roles match your search.\n");
+            eprint("[WARNING]: No roles match your search.\n");
             return Ok(EXIT_DONE);
         }
         let width = found.iter().map(|(name, _)| name.chars().count()).max().unwrap_or_default();

@@ -7,7 +7,7 @@ use plan::event::{Event, Observer, Observers, Status};
 use report::live::Live;
 use run::apply::Run;
 use std::sync::{Arc, Mutex};
-use terminal::output::{print_json, tell};
+use terminal::output::{print_json, eprint};
 
 /// Gather facts from hosts and print them as JSON.
 #[derive(Debug, clap::Args)]
@@ -55,7 +55,7 @@ impl Facts {
             outcome
         })?;
         print_json(&*language::locks::lock(&found.0));
-        tell(&live.failures());
+        eprint(&live.failures());
         Ok(exit_code(&run))
     }
 }

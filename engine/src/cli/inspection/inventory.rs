@@ -6,7 +6,7 @@ use crate::cli::setup::session::{playbook_directory, read_inventory};
 use inventory::{Format, View};
 use language::diagnostic::{Diagnostic, EXIT_DONE};
 use std::path::PathBuf;
-use terminal::output::{print, print_json, tell};
+use terminal::output::{print, print_json, eprint};
 
 /// Show the inventory's hosts, groups and variables.
 #[derive(Debug, clap::Args)]
@@ -42,12 +42,12 @@ impl Show {
             None => inventory.require_variables(inventory.hosts.keys())?,
         }
         for warning in &inventory.warnings {
-            tell(&warning.render_warning(terminal::paint::Paint::stderr().colour));
+            eprint(&warning.render_warning(terminal::paint::Paint::stderr().colour));
         }
         if let Some(format) = self.format {
             let (text, warnings) = inventory.exported(format);
             for warning in warnings {
-                tell(&warning.render_warning(terminal::paint::Paint::stderr().colour));
+                eprint(&warning.render_warning(terminal::paint::Paint::stderr().colour));
             }
             print(&text);
             return Ok(EXIT_DONE);

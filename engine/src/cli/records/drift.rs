@@ -16,7 +16,7 @@ use std::collections::HashSet;
 use std::path::PathBuf;
 use std::sync::Arc;
 use terminal::legible::line;
-use terminal::output::{print, print_json, tell};
+use terminal::output::{print, print_json, eprint};
 use terminal::paint::Paint;
 
 /// The maximum number of unchecked tasks listed per reason, unless `-v` is given.
@@ -103,10 +103,10 @@ impl Drift {
             }
             Format::Json => {
                 print_json(&Json { plan: only_drift(&plan), unchecked: &gaps.unchecked });
-                tell(&self.format_unknown_hosts(hosts_without_answer));
+                eprint(&self.format_unknown_hosts(hosts_without_answer));
             }
         }
-        tell(&live.failures());
+        eprint(&live.failures());
         Ok(match run_exit_code(&run) {
             EXIT_DONE if plan.totals().any() => EXIT_PENDING,
             EXIT_DONE

@@ -13,7 +13,7 @@ use run::apply::UserLedger;
 use std::fmt::Write;
 use std::sync::Arc;
 use terminal::legible::line;
-use terminal::output::{print, print_json, tell};
+use terminal::output::{print, print_json, eprint};
 use terminal::paint::Paint;
 
 /// Show past runs on each host, with their time and user.
@@ -57,7 +57,7 @@ impl History {
         } else {
             print(&format_history(&histories, Paint::stdout(), session.verbosity > 0))
         }
-        tell(&render_all(&errors, Paint::stderr().colour));
+        eprint(&render_all(&errors, Paint::stderr().colour));
         Ok(match errors.iter().map(|error| error.kind).collect::<Vec<_>>().as_slice() {
             [] => EXIT_DONE,
             kinds if kinds.iter().all(|kind| *kind == Kind::Failed) => EXIT_FAILED,

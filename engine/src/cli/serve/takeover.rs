@@ -6,7 +6,7 @@ use language::files::checkout::repository;
 use language::files::project::{Project, commit};
 use std::path::PathBuf;
 use terminal::legible::line;
-use terminal::output::tell;
+use terminal::output::eprint;
 use transport::bus::{Bus, LeftRun};
 
 impl Server {
@@ -18,7 +18,7 @@ impl Server {
         let left = match bus.left().await {
             Ok(left) => left,
             Err(error) => {
-                tell(&format!("{job}: {}\n", line(&error.to_string())));
+                eprint(&format!("{job}: {}\n", line(&error.to_string())));
                 return Some(EXIT_UNREACHABLE);
             }
         };
@@ -53,7 +53,7 @@ impl Server {
                     .as_ref()
                     .map_or_else(|| "none".to_owned(), |commit| commit.chars().take(12).collect())
             };
-            tell(&format!(
+            eprint(&format!(
                 "{job}: cannot resume the run of {by} on {project} yet: the local repository is at commit {}, but the run needs {}\n",
                 short_commit(&local_commit),
                 short_commit(&run.commit)
@@ -63,7 +63,7 @@ impl Server {
         if !left.claim().await {
             return None;
         }
-        tell(&format!("{job}: {by} is gone; resuming its run on {project} here\n"));
+        eprint(&format!("{job}: {by} is gone; resuming its run on {project} here\n"));
         let more = ["--yes", "--take-over", &run.run].map(str::to_owned);
         let words: Vec<String> = run.arguments.iter().cloned().chain(more).collect();
         let (code, _) = self.run_command_in(&folder, job, &words).await;

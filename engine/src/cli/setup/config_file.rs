@@ -10,7 +10,7 @@ use language::source::Source;
 use std::collections::{BTreeSet, HashMap};
 use std::path::{Path, PathBuf};
 use std::sync::Mutex;
-use terminal::output::tell;
+use terminal::output::eprint;
 use terminal::paint::Paint;
 
 const FILE_NAME: &str = "ansible.cfg";
@@ -97,7 +97,7 @@ pub(super) fn read(path: &Path) -> HashMap<(String, String), String> {
 fn warn_once(warning: Diagnostic) {
     static PRINTED: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
     if lock(&PRINTED).insert(warning.summary.clone()) {
-        tell(&warning.render_warning(Paint::stderr().colour));
+        eprint(&warning.render_warning(Paint::stderr().colour));
     }
 }
 

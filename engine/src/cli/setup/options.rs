@@ -8,7 +8,7 @@ use report::profile::Profiler;
 use run::apply::Prune;
 use std::path::PathBuf;
 use std::sync::Arc;
-use terminal::output::tell;
+use terminal::output::eprint;
 
 /// Options that select the inventory and its hosts.
 #[derive(Debug, Args, Clone)]
@@ -78,7 +78,7 @@ impl VaultOptions {
         let (secrets, missing) =
             language::vault::collect(&self.password_sources(config), &super::passwords::ask)?;
         for warning in missing {
-            tell(&warning.render_warning(terminal::paint::Paint::stderr().colour));
+            eprint(&warning.render_warning(terminal::paint::Paint::stderr().colour));
         }
         let only_own =
             config.flag("ANSIBLE_VAULT_ID_MATCH", "defaults", "vault_id_match").unwrap_or(false);
@@ -290,7 +290,7 @@ impl ProfileOptions {
             return Ok(());
         };
         let Some(Some(file)) = &self.profile else {
-            tell(&profile.text(terminal::paint::Paint::stderr()));
+            eprint(&profile.text(terminal::paint::Paint::stderr()));
             return Ok(());
         };
         language::files::write::shared(file, profile.trace().as_bytes()).map_err(|error| {

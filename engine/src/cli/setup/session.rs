@@ -29,7 +29,7 @@ use run::vars::{Fleet, Login, Options, extra_vars};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
-use terminal::output::tell;
+use terminal::output::eprint;
 use terminal::paint::Paint;
 use transport::bus::{Bus, BusAddress, BusFolder};
 
@@ -150,12 +150,12 @@ impl Session {
         for warning in inventory.warnings.iter().chain(&unmatched) {
             match hosts.lenient {
                 // Use Ansible's warning format.
-                true => tell(&format!("[WARNING]: {}\n", warning.words())),
-                false => tell(&warning.render_warning(terminal::paint::Paint::stderr().colour)),
+                true => eprint(&format!("[WARNING]: {}\n", warning.words())),
+                false => eprint(&warning.render_warning(terminal::paint::Paint::stderr().colour)),
             }
         }
         if let Some(warning) = unheeded::unsupported_settings_warning(config) {
-            tell(&warning.render_warning(terminal::paint::Paint::stderr().colour));
+            eprint(&warning.render_warning(terminal::paint::Paint::stderr().colour));
         }
         let (settings, more) = resolve_settings(hosts, connection, playbook, config)?;
         let options = Options {

@@ -141,7 +141,7 @@ fn read_answer(
     loop {
         let answer = ask(&format!("{}: ", terminal::legible::lines(text)), hidden)?;
         if confirmed && ask(&format!("confirm {text}: "), hidden)? != answer {
-            terminal::output::tell("***** VALUES ENTERED DO NOT MATCH ****\n");
+            terminal::output::eprint("***** VALUES ENTERED DO NOT MATCH ****\n");
             continue;
         }
         return Ok(default.filter(|_| answer.is_empty()).unwrap_or_else(|| answer.into()));
