@@ -517,7 +517,7 @@ impl Ledger {
         old.retain_mut(|task| {
             let is_redeclared =
                 |resource: &Resource| task.dropped.is_some() && declared.contains(&resource.key());
-            task.resources.retain(|resource| !again(resource));
+            task.resources.retain(|resource| !is_redeclared(resource));
             !task.resources.is_empty()
         });
         self.tasks = old;
