@@ -22,7 +22,7 @@ pub mod undo;
 pub(crate) mod work;
 
 use crate::registry;
-use contents::{BundledContents, Contents, Data, PIECES, Piece};
+use contents::{BundledContents, ContentChunk, Contents, Data, MAX_BUFFERED_CHUNKS};
 use contract::module::Module;
 use handover::{Download, Handover, Successor};
 use host::files::sync_directories;
@@ -46,7 +46,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, SyncSender, channel, sync_channel};
 use std::thread;
 use std::time::{Duration, Instant};
-use work::{Log, answer, failed};
+use work::{Log, failed, handle_request};
 
 /// How long a module may overrun its timeout before the agent gives up on it and exits.
 const OVERRUN_GRACE: Duration = Duration::from_secs(10);
@@ -56,7 +56,7 @@ const OVERRUN_GRACE: Duration = Duration::from_secs(10);
 pub fn main(claim: Option<&str>) -> ExitCode {
     scope::allow();
     ending::listen();
-    ended(serve(claim.and_then(RunIdentity::of_word), io::stdin(), Unbuffered))
+    exit_code(serve(claim.and_then(RunIdentity::of_word), io::stdin(), Unbuffered))
 }
 
 /// Runs the core agent, which is [`main`] with only the most common modules. If another module is
@@ -67,7 +67,7 @@ pub fn main_of_core(claim: Option<&str>) -> ExitCode {
     let start = Start::Core(claim.and_then(RunIdentity::of_word));
     // Read without a buffer, because buffered input would be lost at the handover.
     let input = io::stdin().as_fd().try_clone_to_owned().map(File::from);
-    ended(
+    exit_code(
         input.and_then(|input| {
             serve_modules(CORE, start, input, Unbuffered, panics::ABORTS_PROCESS)
         }),
@@ -89,17 +89,17 @@ pub fn take_over(descriptor: &str) -> ExitCode {
             panics::ABORTS_PROCESS,
         )
     };
-    ended(handover.and_then(serve))
+    exit_code(handover.and_then(serve))
 }
 
 /// Runs the async job passed on stdin, in the detached process started for it.
 pub fn job() -> ExitCode {
     scope::allow();
-    ended(work_off(io::stdin()))
+    exit_code(work_off(io::stdin()))
 }
 
 /// Converts the agent's result to an exit code, printing an error to stderr.
-fn ended(done: io::Result<()>) -> ExitCode {
+fn exit_code(done: io::Result<()>) -> ExitCode {
     match done {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
@@ -123,11 +123,11 @@ pub fn serve(
 }
 
 /// Looks up a module by name.
-type Find = fn(&str) -> Option<&'static Module>;
+type ModuleLookup = fn(&str) -> Option<&'static Module>;
 
 /// The capabilities of an agent. An executable links only the code for the set that it references.
 struct Capabilities {
-    find: Find,
+    find: ModuleLookup,
     new_host: fn(Box<dyn Blobs>) -> Host,
 }
 
@@ -157,10 +157,12 @@ fn serve_modules(
     let (to_main, events) = channel();
     if panics_end {
         let to_main = to_main.clone();
-        panics::install_hook(move |said| drop(to_main.send(Event::Panicked(said))));
+        panics::install_hook(move |panic_message| {
+            drop(to_main.send(Event::Panicked(panic_message)))
+        });
     }
     let (to_runner, jobs) = channel();
-    let (to_blobs, pieces) = sync_channel(PIECES);
+    let (to_blobs, pieces) = sync_channel(MAX_BUFFERED_CHUNKS);
     let blobs = Contents::new(to_main.clone(), pieces);
     let mut host = new_host(Box::new(blobs));
     let children = host.children();
@@ -168,17 +170,17 @@ fn serve_modules(
     let (mut download, full) = handover::channel();
     let full = matches!(start, Start::Core(_)).then_some(full);
     let (progress, is_held) = match start {
-        Start::Full(claim) | Start::Core(claim) => (greet(&mut output, &user, claim)?, false),
+        Start::Full(claim) | Start::Core(claim) => (send_hello(&mut output, &user, claim)?, false),
         Start::After(handover) => handover.restore(&mut host)?,
     };
     ending::watch(&children, &to_main);
-    let (from_reader, ender, held) =
+    let (from_reader, reader_children, held) =
         (to_main.clone(), Arc::clone(&children), Arc::new(AtomicBool::new(is_held)));
     let hold = Arc::clone(&held);
     thread::spawn(move || {
         let end = receive(input, (&to_runner, &to_blobs, &from_reader), &mut download, &hold);
         if let Err(error) = end {
-            ender.end();
+            reader_children.end();
             // The main thread may already have returned for the same reason.
             let _ = from_reader.send(Event::Lost(error));
         }
@@ -186,7 +188,7 @@ fn serve_modules(
     let runner = thread::spawn(move || {
         run_all((find, full), host, (&user, progress), &jobs, &to_main, &held)
     });
-    let end = answer_all(&mut Output::new(output), &events, &children);
+    let end = forward_events(&mut Output::new(output), &events, &children);
     if children.end() {
         // Interrupting this program would be worse than letting it finish. Its result is journalled
         // for the next run, which waits for it.
@@ -202,14 +204,18 @@ fn serve_modules(
 }
 
 /// Takes the lock if a run asks for it, and sends the first message.
-fn greet(output: &mut impl Write, user: &str, claim: Option<RunIdentity>) -> io::Result<Progress> {
+fn send_hello(
+    output: &mut impl Write,
+    user: &str,
+    claim: Option<RunIdentity>,
+) -> io::Result<Progress> {
     let tree = host::tree();
-    let claimed = claim.as_ref().map(claimed);
+    let claimed = claim.as_ref().map(try_lock_host);
     if claim.is_some() {
         rollback::access::expect();
     }
     // Without the lock, these may change at any time.
-    let owed = if claim.is_none() { pending_handlers::known(false) } else { Vec::new() };
+    let pending = if claim.is_none() { pending_handlers::known(false) } else { Vec::new() };
     if claim.is_none() {
         rollback::access::report_rollbacks(false);
     }
@@ -218,7 +224,7 @@ fn greet(output: &mut impl Write, user: &str, claim: Option<RunIdentity>) -> io:
     let hello = FromAgent::Hello {
         version: messages::VERSION.to_string(),
         user: user.to_owned(),
-        owed,
+        owed: pending,
         tree,
         claimed,
         notices,
@@ -231,7 +237,7 @@ fn greet(output: &mut impl Write, user: &str, claim: Option<RunIdentity>) -> io:
 
 /// Tries to take the host's lock for a run. On success, also settles pending lockout rollbacks,
 /// removes leftover temporary files, and adds the pending handlers to the response.
-fn claimed(claim: &RunIdentity) -> LockAnswer {
+fn try_lock_host(claim: &RunIdentity) -> LockAnswer {
     let claimed = run_lock::take(claim);
     if claimed.holder.is_some() {
         tracing::debug!("another run holds the lock");
@@ -250,12 +256,12 @@ enum Event {
     /// A panic with this message has ended the running module, and therefore the agent.
     Panicked(String),
     /// A message to send to the controller.
-    Say(Box<FromAgent>),
+    Send(Box<FromAgent>),
     /// A module's response, which may be delayed briefly to batch it with the next one.
-    SaySoon(Box<FromAgent>),
-    /// Like `Say`, but the sender waits until the message is written, so that queued messages do
+    SendBatched(Box<FromAgent>),
+    /// Like `Send`, but the sender waits until the message is written, so that queued messages do
     /// not use up memory.
-    SayNow(Box<FromAgent>, SyncSender<()>),
+    SendAndWait(Box<FromAgent>, SyncSender<()>),
     /// The full agent has been received, and is to replace this one.
     HandOver(Successor, Box<Handover>),
     /// All requests before `Stop` are done.
@@ -275,14 +281,14 @@ struct RunningStep {
 }
 
 impl Event {
-    fn say(message: FromAgent) -> Event {
-        Event::Say(Box::new(message))
+    fn send(message: FromAgent) -> Event {
+        Event::Send(Box::new(message))
     }
 }
 
 /// The destinations of incoming messages: the runner thread, the module that is waiting for
 /// content, and the main thread for responses that need no module.
-type Senders<'a> = (&'a Sender<ToAgent>, &'a SyncSender<Piece>, &'a Sender<Event>);
+type Senders<'a> = (&'a Sender<ToAgent>, &'a SyncSender<ContentChunk>, &'a Sender<Event>);
 
 /// Reads messages from the controller and routes them to the runner or to the module that waits for
 /// content, until `Stop`. Fails when the connection ends.
@@ -304,29 +310,31 @@ fn receive(
             }
             ToAgent::NoBlob { hash, why } if hash.starts_with(FULL_AGENT) => download.fail(why),
             ToAgent::Blob { hash, data, last } => {
-                blobs.send(Piece { hash, data: Data::Bytes(data, last) }).ok()
+                blobs.send(ContentChunk { hash, data: Data::Bytes(data, last) }).ok()
             }
             ToAgent::LargeBlob { hash, size } => {
-                blobs.send(Piece { hash, data: Data::Much(size) }).ok()
+                blobs.send(ContentChunk { hash, data: Data::Much(size) }).ok()
             }
-            ToAgent::NoBlob { hash, why } => blobs.send(Piece { hash, data: Data::None(why) }).ok(),
+            ToAgent::NoBlob { hash, why } => {
+                blobs.send(ContentChunk { hash, data: Data::None(why) }).ok()
+            }
             ToAgent::SmallBlobs(all) => {
-                blobs.send(Piece { hash: String::new(), data: Data::Small(all) }).ok()
+                blobs.send(ContentChunk { hash: String::new(), data: Data::Small(all) }).ok()
             }
             ToAgent::PackageFiles(all) => {
-                blobs.send(Piece { hash: String::new(), data: Data::Packages(all) }).ok()
+                blobs.send(ContentChunk { hash: String::new(), data: Data::Packages(all) }).ok()
             }
             // Respond immediately: the requesting host is waiting in the middle of a task, and this
             // host may be too.
             ToAgent::FindPackageFiles(names) => {
-                answers.send(Event::say(FromAgent::PackageFiles(installed_files(&names)))).ok()
+                answers.send(Event::send(FromAgent::PackageFiles(installed_files(&names)))).ok()
             }
             // An interrupted run asks for this while a task may still occupy the runner.
             ToAgent::PutBack(id) => {
                 let answers = answers.clone();
                 thread::spawn(move || {
                     answers
-                        .send(Event::say(FromAgent::Guard(rollback::access::put_back(&id))))
+                        .send(Event::send(FromAgent::Guard(rollback::access::put_back(&id))))
                         .is_ok()
                 });
                 continue;
@@ -358,8 +366,8 @@ pub fn work_off(input: impl Read) -> io::Result<()> {
     let mut host = Host::new(Box::new(BundledContents(std::mem::take(&mut job.contents))));
     let (children, watched, limit) =
         (host.children(), job.clone(), Duration::from_secs(job.seconds));
-    let (over, ended) = (Arc::new(AtomicBool::new(false)), Arc::new(AtomicBool::new(false)));
-    let (late, done) = (Arc::clone(&over), Arc::clone(&ended));
+    let (timed_out, ended) = (Arc::new(AtomicBool::new(false)), Arc::new(AtomicBool::new(false)));
+    let (late, done) = (Arc::clone(&timed_out), Arc::clone(&ended));
     thread::spawn(move || {
         thread::sleep(limit);
         late.store(true, Ordering::SeqCst);
@@ -374,16 +382,16 @@ pub fn work_off(input: impl Read) -> io::Result<()> {
     let _held = job.hold()?;
     if panics::ABORTS_PROCESS {
         let (job, module) = (job.clone(), job.request.module.clone());
-        panics::install_hook_for_all_threads(move |said| {
+        panics::install_hook_for_all_threads(move |panic_message| {
             // There is nobody to report a write error to.
-            let _ = job.finish(failed(0, panics::failure(&module, &said), Vec::new()));
+            let _ = job.finish(failed(0, panics::failure(&module, &panic_message), Vec::new()));
             std::process::exit(1);
         });
     }
     let response =
-        answer(registry::find, &mut host, job.request.clone(), None, &mut Log::default());
+        handle_request(registry::find, &mut host, job.request.clone(), None, &mut Log::default());
     ended.store(true, Ordering::SeqCst);
-    if over.load(Ordering::SeqCst) {
+    if timed_out.load(Ordering::SeqCst) {
         // The other thread records the timeout and exits the process.
         thread::sleep(OVERRUN_GRACE);
     }
@@ -392,7 +400,7 @@ pub fn work_off(input: impl Read) -> io::Result<()> {
 
 /// Writes the other threads' messages to the controller until the agent stops, loses the connection
 /// or hands over. Fails if a module panics or overruns its timeout by `OVERRUN_GRACE`.
-fn answer_all(
+fn forward_events(
     output: &mut Output<impl Write>,
     events: &Receiver<Event>,
     children: &Children,
@@ -401,8 +409,8 @@ fn answer_all(
     loop {
         let due = output.due().map(|due| due.saturating_duration_since(Instant::now()));
         let overrun = || {
-            running.as_ref().and_then(|at_work| {
-                Some((at_work.limit? + OVERRUN_GRACE).saturating_sub(at_work.since.elapsed()))
+            running.as_ref().and_then(|step| {
+                Some((step.limit? + OVERRUN_GRACE).saturating_sub(step.since.elapsed()))
             })
         };
         let event = match due.or_else(overrun) {
@@ -410,20 +418,20 @@ fn answer_all(
             None => events.recv().map_err(|_| RecvTimeoutError::Disconnected),
         };
         match event {
-            Ok(Event::Began(at_work)) => running = Some(at_work),
-            Ok(Event::Say(message)) => {
+            Ok(Event::Began(step)) => running = Some(step),
+            Ok(Event::Send(message)) => {
                 if matches!(*message, FromAgent::Done(_)) {
                     running = None;
                 }
-                output.say(*message)?;
+                output.send(*message)?;
             }
-            Ok(Event::SaySoon(response)) => {
+            Ok(Event::SendBatched(response)) => {
                 running = None;
-                output.say_soon(*response)?;
+                output.send_batched(*response)?;
             }
             Err(RecvTimeoutError::Timeout) if due.is_some() => output.flush()?,
-            Ok(Event::SayNow(message, written)) => {
-                output.say(*message)?;
+            Ok(Event::SendAndWait(message, written)) => {
+                output.send(*message)?;
                 // If the module has ended, nothing is waiting any more.
                 let _ = written.send(());
             }
@@ -442,12 +450,12 @@ fn answer_all(
                     Err(error)
                 };
             }
-            Ok(Event::Panicked(said)) => {
+            Ok(Event::Panicked(panic_message)) => {
                 ending::set_step_in_progress(false);
                 if let Some(RunningStep { id, module, .. }) = running {
-                    give_up(output, id, panics::failure(&module, &said))?;
+                    report_abort(output, id, panics::failure(&module, &panic_message))?;
                 }
-                return Err(io::Error::other(said));
+                return Err(io::Error::other(panic_message));
             }
             Err(RecvTimeoutError::Disconnected) => {
                 return Err(io::Error::other("the thread that runs modules ended"));
@@ -459,7 +467,7 @@ fn answer_all(
                         "gave up: the module did not end within its time limit of {} s",
                         limit.as_secs()
                     );
-                    give_up(output, id, Failure::new(why))?;
+                    report_abort(output, id, Failure::new(why))?;
                 }
                 return Err(io::Error::from(io::ErrorKind::TimedOut));
             }
@@ -469,10 +477,10 @@ fn answer_all(
 
 /// Notifies the controller that the agent is exiting and that the request `id` has failed. Used for
 /// a module that cannot be stopped otherwise.
-fn give_up(output: &mut Output<impl Write>, id: u64, why: Failure) -> io::Result<()> {
+fn report_abort(output: &mut Output<impl Write>, id: u64, why: Failure) -> io::Result<()> {
     // Send this first, so that the controller sends no further requests to this agent.
-    output.say(FromAgent::BreaksOff)?;
-    output.say(FromAgent::Done(failed(id, why, Vec::new())))
+    output.send(FromAgent::BreaksOff)?;
+    output.send(FromAgent::Done(failed(id, why, Vec::new())))
 }
 
 /// Restricts the C library's name service to plain files and DNS, because a static executable

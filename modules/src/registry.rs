@@ -273,12 +273,12 @@ pub fn stops_unit(module: &str, args: &Map) -> bool {
 /// `chdir`; `None` if it has none or it is unknown. It ends with a slash if the module may create
 /// more below it.
 pub fn place_named(module: &str, args: &Map) -> Option<String> {
-    place_of(find(module), args)
+    destination_path(find(module), args)
 }
 
 /// Returns the path that a task writes to, like `place_named`, for a module that was looked up
 /// before. The core agent must not call [`find`], which would link all modules into it.
-pub(crate) fn place_of(module: Option<&Module>, args: &Map) -> Option<String> {
+pub(crate) fn destination_path(module: Option<&Module>, args: &Map) -> Option<String> {
     let names = ["path", "dest", "virtualenv", "working_dir", "chdir"];
     let path = names
         .iter()

@@ -110,7 +110,7 @@ fn what_is_owed_and_how_far_a_run_came_is_not_forgotten_silently() {
         assert!(
             said.contains(&runs[0])
                 && said.contains(why)
-                && said.contains("without `--resume` all is done"),
+                && said.contains("without `--resume` all tasks run"),
             "{said}"
         );
         assert!(

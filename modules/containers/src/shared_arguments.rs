@@ -108,7 +108,7 @@ macro_rules! arguments {
         impl $name {
             /// Returns the task's connection settings for the cluster.
             fn cluster(&self, host: &mut $crate::contract::host::Host) -> Result<$crate::kubernetes::config::Cluster, $crate::contract::protocol::outcome::ModuleError> {
-                $crate::kubernetes::config::Given {
+                $crate::kubernetes::config::ConnectionArgs {
                     host: self.host.as_deref(),
                     api_key: self.api_key.as_deref(),
                     kubeconfig: self.kubeconfig.as_ref(),

@@ -53,9 +53,13 @@ impl Bench {
         let TestHost { host, environment, .. } = &mut self.0;
         host.begin(live, environment.clone());
         let result = (module.converge)(&args, &mut self.host);
-        let tells =
+        let returns_facts =
             result.as_ref().is_ok_and(|outcome| outcome.returns.contains_key("ansible_facts"));
-        assert!(!tells || module.tells_facts, "{} declares that it tells facts", module.name);
+        assert!(
+            !returns_facts || module.tells_facts,
+            "{} declares that it tells facts",
+            module.name
+        );
         Ran { result, changes: self.host.finish() }
     }
 
@@ -120,12 +124,13 @@ impl Bench {
         std::mem::swap(&mut planned, &mut self.0.host);
         let plan = self.run(false, module, args.clone());
         std::mem::swap(&mut planned, &mut self.0.host);
-        let foretold = plan.result.expect("the plan succeeds");
+        let planned_outcome = plan.result.expect("the plan succeeds");
         assert_eq!(self.tree(), before, "a plan changes nothing");
         let (outcome, changes) = self.apply(module, args.clone());
         assert_eq!(plan.changes, changes, "the plan is what happens");
-        let told = otherwise(&foretold.returns.into(), &outcome.returns.clone().into(), "");
-        let wrong = if compares_result { told } else { Vec::new() };
+        let mismatches =
+            otherwise(&planned_outcome.returns.into(), &outcome.returns.clone().into(), "");
+        let wrong = if compares_result { mismatches } else { Vec::new() };
         assert_eq!(
             wrong,
             Vec::<String>::new(),

@@ -21,10 +21,10 @@ const ENTRY_OVERHEAD_BYTES: usize = 1 << 10;
 /// The maximum number of blobs to prefetch at once.
 const MAX_PREFETCH: usize = 512;
 /// The number of chunks that are buffered if the disk is slower than the connection.
-pub(super) const PIECES: usize = 8;
+pub(super) const MAX_BUFFERED_CHUNKS: usize = 8;
 
 /// A response to a content request.
-pub(super) struct Piece {
+pub(super) struct ContentChunk {
     pub(super) hash: String,
     pub(super) data: Data,
 }
@@ -45,12 +45,12 @@ pub(super) enum Data {
 /// Fetches content from the controller by digest, verifies it, and caches it.
 pub(super) struct Contents {
     asks: Sender<Event>,
-    pieces: Receiver<Piece>,
+    pieces: Receiver<ContentChunk>,
     kept: ContentCache,
     /// The listing that the task is processing and the bytes left in it, used to prefetch the next
     /// files.
-    along: Option<(Listing, usize)>,
-    ahead: Prefetch,
+    current_listing: Option<(Listing, usize)>,
+    prefetch: Prefetch,
 }
 
 /// A cache of recently received content.
@@ -65,7 +65,7 @@ struct ContentCache {
 impl ContentCache {
     /// Caches content by its digest, evicting the oldest beyond `CACHE_BYTES` bytes. Content over
     /// half that size is not cached.
-    fn keep(&mut self, hash: &str, content: &LargeContent) {
+    fn insert(&mut self, hash: &str, content: &LargeContent) {
         if content.len() > CACHE_BYTES / 2
             || self.contents.insert(hash.to_string(), content.clone()).is_some()
         {
@@ -108,13 +108,13 @@ impl Prefetch {
 }
 
 impl Contents {
-    pub(super) fn new(asks: Sender<Event>, pieces: Receiver<Piece>) -> Contents {
+    pub(super) fn new(asks: Sender<Event>, pieces: Receiver<ContentChunk>) -> Contents {
         Contents {
             asks,
             pieces,
             kept: ContentCache::default(),
-            along: None,
-            ahead: Prefetch::default(),
+            current_listing: None,
+            prefetch: Prefetch::default(),
         }
     }
 
@@ -124,7 +124,7 @@ impl Contents {
         if !self.kept.contents.contains_key(hash) {
             self.receive_small(hash)?;
         }
-        self.ahead.unused.remove(hash);
+        self.prefetch.unused.remove(hash);
         Ok(self.kept.contents.get(hash).cloned())
     }
 
@@ -132,7 +132,7 @@ impl Contents {
     /// the current listing, to save round trips. Does nothing unless it is the listing's next entry
     /// and small.
     fn receive_small(&mut self, hash: &str) -> Result<(), ModuleError> {
-        let Some((listing, left)) = &self.along else { return Ok(()) };
+        let Some((listing, left)) = &self.current_listing else { return Ok(()) };
         let small = |listed: Result<Listed<'_>, _>| match listed {
             Ok(Listed { kind: ListedKind::File { hash, size }, .. }) if size <= SMALL => {
                 Some((hash.to_string(), size as usize))
@@ -143,23 +143,23 @@ impl Contents {
         if entries.next().and_then(small).is_none_or(|(first, _)| first != hash) {
             return Ok(());
         }
-        let (most, mut size, mut wanted) = (self.ahead.next(), 0, vec![hash.to_string()]);
+        let (max_blobs, mut size, mut wanted) = (self.prefetch.next(), 0, vec![hash.to_string()]);
         for (next, bytes) in entries.filter_map(small).take(MAX_PREFETCH) {
             size += bytes;
-            if wanted.len() > most || size > PIECE {
+            if wanted.len() > max_blobs || size > PIECE {
                 break;
             }
             if !self.kept.contents.contains_key(&next)
-                && !self.ahead.unused.contains(&next)
+                && !self.prefetch.unused.contains(&next)
                 && next != hash
             {
-                self.ahead.unused.insert(next.clone());
+                self.prefetch.unused.insert(next.clone());
                 wanted.push(next);
             }
         }
-        self.ahead.asked = wanted.len() - 1;
+        self.prefetch.asked = wanted.len() - 1;
         self.asks
-            .send(Event::say(FromAgent::NeedSmallBlobs(wanted)))
+            .send(Event::send(FromAgent::NeedSmallBlobs(wanted)))
             .map_err(|_| connection_lost())?;
         loop {
             // Anything else is left over from an abandoned transfer.
@@ -169,7 +169,7 @@ impl Contents {
             for SmallBlob { hash, data } in all {
                 // A blob that arrived damaged is requested again separately.
                 if digest::content(&data) == hash {
-                    self.kept.keep(&hash, &data.into());
+                    self.kept.insert(&hash, &data.into());
                 }
             }
             return Ok(());
@@ -180,11 +180,11 @@ impl Contents {
     fn receive(
         &mut self,
         hash: &str,
-        most: u64,
+        max_bytes: u64,
         into: &mut dyn Write,
-    ) -> Result<Arrived, ModuleError> {
+    ) -> Result<FetchResult, ModuleError> {
         self.asks
-            .send(Event::say(FromAgent::NeedBlob { hash: hash.to_string(), most }))
+            .send(Event::send(FromAgent::NeedBlob { hash: hash.to_string(), most: max_bytes }))
             .map_err(|_| connection_lost())?;
         let (mut naming, mut written) = (Naming::default(), Ok(()));
         loop {
@@ -202,7 +202,7 @@ impl Contents {
                         break;
                     }
                 }
-                Data::Much(size) => return Ok(Arrived::Much(size)),
+                Data::Much(size) => return Ok(FetchResult::Much(size)),
                 Data::Small(_) | Data::Packages(_) => {}
                 Data::None(why) => {
                     return Err(ModuleError::failed(format!(
@@ -212,7 +212,7 @@ impl Contents {
             }
         }
         if let Err(e) = written {
-            return Ok(Arrived::Lost(e));
+            return Ok(FetchResult::Lost(e));
         }
         let found = naming.name();
         if found != hash {
@@ -222,17 +222,17 @@ impl Contents {
             .hint("did the file change on the controller while it was sent? Run again")
             .into());
         }
-        Ok(Arrived::Whole)
+        Ok(FetchResult::Whole)
     }
 }
 
 /// Returns the error for a connection that ended while content was being fetched.
 fn connection_lost() -> ModuleError {
-    ModuleError::failed("the connection to this host ended while file content was on its way")
+    ModuleError::failed("the connection to this host ended during a file transfer")
 }
 
 /// The result of a content request.
-enum Arrived {
+enum FetchResult {
     /// It was written completely.
     Whole,
     /// It exceeds the requested limit, and has this size.
@@ -244,28 +244,28 @@ enum Arrived {
 impl Blobs for Contents {
     fn fetch(&mut self, hash: &str) -> Result<LargeContent, ModuleError> {
         self.fetch_at_most(hash, u64::MAX)?
-            .map_err(|size| ModuleError::failed(format!("{size} bytes are too many")))
+            .map_err(|size| ModuleError::failed(format!("the content is too large ({size} bytes)")))
     }
 
     fn fetch_at_most(
         &mut self,
         hash: &str,
-        most: u64,
+        max_bytes: u64,
     ) -> Result<Result<LargeContent, u64>, ModuleError> {
         if let Some(content) = self.kept(hash)? {
             return Ok(Ok(content));
         }
         let mut content = Gathering::default();
-        let gathered = match self.receive(hash, most, &mut content)? {
-            Arrived::Whole => content.finish(),
-            Arrived::Lost(e) => Err(e),
-            Arrived::Much(size) => return Ok(Err(size)),
+        let gathered = match self.receive(hash, max_bytes, &mut content)? {
+            FetchResult::Whole => content.finish(),
+            FetchResult::Lost(e) => Err(e),
+            FetchResult::Much(size) => return Ok(Err(size)),
         };
         let content = gathered.map_err(|e| {
-            Failure::new(format!("the content of the file cannot be kept on this host: {e}"))
-                .hint("is there room in /var/tmp?")
+            Failure::new(format!("cannot store the file's content on this host: {e}"))
+                .hint("check the free space in /var/tmp")
         })?;
-        self.kept.keep(hash, &content);
+        self.kept.insert(hash, &content);
         Ok(Ok(content))
     }
 
@@ -278,23 +278,25 @@ impl Blobs for Contents {
             return Ok(into.write_all(&content));
         }
         Ok(match self.receive(hash, u64::MAX, into)? {
-            Arrived::Whole => Ok(()),
-            Arrived::Lost(e) => Err(e),
-            Arrived::Much(size) => Err(io::Error::other(format!("{size} bytes are too many"))),
+            FetchResult::Whole => Ok(()),
+            FetchResult::Lost(e) => Err(e),
+            FetchResult::Much(size) => {
+                Err(io::Error::other(format!("the content is too large ({size} bytes)")))
+            }
         })
     }
 
-    fn read_along(&mut self, along: Option<(&Listing, usize)>) {
-        self.along = along.map(|(listing, left)| (listing.clone(), left));
+    fn read_along(&mut self, current_listing: Option<(&Listing, usize)>) {
+        self.current_listing = current_listing.map(|(listing, left)| (listing.clone(), left));
     }
 
     fn package_files(&mut self, names: Vec<String>) -> Vec<PackageFiles> {
-        if self.asks.send(Event::say(FromAgent::NeedPackageFiles(names))).is_err() {
+        if self.asks.send(Event::send(FromAgent::NeedPackageFiles(names))).is_err() {
             return Vec::new();
         }
         loop {
             match self.pieces.recv() {
-                Ok(Piece { data: Data::Packages(found), .. }) => return found,
+                Ok(ContentChunk { data: Data::Packages(found), .. }) => return found,
                 // Left over from an abandoned transfer.
                 Ok(_) => {}
                 Err(_) => return Vec::new(),
@@ -307,18 +309,18 @@ impl Blobs for Contents {
             FromAgent::Changes { id: request, after: 0, changes },
             FromAgent::NeedBlob { hash: APPROVAL.into(), most: u64::MAX },
         ];
-        if messages.into_iter().any(|message| self.asks.send(Event::say(message)).is_err()) {
+        if messages.into_iter().any(|message| self.asks.send(Event::send(message)).is_err()) {
             return false;
         }
         // Other pieces are left over from a transfer that was abandoned.
         let answer = self.pieces.iter().find(|piece| piece.hash == APPROVAL);
-        matches!(answer, Some(Piece { data: Data::Bytes(bytes, _), .. }) if bytes == APPROVED)
+        matches!(answer, Some(ContentChunk { data: Data::Bytes(bytes, _), .. }) if bytes == APPROVED)
     }
 
     fn later_packages(&mut self) -> Vec<String> {
         if self
             .asks
-            .send(Event::say(FromAgent::NeedBlob { hash: LATER_PACKAGES.into(), most: u64::MAX }))
+            .send(Event::send(FromAgent::NeedBlob { hash: LATER_PACKAGES.into(), most: u64::MAX }))
             .is_err()
         {
             return Vec::new();
@@ -361,7 +363,7 @@ mod tests {
         damaged: Option<usize>,
     ) -> (usize, usize) {
         let (asks, asked) = channel();
-        let (send, pieces) = sync_channel(PIECES);
+        let (send, pieces) = sync_channel(MAX_BUFFERED_CHUNKS);
         let known: HashMap<String, Vec<u8>> = texts
             .iter()
             .map(|text| (digest::content(text.as_bytes()), text.clone().into_bytes()))
@@ -376,7 +378,7 @@ mod tests {
         let (listing, damaged) = (listing.finish(), damaged.map(|at| hashes[at].clone()));
         let engine = std::thread::spawn(move || {
             let (mut several, mut single) = (0, 0);
-            while let Ok(Event::Say(message)) = asked.recv() {
+            while let Ok(Event::Send(message)) = asked.recv() {
                 match *message {
                     FromAgent::NeedSmallBlobs(all) => {
                         several += 1;
@@ -391,12 +393,13 @@ mod tests {
                             .into_iter()
                             .map(|hash| SmallBlob { data: wrong(&hash), hash })
                             .collect();
-                        send.send(Piece { hash: String::new(), data: Data::Small(all) }).unwrap();
+                        send.send(ContentChunk { hash: String::new(), data: Data::Small(all) })
+                            .unwrap();
                     }
                     FromAgent::NeedBlob { hash, .. } => {
                         single += 1;
                         let data = Data::Bytes(known[&hash].clone(), true);
-                        send.send(Piece { hash, data }).unwrap();
+                        send.send(ContentChunk { hash, data }).unwrap();
                     }
                     other => panic!("{other:?}"),
                 }
@@ -432,7 +435,7 @@ mod tests {
         let (mut kept, content) =
             (ContentCache::default(), LargeContent::from(vec![0; CACHE_BYTES / 4]));
         for name in ["a", "b", "c", "d", "a"] {
-            kept.keep(name, &content);
+            kept.insert(name, &content);
         }
         assert_eq!(
             (kept.order.len(), kept.contents.len(), kept.size),

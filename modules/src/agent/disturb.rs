@@ -1,7 +1,7 @@
 //! Introduces drift in the resources of a task, so that `engine test` can check that it is detected
 //! and repaired.
 
-use crate::agent::Find;
+use crate::agent::ModuleLookup;
 use crate::registry;
 use host::Host;
 use host::files::{Content, Desired, Entry, FileKind};
@@ -14,7 +14,7 @@ use std::path::Path;
 ///
 /// # Errors
 /// Returns the host's errors.
-pub(crate) fn disturb(find: Find, task: &Task, host: &mut Host) -> Result<(), ModuleError> {
+pub(crate) fn disturb(find: ModuleLookup, task: &Task, host: &mut Host) -> Result<(), ModuleError> {
     let module = find(&task.module).map_or(task.module.as_str(), |module| module.name);
     let traits = registry::traits(module);
     if task.args.is_none() {
@@ -24,8 +24,8 @@ pub(crate) fn disturb(find: Find, task: &Task, host: &mut Host) -> Result<(), Mo
         return stop(find, task, host);
     }
     if traits.manages_paths {
-        let made = task.resources.iter().filter(|resource| resource.made && !resource.absent);
-        return made
+        let created = task.resources.iter().filter(|resource| resource.made && !resource.absent);
+        return created
             .rev()
             .try_for_each(|resource| disturb_path(resource, traits.sets_whole_content, host));
     }
@@ -34,7 +34,7 @@ pub(crate) fn disturb(find: Find, task: &Task, host: &mut Host) -> Result<(), Mo
 
 /// Runs a task again with the argument that removes what it has created, if its module has one.
 /// Modules declare none if several tasks share their resources or cannot restore them exactly.
-fn remove(find: Find, task: &Task, host: &mut Host) -> Result<(), ModuleError> {
+fn remove(find: ModuleLookup, task: &Task, host: &mut Host) -> Result<(), ModuleError> {
     let args = task.args.as_ref().map(Value::from_json).and_then(|args| args.as_map().cloned());
     let has_created = task.resources.iter().any(|resource| resource.made && !resource.absent);
     let Some((module, mut args)) = find(&task.module).zip(args).filter(|_| has_created) else {
@@ -50,7 +50,7 @@ fn remove(find: Find, task: &Task, host: &mut Host) -> Result<(), ModuleError> {
 }
 
 /// Stops a service that the task starts, and disables it if the task enables it.
-fn stop(find: Find, task: &Task, host: &mut Host) -> Result<(), ModuleError> {
+fn stop(find: ModuleLookup, task: &Task, host: &mut Host) -> Result<(), ModuleError> {
     let args = task
         .args
         .as_ref()

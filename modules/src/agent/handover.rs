@@ -56,11 +56,11 @@ impl Handover {
 }
 
 /// The full agent as received from the controller.
-struct Arrived {
+struct ReceivedAgent {
     /// Its file name, which includes its digest.
     name: String,
     /// Its bytes, compressed with zstd.
-    packed: Vec<u8>,
+    compressed: Vec<u8>,
     /// No input is read until this is dropped.
     pause: Sender<()>,
 }
@@ -69,40 +69,44 @@ struct Arrived {
 /// the one that runs modules.
 pub(super) fn channel() -> (Download, FullAgent) {
     let (to_runner, arrivals) = mpsc::channel();
-    (Download { packed: Vec::new(), to_runner }, FullAgent { arrivals })
+    (Download { compressed: Vec::new(), to_runner }, FullAgent { arrivals })
 }
 
 /// The download of the full agent in progress.
 pub(super) struct Download {
-    packed: Vec<u8>,
-    to_runner: Sender<Result<Arrived, String>>,
+    compressed: Vec<u8>,
+    to_runner: Sender<Result<ReceivedAgent, String>>,
 }
 
 impl Download {
     /// Adds a chunk of the full agent's binary. After the last one it blocks, so that the rest of
     /// the input is left for the full agent, and returns only if the handover fails.
     pub(super) fn add(&mut self, name: String, piece: &[u8], is_last: bool) -> Option<()> {
-        self.packed.extend_from_slice(piece);
+        self.compressed.extend_from_slice(piece);
         if !is_last {
             return Some(());
         }
         let (pause, paused) = mpsc::channel();
         self.to_runner
-            .send(Ok(Arrived { name, packed: std::mem::take(&mut self.packed), pause }))
+            .send(Ok(ReceivedAgent {
+                name,
+                compressed: std::mem::take(&mut self.compressed),
+                pause,
+            }))
             .ok()?;
         paused.recv().ok()
     }
 
     /// Aborts the download and passes the reason to the runner; `None` if that has ended.
     pub(super) fn fail(&mut self, why: String) -> Option<()> {
-        self.packed.clear();
+        self.compressed.clear();
         self.to_runner.send(Err(why)).ok()
     }
 }
 
 /// A handle for fetching the full agent from the controller.
 pub(super) struct FullAgent {
-    arrivals: Receiver<Result<Arrived, String>>,
+    arrivals: Receiver<Result<ReceivedAgent, String>>,
 }
 
 impl FullAgent {
@@ -116,11 +120,11 @@ impl FullAgent {
         };
         // If the receiver is gone, the download below fails too.
         let _ = events
-            .send(Event::say(FromAgent::NeedBlob { hash: FULL_AGENT.to_owned(), most: u64::MAX }));
+            .send(Event::send(FromAgent::NeedBlob { hash: FULL_AGENT.to_owned(), most: u64::MAX }));
         let arrived =
             self.arrivals.recv().unwrap_or_else(|_| Err("the connection ended".to_owned()));
-        let Arrived { name, packed, pause } = arrived.map_err(|why| failure(&why))?;
-        let program = zstd::decode_all(&packed[..]).map_err(|e| failure(&e.to_string()))?;
+        let ReceivedAgent { name, compressed, pause } = arrived.map_err(|why| failure(&why))?;
+        let program = zstd::decode_all(&compressed[..]).map_err(|e| failure(&e.to_string()))?;
         if name != format!("{FULL_AGENT}{:x}", Sha256::digest(&program)) {
             return Err(failure("it arrived damaged")
                 .hint("was its file on the controller replaced during the run? Run again"));

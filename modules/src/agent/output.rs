@@ -39,13 +39,13 @@ impl<W: Write> Output<W> {
     }
 
     /// Writes a message immediately, after any buffered ones.
-    pub(super) fn say(&mut self, message: FromAgent) -> io::Result<()> {
+    pub(super) fn send(&mut self, message: FromAgent) -> io::Result<()> {
         self.wire.write_all(&frame(message)?)?;
         self.flush()
     }
 
     /// Buffers a message. The caller must call `flush` when it is `due`.
-    pub(super) fn say_soon(&mut self, message: FromAgent) -> io::Result<()> {
+    pub(super) fn send_batched(&mut self, message: FromAgent) -> io::Result<()> {
         self.due.get_or_insert_with(|| Instant::now() + BATCH_DELAY);
         self.wire.write_all(&frame(message)?)
     }
@@ -67,8 +67,8 @@ impl<W: Write> Output<W> {
 fn frame(message: FromAgent) -> io::Result<Vec<u8>> {
     match (messages::encode(&message), message) {
         (Err(error), FromAgent::Done(response)) if error.kind() == io::ErrorKind::InvalidData => {
-            let failure = Failure::new(format!("the module's answer is too large to send: {error}"))
-                .hint("what was changed stays changed; let the command write its output to a file instead");
+            let failure = Failure::new(format!("the module's result is too large to send: {error}"))
+                .hint("the changes were not rolled back; make the command write its output to a file instead");
             let (id, changes) = (response.id, response.changes);
             messages::encode(&FromAgent::Done(failed(id, failure.clone(), changes)))
                 .or_else(|_| messages::encode(&FromAgent::Done(failed(id, failure, Vec::new()))))

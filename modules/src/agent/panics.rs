@@ -37,5 +37,5 @@ pub(super) fn install_hook_for_all_threads(on_panic: impl Fn(String) + Send + Sy
 /// Builds the failure for a module that panicked.
 pub(super) fn failure(module: &str, message: &str) -> Failure {
     Failure::new(format!("the module `{module}` crashed: {message}"))
-        .hint("this is an error in engine: please report it")
+        .hint("this is a bug in engine: please report it")
 }

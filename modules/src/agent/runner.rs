@@ -1,8 +1,8 @@
 //! The agent's runner thread, which processes requests one at a time.
 
 use super::handover::{FullAgent, Handover};
-use super::work::{self, Log, answer, may_run};
-use super::{Event, Find, RunningStep, claimed, core_modules, ending};
+use super::work::{self, Log, handle_request, plan_conditional_task};
+use super::{Event, ModuleLookup, RunningStep, core_modules, ending, try_lock_host};
 use host::Host;
 use host::files::sync_directories;
 use host::rollback;
@@ -30,19 +30,19 @@ pub(super) struct Progress {
 /// Returns true if a request must not be started: it was sent ahead, and then another step failed
 /// or the run was stopped.
 fn is_refused(request: &Request, failed: Option<QueuePosition>, held: &AtomicBool) -> bool {
-    let unforeseen = |turn: QueuePosition| {
+    let missed_failure = |turn: QueuePosition| {
         failed
             .is_some_and(|failed| turn.failures <= failed.failures && turn.number != failed.number)
     };
     request
         .turn
-        .is_some_and(|turn| turn.ahead && (unforeseen(turn) || held.load(Ordering::Relaxed)))
+        .is_some_and(|turn| turn.ahead && (missed_failure(turn) || held.load(Ordering::Relaxed)))
 }
 
 /// Returns true if a response may be batched with that of the `next` job. Changes and failures are
 /// sent immediately. So is everything before a task that may cut the connection, or the controller
 /// would blame the earlier task.
-pub(super) fn may_wait(response: &Response, live: bool, next: Option<&ToAgent>) -> bool {
+pub(super) fn can_batch(response: &Response, live: bool, next: Option<&ToAgent>) -> bool {
     let is_harmless = matches!(next, Some(ToAgent::Run(next)) if !next.live || crate::registry::traits(&next.module).only_touches_files);
     is_harmless && matches!(response.status, Status::Done) && (!live || response.changes.is_empty())
 }
@@ -50,7 +50,7 @@ pub(super) fn may_wait(response: &Response, live: bool, next: Option<&ToAgent>) 
 /// Processes messages in order, until the connection ends or the full agent takes over. A core
 /// agent uses `full` to fetch the full agent.
 pub(super) fn run_all(
-    (find, full): (Find, Option<FullAgent>),
+    (find, full): (ModuleLookup, Option<FullAgent>),
     mut host: Host,
     (user, progress): (&str, Progress),
     jobs: &Receiver<ToAgent>,
@@ -59,13 +59,13 @@ pub(super) fn run_all(
 ) {
     let Progress { mut log, mut failed, mut waiting } = progress;
     let children = host.children();
-    let outlet = events.clone();
+    let event_sender = events.clone();
     host.tell_changes_early(move |id, after, changes| {
         let (written, wait) = sync_channel(1);
-        let told = outlet
-            .send(Event::SayNow(Box::new(FromAgent::Changes { id, after, changes }), written));
+        let sent = event_sender
+            .send(Event::SendAndWait(Box::new(FromAgent::Changes { id, after, changes }), written));
         // If the receiver is gone, the module is about to be stopped anyway.
-        let _ = told.map(|()| wait.recv());
+        let _ = sent.map(|()| wait.recv());
     });
     // The number of queued jobs that had already arrived when a task last waited for more. If each
     // of them waited again, twenty would take a second.
@@ -86,7 +86,7 @@ pub(super) fn run_all(
             ToAgent::MayRun { request, .. } => !core_modules::can_handle(request),
             _ => false,
         };
-        let mut lacking = None;
+        let mut fetch_failure = None;
         match full.as_ref().filter(|_| needs_full).map(|full| full.fetch(events)) {
             Some(Ok(program)) => {
                 // No more input is being read, so these are the only messages that the full agent
@@ -101,7 +101,7 @@ pub(super) fn run_all(
                 let _ = events.send(Event::HandOver(program, Box::new(handover)));
                 return;
             }
-            Some(Err(failure)) => lacking = Some(failure),
+            Some(Err(failure)) => fetch_failure = Some(failure),
             None => {}
         }
         let event = match job {
@@ -110,15 +110,15 @@ pub(super) fn run_all(
                     request = request.id,
                     "refused a speculative request: an earlier one failed or the run is stopping"
                 );
-                Event::say(FromAgent::Done(Response {
+                Event::send(FromAgent::Done(Response {
                     id: request.id,
                     status: Status::Refused,
                     ..Response::default()
                 }))
             }
-            ToAgent::Run(request) if let Some(failure) = lacking => {
+            ToAgent::Run(request) if let Some(failure) = fetch_failure => {
                 failed = request.turn.or(failed);
-                Event::say(FromAgent::Done(work::failed(request.id, failure, Vec::new())))
+                Event::send(FromAgent::Done(work::failed(request.id, failure, Vec::new())))
             }
             ToAgent::Run(request) => {
                 let limit = (request.timeout > 0).then(|| Duration::from_secs(request.timeout));
@@ -152,7 +152,7 @@ pub(super) fn run_all(
                 );
                 let started = Instant::now();
                 super::log::set_muted(request.secret);
-                let response = answer(find, &mut host, *request, limit, &mut log);
+                let response = handle_request(find, &mut host, *request, limit, &mut log);
                 super::log::set_muted(false);
                 tracing::debug!(request = response.id, elapsed = ?started.elapsed(), "the module returned");
                 ending::set_step_in_progress(false);
@@ -165,9 +165,9 @@ pub(super) fn run_all(
                     failed = turn.or(failed);
                 }
                 waiting.extend(jobs.try_iter());
-                match may_wait(&response, live, waiting.front()) {
-                    true => Event::SaySoon(Box::new(FromAgent::Done(response))),
-                    false => Event::say(FromAgent::Done(response)),
+                match can_batch(&response, live, waiting.front()) {
+                    true => Event::SendBatched(Box::new(FromAgent::Done(response))),
+                    false => Event::send(FromAgent::Done(response)),
                 }
             }
             ToAgent::Close { run, well } => {
@@ -185,29 +185,34 @@ pub(super) fn run_all(
                 let trouble = closed
                     .err()
                     .map(|why| format!("what this run did is not in the ledger: {why}"));
-                let told: Vec<String> = trouble.into_iter().chain(store::take_notices()).collect();
-                Event::say(FromAgent::Closed(Some(told.join("\n")).filter(|told| !told.is_empty())))
+                let messages: Vec<String> =
+                    trouble.into_iter().chain(store::take_notices()).collect();
+                Event::send(FromAgent::Closed(
+                    Some(messages.join("\n")).filter(|messages| !messages.is_empty()),
+                ))
             }
             ToAgent::Stand(step) => {
                 log.steps.stand(&step);
                 continue;
             }
             ToAgent::LookAtGuard { id, disarm } => {
-                Event::say(FromAgent::Guard(rollback::look(&id, disarm)))
+                Event::send(FromAgent::Guard(rollback::look(&id, disarm)))
             }
             ToAgent::LetIn(id) => {
-                Event::say(FromAgent::LetIn(rollback::access::let_in(&mut host, &id)))
+                Event::send(FromAgent::LetIn(rollback::access::let_in(&mut host, &id)))
             }
             ToAgent::WouldShut => {
-                Event::say(FromAgent::WouldShut(rollback::access::would_shut(&mut host)))
+                Event::send(FromAgent::WouldShut(rollback::access::would_shut(&mut host)))
             }
             ToAgent::FindBroken(project) => {
-                Event::say(FromAgent::Broken(journal::broken(&project)))
+                Event::send(FromAgent::Broken(journal::broken(&project)))
             }
             ToAgent::UsePlan { plan, run, when, by } => {
-                Event::say(FromAgent::PlanUsed(applied_plans::use_up(&plan, &run, &when, &by)))
+                Event::send(FromAgent::PlanUsed(applied_plans::use_up(&plan, &run, &when, &by)))
             }
-            ToAgent::FindPlan(plan) => Event::say(FromAgent::PlanFound(applied_plans::find(&plan))),
+            ToAgent::FindPlan(plan) => {
+                Event::send(FromAgent::PlanFound(applied_plans::find(&plan)))
+            }
             ToAgent::FinishPlan(plan) => {
                 // If this fails, applying the plan again is refused, instead of being reported as
                 // already done.
@@ -215,31 +220,31 @@ pub(super) fn run_all(
                 continue;
             }
             ToAgent::FindUndeclared(run) if run == Run::default() => {
-                Event::say(FromAgent::Undeclared(ledger_file::names(user)))
+                Event::send(FromAgent::Undeclared(ledger_file::names(user)))
             }
             ToAgent::FindUndeclared(run) => {
                 let seen = log.ledger.as_version1(&mut log.steps, &run);
-                Event::say(FromAgent::Undeclared(ledger_file::undeclared(user, &run, seen)))
+                Event::send(FromAgent::Undeclared(ledger_file::undeclared(user, &run, seen)))
             }
             ToAgent::RenameProject { project, to } => {
-                Event::say(FromAgent::ProjectRenamed(ledger_file::rename(&project, to.as_deref())))
+                Event::send(FromAgent::ProjectRenamed(ledger_file::rename(&project, to.as_deref())))
             }
             ToAgent::Lock(claim) => {
-                let claimed = claimed(&claim);
+                let claimed = try_lock_host(&claim);
                 rollback::access::expect();
                 log.steps.claim = Some(claim);
-                Event::say(FromAgent::Locked(claimed))
+                Event::send(FromAgent::Locked(claimed))
             }
             ToAgent::ReadLedger => {
                 let read = ledger_file::read();
                 let damaged = read.as_ref().err().cloned();
-                Event::say(FromAgent::Ledger {
+                Event::send(FromAgent::Ledger {
                     ledger: read.unwrap_or_default(),
                     roots: ledger_file::is_kept_by_root(),
                     damaged,
                 })
             }
-            ToAgent::TakeOverlay => Event::say(FromAgent::Overlay(host.take_overlay())),
+            ToAgent::TakeOverlay => Event::send(FromAgent::Overlay(host.take_overlay())),
             ToAgent::PutOverlay(bytes) => match host.put_overlay(&bytes) {
                 Ok(()) => continue,
                 Err(_) => Event::Lost(io::Error::new(
@@ -252,7 +257,7 @@ pub(super) fn run_all(
                 continue;
             }
             ToAgent::MayRun { request, what } => {
-                may_run(find, &mut host, *request, &what);
+                plan_conditional_task(find, &mut host, *request, &what);
                 continue;
             }
             ToAgent::Settle(done) => {

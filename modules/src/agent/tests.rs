@@ -182,16 +182,17 @@ fn answers_that_follow_each_other_leave_in_one_write() {
     let done = |id| Box::new(FromAgent::Done(Response { id, ..Response::default() }));
     let (to_main, events) = channel();
     for event in [
-        Event::SaySoon(done(1)),
-        Event::SaySoon(done(2)),
-        Event::Say(done(3)),
-        Event::SaySoon(done(4)),
+        Event::SendBatched(done(1)),
+        Event::SendBatched(done(2)),
+        Event::Send(done(3)),
+        Event::SendBatched(done(4)),
         Event::Stopped,
     ] {
         to_main.send(event).expect("sent");
     }
     let mut writes = Writes(Vec::new());
-    answer_all(&mut Output::new(&mut writes), &events, &Children::default()).expect("a clean end");
+    forward_events(&mut Output::new(&mut writes), &events, &Children::default())
+        .expect("a clean end");
     let frames = |ids: &[u64]| {
         ids.iter()
             .flat_map(|id| messages::encode(&done(*id)).expect("a frame"))
@@ -209,8 +210,8 @@ fn no_answer_waits_that_tells_of_a_change_or_comes_before_a_program() {
     let change = protocol::change::Change::new(protocol::change::Action::Create, "file", "/a");
     let changed = Response { changes: vec![change], ..Response::default() };
     assert!(
-        runner::may_wait(&quiet, true, Some(&file))
-            && runner::may_wait(&changed, false, Some(&next("shell", false)))
+        runner::can_batch(&quiet, true, Some(&file))
+            && runner::can_batch(&changed, false, Some(&next("shell", false)))
     );
     for (response, next) in [
         (&changed, Some(&file)),
@@ -219,7 +220,7 @@ fn no_answer_waits_that_tells_of_a_change_or_comes_before_a_program() {
         (&quiet, Some(&ToAgent::Stop)),
         (&quiet, None),
     ] {
-        assert!(!runner::may_wait(response, true, next), "{response:?} {next:?}");
+        assert!(!runner::can_batch(response, true, next), "{response:?} {next:?}");
     }
 }
 
@@ -311,8 +312,8 @@ fn failures_of_every_kind_are_answers() {
     for (module, live, expected) in [
         ("no-such", true, "the agent has no module `no-such`"),
         ("break", true, "the module `break` crashed: at the seams"),
-        ("shrug", true, "`shrug` cannot go on: who knows"),
-        ("much", true, "the module's answer is too large to send"),
+        ("shrug", true, "`shrug` cannot continue: who knows"),
+        ("much", true, "the module's result is too large to send"),
     ] {
         engine.ask(module, &[], live, 0);
         let message = engine.failure();

@@ -1,7 +1,7 @@
 //! Handles a request on this host: applies, plans or undoes it, or reuses its result from an
 //! interrupted run.
 
-use super::Find;
+use super::ModuleLookup;
 use crate::agent::{disturb, panics};
 use crate::registry;
 use contract::module::{Foresight, Module};
@@ -39,7 +39,7 @@ pub(super) struct Log {
 /// Plans a task, and applies a live request only if it touches one of the resources in
 /// `request.only`. Otherwise no changes are reported, but later tasks see the plan.
 fn run_if_targeted(
-    find: Find,
+    find: ModuleLookup,
     host: &mut Host,
     request: Request,
     limit: Option<Duration>,
@@ -48,7 +48,7 @@ fn run_if_targeted(
     let only = request.only.clone().unwrap_or_default();
     let planned =
         Request { live: false, aside: false, record: None, owes: Vec::new(), ..request.clone() };
-    let (mut response, (resources, _)) = perform(find, host, planned, limit, log);
+    let (mut response, (resources, _)) = execute_and_record(find, host, planned, limit, log);
     let is_met = |named: &&Named| {
         let manages = response.changes.iter().any(|change| named.needs(change))
             || resources.iter().any(|r| named.covers(&r.kind, &r.name));
@@ -66,7 +66,7 @@ fn run_if_targeted(
         return response;
     }
     let response = if request.live {
-        perform(find, host, Request { aside: true, ..request }, limit, log).0
+        execute_and_record(find, host, Request { aside: true, ..request }, limit, log).0
     } else {
         response
     };
@@ -74,8 +74,8 @@ fn run_if_targeted(
 }
 
 /// Handles a request, unless it had already finished in the interrupted run that this one resumes.
-pub(super) fn answer(
-    find: Find,
+pub(super) fn handle_request(
+    find: ModuleLookup,
     host: &mut Host,
     mut request: Request,
     limit: Option<Duration>,
@@ -105,7 +105,7 @@ pub(super) fn answer(
 /// Runs a request and journals its result. On resume, returns the journalled result instead if the
 /// step had finished and is still valid.
 fn run_or_resume(
-    find: Find,
+    find: ModuleLookup,
     host: &mut Host,
     mut request: Request,
     is_probe: bool,
@@ -118,7 +118,7 @@ fn run_or_resume(
         return run_if_targeted(find, host, request, limit, log);
     }
     let Some(step) = request.step.clone() else {
-        return perform(find, host, request, limit, log).0;
+        return execute_and_record(find, host, request, limit, log).0;
     };
     if step.resumes
         && let Some(why) = log.steps.damage(&step)
@@ -127,7 +127,7 @@ fn run_or_resume(
             Failure::new(format!("cannot determine the progress of the run to resume: {why}"));
         return failed(
             id,
-            failure.hint("without `--resume` all is done, also what was done before"),
+            failure.hint("without `--resume` all tasks run, including those that already finished"),
             Vec::new(),
         );
     }
@@ -155,14 +155,15 @@ fn run_or_resume(
         earlier
     };
     log.beginning = if live && !reads { log.steps.beginning(&step) } else { None };
-    let (mut response, left) = perform(find, host, request, limit, log);
-    let anew = !earlier.is_some_and(|earlier| earlier.finished) && !reads;
+    let (mut response, left) = execute_and_record(find, host, request, limit, log);
+    let is_first_completion = !earlier.is_some_and(|earlier| earlier.finished) && !reads;
     // A step that failed because the agent is exiting is not finished.
-    let broke_off = matches!(response.status, Status::Failed(_)) && host.children().are_ended();
+    let was_interrupted =
+        matches!(response.status, Status::Failed(_)) && host.children().are_ended();
     let is_refused = matches!(response.status, Status::Refused);
     log.steps.mark_next_as_probe(is_probe);
-    let written = if live && !broke_off && !is_refused {
-        log.steps.write(&step, &response, left, begun, anew)
+    let written = if live && !was_interrupted && !is_refused {
+        log.steps.write(&step, &response, left, begun, is_first_completion)
     } else {
         Ok(())
     };
@@ -174,7 +175,12 @@ fn run_or_resume(
 
 /// Returns true if a finished step's resources are still as it left them, as far as can be checked
 /// without changing anything.
-fn is_still_valid(find: Find, host: &mut Host, request: &Request, finished: &Finished) -> bool {
+fn is_still_valid(
+    find: ModuleLookup,
+    host: &mut Host,
+    request: &Request,
+    finished: &Finished,
+) -> bool {
     if request.module == background::STARTER {
         return host.job_goes_on(&finished.response.returns);
     }
@@ -194,14 +200,16 @@ fn is_still_valid(find: Find, host: &mut Host, request: &Request, finished: &Fin
 
 /// Runs a request, and returns its response with its journal and ledger records. With
 /// `revert_after`, it first plans the task and arms the rollback timer for its changes.
-fn perform(
-    find: Find,
+fn execute_and_record(
+    find: ModuleLookup,
     host: &mut Host,
     request: Request,
     limit: Option<Duration>,
     log: &mut Log,
 ) -> (Response, StepTraces) {
-    let Some(guard) = request.guard.clone() else { return act(find, host, request, limit, log) };
+    let Some(guard) = request.guard.clone() else {
+        return execute_request(find, host, request, limit, log);
+    };
     let id = request.id;
     let refused = |changes: Vec<Change>, halt: ModuleError| match halt {
         ModuleError::Failed(failure) => (failed(id, *failure, changes), StepTraces::default()),
@@ -223,7 +231,7 @@ fn perform(
         owes: Vec::new(),
         ..request.clone()
     };
-    let (response, left) = act(find, host, planned, limit, log);
+    let (response, left) = execute_request(find, host, planned, limit, log);
     plan.into_iter().for_each(|plan| host.go_on_with_plan(plan));
     let changes = response.changes.clone();
     if let Err(halt) = host.may_guard(&guard, &module, &changes) {
@@ -236,7 +244,7 @@ fn perform(
     if guarded && let Err(halt) = host.arm(&guard, &changes) {
         return refused(Vec::new(), halt);
     }
-    let (response, left) = act(find, host, request, limit, log);
+    let (response, left) = execute_request(find, host, request, limit, log);
     if guarded {
         host::rollback::count_anew(&guard);
     }
@@ -248,8 +256,8 @@ const CONTENT_RETURN_VALUES: [&str; 3] = ["checksum", "md5sum", "size"];
 
 /// Runs one request on the host (a module, an undo or the start of an async job), as a plan or
 /// live. Returns its response with its journal and ledger records.
-fn act(
-    find: Find,
+fn execute_request(
+    find: ModuleLookup,
     host: &mut Host,
     request: Request,
     limit: Option<Duration>,
@@ -387,7 +395,7 @@ fn act(
         // A task that fails now may succeed once the planned changes are applied.
         Err(ModuleError::Failed(failure)) => {
             if live && response.changes.iter().any(Change::lasts) {
-                retain_done(find, host, (&module, &args), &mut response.changes);
+                retain_applied_changes(find, host, (&module, &args), &mut response.changes);
             }
             let before = planned
                 .as_ref()
@@ -401,13 +409,13 @@ fn act(
         }
         Err(ModuleError::Unknown(why)) if live => {
             response.status =
-                Status::Failed(Failure::new(format!("`{module}` cannot go on: {why}")));
+                Status::Failed(Failure::new(format!("`{module}` cannot continue: {why}")));
         }
         Err(ModuleError::Unknown(why)) => {
             // Whatever the task writes, later tasks may find it at that path.
             let known = find(&module);
             let writes = known.is_none_or(|module| module.foresight != Foresight::Reads);
-            if let Some(place) = registry::place_of(known, &args).filter(|_| writes) {
+            if let Some(place) = registry::destination_path(known, &args).filter(|_| writes) {
                 host.leave_open(Some(&place), &format!("the module `{module}`"));
             }
             response.status = Status::Unknown(why);
@@ -432,7 +440,7 @@ fn act(
 /// Plans one task, for tests of modules.
 #[cfg(test)]
 pub(crate) fn planned(host: &mut Host, request: Request) -> Response {
-    act(registry::find, host, request, None, &mut Log::default()).0
+    execute_request(registry::find, host, request, None, &mut Log::default()).0
 }
 
 /// The timeout for checking what a failed module run has changed.
@@ -440,8 +448,8 @@ const RECHECK_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Reduces the changes of a failed module run to those that really happened, by planning it again
 /// and dropping the lasting changes that are still needed.
-fn retain_done(
-    find: Find,
+fn retain_applied_changes(
+    find: ModuleLookup,
     host: &mut Host,
     (module, args): (&str, &Map),
     changes: &mut Vec<Change>,
@@ -460,7 +468,7 @@ fn retain_done(
 }
 
 /// Starts an async job in a detached process, and returns the response with its job id.
-fn begin_job(find: Find, host: &mut Host, request: Request) -> Response {
+fn begin_job(find: ModuleLookup, host: &mut Host, request: Request) -> Response {
     let id = request.id;
     let mut response = Response { id, ..Response::default() };
     host.begin(request.live, request.environment.clone());
@@ -483,7 +491,7 @@ fn begin_job(find: Find, host: &mut Host, request: Request) -> Response {
 
 /// Runs a module, and returns once its writes are synced to disk.
 pub(crate) fn run(
-    find: Find,
+    find: ModuleLookup,
     host: &mut Host,
     name: &str,
     args: &Map,
@@ -498,7 +506,7 @@ pub(crate) fn run(
 }
 
 fn run_by_name(
-    find: Find,
+    find: ModuleLookup,
     host: &mut Host,
     name: &str,
     args: &Map,
@@ -508,12 +516,17 @@ fn run_by_name(
             .hint("`engine modules` lists them")
             .into());
     };
-    module.run_with_guesses(host, |host| attempt(module, host, args))
+    module.run_with_guesses(host, |host| run_once(module, host, args))
 }
 
 /// Plans a task whose condition is unknown, and records in the overlay that what it would create
 /// may exist. `what` names it in messages.
-pub(super) fn may_run(find: Find, host: &mut Host, request: Request, what: &str) {
+pub(super) fn plan_conditional_task(
+    find: ModuleLookup,
+    host: &mut Host,
+    request: Request,
+    what: &str,
+) {
     let pattern =
         request.args.get("name").and_then(Value::as_str).filter(|name| name.contains(GAP));
     if let Some(pattern) = pattern.filter(|_| registry::stops_unit(&request.module, &request.args))
@@ -534,21 +547,24 @@ pub(super) fn may_run(find: Find, host: &mut Host, request: Request, what: &str)
 
 /// Runs a module once, with the task's variables in effect for path arguments; a panic becomes a
 /// failure.
-fn attempt(module: &Module, host: &mut Host, args: &Map) -> Result<Outcome, ModuleError> {
+fn run_once(module: &Module, host: &mut Host, args: &Map) -> Result<Outcome, ModuleError> {
     let names = host.path_names();
-    guarded(module.name, || names.during(|| (module.converge)(args, host)))
+    catch_panic(module.name, || names.during(|| (module.converge)(args, host)))
 }
 
 /// Runs `work`, turning a panic into a failure of the module `name`.
-fn guarded<T>(name: &str, work: impl FnOnce() -> Result<T, ModuleError>) -> Result<T, ModuleError> {
+fn catch_panic<T>(
+    name: &str,
+    work: impl FnOnce() -> Result<T, ModuleError>,
+) -> Result<T, ModuleError> {
     // No partial state in the host can mislead a later module, because `begin` resets it.
     catch_unwind(AssertUnwindSafe(work)).unwrap_or_else(|panic| {
-        let said = panic
+        let message = panic
             .downcast_ref::<String>()
             .map(String::as_str)
             .or_else(|| panic.downcast_ref::<&str>().copied());
-        let said = said.unwrap_or("no reason given");
-        Err(panics::failure(name, said).into())
+        let message = message.unwrap_or("no reason given");
+        Err(panics::failure(name, message).into())
     })
 }
 

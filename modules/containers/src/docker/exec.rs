@@ -85,7 +85,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         format!("{line} in the container {}", args.container),
     ));
     let call = Call::post(format!("/containers/{}/exec", escaped(&args.container)), &body);
-    let Some(made) = host.tell_engine(&engine, &call)? else {
+    let Some(created) = host.tell_engine(&engine, &call)? else {
         let outcome = Outcome::new();
         return Ok(if args.detach {
             outcome.with_unknown("exec_id")
@@ -93,18 +93,18 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             outcome.with_unknown("rc").with_unknown("stdout").with_unknown("stderr")
         });
     };
-    if made.status == 404 {
+    if created.status == 404 {
         return Err(Failure::new(format!("Could not find container \"{}\"", args.container)).into());
     }
-    if made.status == 409 {
+    if created.status == 409 {
         return Err(Failure::new(format!(
             "The container \"{}\" has been paused or does not run ({})",
             args.container,
-            made.message()
+            created.message()
         ))
         .into());
     }
-    let id = made.require("cannot run the program")?.json()["Id"]
+    let id = created.require("cannot run the program")?.json()["Id"]
         .as_str()
         .unwrap_or_default()
         .to_string();

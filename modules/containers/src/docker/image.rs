@@ -5,7 +5,9 @@ pub mod pull;
 pub mod remove;
 pub mod tag;
 
-use super::{bytes, image_name, image_parts, is_image_id, part, text, texts, value};
+use super::{
+    image_name, is_image_id, parse_bytes, split_image_name, suboption, text, to_string_map, value,
+};
 use crate::arguments;
 use contract::module;
 use host::Host;
@@ -15,7 +17,7 @@ use protocol::change::{Action, Change};
 use protocol::choices;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::{Map, Value};
-use pull::{Policy, all_credentials, credentials, ensure, find, said};
+use pull::{Policy, all_credentials, credentials, ensure_pulled, find, parse_progress_stream};
 use serde_json::{Value as Json, json};
 use std::path::PathBuf;
 use std::time::Duration;
@@ -115,7 +117,7 @@ module! {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let engine = args.engine(host)?;
-    let (repository, tag) = image_parts(&args.name);
+    let (repository, tag) = split_image_name(&args.name);
     let name = if is_image_id(&args.name) {
         args.name.clone()
     } else {
@@ -133,7 +135,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let mut output = None;
     let mut image = match source {
         Source::Local => {
-            ensure(&name, None, Policy::Never, &engine, host).map_err(|halt| match halt {
+            ensure_pulled(&name, None, Policy::Never, &engine, host).map_err(|halt| match halt {
                 ModuleError::Failed(_) => {
                     ModuleError::failed(format!("Cannot find the image {name} locally."))
                 }
@@ -141,16 +143,19 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             })?
         }
         Source::Pull => {
-            let platform = args.pull.as_ref().and_then(|map| part(map, "platform")).map(text);
-            let policy =
-                if args.force_source { Policy::Always { foresee: true } } else { Policy::Missing };
-            ensure(&name, platform.as_deref(), policy, &engine, host)?
+            let platform = args.pull.as_ref().and_then(|map| suboption(map, "platform")).map(text);
+            let policy = if args.force_source {
+                Policy::Always { assume_newer: true }
+            } else {
+                Policy::Missing
+            };
+            ensure_pulled(&name, platform.as_deref(), policy, &engine, host)?
         }
         Source::Load => {
             let path = args.load_path.as_ref().ok_or_else(|| {
                 Failure::new("source is load but all of the following are missing: load_path")
             })?;
-            obtain(&name, args.force_source, &engine, host, |host| {
+            build_or_load(&name, args.force_source, &engine, host, |host| {
                 load(path, &name, &engine, host)
             })?
         }
@@ -158,8 +163,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             let build = args.build.as_ref().ok_or_else(|| {
                 Failure::new("source is build but all of the following are missing: build")
             })?;
-            let (image, said) = self::build(&name, build, args.force_source, &engine, host)?;
-            output = said;
+            let (image, build_log) = self::build(&name, build, args.force_source, &engine, host)?;
+            output = build_log;
             image
         }
     };
@@ -168,7 +173,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let mut pushed = name.clone();
     if let Some(repository) = &args.repository {
-        let (base, tag) = image_parts(repository);
+        let (base, tag) = split_image_name(repository);
         pushed = image_name(base, tag.unwrap_or(&args.tag));
         tag_as(&name, image.as_ref(), &pushed, args.force_tag, &engine, host)?;
     }
@@ -192,39 +197,39 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     })
 }
 
-/// Builds an image, unless it exists and `again` is false. Returns its inspection data, if known
+/// Builds an image, unless it exists and `force` is false. Returns its inspection data, if known
 /// yet, and the build's log, if one ran.
 pub fn build(
     name: &str,
     build: &Map,
-    again: bool,
+    force: bool,
     engine: &Engine,
     host: &mut Host,
 ) -> Result<(Option<Json>, Option<String>), ModuleError> {
-    let path = part(build, "path")
+    let path = suboption(build, "path")
         .ok_or_else(|| Failure::new("missing required arguments: path found in build"))?;
     let folder = PathBuf::from_value(path)
         .map_err(|why| ModuleError::failed(format!("build.path {why}")))?;
     let query = query(build, name)?;
     let mut output = None;
-    let image = obtain(name, again, engine, host, |host| {
+    let image = build_or_load(name, force, engine, host, |host| {
         output = Some(run_build(&folder, &query, build, engine, host)?);
         Ok(())
     })?;
     Ok((image, output))
 }
 
-/// Runs `work` to build or load an image if it is missing or `again` is set, and records any
+/// Runs `work` to build or load an image if it is missing or `force` is set, and records any
 /// change. Returns its inspection data, or `None` if that is known only after apply.
-fn obtain(
+fn build_or_load(
     name: &str,
-    again: bool,
+    force: bool,
     engine: &Engine,
     host: &mut Host,
     work: impl FnOnce(&mut Host) -> Result<(), ModuleError>,
 ) -> Result<Option<Json>, ModuleError> {
     let existing = find(name, engine, host)?;
-    if let Some(image) = existing.as_ref().filter(|image| !again || image.is_null()) {
+    if let Some(image) = existing.as_ref().filter(|image| !force || image.is_null()) {
         return Ok(Some(image.clone()).filter(|image| !image.is_null()));
     }
     let before = existing.map(|image| image["Id"].clone()).unwrap_or_default();
@@ -274,11 +279,11 @@ fn load(
         patience: Some(Duration::from_secs(600)),
         ..Call::new("POST", "/images/load?quiet=1")
     };
-    let doing = format!("Error loading image {name}");
-    let answer = host.tell_engine(engine, &call)?.unwrap_or_default().require(&doing)?;
-    let lines = said(&answer.body, &doing)?;
+    let error_context = format!("Error loading image {name}");
+    let answer = host.tell_engine(engine, &call)?.unwrap_or_default().require(&error_context)?;
+    let lines = parse_progress_stream(&answer.body, &error_context)?;
     let words: String = lines.iter().filter_map(|line| line["stream"].as_str()).collect();
-    if host.ask_engine(engine, &format!("/images/{}/json", path_of(name)))?.is_none() {
+    if host.ask_engine(engine, &format!("/images/{}/json", escape_image_name(name)))?.is_none() {
         return Err(Failure::new(format!(
             "The archive did not contain image '{name}'. Instead, found: {}",
             words.trim()
@@ -290,21 +295,21 @@ fn load(
 }
 
 /// Percent-encodes an image name for a URL path of the API, keeping its slashes.
-pub(crate) fn path_of(name: &str) -> String {
+pub(crate) fn escape_image_name(name: &str) -> String {
     name.split('/').map(escaped).collect::<Vec<_>>().join("/")
 }
 
 /// Builds the URL query string of `POST /build` from the option `build` and the image's name.
 fn query(build: &Map, name: &str) -> Result<String, ModuleError> {
-    let truth = |key: &str, default: bool| {
-        part(build, key)
+    let bool_option = |key: &str, default: bool| {
+        suboption(build, key)
             .map_or(Ok(default), bool::from_value)
             .map_err(|why| ModuleError::failed(format!("build.{key} {why}")))
     };
     let mut query = vec![("t".to_string(), name.to_string())];
-    query.push(("rm".into(), truth("rm", true)?.to_string()));
-    query.push(("nocache".into(), truth("nocache", false)?.to_string()));
-    if truth("pull", false)? {
+    query.push(("rm".into(), bool_option("rm", true)?.to_string()));
+    query.push(("nocache".into(), bool_option("nocache", false)?.to_string()));
+    if bool_option("pull", false)? {
         query.push(("pull".into(), "1".into()));
     }
     for (key, name) in [
@@ -313,35 +318,35 @@ fn query(build: &Map, name: &str) -> Result<String, ModuleError> {
         ("target", "target"),
         ("platform", "platform"),
     ] {
-        query.extend(part(build, key).map(|given| (name.to_string(), text(given))));
+        query.extend(suboption(build, key).map(|given| (name.to_string(), text(given))));
     }
     for (key, name) in [("args", "buildargs"), ("labels", "labels")] {
         query.extend(
-            part(build, key)
+            suboption(build, key)
                 .and_then(Value::as_map)
-                .map(|map| (name.to_string(), texts(map).to_string())),
+                .map(|map| (name.to_string(), to_string_map(map).to_string())),
         );
     }
-    if let Some(from) = part(build, "cache_from").and_then(Value::as_list) {
+    if let Some(from) = suboption(build, "cache_from").and_then(Value::as_list) {
         query.push((
             "cachefrom".into(),
             json!(from.iter().map(text).collect::<Vec<_>>()).to_string(),
         ));
     }
-    if let Some(hosts) = part(build, "etc_hosts").and_then(Value::as_map) {
+    if let Some(hosts) = suboption(build, "etc_hosts").and_then(Value::as_map) {
         query.extend(
             hosts.iter().map(|(name, ip)| ("extrahosts".into(), format!("{name}:{}", text(ip)))),
         );
     }
-    if let Some(size) = part(build, "shm_size") {
-        query.push(("shmsize".into(), bytes("shm_size", &text(size))?.to_string()));
+    if let Some(size) = suboption(build, "shm_size") {
+        query.push(("shmsize".into(), parse_bytes("shm_size", &text(size))?.to_string()));
     }
-    if let Some(limits) = part(build, "container_limits").and_then(Value::as_map) {
+    if let Some(limits) = suboption(build, "container_limits").and_then(Value::as_map) {
         for (key, value) in limits.iter().filter(|(_, v)| !matches!(v, Value::Null)) {
             let (key, words) = (key.to_string(), text(value));
             let words = match key.as_str() {
                 "memswap" if matches!(words.as_str(), "unlimited" | "-1") => "-1".into(),
-                "memory" | "memswap" => bytes(&key, &words)?.to_string(),
+                "memory" | "memswap" => parse_bytes(&key, &words)?.to_string(),
                 _ => words,
             };
             query.push((key, words));
@@ -362,25 +367,25 @@ fn run_build(
     engine: &Engine,
     host: &mut Host,
 ) -> Result<String, ModuleError> {
-    let dockerfile = part(build, "dockerfile").map_or_else(|| "Dockerfile".to_string(), text);
+    let dockerfile = suboption(build, "dockerfile").map_or_else(|| "Dockerfile".to_string(), text);
     let context = host.build_context(folder, &dockerfile)?;
-    let patience = part(build, "http_timeout")
+    let request_timeout = suboption(build, "http_timeout")
         .and_then(Value::as_int)
         .and_then(|s| u64::try_from(s).ok())
         .map(Duration::from_secs);
-    let patience = Some(patience.unwrap_or(Duration::from_secs(1800)));
+    let request_timeout = Some(request_timeout.unwrap_or(Duration::from_secs(1800)));
     let headers =
         all_credentials(host)?.map(|logins| ("X-Registry-Config", logins)).into_iter().collect();
     let call = Call {
         body: Some((context, "application/x-tar")),
-        patience,
+        patience: request_timeout,
         headers,
         ..Call::new("POST", format!("/build?{query}"))
     };
     let answer = host.tell_engine(engine, &call)?.unwrap_or_default();
-    let doing = "Error building the image";
-    let answer = answer.require(doing)?;
-    let lines = said(&answer.body, doing)?;
+    let error_context = "Error building the image";
+    let answer = answer.require(error_context)?;
+    let lines = parse_progress_stream(&answer.body, error_context)?;
     Ok(lines.iter().filter_map(|line| line["stream"].as_str()).collect())
 }
 
@@ -411,7 +416,7 @@ fn archive(
     host.make_so(change, Value::Null, |host| {
         let call = Call {
             patience: Some(Duration::from_secs(600)),
-            ..Call::new("GET", format!("/images/{}/get", path_of(name)))
+            ..Call::new("GET", format!("/images/{}/get", escape_image_name(name)))
         };
         let content = host
             .question_engine(engine, &call)?
@@ -481,21 +486,21 @@ fn tag_as(
     let before = existing.map(|t| t["Id"].clone()).unwrap_or_default();
     let after =
         image.map_or_else(|| Value::unknown(format!("the image {name}")), |i| value(&i["Id"]));
-    let becomes = image.map_or_else(|| after.clone(), value);
+    let planned_state = image.map_or_else(|| after.clone(), value);
     let change =
         Change::new(if before.is_null() { Action::Create } else { Action::Update }, "image", other)
             .field("id", value(&before), after);
-    let (base, tag) = image_parts(other);
+    let (base, tag) = split_image_name(other);
     let call = Call::new(
         "POST",
         format!(
             "/images/{}/tag?repo={}&tag={}&force=1",
-            path_of(name),
+            escape_image_name(name),
             escaped(base),
             escaped(tag.unwrap_or("latest"))
         ),
     );
-    host.make_so(change, becomes, |host| {
+    host.make_so(change, planned_state, |host| {
         let answer = host.tell_engine(engine, &call)?;
         answer
             .map(|a| a.require(&format!("Error: failed to tag image {other}")))
@@ -507,14 +512,18 @@ fn tag_as(
 /// Pushes an image to its registry, recording a change if a layer was uploaded. A plan cannot
 /// predict that, so it always shows the push.
 fn push(name: &str, engine: &Engine, host: &mut Host) -> Result<(), ModuleError> {
-    let (base, tag) = image_parts(name);
+    let (base, tag) = split_image_name(name);
     let auth = credentials(base, host)?.unwrap_or_else(|| "e30=".into());
     let call = Call {
         headers: vec![("X-Registry-Auth", auth)],
         patience: Some(Duration::from_secs(600)),
         ..Call::new(
             "POST",
-            format!("/images/{}/push?tag={}", path_of(base), escaped(tag.unwrap_or("latest"))),
+            format!(
+                "/images/{}/push?tag={}",
+                escape_image_name(base),
+                escaped(tag.unwrap_or("latest"))
+            ),
         )
     };
     let change = Change::new(Action::Run, "command", format!("push the image {name}"));
@@ -522,8 +531,8 @@ fn push(name: &str, engine: &Engine, host: &mut Host) -> Result<(), ModuleError>
         host.unpredicted(change);
         return Ok(());
     };
-    let doing = format!("Error pushing image {name}");
-    let lines = said(&answer.require(&doing)?.body, &doing)?;
+    let error_context = format!("Error pushing image {name}");
+    let lines = parse_progress_stream(&answer.require(&error_context)?.body, &error_context)?;
     if lines.iter().any(|line| line["status"] == "Pushed") {
         host.unpredicted(change);
     }
@@ -570,7 +579,7 @@ pub fn remove(
     }
     let change =
         Change::new(Action::Delete, "image", name).field("id", value(&image["Id"]), Value::Null);
-    let path = format!("/images/{}?force={force}&noprune={}", path_of(name), !prune);
+    let path = format!("/images/{}?force={force}&noprune={}", escape_image_name(name), !prune);
     let mut answer = None;
     host.make_so(change, Value::Null, |host| {
         let call = Call::new("DELETE", path);
@@ -582,9 +591,10 @@ pub fn remove(
     })?;
     match answer {
         Some(answer) => {
-            let said = answer.json();
+            let response_json = answer.json();
             let all = |key: &str| {
-                said.as_array()
+                response_json
+                    .as_array()
                     .into_iter()
                     .flatten()
                     .filter_map(|l| Some(l[key].as_str()?.to_string()))
@@ -639,10 +649,11 @@ pub(super) fn tag_all(
     engine: &Engine,
     host: &mut Host,
 ) -> Result<(Option<Json>, Vec<String>), ModuleError> {
-    let image = ensure(name, None, Policy::Never, engine, host).map_err(|halt| match halt {
-        ModuleError::Failed(_) => ModuleError::failed(format!("Cannot find image {name}")),
-        unknown => unknown,
-    })?;
+    let image =
+        ensure_pulled(name, None, Policy::Never, engine, host).map_err(|halt| match halt {
+            ModuleError::Failed(_) => ModuleError::failed(format!("Cannot find image {name}")),
+            unknown => unknown,
+        })?;
     let mut tagged = Vec::new();
     for other in others {
         let count = host.changes().len();

@@ -58,8 +58,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         .or(config["credsStore"].as_str())
         .map(str::to_string);
     let known = match &helper {
-        Some(helper) => ask_helper(helper, registry, host)?,
-        None => stored(&config, registry),
+        Some(helper) => query_credential_helper(helper, registry, host)?,
+        None => stored_login(&config, registry),
     };
     if args.state == State::Absent {
         if known.is_some() {
@@ -177,7 +177,7 @@ pub(crate) fn config_file(host: &Host, given: Option<&str>) -> PathBuf {
 
 /// Returns the user name and password stored for a registry under `auths` in Docker's
 /// configuration.
-pub(crate) fn stored(config: &Json, registry: &str) -> Option<(String, String)> {
+pub(crate) fn stored_login(config: &Json, registry: &str) -> Option<(String, String)> {
     let plain = |name: &str| {
         name.trim_start_matches("https://")
             .trim_start_matches("http://")
@@ -194,7 +194,7 @@ pub(crate) fn stored(config: &Json, registry: &str) -> Option<(String, String)> 
 }
 
 /// Returns the user name and password that a credential helper has for a registry.
-pub(crate) fn ask_helper(
+pub(crate) fn query_credential_helper(
     helper: &str,
     registry: &str,
     host: &mut Host,
@@ -208,8 +208,8 @@ pub(crate) fn ask_helper(
         ..Command::new([program.as_str(), "get"])
     };
     let output = host.query(&command)?;
-    let said: Json = serde_json::from_slice(&output.stdout).unwrap_or_default();
-    let part = |key: &str| said[key].as_str().map(str::to_string);
+    let helper_output: Json = serde_json::from_slice(&output.stdout).unwrap_or_default();
+    let part = |key: &str| helper_output[key].as_str().map(str::to_string);
     Ok(part("Username").zip(part("Secret")).filter(|_| output.success()))
 }
 
@@ -221,9 +221,9 @@ mod tests {
     fn logins_that_are_kept() {
         let config = json!({"auths": {"https://index.docker.io/v1/": {"auth": STANDARD.encode("me:pass:word")}, "ghcr.io": {}}});
         let me = Some(("me".to_string(), "pass:word".to_string()));
-        assert_eq!(stored(&config, "https://index.docker.io/v1/"), me);
-        assert_eq!(stored(&config, "index.docker.io/v1"), me);
-        assert_eq!(stored(&config, "ghcr.io"), None);
-        assert_eq!(stored(&json!({}), "ghcr.io"), None);
+        assert_eq!(stored_login(&config, "https://index.docker.io/v1/"), me);
+        assert_eq!(stored_login(&config, "index.docker.io/v1"), me);
+        assert_eq!(stored_login(&config, "ghcr.io"), None);
+        assert_eq!(stored_login(&json!({}), "ghcr.io"), None);
     }
 }

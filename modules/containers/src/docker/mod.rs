@@ -50,7 +50,7 @@ impl Connection {
     /// Resolves the Docker daemon's address and TLS settings from the task, then the environment
     /// and the Docker context, as Docker's CLI does.
     pub fn engine(self, host: &Host) -> Result<Engine, ModuleError> {
-        let truth = |name: &str| {
+        let env_flag = |name: &str| {
             host.variable(name).is_some_and(|v| {
                 !matches!(v.to_lowercase().as_str(), "" | "0" | "no" | "false" | "off")
             })
@@ -70,8 +70,8 @@ impl Connection {
         let engine = Engine {
             version,
             timeout: Duration::from_secs(timeout),
-            tls: self.tls.unwrap_or_else(|| truth("DOCKER_TLS")),
-            validate_certs: self.validate_certs.unwrap_or_else(|| truth("DOCKER_TLS_VERIFY")),
+            tls: self.tls.unwrap_or_else(|| env_flag("DOCKER_TLS")),
+            validate_certs: self.validate_certs.unwrap_or_else(|| env_flag("DOCKER_TLS_VERIFY")),
             tls_hostname: self.tls_hostname.or_else(|| set("DOCKER_TLS_HOSTNAME")),
             ca_path: self.ca_path.or_else(|| beneath("ca.pem")),
             client_certificate: self
@@ -100,7 +100,7 @@ pub(crate) fn api_minor(engine: &Engine, host: &mut Host) -> Result<u32, ModuleE
 
 /// Parses a size such as `512M` into bytes. The units `B`, `K`, `M`, `G`, `T` and `P` are powers
 /// of 1024. `option` is for the error message.
-pub(crate) fn bytes(option: &str, text: &str) -> Result<i64, ModuleError> {
+pub(crate) fn parse_bytes(option: &str, text: &str) -> Result<i64, ModuleError> {
     let wrong = || {
         ModuleError::failed(format!(
             "Failed to convert {option} to bytes: {text:?} is not a size such as 512M"
@@ -137,7 +137,7 @@ pub(crate) fn short_id(id: &str) -> &str {
 }
 
 /// Parses a duration such as `1m30s` into nanoseconds.
-pub(crate) fn nanoseconds(option: &str, text: &str) -> Result<i64, ModuleError> {
+pub(crate) fn parse_duration_nanos(option: &str, text: &str) -> Result<i64, ModuleError> {
     let wrong = || {
         ModuleError::failed(format!(
             "Invalid time format in {option}: {text:?} is not a time such as 1m30s"
@@ -192,17 +192,17 @@ pub(crate) fn environment(given: &Map) -> Result<Vec<(String, String)>, ModuleEr
 }
 
 /// Converts a dictionary to a JSON object whose values are all strings.
-pub(crate) fn texts(map: &Map) -> Json {
+pub(crate) fn to_string_map(map: &Map) -> Json {
     Json::Object(map.iter().map(|(k, v)| (k.to_string(), Json::String(text(v)))).collect())
 }
 
 /// Returns a suboption of a task's dictionary, or `None` if it is missing or null.
-pub(crate) fn part<'a>(map: &'a Map, name: &str) -> Option<&'a Value> {
+pub(crate) fn suboption<'a>(map: &'a Map, name: &str) -> Option<&'a Value> {
     map.get(name).filter(|v| !matches!(v.reveal(), Value::Null))
 }
 
 /// Returns the JSON at a dotted path such as `Config.Image`, or null if there is none.
-pub(crate) fn at<'a>(json: &'a Json, path: &str) -> &'a Json {
+pub(crate) fn json_at<'a>(json: &'a Json, path: &str) -> &'a Json {
     path.split('.').try_fold(json, |json, name| json.get(name)).unwrap_or(&Json::Null)
 }
 
@@ -231,7 +231,7 @@ pub(crate) fn with_secret_fields(json: &Json, names: &[&str]) -> Value {
 }
 
 /// Splits an image name into its repository and its tag or digest.
-pub(crate) fn image_parts(name: &str) -> (&str, Option<&str>) {
+pub(crate) fn split_image_name(name: &str) -> (&str, Option<&str>) {
     if let Some((repository, digest)) = name.split_once('@') {
         return (repository, Some(digest));
     }
@@ -266,19 +266,22 @@ mod tests {
             ("4MiB", 4 << 20),
             ("0", 0),
         ] {
-            assert_eq!(bytes("memory", text).unwrap(), size, "{text}");
+            assert_eq!(parse_bytes("memory", text).unwrap(), size, "{text}");
         }
         assert_eq!([512, 2_500_000, 123_456_789].map(size), ["512 B", "2.5 MB", "123 MB"]);
-        assert!(bytes("memory", "much").is_err() && bytes("memory", "1X").is_err());
+        assert!(parse_bytes("memory", "much").is_err() && parse_bytes("memory", "1X").is_err());
         for (text, time) in [
             ("1m30s", 90_000_000_000),
             ("5h", 18_000_000_000_000),
             ("10ms", 10_000_000),
             ("7us", 7000),
         ] {
-            assert_eq!(nanoseconds("interval", text).unwrap(), time, "{text}");
+            assert_eq!(parse_duration_nanos("interval", text).unwrap(), time, "{text}");
         }
-        assert!(nanoseconds("interval", "30").is_err() && nanoseconds("interval", "").is_err());
+        assert!(
+            parse_duration_nanos("interval", "30").is_err()
+                && parse_duration_nanos("interval", "").is_err()
+        );
     }
 
     #[test]
@@ -322,7 +325,7 @@ mod tests {
             ("localhost:5000/a:2", "localhost:5000/a", Some("2")),
             ("a@sha256:12", "a", Some("sha256:12")),
         ] {
-            assert_eq!(image_parts(name), (repository, tag), "{name}");
+            assert_eq!(split_image_name(name), (repository, tag), "{name}");
         }
         assert_eq!(image_name("a", "sha256:12"), "a@sha256:12");
         assert!(is_image_id(&format!("sha256:{}", "ab".repeat(32))) && !is_image_id("nginx"));

@@ -1,7 +1,7 @@
 //! The `docker_network` module: manages Docker networks and the containers connected to them.
 
 use super::compare::{Shape, Strictness, satisfies};
-use super::{api_minor, at, part, text, texts, value};
+use super::{api_minor, json_at, suboption, text, to_string_map, value};
 use crate::arguments;
 use contract::module;
 use host::Host;
@@ -15,7 +15,7 @@ use std::net::IpAddr;
 
 mod anew;
 
-use anew::{connect, disconnect, keep, make, members, replace};
+use anew::{connect, copy_omitted_settings, create_network, disconnect, members, replace};
 
 choices! { pub enum Scope { Local = "local", Global = "global", Swarm = "swarm" } }
 choices! { pub enum State { Present = "present", Absent = "absent" } }
@@ -98,7 +98,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let is = |(id, name): &(String, String), wanted: &str| {
         name == wanted || id == wanted || wanted.len() >= 12 && id.starts_with(wanted)
     };
-    let leave = |host: &mut Host, who: &str| disconnect(&args.name, who, &engine, host);
+    let leave =
+        |host: &mut Host, container_ref: &str| disconnect(&args.name, container_ref, &engine, host);
     let remove = |host: &mut Host| {
         for (_, name) in &old {
             leave(host, name)?;
@@ -122,22 +123,23 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let mut body = body(args)?;
     args.enable_ipv4.map(|_| require_ipv4_option(&engine, host)).transpose()?;
-    let differing = if existing.is_null() { Vec::new() } else { differing(args, &body, &existing) };
-    let anew = !existing.is_null() && (args.force || !differing.is_empty());
-    let members = if anew { members(&existing, &engine, host)? } else { Vec::new() };
+    let differing =
+        if existing.is_null() { Vec::new() } else { differing_options(args, &body, &existing) };
+    let must_recreate = !existing.is_null() && (args.force || !differing.is_empty());
+    let members = if must_recreate { members(&existing, &engine, host)? } else { Vec::new() };
     // Include stopped containers, which could no longer start after the network is recreated.
-    let old: Vec<(String, String)> = if anew {
+    let old: Vec<(String, String)> = if must_recreate {
         members.iter().map(|m| (m.id.clone(), m.name.clone())).collect()
     } else {
         old.clone()
     };
-    if anew {
-        keep(args, &mut body, &existing);
+    if must_recreate {
+        copy_omitted_settings(args, &mut body, &existing);
     }
-    let staying: Vec<&(String, String)> =
-        if anew || existing.is_null() { Vec::new() } else { old.iter().collect() };
+    let remaining: Vec<&(String, String)> =
+        if must_recreate || existing.is_null() { Vec::new() } else { old.iter().collect() };
     let mut joining = Vec::new();
-    for name in args.connected.iter().filter(|name| !staying.iter().any(|m| is(m, name))) {
+    for name in args.connected.iter().filter(|name| !remaining.iter().any(|m| is(m, name))) {
         if container_exists(name, &engine, host)? {
             joining.push(name);
         } else {
@@ -150,12 +152,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     // Reconnect the containers of a recreated network, unless the task lists its members
     // exhaustively.
     let kept = |m: &&(String, String)| {
-        anew && (args.connected.is_empty() || args.appends)
+        must_recreate
+            && (args.connected.is_empty() || args.appends)
             && !joining.iter().any(|name| is(m, name))
     };
     let rejoining: Vec<&String> = old.iter().filter(kept).map(|(_, name)| name).collect();
     joining.extend(rejoining);
-    let leaving: Vec<&String> = staying
+    let leaving: Vec<&String> = remaining
         .iter()
         .filter(|m| {
             !args.appends
@@ -188,12 +191,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if !moved.is_empty() {
         change = change.field("addresses", moved, Value::Null);
     }
-    if anew {
+    if must_recreate {
         change = change.field("recreated", false, true);
     }
     if !joining.is_empty() || !leaving.is_empty() {
         let names: Vec<String> = old.iter().map(|(_, name)| name.clone()).collect();
-        let mut after: Vec<String> = staying
+        let mut after: Vec<String> = remaining
             .iter()
             .map(|(_, name)| name.clone())
             .filter(|name| !leaving.contains(&name))
@@ -202,9 +205,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         change = change.field("connected", names, after);
     }
     if !change.fields.is_empty() {
-        let planned = planned(&body, &existing, &joining, &leaving, anew);
+        let planned = predict_inspection(&body, &existing, &joining, &leaving, must_recreate);
         host.make_so(change, Value::from_json(&planned), |host| {
-            if anew {
+            if must_recreate {
                 let joining: Vec<(&str, Json)> = joining
                     .iter()
                     .map(|name| {
@@ -220,7 +223,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 return replace(&existing, &members, &body, &joining, &engine, host);
             }
             if existing.is_null() {
-                make(&body, &engine, host)?;
+                create_network(&body, &engine, host)?;
             }
             for name in leaving.iter().chain(&[]) {
                 leave(host, name)?;
@@ -263,16 +266,16 @@ fn require_ipv4_option(engine: &Engine, host: &mut Host) -> Result<(), ModuleErr
 
 /// Builds the body of the request that creates the network.
 fn body(args: &Args) -> Result<Json, ModuleError> {
-    let mut body = json!({"Name": args.name, "Driver": args.driver, "Options": texts(&args.driver_options), "CheckDuplicate": true});
+    let mut body = json!({"Name": args.name, "Driver": args.driver, "Options": to_string_map(&args.driver_options), "CheckDuplicate": true});
     let mut ipam = json!({});
     if let Some(driver) = &args.ipam_driver {
         ipam["Driver"] = json!(driver);
     }
     if let Some(options) = &args.ipam_driver_options {
-        ipam["Options"] = texts(options);
+        ipam["Options"] = to_string_map(options);
     }
     if let Some(config) = &args.ipam_config {
-        let blocks = config.iter().map(block).collect::<Result<Vec<_>, _>>()?;
+        let blocks = config.iter().map(to_ipam_pool).collect::<Result<Vec<_>, _>>()?;
         ipam["Config"] = json!(blocks);
     }
     if ipam != json!({}) {
@@ -297,24 +300,24 @@ fn body(args: &Args) -> Result<Json, ModuleError> {
         body["ConfigFrom"] = json!({"Network": from});
     }
     if !args.labels.is_empty() {
-        body["Labels"] = texts(&args.labels);
+        body["Labels"] = to_string_map(&args.labels);
     }
     Ok(body)
 }
 
 /// Converts one entry of `ipam_config` to the form of Docker's API, validating its subnet.
-fn block(given: &Map) -> Result<Json, ModuleError> {
+fn to_ipam_pool(given: &Map) -> Result<Json, ModuleError> {
     let mut out = json!({});
     for (name, key) in [("subnet", "Subnet"), ("iprange", "IPRange"), ("gateway", "Gateway")] {
-        if let Some(given) = part(given, name) {
+        if let Some(given) = suboption(given, name) {
             out[key] = json!(text(given));
         }
     }
     if let Some(subnet) = out["Subnet"].as_str().filter(|subnet| !is_cidr(subnet)) {
         return Err(ModuleError::failed(format!("\"{subnet}\" is not a valid CIDR")));
     }
-    if let Some(others) = part(given, "aux_addresses").and_then(Value::as_map) {
-        out["AuxiliaryAddresses"] = texts(others);
+    if let Some(others) = suboption(given, "aux_addresses").and_then(Value::as_map) {
+        out["AuxiliaryAddresses"] = to_string_map(others);
     }
     Ok(out)
 }
@@ -322,20 +325,20 @@ fn block(given: &Map) -> Result<Json, ModuleError> {
 /// Returns true if the string is valid CIDR notation, such as `10.0.0.0/24`.
 fn is_cidr(text: &str) -> bool {
     let Some((address, bits)) = text.split_once('/') else { return false };
-    let most = match address.parse() {
+    let max_prefix = match address.parse() {
         Ok(IpAddr::V4(_)) => 32,
         Ok(IpAddr::V6(_)) => 128,
         Err(_) => return false,
     };
-    bits.parse::<u8>().is_ok_and(|bits| bits <= most)
+    bits.parse::<u8>().is_ok_and(|bits| bits <= max_prefix)
 }
 
 /// Returns the options in which the network differs from the task, as tuples of name, current and
 /// wanted value.
-fn differing(args: &Args, body: &Json, existing: &Json) -> Vec<(&'static str, Json, Json)> {
+fn differing_options(args: &Args, body: &Json, existing: &Json) -> Vec<(&'static str, Json, Json)> {
     let mut out = Vec::new();
-    let mut look = |option, path: &str, shape| {
-        let (wanted, is) = (at(body, path), at(existing, path));
+    let mut compare_option = |option, path: &str, shape| {
+        let (wanted, is) = (json_at(body, path), json_at(existing, path));
         if !wanted.is_null() && !satisfies(shape, shape_strictness(shape), wanted, is) {
             out.push((option, is.clone(), wanted.clone()));
         }
@@ -343,21 +346,21 @@ fn differing(args: &Args, body: &Json, existing: &Json) -> Vec<(&'static str, Js
     // A `config_from` network takes its settings from the other network, and a `config_only`
     // network has no driver.
     if args.config_from.is_none() && args.config_only != Some(true) {
-        look("driver", "Driver", Shape::Value);
+        compare_option("driver", "Driver", Shape::Value);
     }
-    look("driver_options", "Options", Shape::Dict);
-    look("ipam_driver", "IPAM.Driver", Shape::Value);
-    look("ipam_driver_options", "IPAM.Options", Shape::Dict);
-    look("ipam_config", "IPAM.Config", Shape::Set);
-    look("enable_ipv4", "EnableIPv4", Shape::Value);
-    look("enable_ipv6", "EnableIPv6", Shape::Value);
-    look("internal", "Internal", Shape::Value);
-    look("attachable", "Attachable", Shape::Value);
-    look("ingress", "Ingress", Shape::Value);
-    look("config_only", "ConfigOnly", Shape::Value);
-    look("scope", "Scope", Shape::Value);
-    look("config_from", "ConfigFrom.Network", Shape::Value);
-    look("labels", "Labels", Shape::Dict);
+    compare_option("driver_options", "Options", Shape::Dict);
+    compare_option("ipam_driver", "IPAM.Driver", Shape::Value);
+    compare_option("ipam_driver_options", "IPAM.Options", Shape::Dict);
+    compare_option("ipam_config", "IPAM.Config", Shape::Set);
+    compare_option("enable_ipv4", "EnableIPv4", Shape::Value);
+    compare_option("enable_ipv6", "EnableIPv6", Shape::Value);
+    compare_option("internal", "Internal", Shape::Value);
+    compare_option("attachable", "Attachable", Shape::Value);
+    compare_option("ingress", "Ingress", Shape::Value);
+    compare_option("config_only", "ConfigOnly", Shape::Value);
+    compare_option("scope", "Scope", Shape::Value);
+    compare_option("config_from", "ConfigFrom.Network", Shape::Value);
+    compare_option("labels", "Labels", Shape::Dict);
     out
 }
 
@@ -365,17 +368,18 @@ fn shape_strictness(shape: Shape) -> Strictness {
     shape.usual()
 }
 
-/// Predicts the network's inspection data after this task, for later tasks of a plan. `anew` is
+/// Predicts the network's inspection data after this task, for later tasks of a plan. `must_recreate` is
 /// true if it is recreated.
-fn planned(
+fn predict_inspection(
     body: &Json,
     existing: &Json,
     joining: &[&String],
     leaving: &[&String],
-    anew: bool,
+    must_recreate: bool,
 ) -> Json {
-    let mut planned = if existing.is_null() || anew { body.clone() } else { existing.clone() };
-    let mut members = if anew {
+    let mut planned =
+        if existing.is_null() || must_recreate { body.clone() } else { existing.clone() };
+    let mut members = if must_recreate {
         serde_json::Map::new()
     } else {
         planned["Containers"].as_object().cloned().unwrap_or_default()
@@ -403,7 +407,7 @@ mod tests {
             "IPAM": {"Driver": "default", "Config": [{"Subnet": "10.0.0.0/24", "Gateway": "10.0.0.1"}]}});
         let of = |json: Json| {
             let args = args(json);
-            differing(&args, &body(&args).unwrap(), &existing)
+            differing_options(&args, &body(&args).unwrap(), &existing)
                 .iter()
                 .map(|d| d.0)
                 .collect::<Vec<_>>()

@@ -3,11 +3,11 @@
 mod filters;
 mod unused;
 
-use super::{api_minor, bytes, size, value};
+use super::{api_minor, parse_bytes, size, value};
 use crate::arguments;
 use contract::module;
 use filters::Filters;
-pub(super) use filters::filtered;
+pub(super) use filters::filters_parameter;
 use host::Host;
 use host::clients::docker::{Call, Engine, escaped};
 use protocol::change::{Action, Change};
@@ -69,25 +69,25 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let of_networks =
         read("networks_filters", &args.networks_filters, &["until", "label", "label!"])?;
     let of_volumes = read("volumes_filters", &args.volumes_filters, &["all", "label", "label!"])?;
-    let sizes = Sizes::ask(minor, &engine, host)?;
+    let sizes = Sizes::query_disk_usage(minor, &engine, host)?;
     let mut outcome = Outcome::new();
     // Order matters: removing a container can leave its image, networks and volumes unused.
     if args.containers {
-        let spare = Containers::list(&engine, host)?.spare(&of_containers, &sizes);
-        outcome = remove("container", spare, &engine, host)?.tell(outcome, true);
+        let prunable = Containers::list(&engine, host)?.prunable(&of_containers, &sizes);
+        outcome = remove("container", prunable, &engine, host)?.add_to_outcome(outcome, true);
     }
     if args.images {
-        let spare =
+        let prunable =
             unused::images(&Containers::list(&engine, host)?, &of_images, &sizes, &engine, host)?;
-        outcome = remove("image", spare, &engine, host)?.tell(outcome, true);
+        outcome = remove("image", prunable, &engine, host)?.add_to_outcome(outcome, true);
     }
     if args.networks {
-        let spare =
+        let prunable =
             unused::networks(&Containers::list(&engine, host)?, &of_networks, &engine, host)?;
-        outcome = remove("network", spare, &engine, host)?.tell(outcome, false);
+        outcome = remove("network", prunable, &engine, host)?.add_to_outcome(outcome, false);
     }
     if args.volumes {
-        let spare = unused::volumes(
+        let prunable = unused::volumes(
             &Containers::list(&engine, host)?,
             &of_volumes,
             &sizes,
@@ -95,7 +95,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             &engine,
             host,
         )?;
-        outcome = remove("volume", spare, &engine, host)?.tell(outcome, true);
+        outcome = remove("volume", prunable, &engine, host)?.add_to_outcome(outcome, true);
     }
     if args.builder_cache {
         outcome = builder_cache(args, sizes.cache(), minor, &engine, host, outcome)?;
@@ -112,7 +112,7 @@ struct Removed {
 
 impl Removed {
     /// Adds the removed objects to the return values and, if `sized`, the space reclaimed.
-    fn tell(self, outcome: Outcome, sized: bool) -> Outcome {
+    fn add_to_outcome(self, outcome: Outcome, sized: bool) -> Outcome {
         let kind = format!("{}s", self.kind);
         let outcome = outcome.with(&kind, Value::list(self.shown.iter().map(value)));
         if sized { outcome.with(&format!("{kind}_space_reclaimed"), self.size) } else { outcome }
@@ -123,16 +123,19 @@ impl Removed {
 /// object that has since come into use is skipped with a warning.
 fn remove(
     kind: &'static str,
-    spare: Vec<Unused>,
+    prunable: Vec<Unused>,
     engine: &Engine,
     host: &mut Host,
 ) -> Result<Removed, ModuleError> {
     let mut gone = Removed { kind, shown: Vec::new(), size: 0 };
-    for one in spare {
-        let room = one.size.map_or(Value::str("present"), |bytes| Value::from(size(bytes)));
+    for one in prunable {
+        let shown_size = one.size.map_or(Value::str("present"), |bytes| Value::from(size(bytes)));
         let field = if one.size.is_some() { "size" } else { "state" };
-        let change =
-            Change::new(Action::Delete, kind, one.name.as_str()).field(field, room, Value::Null);
+        let change = Change::new(Action::Delete, kind, one.name.as_str()).field(
+            field,
+            shown_size,
+            Value::Null,
+        );
         let mut taken = None;
         host.make_so(change, Value::Null, |host| {
             for path in &one.paths {
@@ -174,39 +177,42 @@ fn builder_cache(
 ) -> Result<Outcome, ModuleError> {
     let mut path = format!(
         "/build/prune?filters={}",
-        escaped(&filtered(args.builder_cache_filters.as_ref()).to_string())
+        escaped(&filters_parameter(args.builder_cache_filters.as_ref()).to_string())
     );
     if args.builder_cache_all {
         path += "&all=true";
     }
     if let Some(keep) = &args.builder_cache_keep_storage {
         let name = if minor >= 48 { "reserved-space" } else { "keep-storage" };
-        path += &format!("&{name}={}", bytes("builder_cache_keep_storage", keep)?);
+        path += &format!("&{name}={}", parse_bytes("builder_cache_keep_storage", keep)?);
     }
     let call = Call {
         patience: Some(engine.timeout.max(Duration::from_secs(600))),
         ..Call::new("POST", path)
     };
     let partly = args.builder_cache_filters.is_some() || args.builder_cache_keep_storage.is_some();
-    let room = format!("{}{}", if partly { "up to " } else { "" }, size(unused));
-    let change =
-        Change::new(Action::Run, "command", "prune build cache").field("size", room, Value::Null);
+    let shown_size = format!("{}{}", if partly { "up to " } else { "" }, size(unused));
+    let change = Change::new(Action::Run, "command", "prune build cache").field(
+        "size",
+        shown_size,
+        Value::Null,
+    );
     let Some(answer) = host.tell_engine(engine, &call)? else {
         if unused > 0 || args.builder_cache_all {
             host.record(change);
         }
         return Ok(outcome.with_unknown("builder_cache_space_reclaimed"));
     };
-    let said = answer.require("cannot prune build cache")?.json();
+    let response_json = answer.require("cannot prune build cache")?.json();
     let list = |json: &Json| if json.is_null() { Value::list([]) } else { value(json) };
-    if said["CachesDeleted"].as_array().is_some_and(|l| !l.is_empty())
-        || said["SpaceReclaimed"].as_i64().unwrap_or(0) > 0
+    if response_json["CachesDeleted"].as_array().is_some_and(|l| !l.is_empty())
+        || response_json["SpaceReclaimed"].as_i64().unwrap_or(0) > 0
     {
         host.record(change);
     }
     Ok(outcome
-        .with("builder_cache_space_reclaimed", value(&said["SpaceReclaimed"]))
-        .with("builder_cache_caches_deleted", list(&said["CachesDeleted"])))
+        .with("builder_cache_space_reclaimed", value(&response_json["SpaceReclaimed"]))
+        .with("builder_cache_caches_deleted", list(&response_json["CachesDeleted"])))
 }
 
 #[cfg(test)]

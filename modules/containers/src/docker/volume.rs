@@ -1,7 +1,7 @@
 //! The `docker_volume` module: manages Docker volumes.
 
 use super::compare::{Shape, Strictness, satisfies};
-use super::{texts, value};
+use super::{to_string_map, value};
 use crate::arguments;
 use contract::module;
 use host::Host;
@@ -65,12 +65,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
         return Ok(Outcome::new().with("volume", Value::map::<&str>([])));
     }
-    let mut body =
-        json!({"Name": name, "Driver": args.driver, "DriverOpts": texts(&args.driver_options)});
+    let mut body = json!({"Name": name, "Driver": args.driver, "DriverOpts": to_string_map(&args.driver_options)});
     if let Some(labels) = &args.labels {
-        body["Labels"] = texts(labels);
+        body["Labels"] = to_string_map(labels);
     }
-    let differing = if existing.is_null() { Vec::new() } else { differing(&body, &existing) };
+    let differing =
+        if existing.is_null() { Vec::new() } else { differing_options(&body, &existing) };
     let must_recreate = !existing.is_null()
         && match args.recreate {
             Recreate::Never => false,
@@ -169,13 +169,13 @@ fn with_name(body: &Json, name: &str) -> Json {
 
 /// Returns the options in which the volume differs from the task, as tuples of name, current and
 /// wanted value.
-fn differing(body: &Json, existing: &Json) -> Vec<(&'static str, Json, Json)> {
-    let looks = [
+fn differing_options(body: &Json, existing: &Json) -> Vec<(&'static str, Json, Json)> {
+    let compared_options = [
         ("driver", "Driver", "Driver", Shape::Value),
         ("driver_options", "DriverOpts", "Options", Shape::Dict),
         ("labels", "Labels", "Labels", Shape::Dict),
     ];
-    let all = looks.into_iter().filter(|(_, key, other, shape)| {
+    let all = compared_options.into_iter().filter(|(_, key, other, shape)| {
         let strictness =
             if *shape == Shape::Value { Strictness::Strict } else { Strictness::AllowMorePresent };
         !body[*key].is_null() && !satisfies(*shape, strictness, &body[*key], &existing[*other])
@@ -191,8 +191,9 @@ mod tests {
     #[test]
     fn what_differs() {
         let existing = json!({"Driver": "local", "Options": {"type": "tmpfs"}, "Labels": null});
-        let names =
-            |body: Json| differing(&body, &existing).iter().map(|d| d.0).collect::<Vec<_>>();
+        let names = |body: Json| {
+            differing_options(&body, &existing).iter().map(|d| d.0).collect::<Vec<_>>()
+        };
         assert_eq!(names(json!({"Driver": "local", "DriverOpts": {}})), [""; 0]);
         assert_eq!(
             names(json!({"Driver": "nfs", "DriverOpts": {"type": "nfs"}, "Labels": {"a": "1"}})),

@@ -3,8 +3,8 @@
 pub mod release;
 pub mod repository;
 
-use crate::kubernetes::config::alone;
-use crate::kubernetes::config::{Given, named};
+use crate::kubernetes::config::standalone_kubeconfig;
+use crate::kubernetes::config::{ConnectionArgs, kubeconfig_paths};
 use host::{Command, Host, Output};
 use protocol::change::Change;
 use protocol::outcome::{Failure, ModuleError, Outcome};
@@ -48,30 +48,34 @@ impl Helm {
     /// Calls `work` with `helm` configured for this cluster. If the task sets more than a context,
     /// Helm gets a generated kubeconfig. Otherwise it would send a token together with the
     /// kubeconfig's client certificate, which takes precedence.
-    pub(crate) fn on<T>(
+    pub(crate) fn with_cluster<T>(
         self,
-        cluster: &Given<'_>,
+        cluster: &ConnectionArgs<'_>,
         host: &mut Host,
         work: impl FnOnce(&mut Host, &Helm) -> Result<T, ModuleError>,
     ) -> Result<T, ModuleError> {
-        if cluster.is_more_than_a_context(host)? {
-            let alone = alone(&cluster.cluster(host)?).to_string();
-            return host.with_private_file("kubeconfig", alone.as_bytes(), |host, path| {
-                // Clear the variables that would override the kubeconfig.
-                let silent = [
-                    "KUBECONTEXT",
-                    "KUBETOKEN",
-                    "KUBEAPISERVER",
-                    "KUBECAFILE",
-                    "KUBEASUSER",
-                    "KUBEASGROUPS",
-                    "KUBETLS_SERVER_NAME",
-                ];
-                let helm = silent.iter().fold(self, |helm, name| {
-                    helm.with_variable(&format!("HELM_{name}"), Some(String::new()))
-                });
-                work(host, &helm.with("--kubeconfig", Some(path.display().to_string())))
-            });
+        if cluster.needs_generated_kubeconfig(host)? {
+            let kubeconfig_text = standalone_kubeconfig(&cluster.cluster(host)?).to_string();
+            return host.with_private_file(
+                "kubeconfig",
+                kubeconfig_text.as_bytes(),
+                |host, path| {
+                    // Clear the variables that would override the kubeconfig.
+                    let silent = [
+                        "KUBECONTEXT",
+                        "KUBETOKEN",
+                        "KUBEAPISERVER",
+                        "KUBECAFILE",
+                        "KUBEASUSER",
+                        "KUBEASGROUPS",
+                        "KUBETLS_SERVER_NAME",
+                    ];
+                    let helm = silent.iter().fold(self, |helm, name| {
+                        helm.with_variable(&format!("HELM_{name}"), Some(String::new()))
+                    });
+                    work(host, &helm.with("--kubeconfig", Some(path.display().to_string())))
+                },
+            );
         }
         let given = |own: Option<&str>, name: &str, host: &Host| {
             let own = own.map(str::to_string).filter(|text| !text.is_empty());
@@ -102,7 +106,7 @@ impl Helm {
                 .or_else(|| host.paths_of_variable("KUBECONFIG"))
         };
         let paths = match path {
-            Some(path) => named(&path, host)?,
+            Some(path) => kubeconfig_paths(&path, host)?,
             None => ambient().unwrap_or_default(),
         };
         let paths: Vec<String> = paths.iter().map(|path| path.display().to_string()).collect();
@@ -123,12 +127,12 @@ impl Helm {
     }
 
     /// Runs a read-only `helm` command, in plans too, and parses its stdout as JSON.
-    pub(crate) fn ask(&self, host: &mut Host, words: &[&str]) -> Result<Value, ModuleError> {
+    pub(crate) fn query_json(&self, host: &mut Host, words: &[&str]) -> Result<Value, ModuleError> {
         let output = host
             .query(&self.command(words.iter().copied()))?
             .require(&format!("`helm {}` failed", words[0]))?;
         let json: serde_json::Value = serde_json::from_slice(&output.stdout).map_err(|e| {
-            Failure::new(format!("`helm {}` did not answer with JSON: {e}", words[0]))
+            Failure::new(format!("`helm {}` did not print valid JSON: {e}", words[0]))
                 .with("stdout", output.text())
         })?;
         Ok(Value::from_json(&json))
@@ -137,16 +141,16 @@ impl Helm {
 
 /// Records a change and applies it by running `command`. Returns its output, or `None` in a plan,
 /// which records the state `after` instead.
-pub(crate) fn make(
+pub(crate) fn apply_change(
     host: &mut Host,
     change: Change,
     after: Value,
     command: &Command,
-    doing: &str,
+    error_context: &str,
 ) -> Result<Option<Output>, ModuleError> {
     let mut output = None;
     host.make_so(change, after, |host| {
-        output = host.perform(command)?.map(|output| output.require(doing)).transpose()?;
+        output = host.perform(command)?.map(|output| output.require(error_context)).transpose()?;
         Ok(())
     })?;
     Ok(output)

@@ -1,8 +1,8 @@
 //! The `helm` module: manages Helm releases on a Kubernetes cluster.
 
-use super::{Helm, make, with_command_output};
+use super::{Helm, apply_change, with_command_output};
 use crate::arguments;
-use crate::kubernetes::config::Given;
+use crate::kubernetes::config::ConnectionArgs;
 use contract::module;
 use host::{Command, Host};
 use protocol::change::{Action, Change};
@@ -126,16 +126,16 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let helm = Helm::new(host, args.binary_path.as_ref())?
         .with("--namespace", Some(args.release_namespace.clone()));
-    let cluster = Given {
+    let cluster = ConnectionArgs {
         host: args.host.as_deref(),
         api_key: args.api_key.as_deref(),
         kubeconfig: args.kubeconfig.as_ref(),
         context: args.context.as_deref(),
         ca_cert: args.ca_cert.as_deref(),
         validate_certs: (!args.validate_certs).then_some(false),
-        ..Given::default()
+        ..ConnectionArgs::default()
     };
-    helm.on(&cluster, host, |host, helm| converge_release(args, host, helm))
+    helm.with_cluster(&cluster, host, |host, helm| converge_release(args, host, helm))
 }
 
 /// Installs, upgrades or uninstalls the release as needed, and builds the return values.
@@ -146,12 +146,12 @@ fn converge_release(args: &Args, host: &mut Host, helm: &Helm) -> Result<Outcome
     let name = format!("{}/{}", args.release_namespace, args.release_name);
     let before = match host.remembered(KIND, &name) {
         Some(planned) => planned,
-        None => installed(args, host, helm)?,
+        None => installed_state(args, host, helm)?,
     };
     if args.release_state == State::Absent {
         return uninstall(args, host, helm, &name, &before);
     }
-    let after = wanted(args, host, helm, &before)?;
+    let after = desired_state(args, host, helm, &before)?;
     let command = install(args, helm, &before);
     let same = |field: &str| before.get(field) == after.get(field);
     if same("chart") && same("values") && before.get("status") == Some(&Value::str("deployed")) {
@@ -177,7 +177,7 @@ fn converge_release(args: &Args, host: &mut Host, helm: &Helm) -> Result<Outcome
             };
         }
     }
-    let output = make(host, change, after, &command, "`helm` cannot install the release")?;
+    let output = apply_change(host, change, after, &command, "`helm` cannot install the release")?;
     let outcome = Outcome::new();
     let outcome = match output {
         Some(_) => outcome.with("status", status(args, host, helm)?),
@@ -211,28 +211,29 @@ fn uninstall(
     let command = helm.command(words);
     let mut change = Change::new(Action::Delete, KIND, name);
     change = change.field("chart", before.get("chart").cloned().unwrap_or_default(), Value::Null);
-    let output = make(host, change, Value::Null, &command, "`helm` cannot remove the release")?;
+    let output =
+        apply_change(host, change, Value::Null, &command, "`helm` cannot remove the release")?;
     Ok(with_command_output(Outcome::new(), &command, output))
 }
 
 /// Returns the release's entry in `helm list`, or `None` if there is none.
-fn listed(args: &Args, host: &mut Host, helm: &Helm) -> Result<Option<Value>, ModuleError> {
+fn list_entry(args: &Args, host: &mut Host, helm: &Helm) -> Result<Option<Value>, ModuleError> {
     let filter = format!("^{}$", args.release_name.replace('.', "\\."));
     let states =
         ["--deployed", "--failed", "--pending", "--superseded", "--uninstalled", "--uninstalling"];
     let words: Vec<&str> =
         ["list", "--output", "json", "--filter", &filter].into_iter().chain(states).collect();
-    let found = helm.ask(host, &words)?;
+    let found = helm.query_json(host, &words)?;
     Ok(found.as_list().and_then(<[Value]>::last).cloned())
 }
 
 /// Returns the installed release's `chart`, `values` and `status`; null if there is no release.
-fn installed(args: &Args, host: &mut Host, helm: &Helm) -> Result<Value, ModuleError> {
-    let Some(release) = listed(args, host, helm)? else { return Ok(Value::Null) };
+fn installed_state(args: &Args, host: &mut Host, helm: &Helm) -> Result<Value, ModuleError> {
+    let Some(release) = list_entry(args, host, helm)? else { return Ok(Value::Null) };
     let text = |field: &str| release.get(field).cloned().unwrap_or_default();
     let values = match text("status").as_str() {
         Some("uninstalled") => Value::Null,
-        _ => helm.ask(host, &["get", "values", &args.release_name, "--output", "json"])?,
+        _ => helm.query_json(host, &["get", "values", &args.release_name, "--output", "json"])?,
     };
     Ok(Value::map([
         ("chart", text("chart")),
@@ -248,11 +249,12 @@ fn values_or_none(values: Value) -> Value {
 /// Builds the return value `status`: the release's entry in `helm list` with its values; null if
 /// there is no release.
 fn status(args: &Args, host: &mut Host, helm: &Helm) -> Result<Value, ModuleError> {
-    let Some(release) = listed(args, host, helm)? else { return Ok(Value::Null) };
+    let Some(release) = list_entry(args, host, helm)? else { return Ok(Value::Null) };
     let mut status = release.as_map().cloned().unwrap_or_default();
     let version = status.shift_remove("app_version").unwrap_or_default();
     status.insert(Value::str("appversion"), version);
-    let values = helm.ask(host, &["get", "values", &args.release_name, "--output", "json"])?;
+    let values =
+        helm.query_json(host, &["get", "values", &args.release_name, "--output", "json"])?;
     status.insert(Value::str("values"), secret_if_given_secret(args, values_or_none(values)));
     Ok(status.into())
 }
@@ -269,17 +271,22 @@ fn secret_if_given_secret(args: &Args, values: Value) -> Value {
 
 /// Returns the `chart`, `values` and `status` that the release should have, from
 /// `helm install --dry-run`. Updates the chart's dependencies first if asked.
-fn wanted(args: &Args, host: &mut Host, helm: &Helm, before: &Value) -> Result<Value, ModuleError> {
+fn desired_state(
+    args: &Args,
+    host: &mut Host,
+    helm: &Helm,
+    before: &Value,
+) -> Result<Value, ModuleError> {
     if args.dependency_update {
         let chart = args.chart_ref.clone().unwrap_or_default();
         let command = helm.command(["dependency", "update", chart.as_str()]);
         let Some(output) = host.perform(&command)? else {
             return Err(ModuleError::Unknown(format!("what the chart {chart} depends on")));
         };
-        output.require("cannot fetch what the chart depends on")?;
+        output.require("cannot fetch the chart's dependencies")?;
     }
     let mut words = vec!["install".to_string(), args.release_name.clone()];
-    words.extend(chart(args));
+    words.extend(chart_arguments(args));
     words.extend(["--dry-run", "--output", "json"].map(str::to_string));
     // Use a temporary cache, so that the dry run's downloads are not kept.
     let output = host.with_private_file("chart", b"", |host, path| {
@@ -310,9 +317,9 @@ fn wanted(args: &Args, host: &mut Host, helm: &Helm, before: &Value) -> Result<V
     ]))
 }
 
-/// Merges `over` recursively into `under`, as Helm merges values.
-fn merged(under: Value, over: Value) -> Value {
-    let (Some(below), Some(above)) = (under.as_map(), over.as_map()) else { return over };
+/// Merges `overrides` recursively into `base`, as Helm merges values.
+fn merged(base: Value, overrides: Value) -> Value {
+    let (Some(below), Some(above)) = (base.as_map(), overrides.as_map()) else { return overrides };
     let mut all = below.clone();
     for (key, value) in above {
         let known = all.get(key).cloned().unwrap_or_default();
@@ -322,7 +329,7 @@ fn merged(under: Value, over: Value) -> Value {
 }
 
 /// Returns the `helm` arguments for the chart, its values, and how both are read.
-fn chart(args: &Args) -> Vec<String> {
+fn chart_arguments(args: &Args) -> Vec<String> {
     let mut words: Vec<String> = args.chart_ref.iter().cloned().collect();
     let mut option = |name: &str, value: Option<&String>| {
         words.extend(value.into_iter().flat_map(|v| [name.to_string(), v.clone()]))
@@ -335,13 +342,13 @@ fn chart(args: &Args) -> Vec<String> {
     }
     for given in &args.set_values {
         let text = |name: &str| given.get(name).map(ToString::to_string);
-        let how = match text("value_type").as_deref() {
+        let set_flag = match text("value_type").as_deref() {
             Some("string") => "--set-string",
             Some("json") => "--set-json",
             Some("file") => "--set-file",
             _ => "--set",
         };
-        option(how, text("value").as_ref());
+        option(set_flag, text("value").as_ref());
     }
     for (on, name) in [
         (args.skip_crds, "--skip-crds"),
@@ -368,7 +375,7 @@ fn install(args: &Args, helm: &Helm, before: &Value) -> Command {
     let start: &[&str] = if is_new { &["install"] } else { &["upgrade", "--install"] };
     let mut words: Vec<String> = start.iter().map(|word| word.to_string()).collect();
     words.push(args.release_name.clone());
-    words.extend(chart(args));
+    words.extend(chart_arguments(args));
     let reuse = !args.reset_values && args.reuse_values == Some(true);
     for (on, name) in [
         (args.create_namespace, "--create-namespace"),

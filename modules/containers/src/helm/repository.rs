@@ -1,6 +1,6 @@
 //! The `helm_repository` module: manages Helm chart repositories.
 
-use super::{Helm, make, with_command_output};
+use super::{Helm, apply_change, with_command_output};
 use crate::arguments;
 use contract::module;
 use host::{Command, Host};
@@ -95,7 +95,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             )
         }
     };
-    let output = make(host, change, after, &command, "`helm repo` failed")?;
+    let output = apply_change(host, change, after, &command, "`helm repo` failed")?;
     Ok(with_command_output(Outcome::new(), &command, output))
 }
 

@@ -4,7 +4,7 @@
 //! <https://kubernetes.io/docs/reference/using-api/server-side-apply/>.
 
 use super::config::Cluster;
-use super::definition::without_content;
+use super::definition::redact_secret_values;
 use host::Host;
 use host::clients::docker::escaped;
 use host::clients::http::{Request, Response};
@@ -55,7 +55,7 @@ impl Kind {
     }
 
     /// Returns true if `name` is this kind's name, plural, singular or short name, ignoring case.
-    fn is_called(&self, name: &str) -> bool {
+    fn matches_name(&self, name: &str) -> bool {
         [&self.kind, &self.plural]
             .into_iter()
             .chain(&self.names)
@@ -106,12 +106,12 @@ pub(crate) struct Api {
     cluster: Cluster,
     kinds: HashMap<String, Vec<Kind>>,
     /// CustomResourceDefinitions that were deleted, which also deletes their objects.
-    given_up: RefCell<Vec<Json>>,
+    deleted_definitions: RefCell<Vec<Json>>,
 }
 
 impl Api {
     pub(crate) fn new(cluster: Cluster) -> Api {
-        Api { cluster, kinds: HashMap::new(), given_up: RefCell::default() }
+        Api { cluster, kinds: HashMap::new(), deleted_definitions: RefCell::default() }
     }
 
     /// Returns the API server's URL.
@@ -120,18 +120,21 @@ impl Api {
     }
 
     /// Clears the discovery cache after a CustomResourceDefinition was created or deleted.
-    pub(super) fn forget_kinds(&mut self) {
+    pub(super) fn clear_discovery_cache(&mut self) {
         self.kinds.clear();
     }
 
     /// Records that this CustomResourceDefinition, and therefore its kind, was deleted.
-    pub(super) fn give_up(&self, definition: &Json) {
-        self.given_up.borrow_mut().push(definition.clone());
+    pub(super) fn mark_definition_deleted(&self, definition: &Json) {
+        self.deleted_definitions.borrow_mut().push(definition.clone());
     }
 
-    /// Returns true if `give_up` recorded the deletion of this kind's CustomResourceDefinition.
-    pub(super) fn is_given_up(&self, api_version: &str, kind: &str) -> bool {
-        self.given_up.borrow().iter().any(|definition| is_defined(definition, api_version, kind))
+    /// Returns true if `mark_definition_deleted` recorded the deletion of this kind's CustomResourceDefinition.
+    pub(super) fn is_definition_deleted(&self, api_version: &str, kind: &str) -> bool {
+        self.deleted_definitions
+            .borrow()
+            .iter()
+            .any(|definition| is_defined(definition, api_version, kind))
     }
 
     /// Returns the default namespace.
@@ -141,7 +144,7 @@ impl Api {
 
     /// Sends a GET for this path to the API server and returns the JSON response. Fails on an error
     /// status.
-    pub(crate) fn ask(&self, path: &str, host: &mut Host) -> Result<Json, ModuleError> {
+    pub(crate) fn get_json(&self, path: &str, host: &mut Host) -> Result<Json, ModuleError> {
         let answer = host.question(&self.request("GET", path))?;
         require(answer, &format!("the API server does not serve {path}"))
     }
@@ -154,7 +157,7 @@ impl Api {
         host: &mut Host,
     ) -> Result<Option<Kind>, ModuleError> {
         if !self.kinds.contains_key(api_version) {
-            let answer = host.question(&self.request("GET", &root(api_version)))?;
+            let answer = host.question(&self.request("GET", &api_version_path(api_version)))?;
             let list = match answer.status {
                 Some(404) => Json::Null,
                 _ => require(answer, &format!("cannot list the resource kinds of {api_version}"))?,
@@ -187,7 +190,7 @@ impl Api {
         let known = || self.kinds.get(api_version).into_iter().flatten();
         Ok(known()
             .find(|known| known.kind == kind)
-            .or_else(|| known().find(|known| known.is_called(kind)))
+            .or_else(|| known().find(|known| known.matches_name(kind)))
             .cloned())
     }
 
@@ -198,7 +201,7 @@ impl Api {
         kind: &str,
         host: &mut Host,
     ) -> Result<bool, ModuleError> {
-        let answer = host.question(&self.request("GET", &root(api_version)))?;
+        let answer = host.question(&self.request("GET", &api_version_path(api_version)))?;
         let list: Json = serde_json::from_slice(&answer.body).unwrap_or_default();
         Ok(answer.status == Some(200)
             && list["resources"]
@@ -253,7 +256,7 @@ impl Api {
 
     /// Sends the write as a server-side dry run, in plans too, and returns the object that would
     /// result.
-    pub(crate) fn try_out(
+    pub(crate) fn dry_run(
         &self,
         object: &Object,
         write: Write<'_>,
@@ -290,14 +293,19 @@ impl Api {
 
     /// Returns why an object is not ready: the problem of one of its pods, or else its latest
     /// Warning event. Returns `None` if the cluster reports neither.
-    pub(super) fn trouble(&self, object: &Object, there: &Json, host: &mut Host) -> Option<String> {
-        self.pod_problem(object, there, host)
+    pub(super) fn not_ready_reason(
+        &self,
+        object: &Object,
+        live_object: &Json,
+        host: &mut Host,
+    ) -> Option<String> {
+        self.pod_problem(object, live_object, host)
             .or_else(|| self.last_warning(&object.kind.kind, &object.name, &object.namespace, host))
     }
 
     /// Returns the problem of the first pod of a workload that is not ready.
-    fn pod_problem(&self, object: &Object, there: &Json, host: &mut Host) -> Option<String> {
-        let labels = there.pointer("/spec/selector/matchLabels")?.as_object()?;
+    fn pod_problem(&self, object: &Object, live_object: &Json, host: &mut Host) -> Option<String> {
+        let labels = live_object.pointer("/spec/selector/matchLabels")?.as_object()?;
         let labels: Vec<String> = labels
             .iter()
             .filter_map(|(name, value)| Some(format!("{name}={}", value.as_str()?)))
@@ -324,15 +332,15 @@ impl Api {
             .or_else(|| self.last_warning("Pod", name, &object.namespace, host))?;
         // A StatefulSet's broken pod from an earlier revision remains until it is deleted by hand;
         // see "Forced rollback" in the Kubernetes documentation on StatefulSets.
-        let is_stuck = matches!((there.pointer("/status/updateRevision"), pod.pointer("/metadata/labels/controller-revision-hash")),
+        let is_stuck = matches!((live_object.pointer("/status/updateRevision"), pod.pointer("/metadata/labels/controller-revision-hash")),
             (Some(wanted), Some(has)) if wanted != has);
-        let said = format!("Pod {name}: {why}");
+        let problem = format!("Pod {name}: {why}");
         Some(match is_stuck {
             true => format!(
-                "{said}. It belongs to an earlier revision and remains until you run `kubectl delete pod -n {} {name}`",
+                "{problem}. It belongs to an earlier revision and remains until you run `kubectl delete pod -n {} {name}`",
                 object.namespace
             ),
-            false => said,
+            false => problem,
         })
     }
 
@@ -344,9 +352,10 @@ impl Api {
         namespace: &str,
         host: &mut Host,
     ) -> Option<String> {
-        let about = format!("involvedObject.name={name},involvedObject.kind={kind},type=Warning");
+        let field_selector =
+            format!("involvedObject.name={name},involvedObject.kind={kind},type=Warning");
         let events = Kind::new("v1", "Event", "events", true);
-        let mut events = self.objects(&events, namespace, &[], &[about], host).ok()?;
+        let mut events = self.objects(&events, namespace, &[], &[field_selector], host).ok()?;
         events.sort_by_key(|event| {
             event["lastTimestamp"]
                 .as_str()
@@ -399,14 +408,14 @@ impl Api {
         body: &Json,
         answer: Response,
     ) -> Result<Json, Failure> {
-        let doing = format!("cannot write {} {}", object.kind.kind, object.title());
-        let said = check_response(answer, &doing).map_err(|mut failure| {
+        let error_context = format!("cannot write {} {}", object.kind.kind, object.title());
+        let checked = check_response(answer, &error_context).map_err(|mut failure| {
             if object.kind.kind == "Secret" {
-                failure.message = without_content(&failure.message, body);
+                failure.message = redact_secret_values(&failure.message, body);
             }
             failure
         });
-        said.map_err(|failure| match failure.returns.get("status").and_then(protocol::value::Value::as_int) {
+        checked.map_err(|failure| match failure.returns.get("status").and_then(protocol::value::Value::as_int) {
             Some(409) => failure.hint("another field manager owns these fields: `server_side_apply: {force_conflicts: true}` takes them over"),
             _ => failure,
         })
@@ -464,7 +473,7 @@ pub(super) fn is_defined(definition: &Json, api_version: &str, kind: &str) -> bo
 }
 
 /// Returns the URL path of an API version: `/api/v1`, or `/apis/GROUP/VERSION`.
-fn root(api_version: &str) -> String {
+fn api_version_path(api_version: &str) -> String {
     if api_version.contains('/') {
         format!("/apis/{api_version}")
     } else {
@@ -475,7 +484,7 @@ fn root(api_version: &str) -> String {
 /// Returns the URL path of a kind's collection: in this namespace, or cluster-wide if that is empty
 /// or the kind has none.
 fn collection_path(kind: &Kind, namespace: &str) -> String {
-    let root = root(&kind.api_version);
+    let root = api_version_path(&kind.api_version);
     match (kind.namespaced, namespace) {
         (true, namespace) if !namespace.is_empty() => {
             format!("{root}/namespaces/{}/{}", escaped(namespace), kind.plural)
@@ -489,15 +498,15 @@ fn path(object: &Object) -> String {
     format!("{}/{}", collection_path(&object.kind, &object.namespace), escaped(&object.name))
 }
 
-/// Returns the response's JSON, or fails with the server's message after `doing` if the status is
+/// Returns the response's JSON, or fails with the server's message after `error_context` if the status is
 /// 300 or above.
-fn require(answer: Response, doing: &str) -> Result<Json, ModuleError> {
-    check_response(answer, doing).map_err(ModuleError::from)
+fn require(answer: Response, error_context: &str) -> Result<Json, ModuleError> {
+    check_response(answer, error_context).map_err(ModuleError::from)
 }
 
 /// Returns the response's JSON or, for a status of 300 or above, a failure with the server's
 /// message, `status` and `reason`.
-fn check_response(answer: Response, doing: &str) -> Result<Json, Failure> {
+fn check_response(answer: Response, error_context: &str) -> Result<Json, Failure> {
     let json: Json = serde_json::from_slice(&answer.body).unwrap_or_default();
     let status = answer.status.unwrap_or(200);
     if status < 300 {
@@ -507,7 +516,7 @@ fn check_response(answer: Response, doing: &str) -> Result<Json, Failure> {
         .as_str()
         .map_or_else(|| String::from_utf8_lossy(&answer.body).trim().to_string(), str::to_string);
     let reason = json["reason"].as_str().unwrap_or(&answer.reason).to_string();
-    let failure = Failure::new(format!("{doing}: {status} {words}"))
+    let failure = Failure::new(format!("{error_context}: {status} {words}"))
         .with("status", i64::from(status))
         .with("reason", reason);
     Err(match status {

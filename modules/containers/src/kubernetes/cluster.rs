@@ -26,14 +26,20 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let cluster = args.cluster(host)?;
     let base = cluster.base.clone();
     let api = Api::new(cluster);
-    let version = api.ask("/version", host)?;
+    let version = api.get_json("/version", host)?;
     let mut kinds = Map::default();
-    for group in
-        api.ask("/api", host)?["versions"].as_array().into_iter().flatten().filter_map(Json::as_str)
+    for group in api.get_json("/api", host)?["versions"]
+        .as_array()
+        .into_iter()
+        .flatten()
+        .filter_map(Json::as_str)
     {
-        kinds.insert(Value::str(group), described(&api.ask(&format!("/api/{group}"), host)?, true));
+        kinds.insert(
+            Value::str(group),
+            describe_resources(&api.get_json(&format!("/api/{group}"), host)?, true),
+        );
     }
-    for group in api.ask("/apis", host)?["groups"].as_array().into_iter().flatten() {
+    for group in api.get_json("/apis", host)?["groups"].as_array().into_iter().flatten() {
         for version in group["versions"]
             .as_array()
             .into_iter()
@@ -43,7 +49,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             let preferred = group["preferredVersion"]["groupVersion"] == version;
             kinds.insert(
                 Value::str(version),
-                described(&api.ask(&format!("/apis/{version}"), host)?, preferred),
+                describe_resources(&api.get_json(&format!("/apis/{version}"), host)?, preferred),
             );
         }
     }
@@ -73,7 +79,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 
 /// Converts an API version's resource list to a map from kind to its names and properties, without
 /// subresources.
-fn described(list: &Json, preferred: bool) -> Value {
+fn describe_resources(list: &Json, preferred: bool) -> Value {
     let resources = list["resources"].as_array().into_iter().flatten();
     // Skip subresources such as `pods/log`.
     let kinds =

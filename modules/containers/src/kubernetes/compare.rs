@@ -19,7 +19,7 @@ pub(crate) fn change(kind: &str, title: &str, before: &Json, after: &Json) -> Op
     let mut change = Change::new(action, kind, title);
     match action {
         Action::Create => {
-            for (name, part) in parts(after) {
+            for (name, part) in displayed_fields(after) {
                 change = change.field(&name, Value::Null, to_marked_value(kind, &name, &part));
             }
         }
@@ -44,7 +44,7 @@ pub(crate) fn change(kind: &str, title: &str, before: &Json, after: &Json) -> Op
 
 /// Converts an object to a return value, without the `hidden` fields and with a Secret's content
 /// marked secret.
-pub(crate) fn returned(object: &Json, hidden: &[String]) -> Value {
+pub(crate) fn to_return_value(object: &Json, hidden: &[String]) -> Value {
     let mut object = object.clone();
     for path in hidden {
         hide(&mut object, path);
@@ -64,8 +64,12 @@ fn hide(object: &mut Json, path: &str) {
         None => path.split_at(path.find(['.', '[']).unwrap_or(path.len())),
     };
     match object {
-        Json::Object(parts) if rest.is_empty() => drop(parts.shift_remove(first)),
-        Json::Object(parts) => parts.get_mut(first).into_iter().for_each(|part| hide(part, rest)),
+        Json::Object(displayed_fields) if rest.is_empty() => {
+            drop(displayed_fields.shift_remove(first))
+        }
+        Json::Object(displayed_fields) => {
+            displayed_fields.get_mut(first).into_iter().for_each(|part| hide(part, rest))
+        }
         Json::Array(items) => {
             let Some(index) = first.parse().ok().filter(|index| *index < items.len()) else {
                 return;
@@ -95,7 +99,7 @@ fn to_marked_value(kind: &str, path: &str, part: &Json) -> Value {
 
 /// Returns the fields to show for a new object: the top-level ones and those of `metadata`, without
 /// its identity, `status` and what the server maintains.
-fn parts(object: &Json) -> Vec<(String, Json)> {
+fn displayed_fields(object: &Json) -> Vec<(String, Json)> {
     let all = object
         .as_object()
         .into_iter()
@@ -104,12 +108,12 @@ fn parts(object: &Json) -> Vec<(String, Json)> {
     let mut out = Vec::new();
     for (name, part) in all {
         if name == "metadata" {
-            let told = part.as_object().into_iter().flatten();
-            let told = told.filter(|(n, _)| {
+            let entries = part.as_object().into_iter().flatten();
+            let entries = entries.filter(|(n, _)| {
                 !["name", "namespace"].contains(&n.as_str())
                     && !SERVER_MANAGED_FIELDS.contains(&n.as_str())
             });
-            out.extend(told.map(|(n, p)| (format!("metadata.{n}"), p.clone())));
+            out.extend(entries.map(|(n, p)| (format!("metadata.{n}"), p.clone())));
         } else {
             out.push((name.clone(), part.clone()));
         }
@@ -178,7 +182,7 @@ pub(crate) struct Condition {
 }
 
 impl Condition {
-    fn holds(&self, object: &Json) -> bool {
+    fn is_met_by(&self, object: &Json) -> bool {
         object["status"]["conditions"].as_array().into_iter().flatten().any(|c| {
             c["type"] == *self.kind
                 && c["status"].as_str().is_some_and(|s| s.eq_ignore_ascii_case(&self.status))
@@ -189,9 +193,9 @@ impl Condition {
 
 /// Returns true if the object meets `condition` or, without one, is ready by the rules of its kind.
 /// Kinds without such rules are always ready.
-pub(crate) fn ready(object: &Json, condition: Option<&Condition>) -> bool {
+pub(crate) fn is_object_ready(object: &Json, condition: Option<&Condition>) -> bool {
     if let Some(condition) = condition {
-        return condition.holds(object);
+        return condition.is_met_by(object);
     }
     let (status, number) = (&object["status"], |json: &Json| json.as_i64().unwrap_or(0));
     let seen = number(&status["observedGeneration"]) >= number(&object["metadata"]["generation"]);
@@ -215,16 +219,16 @@ pub(crate) fn ready(object: &Json, condition: Option<&Condition>) -> bool {
                     .all(|n| Some(number(&status[*n])) == wanted)
         }
         "Pod" => {
-            Condition { kind: "Ready".into(), status: "True".into(), reason: None }.holds(object)
+            Condition { kind: "Ready".into(), status: "True".into(), reason: None }
+                .is_met_by(object)
                 || status["phase"] == "Succeeded"
         }
-        "Job" => {
-            Condition { kind: "Complete".into(), status: "True".into(), reason: None }.holds(object)
-        }
+        "Job" => Condition { kind: "Complete".into(), status: "True".into(), reason: None }
+            .is_met_by(object),
         "PersistentVolumeClaim" => status["phase"] == "Bound",
         "CustomResourceDefinition" => {
             Condition { kind: "Established".into(), status: "True".into(), reason: None }
-                .holds(object)
+                .is_met_by(object)
         }
         _ => true,
     }
@@ -276,16 +280,16 @@ mod tests {
             assert!(!told.iter().any(|t| t.contains("b2xk") || t.contains("bmV3")), "{told:?}");
         }
         assert_eq!(
-            returned(&new, &[]).redacted().to_string(),
+            to_return_value(&new, &[]).redacted().to_string(),
             "{'kind': 'Secret', 'data': '(sensitive)', 'type': 'Opaque'}"
         );
-        let hidden = returned(
+        let hidden = to_return_value(
             &json!({"kind": "X", "metadata": {"name": "n", "managedFields": []}}),
             &["metadata.managedFields".into()],
         );
         assert_eq!(hidden.to_string(), "{'kind': 'X', 'metadata': {'name': 'n'}}");
         let noted = json!({"metadata": {"annotations": {"a.b/c": "1", "d": "2"}}, "spec": {"list": [{"a": 1, "b": 2}]}});
-        let hidden = returned(
+        let hidden = to_return_value(
             &noted,
             &["metadata.annotations[a.b/c]".into(), "spec.list[0].a".into(), "none.here".into()],
         );
@@ -303,17 +307,17 @@ mod tests {
         old["observedGeneration"] = json!(1);
         let mut more = done.clone();
         more["replicas"] = json!(3);
-        assert!(ready(&deployment(done), None));
+        assert!(is_object_ready(&deployment(done), None));
         assert!(
-            !ready(&deployment(old), None)
-                && !ready(&deployment(more), None)
-                && !ready(&deployment(json!({})), None)
+            !is_object_ready(&deployment(old), None)
+                && !is_object_ready(&deployment(more), None)
+                && !is_object_ready(&deployment(json!({})), None)
         );
         let pod = json!({"kind": "Pod", "status": {"conditions": [{"type": "Ready", "status": "True", "reason": "Up"}]}});
         assert!(
-            ready(&pod, None)
-                && ready(&json!({"kind": "ConfigMap"}), None)
-                && !ready(&json!({"kind": "Job"}), None)
+            is_object_ready(&pod, None)
+                && is_object_ready(&json!({"kind": "ConfigMap"}), None)
+                && !is_object_ready(&json!({"kind": "Job"}), None)
         );
         let condition = |status: &str, reason: Option<&str>| Condition {
             kind: "Ready".into(),
@@ -321,9 +325,9 @@ mod tests {
             reason: reason.map(Into::into),
         };
         assert!(
-            ready(&pod, Some(&condition("true", Some("Up"))))
-                && !ready(&pod, Some(&condition("True", Some("Down"))))
+            is_object_ready(&pod, Some(&condition("true", Some("Up"))))
+                && !is_object_ready(&pod, Some(&condition("True", Some("Down"))))
         );
-        assert!(!ready(&pod, Some(&condition("False", None))));
+        assert!(!is_object_ready(&pod, Some(&condition("False", None))));
     }
 }

@@ -10,7 +10,7 @@ mod kubeconfig;
 use host::Host;
 use host::clients::docker::escaped;
 use host::clients::http::{Redirects, Request, spares};
-pub(crate) use kubeconfig::alone;
+pub(crate) use kubeconfig::standalone_kubeconfig;
 use kubeconfig::{Context, Kubeconfig};
 use protocol::outcome::{Failure, ModuleError};
 use protocol::value::{Map, Value};
@@ -22,7 +22,7 @@ const SERVICE_ACCOUNT_DIR: &str = "/var/run/secrets/kubernetes.io/serviceaccount
 
 /// A task's connection arguments.
 #[derive(Default)]
-pub(crate) struct Given<'a> {
+pub(crate) struct ConnectionArgs<'a> {
     pub(crate) host: Option<&'a str>,
     pub(crate) api_key: Option<&'a str>,
     pub(crate) kubeconfig: Option<&'a Value>,
@@ -46,7 +46,7 @@ pub(crate) struct Cluster {
     /// The default namespace.
     pub(crate) namespace: String,
     /// The identity that every request impersonates.
-    pub(crate) acting: Acting,
+    pub(crate) impersonation: Impersonation,
 }
 
 /// The credentials for an API server.
@@ -60,7 +60,7 @@ struct Login {
 /// The identity to impersonate; see
 /// <https://kubernetes.io/docs/reference/access-authn-authz/user-impersonation/>.
 #[derive(Debug, Default, Clone, PartialEq)]
-pub(crate) struct Acting {
+pub(crate) struct Impersonation {
     pub(crate) user: Option<String>,
     pub(crate) uid: Option<String>,
     pub(crate) groups: Vec<String>,
@@ -79,7 +79,7 @@ fn variable(name: &str, host: &Host) -> Option<String> {
     host.variable(&format!("K8S_AUTH_{name}")).filter(|text| !text.is_empty())
 }
 
-impl Given<'_> {
+impl ConnectionArgs<'_> {
     /// Resolves the API server and its credentials from the task's arguments, then the environment,
     /// then the kubeconfig or the pod's service account.
     pub(crate) fn cluster(&self, host: &mut Host) -> Result<Cluster, ModuleError> {
@@ -88,9 +88,11 @@ impl Given<'_> {
         let context = self.context(address.is_some(), login.is_some(), host)?;
         let mut cluster = match (&context, &address) {
             (Some(context), _) => context.cluster()?,
-            (None, Some(url)) => {
-                Cluster { base: plain(url), namespace: "default".into(), acting: Acting::default() }
-            }
+            (None, Some(url)) => Cluster {
+                base: base_request(url),
+                namespace: "default".into(),
+                impersonation: Impersonation::default(),
+            },
             (None, None) => in_cluster_config(host)?,
         };
         let base = &mut cluster.base;
@@ -99,15 +101,17 @@ impl Given<'_> {
             (base.url, base.server_name) = (url, None);
         }
         match (login, &context) {
-            (Some(login), _) => login.enter(base),
+            (Some(login), _) => login.apply_to(base),
             (None, Some(context)) => context.log_in(base, host)?,
             (None, None) => {}
         }
         self.apply_tls_settings(base, host);
         self.apply_proxy_settings(base, host)?;
-        cluster.acting = self
-            .acting(context.map(|context| context.acting()).transpose()?.unwrap_or_default(), host);
-        base.headers.extend(cluster.acting.headers()?);
+        cluster.impersonation = self.impersonation(
+            context.map(|context| context.impersonation()).transpose()?.unwrap_or_default(),
+            host,
+        );
+        base.headers.extend(cluster.impersonation.headers()?);
         base.url = base.url.trim_end_matches('/').to_string();
         Ok(cluster)
     }
@@ -151,17 +155,17 @@ impl Given<'_> {
     /// Returns true if the task or environment sets what a kubeconfig and context alone would not
     /// convey to another program: credentials, impersonation, a proxy, or a server without a
     /// kubeconfig.
-    pub(crate) fn is_more_than_a_context(&self, host: &Host) -> Result<bool, ModuleError> {
+    pub(crate) fn needs_generated_kubeconfig(&self, host: &Host) -> Result<bool, ModuleError> {
         let names_kubeconfig = self.kubeconfig.is_some_and(Value::truthy)
             || argument_or_env(self.context, "CONTEXT", host).is_some()
             || variable("KUBECONFIG", host).is_some()
             || host.variable("KUBECONFIG").is_some_and(|paths| !paths.is_empty());
-        let goes_elsewhere =
+        let overrides_server =
             argument_or_env(self.host, "HOST", host).is_some() && !names_kubeconfig;
-        let acts = self.acting(Acting::default(), host) != Acting::default();
+        let acts = self.impersonation(Impersonation::default(), host) != Impersonation::default();
         let has_proxy = argument_or_env(self.proxy, "PROXY", host).is_some()
             || argument_or_env(self.no_proxy, "NO_PROXY", host).is_some();
-        Ok(goes_elsewhere || acts || has_proxy || self.login(host)?.is_some())
+        Ok(overrides_server || acts || has_proxy || self.login(host)?.is_some())
     }
 
     /// Loads the kubeconfig and returns the context to use. Returns `None` if the task's URL or
@@ -194,17 +198,17 @@ impl Given<'_> {
         let ambient = host
             .paths_of_variable("K8S_AUTH_KUBECONFIG")
             .or_else(|| host.paths_of_variable("KUBECONFIG"));
-        let is_asked_for = given.is_some() || ambient.is_some() || name.is_some();
-        if has_address && !is_asked_for {
+        let is_explicit = given.is_some() || ambient.is_some() || name.is_some();
+        if has_address && !is_explicit {
             return Ok(None);
         }
         let paths = match (given, ambient) {
-            (Some(list), _) => named(&list, host)?,
+            (Some(list), _) => kubeconfig_paths(&list, host)?,
             (None, Some(paths)) => paths,
             (None, None) => vec![host.expand_home("~/.kube/config")],
         };
         let mut config = Kubeconfig::default();
-        let mut is_there = false;
+        let mut any_exists = false;
         for path in &paths {
             let Some(bytes) = host.files().read(path)? else { continue };
             let content = yaml(&String::from_utf8_lossy(&bytes))
@@ -213,13 +217,13 @@ impl Given<'_> {
                 content.into_iter().next().unwrap_or_default(),
                 path.parent().unwrap_or(Path::new("/")),
             );
-            is_there = true;
+            any_exists = true;
         }
         let all =
             paths.iter().map(|path| path.display().to_string()).collect::<Vec<_>>().join(", ");
-        if !is_there {
+        if !any_exists {
             let missing = || Failure::new(format!("there is no kubeconfig at {all}"));
-            return if is_asked_for { Err(host.premature(missing())) } else { Ok(None) };
+            return if is_explicit { Err(host.premature(missing())) } else { Ok(None) };
         }
         config.context(name).map(Some).map_err(|halt| match halt {
             ModuleError::Failed(mut failure) => {
@@ -260,7 +264,7 @@ impl Given<'_> {
         if logs_in("basic_auth") || logs_in("proxy_basic_auth") {
             let failure = Failure::new("k8s: logins in `proxy_headers` are not supported");
             return Err(failure
-                .hint("write them into the address: `proxy: http://USER:PASSWORD@HOST:PORT`")
+                .hint("put the credentials in the URL: `proxy: http://USER:PASSWORD@HOST:PORT`")
                 .into());
         }
         if let Some(proxy) = argument_or_env(self.proxy, "PROXY", host) {
@@ -282,7 +286,7 @@ impl Given<'_> {
 
     /// Returns the user and groups to impersonate: those of the task or environment, else the
     /// kubeconfig's (`otherwise`).
-    fn acting(&self, otherwise: Acting, host: &Host) -> Acting {
+    fn impersonation(&self, otherwise: Impersonation, host: &Host) -> Impersonation {
         let (user, groups) = self.impersonate;
         let listed = || {
             variable("IMPERSONATE_GROUPS", host)
@@ -291,10 +295,14 @@ impl Given<'_> {
         let groups =
             Some(groups.to_vec()).filter(|groups: &Vec<String>| !groups.is_empty()).or_else(listed);
         match argument_or_env(user, "IMPERSONATE_USER", host) {
-            Some(user) => {
-                Acting { user: Some(user), groups: groups.unwrap_or_default(), ..Acting::default() }
+            Some(user) => Impersonation {
+                user: Some(user),
+                groups: groups.unwrap_or_default(),
+                ..Impersonation::default()
+            },
+            None => {
+                Impersonation { groups: groups.unwrap_or(otherwise.groups.clone()), ..otherwise }
             }
-            None => Acting { groups: groups.unwrap_or(otherwise.groups.clone()), ..otherwise },
         }
     }
 }
@@ -305,7 +313,7 @@ impl Login {
     }
 
     /// Puts these credentials into the base request, replacing any that it has.
-    fn enter(self, base: &mut Request) {
+    fn apply_to(self, base: &mut Request) {
         base.headers.retain(|(name, _)| name != "Authorization");
         base.pem.client = None;
         (base.login, base.client_certificate) = (self.password, self.certificate);
@@ -315,13 +323,12 @@ impl Login {
     }
 }
 
-impl Acting {
+impl Impersonation {
     /// Returns the `Impersonate-*` headers. Fails if anything is impersonated without a user.
     fn headers(&self) -> Result<Vec<(String, String)>, ModuleError> {
-        if self.user.is_none() && *self != Acting::default() {
-            let failure = Failure::new(
-                "k8s: groups to act as, but no user: the API server wants one with them",
-            );
+        if self.user.is_none() && *self != Impersonation::default() {
+            let failure =
+                Failure::new("k8s: impersonating groups also requires a user to impersonate");
             return Err(failure.hint("give `impersonate_user`, or `as` in the kubeconfig").into());
         }
         let header = |name: &str, value: &String| (format!("Impersonate-{name}"), value.clone());
@@ -339,7 +346,7 @@ impl Acting {
 
 /// Splits a `kubeconfig` argument into paths at colons, expanding `~`, unless a file of the whole
 /// name exists.
-pub(crate) fn named(list: &str, host: &mut Host) -> Result<Vec<PathBuf>, ModuleError> {
+pub(crate) fn kubeconfig_paths(list: &str, host: &mut Host) -> Result<Vec<PathBuf>, ModuleError> {
     let whole = host.expand_home(list);
     if !list.contains(':') || host.files().stat_followed(&whole)?.is_some() {
         return Ok(vec![whole]);
@@ -348,7 +355,7 @@ pub(crate) fn named(list: &str, host: &mut Host) -> Result<Vec<PathBuf>, ModuleE
 }
 
 /// Returns a base GET request for an API server, without credentials and following no redirects.
-pub(super) fn plain(url: &str) -> Request {
+pub(super) fn base_request(url: &str) -> Request {
     Request { agent: "engine".into(), redirects: Redirects::None, ..Request::get(url) }
 }
 
@@ -367,13 +374,13 @@ fn in_cluster_config(host: &mut Host) -> Result<Cluster, ModuleError> {
     let token = host.files().read(&account.join("token"))?;
     let (Some((name, port)), Some(token)) = (address, token) else {
         let failure = Failure::new(
-            "k8s: no cluster: there is no ~/.kube/config, and the host is no pod of a cluster",
+            "k8s: no cluster: there is no ~/.kube/config, and the host is not a pod in a cluster",
         )
         .hint("give `kubeconfig` (a file of the host), or `host` with `api_key` or `client_cert`");
         return Err(host.premature(failure));
     };
     let name = if name.contains(':') { format!("[{name}]") } else { name };
-    let mut base = plain(&format!("https://{name}:{port}"));
+    let mut base = base_request(&format!("https://{name}:{port}"));
     bearer(&mut base, &String::from_utf8_lossy(&token));
     base.ca_path = Some(account.join("ca.crt"));
     let namespace = host.files().read(&account.join("namespace"))?;
@@ -383,7 +390,7 @@ fn in_cluster_config(host: &mut Host) -> Result<Cluster, ModuleError> {
     Ok(Cluster {
         base,
         namespace: namespace.unwrap_or_else(|| "default".into()),
-        acting: Acting::default(),
+        impersonation: Impersonation::default(),
     })
 }
 
@@ -417,7 +424,7 @@ mod tests {
         bench.write("config", text);
         let path = Value::str(bench.path("config").display().to_string());
         bench.host.begin(true, Vec::new());
-        Given { kubeconfig: Some(&path), context, ..Given::default() }
+        ConnectionArgs { kubeconfig: Some(&path), context, ..ConnectionArgs::default() }
             .cluster(&mut bench.host)
             .map_err(said)
     }
@@ -470,7 +477,7 @@ mod tests {
             ("{token: t, as-groups: ops}", "`as-groups` has to be a list"),
             ("{token: t, as-groups: [ops]}", "no user"),
             ("{token: t, asGroups: [ops]}", "`asGroups`, which engine does not know"),
-            ("{token: t, username: ann}", "only one counts"),
+            ("{token: t, username: ann}", "only one is allowed"),
             ("{tokenFile: none}", "there is none in /"),
             ("{client-key-data: Qg==}", "accompanied by"),
             ("{client-certificate-data: QQ==, client-key: none}", "there is no /"),
@@ -485,7 +492,7 @@ mod tests {
 
     /// Returns the URL, credentials and impersonated identity that a task resolves to with these
     /// environment variables.
-    fn reached(variables: &[(&str, &str)], task: Given<'static>) -> String {
+    fn reached(variables: &[(&str, &str)], task: ConnectionArgs<'static>) -> String {
         let mut bench = Bench::new();
         let home = bench.path("").display().to_string();
         bench.write("one", CONFIG);
@@ -564,14 +571,17 @@ mod tests {
                 "https://c:6443 Bearer t0k ann ops dev",
             ),
         ] {
-            let reached = reached(variables, Given::default());
+            let reached = reached(variables, ConnectionArgs::default());
             assert!(
                 reached == expected || !expected.starts_with("https") && reached.contains(expected),
                 "{variables:?}: {reached}"
             );
         }
-        let own_login =
-            || Given { host: Some("https://far"), api_key: Some("own"), ..Given::default() };
+        let own_login = || ConnectionArgs {
+            host: Some("https://far"),
+            api_key: Some("own"),
+            ..ConnectionArgs::default()
+        };
         assert_eq!(reached(&[several], own_login()), "https://far Bearer own");
         let administrators =
             [("K8S_AUTH_CERT_FILE", "/admin.crt"), ("K8S_AUTH_KEY_FILE", "/admin.key")];
@@ -581,12 +591,18 @@ mod tests {
             "a task's login is not mixed with another"
         );
         assert_eq!(
-            reached(&administrators, Given { context: Some("a"), ..Given::default() }),
+            reached(
+                &administrators,
+                ConnectionArgs { context: Some("a"), ..ConnectionArgs::default() }
+            ),
             "https://home:6443 /admin.crt"
         );
         assert!(
-            reached(&[], Given { client_key: Some(Path::new("/k")), ..Given::default() })
-                .contains("needs `client_cert`")
+            reached(
+                &[],
+                ConnectionArgs { client_key: Some(Path::new("/k")), ..ConnectionArgs::default() }
+            )
+            .contains("needs `client_cert`")
         );
     }
 

@@ -12,7 +12,7 @@ use serde_json::{Value as Json, json};
 use std::collections::BTreeMap;
 
 /// Returns the task's object definitions.
-pub(super) fn declared(args: &Args, host: &mut Host) -> Result<Vec<Json>, ModuleError> {
+pub(super) fn load_definitions(args: &Args, host: &mut Host) -> Result<Vec<Json>, ModuleError> {
     let mut found = Vec::new();
     let documents = |text: &str, place: &str| {
         yaml(text).map_err(|why| ModuleError::failed(format!("{place}: {why}")))
@@ -104,9 +104,9 @@ pub(super) fn digest(kind: &str, name: &str, definition: &Json) -> String {
         content.insert("type", json!(definition["type"].as_str().unwrap_or_default()));
     }
     // Include these fields only if present, so that they do not affect the hash of other objects.
-    let more = if kind == "Secret" { "stringData" } else { "binaryData" };
-    if definition[more].as_object().is_some_and(|content| !content.is_empty()) {
-        content.insert(more, sorted(&definition[more]));
+    let extra_data_key = if kind == "Secret" { "stringData" } else { "binaryData" };
+    if definition[extra_data_key].as_object().is_some_and(|content| !content.is_empty()) {
+        content.insert(extra_data_key, sorted(&definition[extra_data_key]));
     }
     let mut ascii = String::new();
     for c in json!(content).to_string().chars() {
@@ -123,7 +123,11 @@ pub(super) fn digest(kind: &str, name: &str, definition: &Json) -> String {
 
 /// Moves a Secret's `stringData` into `data`, Base64-encoded. The server does not track ownership
 /// of `stringData`, so a key that is dropped from it would never be deleted.
-pub(super) fn encode(kind: &str, title: &str, body: &mut Json) -> Result<(), ModuleError> {
+pub(super) fn encode_string_data(
+    kind: &str,
+    title: &str,
+    body: &mut Json,
+) -> Result<(), ModuleError> {
     if kind != "Secret" || !body["stringData"].is_object() {
         return Ok(());
     }
@@ -144,7 +148,7 @@ pub(super) fn encode(kind: &str, title: &str, body: &mut Json) -> Result<(), Mod
 }
 
 /// Redacts the values of the Secret `body`, plain and Base64, from a message of the server.
-pub(super) fn without_content(words: &str, body: &Json) -> String {
+pub(super) fn redact_secret_values(words: &str, body: &Json) -> String {
     let mut content = Vec::new();
     for value in ["data", "stringData"]
         .iter()

@@ -1,7 +1,7 @@
 //! The `k8s_info` module: queries Kubernetes objects.
 
 use super::api::{Api, Object};
-use super::compare::{Condition, ready, returned};
+use super::compare::{Condition, is_object_ready, to_return_value};
 use crate::arguments;
 use crate::kubernetes::planned;
 use contract::module;
@@ -65,10 +65,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return Ok(Outcome::new().with("resources", Value::list([])).with("api_found", false));
     };
     let namespace = args.namespace.clone().filter(|_| kind.namespaced).unwrap_or_default();
-    if planned::changes(&kind, &namespace, args.name.as_deref(), &api, host) {
+    if planned::changes_any(&kind, &namespace, args.name.as_deref(), &api, host) {
         return Err(ModuleError::Unknown(format!("{} that this plan changes", kind.kind)));
     }
-    let look = |host: &mut Host| -> Result<Vec<Json>, ModuleError> {
+    let fetch_objects = |host: &mut Host| -> Result<Vec<Json>, ModuleError> {
         match &args.name {
             // Without a namespace, a namespaced object is found through a field selector on its
             // name instead.
@@ -84,17 +84,21 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             }
         }
     };
-    let found = if args.wait { wait_until_ready(args, host, &look)? } else { look(host)? };
-    let resources = found.iter().map(|object| returned(object, &args.hidden_fields));
+    let found = if args.wait {
+        wait_until_ready(args, host, &fetch_objects)?
+    } else {
+        fetch_objects(host)?
+    };
+    let resources = found.iter().map(|object| to_return_value(object, &args.hidden_fields));
     Ok(Outcome::new().with("resources", Value::list(resources)).with("api_found", true))
 }
 
-/// Polls `look` until it finds at least one object and all are ready, and returns them. Fails after
+/// Polls `fetch_objects` until it finds at least one object and all are ready, and returns them. Fails after
 /// `wait_timeout`.
 fn wait_until_ready(
     args: &Args,
     host: &mut Host,
-    look: &dyn Fn(&mut Host) -> Result<Vec<Json>, ModuleError>,
+    fetch_objects: &dyn Fn(&mut Host) -> Result<Vec<Json>, ModuleError>,
 ) -> Result<Vec<Json>, ModuleError> {
     let text = |name: &str| {
         args.wait_condition.as_ref().and_then(|given| given.get(name)).map(ToString::to_string)
@@ -104,16 +108,17 @@ fn wait_until_ready(
         status: text("status").unwrap_or_else(|| "True".into()),
         reason: text("reason"),
     });
-    let patience = Patience {
+    let polling = Patience {
         delay: Duration::ZERO,
         timeout: Duration::from_secs(args.wait_timeout),
         interval: Duration::from_secs(args.wait_sleep),
     };
     let what = format!("whether there is a {} that is ready", args.kind);
-    let found = host.wait_until(patience, &what, |host| {
-        let found = look(host)?;
-        Ok((!found.is_empty() && found.iter().all(|object| ready(object, condition.as_ref())))
-            .then_some(found))
+    let found = host.wait_until(polling, &what, |host| {
+        let found = fetch_objects(host)?;
+        Ok((!found.is_empty()
+            && found.iter().all(|object| is_object_ready(object, condition.as_ref())))
+        .then_some(found))
     })?;
     found.ok_or_else(|| {
         Failure::new(format!("no {} is ready after {} seconds", args.kind, args.wait_timeout))

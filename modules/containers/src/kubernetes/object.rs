@@ -3,12 +3,12 @@
 mod removal;
 
 use super::api::{Api, Kind, Object, Write};
-use super::compare::{Condition, change, merged, ready, returned};
-use super::definition::{declared, digest, encode, text};
-use super::owner::{is_task, manager};
+use super::compare::{Condition, change, is_object_ready, merged, to_return_value};
+use super::definition::{digest, encode_string_data, load_definitions, text};
+use super::owner::{is_task_manager, manager};
 use crate::arguments;
 use crate::kubernetes::planned;
-use crate::kubernetes::planned::{Space, rebased, space};
+use crate::kubernetes::planned::{NamespaceChange, namespace_change, three_way_merge};
 use contract::module;
 use host::Host;
 use host::clients::docker::escaped;
@@ -18,7 +18,8 @@ use protocol::choices;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::{Map, Value};
 use removal::{
-    is_leaving, leaves_with_its_namespace, prune, remove, remove_all, still_there, wait_gone,
+    deletion_timeout_error, is_being_deleted, is_deleted_with_namespace, prune, remove, remove_all,
+    wait_until_deleted,
 };
 use serde_json::{Value as Json, json};
 use std::path::PathBuf;
@@ -152,7 +153,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     if args.prune == args.label_selectors.is_empty() {
         let why = if args.prune {
-            "k8s: `prune` needs `label_selectors`, which say what belongs together"
+            "k8s: `prune` needs `label_selectors`, to select the objects that it may delete"
         } else {
             "k8s: `label_selectors` are for `prune`"
         };
@@ -160,7 +161,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             .hint("e.g. `prune: true` with `label_selectors: [app=shop]`")
             .into());
     }
-    let declared = declared(args, host)?;
+    let declared = load_definitions(args, host)?;
     let mut api = Api::new(args.cluster(host)?);
     let (mut results, mut failures, mut kept, mut open) =
         (Vec::new(), Vec::new(), Vec::new(), None);
@@ -176,7 +177,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 };
                 let result = converge_object(args, &object, definition, &api, host)?;
                 if object.kind.defines_kinds() {
-                    api.forget_kinds();
+                    api.clear_discovery_cache();
                 }
                 kept.push(object);
                 Ok(result)
@@ -231,7 +232,9 @@ fn object(
     let Some(mut name) = text(&definition["metadata"]["name"]).or_else(|| args.name.clone()) else {
         return Err(incomplete_definition_error(definition));
     };
-    let Some((kind, namespace)) = place(args, definition, api, host)? else { return Ok(None) };
+    let Some((kind, namespace)) = resolve_kind_and_namespace(args, definition, api, host)? else {
+        return Ok(None);
+    };
     if args.append_hash && matches!(kind.kind.as_str(), "ConfigMap" | "Secret") {
         name = format!("{name}-{}", digest(&kind.kind, &name, definition));
     }
@@ -262,7 +265,7 @@ fn incomplete_definition_error(definition: &Json) -> ModuleError {
 
 /// Resolves a definition's kind and namespace. Returns `None` with `state: absent` if its custom
 /// kind does not exist or is being deleted.
-fn place(
+fn resolve_kind_and_namespace(
     args: &Args,
     definition: &Json,
     api: &mut Api,
@@ -272,7 +275,7 @@ fn place(
     let kind_name = text(&definition["kind"])
         .or_else(|| args.kind.clone())
         .ok_or_else(|| incomplete_definition_error(definition))?;
-    if args.state == State::Absent && planned::goes(&version, &kind_name, api, host) {
+    if args.state == State::Absent && planned::is_kind_deleted(&version, &kind_name, api, host) {
         return Ok(None);
     }
     let found = match api.kind(&version, &kind_name, host)? {
@@ -321,7 +324,7 @@ fn create_with_generated_name(
         // Every apply creates a new object, so a missing one is not drift.
         return Ok(Value::map::<&str>([]));
     }
-    let Some((kind, namespace)) = place(args, definition, api, host)? else {
+    let Some((kind, namespace)) = resolve_kind_and_namespace(args, definition, api, host)? else {
         return Err(incomplete_definition_error(definition));
     };
     let object = Object { kind, namespace, name: format!("{prefix}…") };
@@ -334,13 +337,17 @@ fn create_with_generated_name(
     }
     let query = format!("fieldManager={}", manager(&host.declarer, &Json::Null, &body));
     let write = Write { method: "POST", media: "application/json", query: &query };
-    encode(&object.kind.kind, &object.title(), &mut body)?;
-    if space(&object, api, host) == Space::Stays && !object.kind.is_planned {
-        api.try_out(&object, write, &body, host)?;
+    encode_string_data(&object.kind.kind, &object.title(), &mut body)?;
+    if namespace_change(&object, api, host) == NamespaceChange::Unchanged && !object.kind.is_planned
+    {
+        api.dry_run(&object, write, &body, host)?;
     }
     host.record(Change::new(Action::Create, object.kind.kind.as_str(), object.title()));
-    let made = api.write(&object, write, &body, host)?;
-    Ok(made.map_or_else(|| Value::unknown("result"), |made| returned(&made, &args.hidden_fields)))
+    let created = api.write(&object, write, &body, host)?;
+    Ok(created.map_or_else(
+        || Value::unknown("result"),
+        |created| to_return_value(&created, &args.hidden_fields),
+    ))
 }
 
 /// Applies, patches or deletes one object according to `state`, waits if requested, and returns its
@@ -353,38 +360,42 @@ fn converge_object(
     host: &mut Host,
 ) -> Result<Value, ModuleError> {
     let (kind, title) = (object.kind.kind.as_str(), object.title());
-    let known = planned::recall(object, api, host);
-    let space = space(object, api, host);
-    let is_asked_for = known.is_none() && space == Space::Stays && !object.kind.is_planned;
-    let mut there =
-        if is_asked_for { api.object(object, host)?.unwrap_or_default() } else { Json::Null };
-    let mut now = there.clone();
+    let known = planned::lookup(object, api, host);
+    let namespace_plan = namespace_change(object, api, host);
+    let should_fetch =
+        known.is_none() && namespace_plan == NamespaceChange::Unchanged && !object.kind.is_planned;
+    let mut live_object =
+        if should_fetch { api.object(object, host)?.unwrap_or_default() } else { Json::Null };
+    let mut now = live_object.clone();
     if let Some(known) = &known {
-        (there, now) = (known.there.clone(), known.now.clone());
+        (live_object, now) = (known.live_object.clone(), known.now.clone());
     }
     if args.state == State::Absent {
         // Declare it absent even if it is deleted along with its namespace.
         host.declare(kind, title, true);
-        if !now.is_null() && !is_leaving(&now) && !leaves_with_its_namespace(object, api, host) {
-            remove(args, object, &there, api, host)?;
+        if !now.is_null()
+            && !is_being_deleted(&now)
+            && !is_deleted_with_namespace(object, api, host)
+        {
+            remove(args, object, &live_object, api, host)?;
         }
-        wait_gone(args, object, api, host)?;
+        wait_until_deleted(args, object, api, host)?;
         return Ok(Value::map::<&str>([]));
     }
     if !now.is_null() || args.state != State::Patched {
         host.declare(kind, title.clone(), false);
     }
     // An existing object that will be deleted first would distort the dry run of its replacement.
-    let mut is_in_the_way = known.is_some() && !there.is_null() && now.is_null();
-    if is_leaving(&now) {
-        host.warn(format!("{kind} {title} is being removed: it is made anew once it is gone"));
+    let mut awaits_deletion = known.is_some() && !live_object.is_null() && now.is_null();
+    if is_being_deleted(&now) {
+        host.warn(format!("{kind} {title} is being removed: it will be recreated afterwards"));
         if !wait(args, host, "whether it is gone", |host| {
             Ok(api.object(object, host)?.is_none().then_some(()))
         })? {
-            return Err(still_there(args, object));
+            return Err(deletion_timeout_error(args, object));
         }
-        is_in_the_way = api.object(object, host)?.is_some();
-        (there, now) = (Json::Null, Json::Null);
+        awaits_deletion = api.object(object, host)?.is_some();
+        (live_object, now) = (Json::Null, Json::Null);
     }
     let mut body = definition.clone();
     body["apiVersion"] = json!(object.kind.api_version);
@@ -393,84 +404,90 @@ fn converge_object(
     if object.kind.namespaced {
         body["metadata"]["namespace"] = json!(object.namespace);
     }
-    encode(kind, &title, &mut body)?;
+    encode_string_data(kind, &title, &mut body)?;
     if now.is_null() && args.state == State::Patched {
-        host.warn(format!("{kind} {title} is not there, so it is not patched"));
+        host.warn(format!("{kind} {title} does not exist, so it is not patched"));
         return Ok(Value::map::<&str>([]));
     }
-    let query = query(args, &there, &body, host);
+    let query = query(args, &live_object, &body, host);
     let mut write = write_method(args, &now, &query);
     if write.method == "PUT" {
-        body["metadata"]["resourceVersion"] = there["metadata"]["resourceVersion"].clone();
+        body["metadata"]["resourceVersion"] = live_object["metadata"]["resourceVersion"].clone();
     }
-    let is_new = there.is_null() || is_in_the_way;
+    let is_new = live_object.is_null() || awaits_deletion;
     // The server cannot dry-run an object that depends on planned changes.
-    let is_imagined = is_new && (!is_asked_for || is_in_the_way);
-    let after = match (is_imagined, is_new) {
+    let skip_dry_run = is_new && (!should_fetch || awaits_deletion);
+    let after = match (skip_dry_run, is_new) {
         (true, _) => merged(&now, &body),
         // Show only what the task declares, without the server's defaults.
         (false, true) => {
-            api.try_out(object, write, &body, host)?;
+            api.dry_run(object, write, &body, host)?;
             body.clone()
         }
         (false, false) => {
-            let mut tried = api.try_out(object, write, &body, host);
-            for media in media(args).into_iter().skip(1).filter(|_| args.state == State::Patched) {
+            let mut tried = api.dry_run(object, write, &body, host);
+            for media in
+                patch_media_types(args).into_iter().skip(1).filter(|_| args.state == State::Patched)
+            {
                 if matches!(&tried, Err(ModuleError::Failed(failure)) if failure.returns.get("status") == Some(&Value::Int(415)))
                 {
                     write.media = media;
-                    tried = api.try_out(object, write, &body, host);
+                    tried = api.dry_run(object, write, &body, host);
                 }
             }
-            rebased(&there, &without_allocated(tried?, &there, &body), &now)
+            three_way_merge(&live_object, &without_allocated(tried?, &live_object, &body), &now)
         }
     };
-    let mut made = if now.is_null() { after.clone() } else { now.clone() };
+    let mut latest = if now.is_null() { after.clone() } else { now.clone() };
     if let Some(change) = change(kind, &title, &now, &after) {
-        made = after.clone();
+        latest = after.clone();
         host.make_so(change, Value::str("(planned)"), |host| {
-            made = api.write(object, write, &body, host)?.unwrap_or_default();
+            latest = api.write(object, write, &body, host)?.unwrap_or_default();
             Ok(())
         })?;
-        planned::keep(object, api, host, if is_new { &Json::Null } else { &there }, &after);
+        planned::record(object, api, host, if is_new { &Json::Null } else { &live_object }, &after);
         if object.kind.defines_kinds() {
             await_kinds(definition, api, host)?;
         }
     }
     // Do not wait for an object that exists only in the plan.
-    if args.wait && planned::recall(object, api, host).is_none() {
+    if args.wait && planned::lookup(object, api, host).is_none() {
         let condition = condition(args)?;
         let found = wait(args, host, &format!("whether {kind} {title} is ready"), |host| {
-            if ready(&made, condition.as_ref()) && !made["metadata"]["uid"].is_null() {
+            if is_object_ready(&latest, condition.as_ref()) && !latest["metadata"]["uid"].is_null()
+            {
                 return Ok(Some(()));
             }
-            made = api.object(object, host)?.unwrap_or_default();
-            Ok((!made.is_null() && ready(&made, condition.as_ref())).then_some(()))
+            latest = api.object(object, host)?.unwrap_or_default();
+            Ok((!latest.is_null() && is_object_ready(&latest, condition.as_ref())).then_some(()))
         })?;
         if !found {
-            let why =
-                api.trouble(object, &made, host).map(|why| format!(". {why}")).unwrap_or_default();
+            let why = api
+                .not_ready_reason(object, &latest, host)
+                .map(|why| format!(". {why}"))
+                .unwrap_or_default();
             let message = format!(
                 "{kind} {title}: Resource apply timed out: not ready after {} seconds{why}",
                 args.wait_timeout
             );
             return Err(Failure::new(message)
-                .with("result", returned(&made, &args.hidden_fields))
+                .with("result", to_return_value(&latest, &args.hidden_fields))
                 .into());
         }
     }
-    Ok(returned(&made, &args.hidden_fields))
+    Ok(to_return_value(&latest, &args.hidden_fields))
 }
 
 /// Removes from a Service's dry-run result the node ports that the server picked for it, as the
 /// real apply picks others.
-fn without_allocated(mut tried: Json, there: &Json, body: &Json) -> Json {
-    let is_drawn = |place: &str| there.pointer(place).is_none() && body.pointer(place).is_none();
+fn without_allocated(mut tried: Json, live_object: &Json, body: &Json) -> Json {
+    let is_server_allocated =
+        |place: &str| live_object.pointer(place).is_none() && body.pointer(place).is_none();
     if tried["kind"] == "Service" {
         let count = tried["spec"]["ports"].as_array().map_or(0, Vec::len);
         let ports = (0..count).map(|index| (format!("/spec/ports/{index}"), "nodePort"));
         for (part, field) in ports.chain([("/spec".to_string(), "healthCheckNodePort")]) {
-            if is_drawn(&format!("{part}/{field}"))
+            if is_server_allocated(&format!("{part}/{field}"))
                 && let Some(part) = tried.pointer_mut(&part).and_then(Json::as_object_mut)
             {
                 part.shift_remove(field);
@@ -482,7 +499,7 @@ fn without_allocated(mut tried: Json, there: &Json, body: &Json) -> Json {
 
 /// Waits until the server serves the kinds of a new CustomResourceDefinition, which takes a moment.
 fn await_kinds(definition: &Json, api: &Api, host: &mut Host) -> Result<(), ModuleError> {
-    let patience = Patience {
+    let polling = Patience {
         delay: Duration::ZERO,
         timeout: Duration::from_secs(30),
         interval: Duration::from_millis(200),
@@ -500,7 +517,7 @@ fn await_kinds(definition: &Json, api: &Api, host: &mut Host) -> Result<(), Modu
             spec["group"].as_str().unwrap_or_default(),
             version["name"].as_str().unwrap_or_default()
         );
-        let served = host.wait_until(patience, "whether the kind is there", |host| {
+        let served = host.wait_until(polling, "whether the kind is there", |host| {
             Ok(api.serves(&version, name, host)?.then_some(()))
         });
         // Ignore a timeout: an object of this kind will report its own error. A plan does not wait.
@@ -513,10 +530,10 @@ fn await_kinds(definition: &Json, api: &Api, host: &mut Host) -> Result<(), Modu
 
 /// Builds the query string of a write: `fieldManager`, and `force` if conflicts are to be
 /// overridden.
-fn query(args: &Args, there: &Json, body: &Json, host: &Host) -> String {
+fn query(args: &Args, live_object: &Json, body: &Json, host: &Host) -> String {
     let given = |name: &str| args.server_side_apply.as_ref().and_then(|given| given.get(name));
     let manager = given("field_manager")
-        .map_or_else(|| manager(&host.declarer, there, body), ToString::to_string);
+        .map_or_else(|| manager(&host.declarer, live_object, body), ToString::to_string);
     let force =
         args.server_side_apply.is_none() || given("force_conflicts").is_some_and(Value::truthy);
     let applies = args.state == State::Present && !args.force;
@@ -528,7 +545,7 @@ fn query(args: &Args, there: &Json, body: &Json, host: &Host) -> String {
 }
 
 /// Returns the media types for `merge_type`, in order.
-fn media(args: &Args) -> Vec<&'static str> {
+fn patch_media_types(args: &Args) -> Vec<&'static str> {
     let given = if args.merge_type.is_empty() {
         &[Merge::Strategic, Merge::Merge][..]
     } else {
@@ -544,10 +561,12 @@ fn media(args: &Args) -> Vec<&'static str> {
 
 /// Chooses the HTTP method and media type: a patch for `state: patched`, POST or PUT with `force`,
 /// otherwise server-side apply.
-fn write_method<'a>(args: &Args, there: &Json, query: &'a str) -> Write<'a> {
+fn write_method<'a>(args: &Args, live_object: &Json, query: &'a str) -> Write<'a> {
     match (args.state, args.force) {
-        (State::Patched, _) => Write { method: "PATCH", media: media(args)[0], query },
-        (_, true) if there.is_null() => Write { method: "POST", media: "application/json", query },
+        (State::Patched, _) => Write { method: "PATCH", media: patch_media_types(args)[0], query },
+        (_, true) if live_object.is_null() => {
+            Write { method: "POST", media: "application/json", query }
+        }
         (_, true) => Write { method: "PUT", media: "application/json", query },
         (_, false) => Write { method: "PATCH", media: APPLY, query },
     }

@@ -9,22 +9,22 @@ use serde_json::{Map, Value as Json};
 pub(super) const MANAGER: &str = "engine";
 
 /// Returns true if a field manager's name is that of one of engine's tasks: `engine` or `engine-…`.
-pub(super) fn is_task(manager: &str) -> bool {
+pub(super) fn is_task_manager(manager: &str) -> bool {
     manager == MANAGER || manager.strip_prefix(MANAGER).is_some_and(|rest| rest.starts_with('-'))
 }
 
-/// Returns the field manager under which a task applies `body` to the existing object `there`:
+/// Returns the field manager under which a task applies `body` to the existing object `live_object`:
 /// `engine-DECLARER`. A renamed or moved task adopts an existing manager if it declares most of
 /// that manager's fields; otherwise the fields that it drops would never be removed.
-pub(super) fn manager(declarer: &str, there: &Json, body: &Json) -> String {
+pub(super) fn manager(declarer: &str, live_object: &Json, body: &Json) -> String {
     let own =
         if declarer.is_empty() { MANAGER.to_string() } else { format!("{MANAGER}-{declarer}") };
-    let all = there["metadata"]["managedFields"].as_array().into_iter().flatten();
+    let all = live_object["metadata"]["managedFields"].as_array().into_iter().flatten();
     let tasks: Vec<(&str, &Json)> = all
         .filter(|entry| entry["operation"] == "Apply")
         .filter_map(|entry| {
             Some((
-                entry["manager"].as_str().filter(|manager| is_task(manager))?,
+                entry["manager"].as_str().filter(|manager| is_task_manager(manager))?,
                 &entry["fieldsV1"],
             ))
         })
@@ -32,17 +32,18 @@ pub(super) fn manager(declarer: &str, there: &Json, body: &Json) -> String {
     if tasks.iter().any(|(manager, _)| *manager == own) {
         return own;
     }
-    let shares = tasks.into_iter().map(|(manager, fields)| (manager, share(fields, body)));
-    let most = shares
+    let shares =
+        tasks.into_iter().map(|(manager, fields)| (manager, count_declared_fields(fields, body)));
+    let best_match = shares
         .filter(|(_, (declared, all))| declared * 2 > *all)
         .max_by_key(|(_, (declared, _))| *declared);
-    most.map_or(own, |(manager, _)| manager.to_string())
+    best_match.map_or(own, |(manager, _)| manager.to_string())
 }
 
 /// Returns how many of a manager's fields `body` declares, and how many the manager owns. Metadata
 /// is included only if the manager owns nothing else, since many tasks share labels and
 /// annotations.
-fn share(fields: &Json, body: &Json) -> (usize, usize) {
+fn count_declared_fields(fields: &Json, body: &Json) -> (usize, usize) {
     let Some(fields) = fields.as_object() else { return (0, 0) };
     let content: Map<String, Json> = fields
         .iter()
@@ -57,7 +58,7 @@ fn share(fields: &Json, body: &Json) -> (usize, usize) {
 fn count_declared_leaves(fields: &Map<String, Json>, declared: Option<&Json>) -> (usize, usize) {
     let (mut shared, mut all) = (0, 0);
     for (step, below) in fields.iter().filter(|(step, _)| *step != ".") {
-        let part = declared.and_then(|declared| at(declared, step));
+        let part = declared.and_then(|declared| follow_field_step(declared, step));
         let (more, total) =
             match below.as_object().filter(|below| below.keys().any(|step| step != ".")) {
                 Some(below) => count_declared_leaves(below, part),
@@ -70,7 +71,7 @@ fn count_declared_leaves(fields: &Map<String, Json>, declared: Option<&Json>) ->
 
 /// Follows one `fieldsV1` path step into a value: `f:NAME` is a field, `k:KEYS` the list item with
 /// these keys, `v:VALUE` the list item equal to it.
-fn at<'a>(value: &'a Json, step: &str) -> Option<&'a Json> {
+fn follow_field_step<'a>(value: &'a Json, step: &str) -> Option<&'a Json> {
     let (kind, rest) = step.split_once(':')?;
     let known = || serde_json::from_str::<Json>(rest).ok();
     match kind {
@@ -78,12 +79,12 @@ fn at<'a>(value: &'a Json, step: &str) -> Option<&'a Json> {
         "k" => {
             let keys = known()?;
             // A key that the definition omits has its default value, so treat it as matching.
-            let is_it = |item: &&Json| {
+            let matches_keys = |item: &&Json| {
                 keys.as_object().is_some_and(|keys| {
                     keys.iter().all(|(key, value)| item[key].is_null() || item[key] == *value)
                 })
             };
-            value.as_array()?.iter().find(is_it)
+            value.as_array()?.iter().find(matches_keys)
         }
         "v" => {
             let wanted = known()?;

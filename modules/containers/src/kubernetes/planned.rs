@@ -6,22 +6,22 @@ use protocol::value::Value;
 use serde_json::{Value as Json, json};
 
 /// An object that the plan changes.
-pub(super) struct Foreseen {
+pub(super) struct PlannedObject {
     /// The live state; null if the plan creates the object.
-    pub(super) there: Json,
+    pub(super) live_object: Json,
     /// The planned state; null if the plan deletes the object.
     pub(super) now: Json,
 }
 
 /// What the plan does to an object's namespace.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Space {
+pub(super) enum NamespaceChange {
     /// The plan neither creates nor deletes the namespace, or the object is cluster-scoped.
-    Stays,
+    Unchanged,
     /// The plan creates the namespace, so it is still empty.
-    Comes,
+    Created,
     /// The plan deletes the namespace and everything in it.
-    Goes,
+    Deleted,
 }
 
 /// Returns the key under which a plan remembers objects of this kind. It includes the server's URL,
@@ -31,38 +31,38 @@ fn overlay_key(kind: &Kind, api: &Api) -> String {
 }
 
 /// Converts what `keep` stored back into the object's live and planned state.
-fn read(known: &Value) -> Foreseen {
+fn read(known: &Value) -> PlannedObject {
     let known = known.revealed().to_json();
-    Foreseen { there: known["there"].clone(), now: known["now"].clone() }
+    PlannedObject { live_object: known["there"].clone(), now: known["now"].clone() }
 }
 
 /// Returns an object's live and planned state if earlier tasks of this plan change it, otherwise
 /// `None`.
-pub(super) fn recall(object: &Object, api: &Api, host: &mut Host) -> Option<Foreseen> {
+pub(super) fn lookup(object: &Object, api: &Api, host: &mut Host) -> Option<PlannedObject> {
     host.remembered(&overlay_key(&object.kind, api), &object.title()).map(|known| read(&known))
 }
 
-/// Stores an object's live state `there` and planned state `now`, for later tasks of the plan.
-pub(super) fn keep(object: &Object, api: &Api, host: &mut Host, there: &Json, now: &Json) {
-    let known = Value::from_json(&json!({"there": there, "now": now})).into_secret();
+/// Stores an object's live state `live_object` and planned state `now`, for later tasks of the plan.
+pub(super) fn record(object: &Object, api: &Api, host: &mut Host, live_object: &Json, now: &Json) {
+    let known = Value::from_json(&json!({"there": live_object, "now": now})).into_secret();
     host.foresee(&overlay_key(&object.kind, api), &object.title(), known);
 }
 
 /// Returns whether this plan creates the object's namespace, deletes it, or leaves it alone.
-pub(super) fn space(object: &Object, api: &Api, host: &mut Host) -> Space {
+pub(super) fn namespace_change(object: &Object, api: &Api, host: &mut Host) -> NamespaceChange {
     if !object.kind.namespaced {
-        return Space::Stays;
+        return NamespaceChange::Unchanged;
     }
-    match recall(&Object::namespace(&object.namespace), api, host) {
-        Some(known) if known.now.is_null() => Space::Goes,
-        Some(known) if known.there.is_null() => Space::Comes,
-        _ => Space::Stays,
+    match lookup(&Object::namespace(&object.namespace), api, host) {
+        Some(known) if known.now.is_null() => NamespaceChange::Deleted,
+        Some(known) if known.live_object.is_null() => NamespaceChange::Created,
+        _ => NamespaceChange::Unchanged,
     }
 }
 
 /// Returns true if the plan changes any matching object, so that the server's current response
 /// would be outdated.
-pub(super) fn changes(
+pub(super) fn changes_any(
     kind: &Kind,
     namespace: &str,
     name: Option<&str>,
@@ -74,19 +74,19 @@ pub(super) fn changes(
         namespace: namespace.to_string(),
         name: name.unwrap_or_default().to_string(),
     };
-    if !namespace.is_empty() && space(&object, api, host) != Space::Stays {
+    if !namespace.is_empty() && namespace_change(&object, api, host) != NamespaceChange::Unchanged {
         return true;
     }
     if host.remembered(&overlay_key(kind, api), &object.title()).is_some() {
         return true;
     }
     // Without a namespace or a name, several planned objects may match.
-    let (inside, called) = (format!("{namespace}/"), format!("/{}", object.name));
-    let is_meant = |title: &str| {
-        (namespace.is_empty() || title.starts_with(&inside))
-            && (name.is_none() || title.ends_with(&called))
+    let (namespace_prefix, name_suffix) = (format!("{namespace}/"), format!("/{}", object.name));
+    let is_match = |title: &str| {
+        (namespace.is_empty() || title.starts_with(&namespace_prefix))
+            && (name.is_none() || title.ends_with(&name_suffix))
     };
-    host.overlay().states_of(&overlay_key(kind, api)).any(|(title, _)| is_meant(title))
+    host.overlay().states_of(&overlay_key(kind, api)).any(|(title, _)| is_match(title))
 }
 
 /// Returns the kind with this name if this plan creates or changes its CustomResourceDefinition.
@@ -104,29 +104,30 @@ pub(super) fn kind(api_version: &str, name: &str, api: &Api, host: &mut Host) ->
 }
 
 /// Returns true if this plan or this task deletes the kind's CustomResourceDefinition.
-pub(super) fn goes(api_version: &str, name: &str, api: &Api, host: &mut Host) -> bool {
+pub(super) fn is_kind_deleted(api_version: &str, name: &str, api: &Api, host: &mut Host) -> bool {
     let definitions = overlay_key(&Kind::definition(), api);
-    let is_removed =
-        |known: Foreseen| known.now.is_null() && is_defined(&known.there, api_version, name);
-    api.is_given_up(api_version, name)
+    let is_removed = |known: PlannedObject| {
+        known.now.is_null() && is_defined(&known.live_object, api_version, name)
+    };
+    api.is_definition_deleted(api_version, name)
         || host.overlay().states_of(&definitions).any(|(_, known)| is_removed(read(known)))
 }
 
-/// Predicts an object by a three-way merge: applies what the dry run changed from the live `there`
+/// Predicts an object by a three-way merge: applies what the dry run changed from the live `live_object`
 /// to `tried` onto `now`, its state after earlier tasks of the plan.
-pub(super) fn rebased(there: &Json, tried: &Json, now: &Json) -> Json {
-    if there == now || now.is_null() {
+pub(super) fn three_way_merge(live_object: &Json, tried: &Json, now: &Json) -> Json {
+    if live_object == now || now.is_null() {
         return tried.clone();
     }
-    if there == tried {
+    if live_object == tried {
         return now.clone();
     }
-    match (there, tried, now) {
+    match (live_object, tried, now) {
         (Json::Object(old), Json::Object(new), Json::Object(planned)) => {
             let names =
                 planned.keys().chain(new.keys().filter(|name| !planned.contains_key(*name)));
             let part = |name: &String| match (old.get(name), new.get(name), planned.get(name)) {
-                (Some(old), Some(new), Some(planned)) => Some(rebased(old, new, planned)),
+                (Some(old), Some(new), Some(planned)) => Some(three_way_merge(old, new, planned)),
                 (old, new, planned) if old == new => planned.cloned(),
                 (_, new, _) => new.cloned(),
             };
@@ -144,7 +145,7 @@ pub(super) fn rebased(there: &Json, tried: &Json, now: &Json) -> Json {
             let mut all: Vec<Json> = Vec::new();
             for item in new {
                 all.push(match (find(old, &item["name"]), find(planned, &item["name"])) {
-                    (Some(old), Some(planned)) => rebased(&old, item, &planned),
+                    (Some(old), Some(planned)) => three_way_merge(&old, item, &planned),
                     _ => item.clone(),
                 });
             }
@@ -172,19 +173,19 @@ mod tests {
 
     #[test]
     fn one_change_after_another() {
-        let there = json!({"spec": {"replicas": 1, "containers": [{"name": "web", "image": "a", "ports": [1]}]}, "data": {"a": "1", "b": "2"}});
-        let mut planned = there.clone();
+        let live_object = json!({"spec": {"replicas": 1, "containers": [{"name": "web", "image": "a", "ports": [1]}]}, "data": {"a": "1", "b": "2"}});
+        let mut planned = live_object.clone();
         planned["spec"]["replicas"] = json!(3);
         planned["data"] = json!({"a": "1", "c": "3"});
-        let mut tried = there.clone();
+        let mut tried = live_object.clone();
         tried["spec"]["containers"][0]["env"] = json!(["D=4"]);
-        let after = rebased(&there, &tried, &planned);
+        let after = three_way_merge(&live_object, &tried, &planned);
         let containers = json!([{"name": "web", "image": "a", "ports": [1], "env": ["D=4"]}]);
         assert_eq!(
             after,
             json!({"spec": {"replicas": 3, "containers": containers}, "data": {"a": "1", "c": "3"}})
         );
-        assert_eq!(rebased(&there, &there, &planned), planned);
-        assert_eq!(rebased(&there, &planned, &there), planned);
+        assert_eq!(three_way_merge(&live_object, &live_object, &planned), planned);
+        assert_eq!(three_way_merge(&live_object, &planned, &live_object), planned);
     }
 }

@@ -115,7 +115,7 @@ fn warning(path: &str, body: &Json, store: &Store) -> &'static str {
 
 /// Returns the discovery document for a stored CustomResourceDefinition at this path, but only from
 /// the third request on, to mimic a server's delay.
-fn defined(path: &str, store: &mut Store) -> Option<Json> {
+fn discovery_document(path: &str, store: &mut Store) -> Option<Json> {
     let version = path.strip_prefix("/apis/")?.to_string();
     let definition = store.values_mut().find(|object| {
         let group = object["spec"]["group"].as_str().unwrap_or_default();
@@ -182,7 +182,7 @@ fn answer(
             );
         }
         _ => {
-            if let Some(kinds) = defined(path, store) {
+            if let Some(kinds) = discovery_document(path, store) {
                 return (200, kinds);
             }
         }
@@ -266,10 +266,14 @@ fn answer(
                 return error_response(415, "the body of the request was in an unknown format");
             }
             // Replacing an object keeps only its metadata.
-            let there = store.get(path).map(|there| {
-                if method == "PUT" { json!({"metadata": there["metadata"]}) } else { there.clone() }
+            let live_object = store.get(path).map(|live_object| {
+                if method == "PUT" {
+                    json!({"metadata": live_object["metadata"]})
+                } else {
+                    live_object.clone()
+                }
             });
-            match written(there.as_ref(), query, media, body) {
+            match simulate_patch(live_object.as_ref(), query, media, body) {
                 Ok(object) if dry => (200, object),
                 Ok(object) => {
                     store.insert(path.to_string(), object.clone());
@@ -282,10 +286,10 @@ fn answer(
     }
 }
 
-/// Simulates a patch or server-side apply on `there`, tracking the owner of each key of `data` and
+/// Simulates a patch or server-side apply on `live_object`, tracking the owner of each key of `data` and
 /// `spec`. Returns the new object, or an error's status code and message.
-fn written(
-    there: Option<&Json>,
+fn simulate_patch(
+    live_object: Option<&Json>,
     query: &str,
     media: &str,
     body: Json,
@@ -313,7 +317,7 @@ fn written(
     }
     let manager =
         query.split('&').find_map(|part| part.strip_prefix("fieldManager=")).unwrap_or("unknown");
-    let mut out = there.cloned().unwrap_or_else(
+    let mut out = live_object.cloned().unwrap_or_else(
         || json!({"metadata": {"uid": "1", "generation": 0, "managedFields": [{"owners": {}}]}}),
     );
     if out["metadata"]["managedFields"].is_null() {

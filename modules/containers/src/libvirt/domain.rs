@@ -1,6 +1,6 @@
 //! The `virt` module: manages libvirt virtual machines.
 
-use super::{Family, elements, field, is_autostart};
+use super::{ObjectKind, elements, field, is_autostart};
 use crate::arguments;
 use contract::module;
 use host::formats::xml::tree::{Id, Name, Reading, Tree};
@@ -63,7 +63,7 @@ module! {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let family = Family { uri: &args.uri, prefix: "", kind: KIND, noun: "virtual machine" };
+    let family = ObjectKind { uri: &args.uri, prefix: "", kind: KIND, noun: "virtual machine" };
     let name = || {
         args.name
             .as_deref()
@@ -85,13 +85,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             .name
             .clone()
             .or_else(|| args.xml.as_deref().and_then(|xml| domain_name(&read(xml).ok()?)));
-        family.start_with_host(host, name.as_deref().map_or_else(name_missing, Ok)?, wanted)?;
+        family.set_autostart(host, name.as_deref().map_or_else(missing_name_error, Ok)?, wanted)?;
     }
     Ok(outcome)
 }
 
 /// Fails with the error that `autostart` needs a machine's name.
-fn name_missing<'a>() -> Result<&'a str, ModuleError> {
+fn missing_name_error<'a>() -> Result<&'a str, ModuleError> {
     Err(ModuleError::failed("autostart requires a guest specified"))
 }
 
@@ -115,7 +115,7 @@ fn child(tree: &Tree, id: Id, name: &str) -> Option<Id> {
 
 /// Returns the machine's current or planned state, such as `running`, `paused` or `shutdown`. Fails
 /// if it is not defined.
-fn state(family: &Family<'_>, host: &mut Host, name: &str) -> Result<String, ModuleError> {
+fn state(family: &ObjectKind<'_>, host: &mut Host, name: &str) -> Result<String, ModuleError> {
     if let Some(planned) = host.remembered(KIND, &format!("{name} state")) {
         return Ok(planned.to_string());
     }
@@ -123,8 +123,10 @@ fn state(family: &Family<'_>, host: &mut Host, name: &str) -> Result<String, Mod
     if host.remembered(KIND, &format!("{name} definition")).is_some() {
         return Ok("shutdown".into());
     }
-    let text =
-        family.ask(host, "domstate", &[name])?.require(&format!("cannot inspect {name}"))?.text();
+    let text = family
+        .query_virsh(host, "domstate", &[name])?
+        .require(&format!("cannot inspect {name}"))?
+        .text();
     Ok(match text.trim() {
         "shut off" => "shutdown".into(),
         "idle" | "in shutdown" => "running".into(),
@@ -135,14 +137,14 @@ fn state(family: &Family<'_>, host: &mut Host, name: &str) -> Result<String, Mod
 /// Starts, resumes, pauses, shuts down or destroys the machine to reach the wanted state, unless it
 /// is in it.
 fn set_power_state(
-    family: &Family<'_>,
+    family: &ObjectKind<'_>,
     host: &mut Host,
     name: &str,
     wanted: State,
 ) -> Result<(), ModuleError> {
     let is = state(family, host, name)?;
     let off = is == "shutdown" || is == "crashed";
-    let (verb, becomes) = match wanted {
+    let (verb, new_state) = match wanted {
         State::Running if is == "running" => return Ok(()),
         State::Running if is == "paused" => ("resume", "running"),
         State::Running => ("start", "running"),
@@ -152,15 +154,15 @@ fn set_power_state(
         State::Shutdown => ("shutdown", "shutdown"),
         State::Destroyed => ("destroy", "shutdown"),
     };
-    let change = Change::new(Action::Update, KIND, name).field("state", is, becomes);
+    let change = Change::new(Action::Update, KIND, name).field("state", is, new_state);
     host.record(change);
-    host.foresee(KIND, &format!("{name} state"), Value::str(becomes));
+    host.foresee(KIND, &format!("{name} state"), Value::str(new_state));
     host.carry_out_quietly(&[family.command(verb, [name])])
 }
 
 /// Carries out the module's `command` and returns its return values.
 fn run_command(
-    family: &Family<'_>,
+    family: &ObjectKind<'_>,
     host: &mut Host,
     verb: Verb,
     args: &Args,
@@ -195,8 +197,10 @@ fn run_command(
                 .collect();
         }
         Verb::FreeMemory => {
-            let text =
-                family.ask(host, "freecell", &[])?.require("cannot query free memory")?.text();
+            let text = family
+                .query_virsh(host, "freecell", &[])?
+                .require("cannot query free memory")?
+                .text();
             Value::Int(
                 text.split_whitespace().find_map(|word| word.parse::<i64>().ok()).unwrap_or(0)
                     * 1024,
@@ -204,8 +208,10 @@ fn run_command(
         }
         Verb::NodeInfo => return node_info(family, host),
         Verb::VirtType => {
-            let text =
-                family.ask(host, "version", &[])?.require("cannot query the version")?.text();
+            let text = family
+                .query_virsh(host, "version", &[])?
+                .require("cannot query the version")?
+                .text();
             let line = text
                 .lines()
                 .find_map(|line| line.strip_prefix("Running hypervisor: "))
@@ -254,10 +260,12 @@ fn run_command(
     Ok([(Value::str(verb.word()), answer)].into_iter().collect())
 }
 
-fn info(family: &Family<'_>, host: &mut Host, name: &str) -> Result<Value, ModuleError> {
+fn info(family: &ObjectKind<'_>, host: &mut Host, name: &str) -> Result<Value, ModuleError> {
     let (state, known) = (state(family, host, name)?, family.info(host, name)?);
-    let text =
-        family.ask(host, "domstats", &[name])?.require(&format!("cannot inspect {name}"))?.text();
+    let text = family
+        .query_virsh(host, "domstats", &[name])?
+        .require(&format!("cannot inspect {name}"))?
+        .text();
     let stat = |key: &str| {
         text.lines()
             .find_map(|line| line.trim().strip_prefix(key)?.strip_prefix('='))
@@ -275,9 +283,11 @@ fn info(family: &Family<'_>, host: &mut Host, name: &str) -> Result<Value, Modul
 }
 
 /// Returns the hypervisor host's CPU and memory details from `virsh nodeinfo`.
-fn node_info(family: &Family<'_>, host: &mut Host) -> Result<Map, ModuleError> {
-    let text =
-        family.ask(host, "nodeinfo", &[])?.require("cannot query the host's hardware")?.text();
+fn node_info(family: &ObjectKind<'_>, host: &mut Host) -> Result<Map, ModuleError> {
+    let text = family
+        .query_virsh(host, "nodeinfo", &[])?
+        .require("cannot query the host's hardware")?
+        .text();
     let line = |name: &str| {
         text.lines()
             .find_map(|line| line.strip_prefix(name)?.strip_prefix(':'))
@@ -287,7 +297,7 @@ fn node_info(family: &Family<'_>, host: &mut Host) -> Result<Map, ModuleError> {
     };
     let number = |name: &str| line(name).split(' ').next().unwrap_or_default().to_string();
     let memory = number("Memory size").parse::<u64>().unwrap_or(0) / 1024;
-    let told = [
+    let facts = [
         ("cpumodel", line("CPU model")),
         ("phymemory", memory.to_string()),
         ("cpus", number("CPU(s)")),
@@ -297,7 +307,7 @@ fn node_info(family: &Family<'_>, host: &mut Host) -> Result<Map, ModuleError> {
         ("cpucores", number("Core(s) per socket")),
         ("cputhreads", number("Thread(s) per core")),
     ];
-    Ok(told.into_iter().map(|(name, text)| (Value::str(name), Value::from(text))).collect())
+    Ok(facts.into_iter().map(|(name, text)| (Value::str(name), Value::from(text))).collect())
 }
 
 /// Returns the network interfaces in a machine's XML, keyed by target device or else MAC address.
@@ -323,7 +333,7 @@ fn interfaces(tree: &Tree) -> Value {
 }
 
 fn undefine(
-    family: &Family<'_>,
+    family: &ObjectKind<'_>,
     host: &mut Host,
     name: &str,
     args: &Args,
@@ -351,7 +361,7 @@ fn undefine(
 
 /// Defines the machine from `xml`, or redefines it unless its definition already contains all of
 /// that. Returns `created` or `change_reason`, or nothing if unchanged.
-fn define(family: &Family<'_>, host: &mut Host, args: &Args) -> Result<Map, ModuleError> {
+fn define(family: &ObjectKind<'_>, host: &mut Host, args: &Args) -> Result<Map, ModuleError> {
     let Some(xml) = &args.xml else {
         return Err(ModuleError::failed("define requires xml argument"));
     };
@@ -379,13 +389,13 @@ fn define(family: &Family<'_>, host: &mut Host, args: &Args) -> Result<Map, Modu
     }
     let inactive = |host: &mut Host| {
         family
-            .ask(host, "dumpxml", &["--inactive", &name])?
+            .query_virsh(host, "dumpxml", &["--inactive", &name])?
             .require("cannot read the definition")
             .map(|o| o.text())
     };
     let before = inactive(host)?;
-    let there = read(&before)?;
-    if contains(&there, there.root(), &tree, tree.root()) {
+    let existing = read(&before)?;
+    if xml_contains(&existing, existing.root(), &tree, tree.root()) {
         return Ok(Map::default());
     }
     if args.mutate_flags.contains(&Mutation::Uuid) && child(&tree, tree.root(), "uuid").is_none() {
@@ -393,7 +403,9 @@ fn define(family: &Family<'_>, host: &mut Host, args: &Args) -> Result<Map, Modu
             tree.add_element(Name { prefix: String::new(), local: "uuid".into(), space: None });
         tree.set_text(
             id,
-            &child(&there, there.root(), "uuid").map(|id| there.string(id)).unwrap_or_default(),
+            &child(&existing, existing.root(), "uuid")
+                .map(|id| existing.string(id))
+                .unwrap_or_default(),
         );
         tree.insert(tree.root(), 0, id);
     }
@@ -413,9 +425,9 @@ fn define(family: &Family<'_>, host: &mut Host, args: &Args) -> Result<Map, Modu
         .collect())
 }
 
-/// Returns true if the element `at` of `there` has, recursively, all attributes, text and children
+/// Returns true if the element `at` of `existing` has, recursively, all attributes, text and children
 /// of the element `id` of `wanted`. Memory sizes are compared in bytes.
-fn contains(there: &Tree, at: Id, wanted: &Tree, id: Id) -> bool {
+fn xml_contains(existing: &Tree, at: Id, wanted: &Tree, id: Id) -> bool {
     let bytes = |tree: &Tree, id: Id| {
         let unit = match super::attribute(tree, id, "unit").unwrap_or("KiB") {
             "b" | "bytes" => 1,
@@ -433,10 +445,10 @@ fn contains(there: &Tree, at: Id, wanted: &Tree, id: Id) -> bool {
         matches!(name(wanted, id).as_deref(), Some("memory" | "currentMemory" | "maxMemory"))
     };
     if is_size(id) {
-        return bytes(there, at) == bytes(wanted, id);
+        return bytes(existing, at) == bytes(wanted, id);
     }
     let same =
-        |(key, value): &(Name, String)| super::attribute(there, at, &key.local) == Some(value);
+        |(key, value): &(Name, String)| super::attribute(existing, at, &key.local) == Some(value);
     let inner: Vec<Id> = wanted.nodes[id]
         .children
         .iter()
@@ -444,15 +456,16 @@ fn contains(there: &Tree, at: Id, wanted: &Tree, id: Id) -> bool {
         .filter(|child| wanted.name(*child).is_some())
         .collect();
     if !wanted.attributes(id).iter().all(same)
-        || inner.is_empty() && there.string(at).trim() != wanted.string(id).trim()
+        || inner.is_empty() && existing.string(at).trim() != wanted.string(id).trim()
     {
         return false;
     }
     inner.into_iter().all(|child| {
-        let fits = |other: &Id| {
-            name(there, *other) == name(wanted, child) && contains(there, *other, wanted, child)
+        let is_match = |other: &Id| {
+            name(existing, *other) == name(wanted, child)
+                && xml_contains(existing, *other, wanted, child)
         };
-        there.nodes[at].children.iter().any(fits)
+        existing.nodes[at].children.iter().any(is_match)
     })
 }
 
@@ -475,7 +488,7 @@ mod tests {
             ),
         ] {
             let wanted = read(xml).unwrap();
-            assert_eq!(contains(&there, there.root(), &wanted, wanted.root()), fits, "{xml}");
+            assert_eq!(xml_contains(&there, there.root(), &wanted, wanted.root()), fits, "{xml}");
         }
     }
 }

@@ -13,7 +13,7 @@ use protocol::value::{Map, Value};
 
 /// One kind of libvirt object on one connection.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Family<'a> {
+pub(crate) struct ObjectKind<'a> {
     /// The connection URI, such as `qemu:///system`.
     pub(crate) uri: &'a str,
     /// The prefix of the `virsh` commands: `net`, `pool`, or empty for virtual machines.
@@ -26,14 +26,14 @@ pub(crate) struct Family<'a> {
 
 /// The desired state of an object.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Goal {
+pub(crate) enum DesiredState {
     Active,
     Inactive,
     Present,
     Absent,
 }
 
-impl Family<'_> {
+impl ObjectKind<'_> {
     /// Builds a `virsh` command for this kind of object, prefixing the verb: `start` becomes
     /// `net-start` for networks.
     pub(crate) fn command<'w>(
@@ -63,7 +63,7 @@ impl Family<'_> {
 
     /// Runs a read-only `virsh` command for this kind of object, in plans too. The caller checks
     /// its exit code.
-    pub(crate) fn ask(
+    pub(crate) fn query_virsh(
         &self,
         host: &mut Host,
         verb: &str,
@@ -80,7 +80,7 @@ impl Family<'_> {
 
     pub(crate) fn names(&self, host: &mut Host) -> Result<Vec<String>, ModuleError> {
         let output = self
-            .ask(host, "list", &["--all", "--name"])?
+            .query_virsh(host, "list", &["--all", "--name"])?
             .require(&format!("cannot list {}s", self.noun))?;
         Ok(output
             .text()
@@ -103,7 +103,7 @@ impl Family<'_> {
         }
         let options: &[&str] = if self.prefix == "pool" { &["--bytes", name] } else { &[name] };
         let text = self
-            .ask(host, "info", options)?
+            .query_virsh(host, "info", options)?
             .require(&format!("cannot inspect the {} {name}", self.noun))?
             .text();
         Ok(text
@@ -148,7 +148,7 @@ impl Family<'_> {
     /// Returns the object's XML from `virsh dumpxml`. Fails with `ModuleError::Unknown` if only
     /// this plan defines it.
     pub(crate) fn xml(&self, host: &mut Host, name: &str) -> Result<String, ModuleError> {
-        let output = self.ask(host, "dumpxml", &[name])?;
+        let output = self.query_virsh(host, "dumpxml", &[name])?;
         if !output.success() && host.remembered(self.kind, &format!("{name} definition")).is_some()
         {
             return Err(ModuleError::Unknown(format!(
@@ -207,7 +207,7 @@ impl Family<'_> {
     }
 
     /// Enables or disables the object's autostart.
-    pub(crate) fn start_with_host(
+    pub(crate) fn set_autostart(
         &self,
         host: &mut Host,
         name: &str,
@@ -245,17 +245,17 @@ impl Family<'_> {
         &self,
         host: &mut Host,
         name: &str,
-        goal: Goal,
+        goal: DesiredState,
         xml: Option<&str>,
     ) -> Result<Map, ModuleError> {
         let mut returns = Map::default();
         match goal {
-            Goal::Active | Goal::Inactive => {
+            DesiredState::Active | DesiredState::Inactive => {
                 self.require(host, name)?;
-                self.run(host, name, goal == Goal::Active)?;
+                self.run(host, name, goal == DesiredState::Active)?;
             }
-            Goal::Absent => self.undefine(host, name, None)?,
-            Goal::Present => {
+            DesiredState::Absent => self.undefine(host, name, None)?,
+            DesiredState::Present => {
                 if self.define(host, name, xml)? {
                     returns.insert(Value::str("created"), Value::str(name));
                 }
@@ -295,8 +295,8 @@ pub(crate) fn attribute<'t>(tree: &'t Tree, id: Id, name: &str) -> Option<&'t st
 
 /// Returns the facts of every object of this kind, by name: the common ones plus those that
 /// `describe` adds.
-pub(crate) fn all(
-    family: &Family<'_>,
+pub(crate) fn facts_of_all(
+    family: &ObjectKind<'_>,
     host: &mut Host,
     describe: impl Fn(&mut Host, &str, &[(String, String)], &Tree) -> Result<Map, ModuleError>,
 ) -> Result<Value, ModuleError> {

@@ -1,6 +1,6 @@
 //! The `virt_net` module: manages libvirt networks.
 
-use super::{Family, Goal, all, attribute, elements, field};
+use super::{DesiredState, ObjectKind, attribute, elements, facts_of_all, field};
 use crate::arguments;
 use contract::module;
 use host::Host;
@@ -52,7 +52,8 @@ module! {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let family = Family { uri: &args.uri, prefix: "net", kind: "libvirt network", noun: "network" };
+    let family =
+        ObjectKind { uri: &args.uri, prefix: "net", kind: "libvirt network", noun: "network" };
     let name = || {
         args.name
             .as_deref()
@@ -63,10 +64,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     match (args.state, args.command) {
         (Some(state), _) => {
             let goal = match state {
-                State::Active => Goal::Active,
-                State::Inactive => Goal::Inactive,
-                State::Present => Goal::Present,
-                State::Absent => Goal::Absent,
+                State::Active => DesiredState::Active,
+                State::Inactive => DesiredState::Inactive,
+                State::Present => DesiredState::Present,
+                State::Absent => DesiredState::Absent,
             };
             returns = family.converge(host, name()?, goal, xml)?;
         }
@@ -77,14 +78,14 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         (None, None) => family.require(host, name()?)?,
     }
     if let Some(wanted) = args.autostart.filter(|_| args.state != Some(State::Absent)) {
-        family.start_with_host(host, name()?, wanted)?;
+        family.set_autostart(host, name()?, wanted)?;
     }
     Ok(Outcome { returns, ..Outcome::new() })
 }
 
 /// Carries out the module's `command` and returns its return values.
 fn run_command(
-    family: &Family<'_>,
+    family: &ObjectKind<'_>,
     host: &mut Host,
     verb: Verb,
     args: &Args,
@@ -97,7 +98,7 @@ fn run_command(
     let answer = match verb {
         Verb::List => Value::from(family.names(host)?),
         Verb::Info | Verb::Facts => {
-            let found = all(family, host, |host, name, info, tree| {
+            let found = facts_of_all(family, host, |host, name, info, tree| {
                 describe(family, host, name, info, tree)
             })?;
             let facts = Value::map([("ansible_libvirt_networks", found.clone())]);
@@ -105,7 +106,9 @@ fn run_command(
                 if verb == Verb::Facts { ("ansible_facts", facts) } else { ("networks", found) };
             return Ok([(Value::str(key), value)].into_iter().collect());
         }
-        Verb::Define => return family.converge(host, name()?, Goal::Present, args.xml.as_deref()),
+        Verb::Define => {
+            return family.converge(host, name()?, DesiredState::Present, args.xml.as_deref());
+        }
         Verb::Modify => {
             let xml = args
                 .xml
@@ -142,7 +145,12 @@ fn run_command(
 
 /// Adds or updates the network's static DHCP `host` entry with the MAC address in `xml`, live too
 /// if the network is active.
-fn modify(family: &Family<'_>, host: &mut Host, name: &str, xml: &str) -> Result<(), ModuleError> {
+fn modify(
+    family: &ObjectKind<'_>,
+    host: &mut Host,
+    name: &str,
+    xml: &str,
+) -> Result<(), ModuleError> {
     family.require(host, name)?;
     let text = family.xml(host, name)?;
     let read = |text: &str| {
@@ -156,13 +164,13 @@ fn modify(family: &Family<'_>, host: &mut Host, name: &str, xml: &str) -> Result
             "`modify` takes a `host` of the network's DHCP, e.g. <host mac='…' name='…' ip='…'/>",
         ));
     }
-    let told = |tree: &Tree, id| {
+    let host_attributes = |tree: &Tree, id| {
         ["mac", "name", "ip"].map(|key| attribute(tree, id, key).map(str::to_lowercase))
     };
-    let after = told(&wanted, entry);
+    let after = host_attributes(&wanted, entry);
     let before = elements(&now, "host")
         .into_iter()
-        .map(|id| told(&now, id))
+        .map(|id| host_attributes(&now, id))
         .find(|known| known[0] == after[0]);
     if before.as_ref() == Some(&after) {
         return Ok(());
@@ -175,16 +183,16 @@ fn modify(family: &Family<'_>, host: &mut Host, name: &str, xml: &str) -> Result
         before.as_ref().map_or(Value::Null, shown),
         shown(&after),
     );
-    let how = if before.is_some() { "modify" } else { "add-last" };
+    let update_command = if before.is_some() { "modify" } else { "add-last" };
     let info = family.info(host, name)?;
     let live = (field(&info, "Active") == Some("yes")).then_some("--live");
-    let words = [name, how, "ip-dhcp-host", xml, "--config"].into_iter().chain(live);
+    let words = [name, update_command, "ip-dhcp-host", xml, "--config"].into_iter().chain(live);
     host.carry_out(change, &[family.command("update", words)])
 }
 
 /// Returns a network's own facts: bridge, forward mode, MAC address, domain and DHCP leases.
 fn describe(
-    family: &Family<'_>,
+    family: &ObjectKind<'_>,
     host: &mut Host,
     name: &str,
     info: &[(String, String)],
@@ -194,18 +202,18 @@ fn describe(
         elements(tree, element).into_iter().find_map(|id| attribute(tree, id, key)).map(Value::str)
     };
     let leases = if field(info, "Active") == Some("yes") {
-        family.ask(host, "dhcp-leases", &[name])?.text()
+        family.query_virsh(host, "dhcp-leases", &[name])?.text()
     } else {
         String::new()
     };
-    let told = [
+    let facts = [
         ("bridge", field(info, "Bridge").map(Value::str)),
         ("forward_mode", of("forward", "mode")),
         ("macaddress", of("mac", "address")),
         ("domain", of("domain", "name")),
         ("dhcp_leases", Some(Value::list(leases.lines().filter_map(lease)))),
     ];
-    Ok(told.into_iter().filter_map(|(key, value)| Some((Value::str(key), value?))).collect())
+    Ok(facts.into_iter().filter_map(|(key, value)| Some((Value::str(key), value?))).collect())
 }
 
 /// Parses a line of `virsh net-dhcp-leases`: `DATE TIME MAC PROTOCOL ADDRESS/PREFIX HOSTNAME

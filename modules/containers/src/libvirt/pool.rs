@@ -1,6 +1,6 @@
 //! The `virt_pool` module: manages libvirt storage pools.
 
-use super::{Family, Goal, all, elements, field};
+use super::{DesiredState, ObjectKind, elements, facts_of_all, field};
 use crate::arguments;
 use contract::module;
 use host::Host;
@@ -61,7 +61,7 @@ module! {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let family =
-        Family { uri: &args.uri, prefix: "pool", kind: "libvirt pool", noun: "storage pool" };
+        ObjectKind { uri: &args.uri, prefix: "pool", kind: "libvirt pool", noun: "storage pool" };
     let name = || {
         args.name
             .as_deref()
@@ -75,10 +75,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
         (Some(state), _) => {
             let goal = match state {
-                State::Active => Goal::Active,
-                State::Inactive => Goal::Inactive,
-                State::Present => Goal::Present,
-                State::Absent | State::Deleted => Goal::Absent,
+                State::Active => DesiredState::Active,
+                State::Inactive => DesiredState::Inactive,
+                State::Present => DesiredState::Present,
+                State::Absent | State::Deleted => DesiredState::Absent,
             };
             returns = family.converge(host, name()?, goal, xml)?;
         }
@@ -91,14 +91,14 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if let Some(wanted) =
         args.autostart.filter(|_| !matches!(args.state, Some(State::Absent | State::Deleted)))
     {
-        family.start_with_host(host, name()?, wanted)?;
+        family.set_autostart(host, name()?, wanted)?;
     }
     Ok(Outcome { returns, ..Outcome::new() })
 }
 
 /// Carries out the module's `command` and returns its return values.
 fn run_command(
-    family: &Family<'_>,
+    family: &ObjectKind<'_>,
     host: &mut Host,
     verb: Verb,
     args: &Args,
@@ -114,7 +114,7 @@ fn run_command(
     let answer = match verb {
         Verb::List => Value::from(family.names(host)?),
         Verb::Info | Verb::Facts => {
-            let found = all(family, host, |host, name, info, tree| {
+            let found = facts_of_all(family, host, |host, name, info, tree| {
                 describe(family, host, name, info, tree)
             })?;
             let facts = Value::map([("ansible_libvirt_pools", found.clone())]);
@@ -122,7 +122,9 @@ fn run_command(
                 if verb == Verb::Facts { ("ansible_facts", facts) } else { ("pools", found) };
             return Ok([(Value::str(key), value)].into_iter().collect());
         }
-        Verb::Define => return family.converge(host, name()?, Goal::Present, args.xml.as_deref()),
+        Verb::Define => {
+            return family.converge(host, name()?, DesiredState::Present, args.xml.as_deref());
+        }
         Verb::Build => {
             build(family, host, args, name()?)?;
             Value::Int(0)
@@ -157,7 +159,12 @@ fn run_command(
 
 /// Runs `virsh pool-build`, which creates the pool's underlying directory, file system or volume
 /// group.
-fn build(family: &Family<'_>, host: &mut Host, args: &Args, name: &str) -> Result<(), ModuleError> {
+fn build(
+    family: &ObjectKind<'_>,
+    host: &mut Host,
+    args: &Args,
+    name: &str,
+) -> Result<(), ModuleError> {
     let option = match args.mode {
         None | Some(Mode::New) => None,
         Some(Mode::NoOverwrite) => Some("--no-overwrite"),
@@ -178,7 +185,7 @@ fn build(family: &Family<'_>, host: &mut Host, args: &Args, name: &str) -> Resul
 
 /// Returns a pool's own facts: status, type, path, sizes and volumes.
 fn describe(
-    family: &Family<'_>,
+    family: &ObjectKind<'_>,
     host: &mut Host,
     name: &str,
     info: &[(String, String)],
@@ -189,7 +196,7 @@ fn describe(
     };
     let state = field(info, "State").unwrap_or("inactive");
     let volumes = if state == "running" { volumes(family, host, name)? } else { Vec::new() };
-    let told = [
+    let facts = [
         ("status", Some(Value::str(state))),
         (
             "type",
@@ -205,11 +212,15 @@ fn describe(
         ("volume_count", Some(Value::Int(volumes.len() as i64))),
         ("volumes", Some(Value::from(volumes))),
     ];
-    Ok(told.into_iter().filter_map(|(key, value)| Some((Value::str(key), value?))).collect())
+    Ok(facts.into_iter().filter_map(|(key, value)| Some((Value::str(key), value?))).collect())
 }
 
 /// Returns the names of the volumes in an active pool.
-fn volumes(family: &Family<'_>, host: &mut Host, pool: &str) -> Result<Vec<String>, ModuleError> {
+fn volumes(
+    family: &ObjectKind<'_>,
+    host: &mut Host,
+    pool: &str,
+) -> Result<Vec<String>, ModuleError> {
     let text =
         host.query(&family.virsh("vol-list", [pool]))?.require("cannot list the volumes")?.text();
     Ok(text.lines().filter_map(|line| line.split_whitespace().next()).map(str::to_string).collect())

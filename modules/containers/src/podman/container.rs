@@ -1,7 +1,7 @@
 //! The `podman_container` module: manages Podman containers.
 
-use super::options::{self, OPTIONS, Row, text};
-use super::replace::{Replacement, name_of_old};
+use super::options::{self, OPTIONS, OptionSpec, text};
+use super::replace::{Replacement, old_container_name};
 use super::{quadlet, spec, unit};
 use crate::arguments;
 use contract::module;
@@ -125,13 +125,17 @@ impl Arguments for Args {
 
     fn declared() -> &'static [Argument] {
         static ALL: LazyLock<Vec<Argument>> = LazyLock::new(|| {
-            Own::declared().iter().copied().chain(OPTIONS.iter().map(Row::argument)).collect()
+            Own::declared()
+                .iter()
+                .copied()
+                .chain(OPTIONS.iter().map(OptionSpec::argument))
+                .collect()
         });
         &ALL
     }
     fn parse(module: &str, given: &Map) -> Result<Args, ArgumentError> {
         args::refuse_unknown(module, given, Self::declared())?;
-        let (own, options) = options::parsed(module, given, OPTIONS)?;
+        let (own, options) = options::parse_arguments(module, given, OPTIONS)?;
         Ok(Args { own, options })
     }
 }
@@ -163,19 +167,19 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let mut actions = Vec::new();
     let runs = before.get("running").is_some_and(Value::truthy);
-    let goal = match own.state {
+    let should_run = match own.state {
         State::Started => true,
         State::Stopped | State::Absent | State::Quadlet => false,
         State::Present | State::Created => runs,
     };
-    let wanted = wanted(args, goal);
+    let wanted = desired_state(args, should_run);
     let different = difference(args, &before, &wanted);
     let make = matches!(before, Value::Null) || own.recreate || !different.is_empty();
     let mut steps = Vec::new();
     let mut replacement = None;
     if make {
         let Some(image) = &own.image else {
-            let verb = if goal { "start" } else { "create" };
+            let verb = if should_run { "start" } else { "create" };
             return Err(ModuleError::failed(format!(
                 "Cannot {verb} container when image is not specified!"
             )));
@@ -183,11 +187,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         if matches!(before, Value::Null) {
             steps.push(create(args, image, &[]));
         } else {
-            let called = before.get("name").map_or_else(|| own.name.clone(), ToString::to_string);
-            let volumes = anonymous_volumes(args, &called, host)?;
-            replacement = Some((called, volumes));
+            let current_name =
+                before.get("name").map_or_else(|| own.name.clone(), ToString::to_string);
+            let volumes = anonymous_volumes(args, &current_name, host)?;
+            replacement = Some((current_name, volumes));
         }
-        let word = match (&before, goal) {
+        let word = match (&before, should_run) {
             (Value::Null, true) => "started",
             (Value::Null, false) => "created",
             _ => "recreated",
@@ -195,22 +200,29 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         actions.push(format!("{word} {}", own.name));
     }
     let replacement =
-        replacement.as_ref().zip(own.image.as_deref()).map(|((called, volumes), image)| {
-            Replacement { args, image, called, ran: runs, goal, volumes: volumes.clone() }
+        replacement.as_ref().zip(own.image.as_deref()).map(|((current_name, volumes), image)| {
+            Replacement {
+                args,
+                image,
+                current_name,
+                was_running: runs,
+                should_run,
+                volumes: volumes.clone(),
+            }
         });
     if replacement.is_some() {
         // The replacement starts and stops the containers itself.
-    } else if goal && (make || !runs) {
+    } else if should_run && (make || !runs) {
         steps.push(podman(args, ["start", &own.name]));
         actions.extend((!make).then(|| format!("started {}", own.name)));
-    } else if goal && own.force_restart {
+    } else if should_run && own.force_restart {
         let time = own.restart_time.iter().map(|time| format!("--time={time}"));
         steps.push(podman(
             args,
             ["restart".to_string()].into_iter().chain(time).chain([own.name.clone()]),
         ));
         actions.push(format!("restarted {}", own.name));
-    } else if !goal && runs && !make {
+    } else if !should_run && runs && !make {
         let time = own.stop_time.iter().map(|time| format!("--time={time}"));
         steps.push(podman(
             args,
@@ -225,18 +237,18 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             change = change.field(&name, old, new);
         }
         let word = |runs: bool| if runs { "running" } else { "stopped" };
-        if runs != goal {
+        if runs != should_run {
             change = change.field(
                 "state",
                 if matches!(before, Value::Null) { Value::Null } else { Value::str(word(runs)) },
-                word(goal),
+                word(should_run),
             );
         } else if change.fields.is_empty() {
             change =
                 change.field("state", word(runs), if make { "recreated" } else { "restarted" });
         }
         host.make_so(change, wanted, |host| match &replacement {
-            Some(replacement) => replacement.carry_out(host),
+            Some(replacement) => replacement.execute(host),
             None => host.carry_out_quietly(&steps),
         })?;
     }
@@ -269,7 +281,7 @@ fn quadlet(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     options
         .extend(own.cmd_args.iter().cloned().chain(level).map(|word| ("global".to_string(), word)));
     let text = quadlet::text(&options, &own.quadlet_options);
-    let place = quadlet::Place {
+    let place = quadlet::QuadletFile {
         folder: own.quadlet_dir.as_deref(),
         name: own.quadlet_filename.as_deref().unwrap_or(&own.name),
         mode: own.quadlet_file_mode.as_ref(),
@@ -288,7 +300,7 @@ fn finish(args: &Args, host: &mut Host, actions: Vec<String>) -> Result<Outcome,
     let own = &args.own;
     let secret = Value::from(own.env.clone()).has_secret();
     let shown = |value: Value| if secret { value.into_secret() } else { value };
-    let (planned, made) = (!host.is_settled(KIND, &own.name), !actions.is_empty());
+    let (planned, is_changed) = (!host.is_settled(KIND, &own.name), !actions.is_empty());
     let mut outcome = Outcome::new().with("actions", Value::from(actions));
     if !own.generate_systemd.is_empty() {
         let source = unit::Source {
@@ -296,7 +308,7 @@ fn finish(args: &Args, host: &mut Host, actions: Vec<String>) -> Result<Outcome,
             kind: "container",
             name: &own.name,
             secret,
-            made: planned || made,
+            is_changed: planned || is_changed,
         };
         outcome = match source.generate(&own.generate_systemd, planned, host)? {
             Some(units) => outcome.with("podman_systemd", shown(Value::from(units))),
@@ -322,9 +334,9 @@ fn absent(args: &Args, host: &mut Host, before: &Value) -> Result<Outcome, Modul
     }
     let image = before.get("image").cloned().unwrap_or_default();
     let change = Change::new(Action::Delete, KIND, name).field("image", image, Value::Null);
-    let called = before.get("name").map_or_else(|| name.to_string(), ToString::to_string);
+    let current_name = before.get("name").map_or_else(|| name.to_string(), ToString::to_string);
     host.make_so(change, Value::Null, |host| {
-        host.carry_out_quietly(&[remove_called(args, &called)])
+        host.carry_out_quietly(&[remove_command(args, &current_name)])
     })?;
     Ok(Outcome::new()
         .with("actions", Value::list([Value::from(format!("deleted {name}"))]))
@@ -342,7 +354,7 @@ pub(super) fn podman<S: Into<String>>(args: &Args, tail: impl IntoIterator<Item 
 
 /// Builds the `podman container rm` command for the container `name`, with the task's `delete_*`
 /// options.
-pub(super) fn remove_called(args: &Args, name: &str) -> Command {
+pub(super) fn remove_command(args: &Args, name: &str) -> Command {
     let own = &args.own;
     let mut tail = vec!["rm".to_string()];
     tail.extend(own.force_delete.then(|| "--force".to_string()));
@@ -364,17 +376,17 @@ fn affects_podman(name: &str) -> bool {
         || begins.iter().any(|b| name.starts_with(b))
 }
 
-/// Returns the anonymous volumes of the container `called` that its replacement should keep, as
+/// Returns the anonymous volumes of the container `current_name` that its replacement should keep, as
 /// `NAME:PATH[:ro]`. Leaves out paths that the task mounts, and all with `delete_volumes`.
 fn anonymous_volumes(
     args: &Args,
-    called: &str,
+    current_name: &str,
     host: &mut Host,
 ) -> Result<Vec<String>, ModuleError> {
     if args.own.delete_volumes || !host.is_settled(KIND, &args.own.name) {
         return Ok(Vec::new());
     }
-    let container = inspect(args, called, host)?.unwrap_or_default();
+    let container = inspect(args, current_name, host)?.unwrap_or_default();
     let volumes = container["Mounts"]
         .as_array()
         .into_iter()
@@ -383,7 +395,7 @@ fn anonymous_volumes(
     let pairs = volumes.filter_map(|mount| {
         Some((mount["Name"].as_str()?, mount["Destination"].as_str()?, mount["RW"] == false))
     });
-    let told = |place: &str| {
+    let is_mounted_by_task = |place: &str| {
         let mounted = args.options.iter().filter(|option| {
             ["--volume=", "--mount=", "--tmpfs="].iter().any(|name| option.starts_with(name))
         });
@@ -391,7 +403,8 @@ fn anonymous_volumes(
             option.split(['=', ':', ',']).any(|part| part.trim_end_matches('/') == place)
         })
     };
-    let kept = pairs.filter(|(name, place, _)| spec::is_unnamed(name) && !told(place));
+    let kept = pairs
+        .filter(|(name, place, _)| spec::is_anonymous_volume(name) && !is_mounted_by_task(place));
     Ok(kept
         .map(|(name, place, read_only)| {
             format!("{name}:{place}{}", if read_only { ":ro" } else { "" })
@@ -442,7 +455,7 @@ fn command_words(own: &Own) -> Vec<String> {
 
 /// Returns the container's desired state as a map to compare with that of `observe`: options,
 /// image, command, `env`, `running` and `name`.
-fn wanted(args: &Args, running: bool) -> Value {
+fn desired_state(args: &Args, running: bool) -> Value {
     let mut map =
         spec::parse(&create(args, args.own.image.as_deref().unwrap_or_default(), &[]).argv);
     let env: Map = args
@@ -478,7 +491,7 @@ fn observe(args: &Args, host: &mut Host) -> Result<Value, ModuleError> {
     // An interrupted replacement leaves the old container under another name.
     let (mut name, mut found) = (args.own.name.clone(), inspect(args, &args.own.name, host)?);
     if found.is_none() {
-        name = name_of_old(&name);
+        name = old_container_name(&name);
         found = inspect(args, &name, host)?;
     }
     let Some(container) = found else { return Ok(Value::Null) };
@@ -524,7 +537,7 @@ fn observe(args: &Args, host: &mut Host) -> Result<Value, ModuleError> {
 /// Returns the settings that differ, apart from `running`, as tuples of name, before and after. For
 /// a new container, returns only its image.
 fn difference(args: &Args, before: &Value, wanted: &Value) -> Vec<(String, Value, Value)> {
-    let (Some(is), Some(to_be)) = (before.as_map(), wanted.as_map()) else {
+    let (Some(current), Some(desired)) = (before.as_map(), wanted.as_map()) else {
         let image = args
             .own
             .image
@@ -538,9 +551,9 @@ fn difference(args: &Args, before: &Value, wanted: &Value) -> Vec<(String, Value
     }
     let secret = Value::from(args.own.env.clone()).has_secret();
     // If the task sets no command, accept whichever one the container has.
-    let but: &[&str] =
+    let ignored_keys: &[&str] =
         if args.own.command.is_none() { &["running", "command"] } else { &["running"] };
-    let mut all = spec::difference(is, to_be, but);
+    let mut all = spec::difference(current, desired, ignored_keys);
     for (_, before, after) in all.iter_mut().filter(|(name, ..)| secret && name == "env") {
         (*before, *after) = (before.clone().into_secret(), after.clone().into_secret());
     }

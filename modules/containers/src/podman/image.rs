@@ -116,19 +116,19 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             output if output.code <= 1 => Ok(output.success()),
             output => output.require("Podman cannot check whether the image exists").map(|_| false),
         };
-    let there = match host.remembered(KIND, &name) {
+    let is_present = match host.remembered(KIND, &name) {
         Some(planned) => planned != Value::Null,
         None => exists(&name, host)?,
     };
     if args.state == State::Absent {
         // `name` may be an image ID, which takes no tag.
-        let known = if there {
+        let known = if is_present {
             Some(name.clone())
         } else {
             Some(args.name.clone()).filter(|_| host.is_settled(KIND, &name))
         };
         let known = match known {
-            Some(name) if there || exists(&name, host)? => name,
+            Some(name) if is_present || exists(&name, host)? => name,
             _ => {
                 return Ok(Outcome::new()
                     .with("actions", Value::list([]))
@@ -150,12 +150,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let mut actions = Vec::new();
     let builds = args.state == State::Build || args.path.is_some() || !args.build.is_empty();
-    let recipe = if builds { recipe(args, host)? } else { None };
-    let other = there
+    let containerfile_digest = if builds { containerfile_digest(args, host)? } else { None };
+    let other = is_present
         && host.is_settled(KIND, &name)
-        && recipe.is_some()
-        && label(args, &name, host)?.is_some_and(|old| Some(old) != recipe);
-    if !there || other || args.force {
+        && containerfile_digest.is_some()
+        && label(args, &name, host)?.is_some_and(|old| Some(old) != containerfile_digest);
+    if !is_present || other || args.force {
         if !builds && !args.pull {
             return Err(Failure::new(format!(
                 "the image {name} does not exist locally, and `pull` is false"
@@ -163,7 +163,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             .into());
         }
         let word = if builds { "built" } else { "pulled" };
-        let change = match there {
+        let change = match is_present {
             false => {
                 Change::new(Action::Create, KIND, name.as_str()).field("state", Value::Null, word)
             }
@@ -180,7 +180,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         };
         host.make_so(change, Value::str(word), |host| {
             if builds {
-                build(args, &name, recipe.as_deref(), host)
+                build(args, &name, containerfile_digest.as_deref(), host)
             } else {
                 pull(args, &name, host)
             }
@@ -258,14 +258,14 @@ fn with_login(
 }
 
 fn pull(args: &Args, name: &str, host: &mut Host) -> Result<(), ModuleError> {
-    let more = split_extra_args("pull_extra_args", args.pull_extra_args.as_deref())?;
+    let extra_args = split_extra_args("pull_extra_args", args.pull_extra_args.as_deref())?;
     with_login(args, name, host, |host, options| {
         let arch = args.arch.iter().map(|arch| format!("--arch={arch}"));
         let argv = ["pull".to_string(), "--quiet".into()]
             .into_iter()
             .chain(options)
             .chain(arch)
-            .chain(more)
+            .chain(extra_args)
             .chain([name.to_string()]);
         host.carry_out_quietly(&[podman(args, argv)])
     })
@@ -278,7 +278,7 @@ fn split_extra_args(argument: &str, line: Option<&str>) -> Result<Vec<String>, M
 
 /// Returns the SHA-256 of the Containerfile that the image is to be built from, or `None` if none
 /// is found.
-fn recipe(args: &Args, host: &mut Host) -> Result<Option<String>, ModuleError> {
+fn containerfile_digest(args: &Args, host: &mut Host) -> Result<Option<String>, ModuleError> {
     let given = |key: &str| {
         args.build
             .get(key)
@@ -288,11 +288,11 @@ fn recipe(args: &Args, host: &mut Host) -> Result<Option<String>, ModuleError> {
     if let Some(text) = given("container_file") {
         return Ok(hex("sha256", text.as_bytes()));
     }
-    let usual = args
+    let default_file = args
         .path
         .iter()
         .flat_map(|path| ["Containerfile", "Dockerfile"].map(|name| path.join(name)));
-    for file in given("file").map(PathBuf::from).into_iter().chain(usual) {
+    for file in given("file").map(PathBuf::from).into_iter().chain(default_file) {
         if host.files().stat_followed(&file)?.is_some() {
             return host.files().digest(&file, "sha256");
         }
@@ -312,7 +312,7 @@ fn label(args: &Args, name: &str, host: &mut Host) -> Result<Option<String>, Mod
 fn build(
     args: &Args,
     name: &str,
-    recipe: Option<&str>,
+    containerfile_digest: Option<&str>,
     host: &mut Host,
 ) -> Result<(), ModuleError> {
     let given = |key: &str| {
@@ -342,7 +342,7 @@ fn build(
             .map(|(key, value)| format!("--annotation={key}={value}")),
     );
     options.extend(args.arch.iter().map(|arch| format!("--arch={arch}")));
-    options.extend(recipe.map(|hash| format!("--label={HASH_LABEL}={hash}")));
+    options.extend(containerfile_digest.map(|hash| format!("--label={HASH_LABEL}={hash}")));
     options.extend(split_extra_args(
         "extra_args",
         given("extra_args").map(ToString::to_string).as_deref(),

@@ -20,7 +20,7 @@ pub(super) enum Shape {
 }
 
 /// An argument's name, aliases, shape, `podman` option and documentation.
-pub(super) struct Row(
+pub(super) struct OptionSpec(
     pub(super) &'static str,
     pub(super) &'static [&'static str],
     pub(super) Shape,
@@ -28,10 +28,10 @@ pub(super) struct Row(
     pub(super) &'static str,
 );
 
-impl Row {
+impl OptionSpec {
     /// Returns the declaration of the module argument for this option.
     pub(super) fn argument(&self) -> Argument {
-        let Row(name, aliases, shape, _, doc) = self;
+        let OptionSpec(name, aliases, shape, _, doc) = self;
         let kind = match shape {
             Shape::Text => Kind::of("string"),
             Shape::Flag => Kind::of("boolean"),
@@ -47,7 +47,7 @@ impl Row {
         fn read<T: FromValue>(
             module: &str,
             given: &Map,
-            row: &Row,
+            row: &OptionSpec,
         ) -> Result<Option<T>, ArgumentError> {
             arguments::read(module, given, &row.argument())
         }
@@ -78,10 +78,10 @@ impl Row {
 
 /// Parses a task's arguments into the module's own ones and the `--option=value` words for
 /// `podman`.
-pub(super) fn parsed<'r, Own: Arguments>(
+pub(super) fn parse_arguments<'r, Own: Arguments>(
     module: &str,
     given: &Map,
-    rows: impl IntoIterator<Item = &'r Row>,
+    rows: impl IntoIterator<Item = &'r OptionSpec>,
 ) -> Result<(Own, Vec<String>), ArgumentError> {
     let declared = Own::declared();
     let is_own = |name: &str| {
@@ -96,7 +96,7 @@ pub(super) fn parsed<'r, Own: Arguments>(
 fn to_cli_options<'r>(
     module: &str,
     given: &Map,
-    rows: impl IntoIterator<Item = &'r Row>,
+    rows: impl IntoIterator<Item = &'r OptionSpec>,
 ) -> Result<Vec<String>, ArgumentError> {
     let mut options = Vec::new();
     for row in rows {
@@ -117,426 +117,558 @@ pub(super) fn text(value: &Value) -> String {
 
 use Shape::{Colons, Each, Flag, Pairs, Text};
 
-pub(super) const OPTIONS: &[Row] = &[
-    Row("annotation", &[], Pairs, "annotation", "Annotations: metadata for other programs."),
-    Row("arch", &[], Text, "arch", "CPU architecture of the image."),
-    Row("attach", &[], Each, "attach", "Standard streams that `podman` attaches to."),
-    Row("authfile", &[], Text, "authfile", "Path of a file with registry credentials."),
-    Row("blkio_weight", &[], Text, "blkio-weight", "Relative block I/O weight, from 10 to 1000."),
-    Row(
+pub(super) const OPTIONS: &[OptionSpec] = &[
+    OptionSpec("annotation", &[], Pairs, "annotation", "Annotations: metadata for other programs."),
+    OptionSpec("arch", &[], Text, "arch", "CPU architecture of the image."),
+    OptionSpec("attach", &[], Each, "attach", "Standard streams that `podman` attaches to."),
+    OptionSpec("authfile", &[], Text, "authfile", "Path of a file with registry credentials."),
+    OptionSpec(
+        "blkio_weight",
+        &[],
+        Text,
+        "blkio-weight",
+        "Relative block I/O weight, from 10 to 1000.",
+    ),
+    OptionSpec(
         "blkio_weight_device",
         &[],
         Colons,
         "blkio-weight-device",
         "Relative block I/O weight for each device.",
     ),
-    Row("cap_add", &["capabilities"], Each, "cap-add", "Linux capabilities to add."),
-    Row("cap_drop", &[], Each, "cap-drop", "Linux capabilities to drop."),
-    Row("cgroup_conf", &[], Pairs, "cgroup-conf", "Cgroup files and the values to write to them."),
-    Row("cgroup_parent", &[], Text, "cgroup-parent", "Parent cgroup."),
-    Row("cgroupns", &[], Text, "cgroupns", "Cgroup namespace mode."),
-    Row(
+    OptionSpec("cap_add", &["capabilities"], Each, "cap-add", "Linux capabilities to add."),
+    OptionSpec("cap_drop", &[], Each, "cap-drop", "Linux capabilities to drop."),
+    OptionSpec(
+        "cgroup_conf",
+        &[],
+        Pairs,
+        "cgroup-conf",
+        "Cgroup files and the values to write to them.",
+    ),
+    OptionSpec("cgroup_parent", &[], Text, "cgroup-parent", "Parent cgroup."),
+    OptionSpec("cgroupns", &[], Text, "cgroupns", "Cgroup namespace mode."),
+    OptionSpec(
         "cgroups",
         &[],
         Text,
         "cgroups",
         "Cgroup mode: `enabled`, `disabled`, `no-conmon` or `split`.",
     ),
-    Row(
+    OptionSpec(
         "chrootdirs",
         &[],
         Text,
         "chrootdirs",
         "Directories in the container that are used as chroots.",
     ),
-    Row("cidfile", &[], Text, "cidfile", "File to write the container ID to."),
-    Row(
+    OptionSpec("cidfile", &[], Text, "cidfile", "File to write the container ID to."),
+    OptionSpec(
         "conmon_pidfile",
         &[],
         Text,
         "conmon-pidfile",
         "File to write the PID of the `conmon` monitor to.",
     ),
-    Row("cpu_period", &[], Text, "cpu-period", "CPU scheduler period, in microseconds."),
-    Row("cpu_quota", &[], Text, "cpu-quota", "CPU time allowed per period, in microseconds."),
-    Row(
+    OptionSpec("cpu_period", &[], Text, "cpu-period", "CPU scheduler period, in microseconds."),
+    OptionSpec(
+        "cpu_quota",
+        &[],
+        Text,
+        "cpu-quota",
+        "CPU time allowed per period, in microseconds.",
+    ),
+    OptionSpec(
         "cpu_rt_period",
         &[],
         Text,
         "cpu-rt-period",
         "Real-time scheduler period, in microseconds.",
     ),
-    Row(
+    OptionSpec(
         "cpu_rt_runtime",
         &[],
         Text,
         "cpu-rt-runtime",
         "Real-time CPU time allowed per period, in microseconds.",
     ),
-    Row("cpu_shares", &[], Text, "cpu-shares", "Relative CPU weight."),
-    Row("cpus", &[], Text, "cpus", "CPU limit, as a number of CPUs."),
-    Row("cpuset_cpus", &[], Text, "cpuset-cpus", "CPUs that processes may run on."),
-    Row("cpuset_mems", &[], Text, "cpuset-mems", "NUMA memory nodes that processes may use."),
-    Row("decryption_key", &[], Text, "decryption-key", "Key for decrypting images."),
-    Row("device", &[], Each, "device", "Host devices to add, as `HOST:CONTAINER:PERMISSIONS`."),
-    Row(
+    OptionSpec("cpu_shares", &[], Text, "cpu-shares", "Relative CPU weight."),
+    OptionSpec("cpus", &[], Text, "cpus", "CPU limit, as a number of CPUs."),
+    OptionSpec("cpuset_cpus", &[], Text, "cpuset-cpus", "CPUs that processes may run on."),
+    OptionSpec(
+        "cpuset_mems",
+        &[],
+        Text,
+        "cpuset-mems",
+        "NUMA memory nodes that processes may use.",
+    ),
+    OptionSpec("decryption_key", &[], Text, "decryption-key", "Key for decrypting images."),
+    OptionSpec(
+        "device",
+        &[],
+        Each,
+        "device",
+        "Host devices to add, as `HOST:CONTAINER:PERMISSIONS`.",
+    ),
+    OptionSpec(
         "device_cgroup_rule",
         &[],
         Text,
         "device-cgroup-rule",
         "Cgroup access rule for devices that are added later.",
     ),
-    Row(
+    OptionSpec(
         "device_read_bps",
         &[],
         Each,
         "device-read-bps",
         "Read limits for devices, in bytes per second.",
     ),
-    Row(
+    OptionSpec(
         "device_read_iops",
         &[],
         Each,
         "device-read-iops",
         "Read limits for devices, in operations per second.",
     ),
-    Row(
+    OptionSpec(
         "device_write_bps",
         &[],
         Each,
         "device-write-bps",
         "Write limits for devices, in bytes per second.",
     ),
-    Row(
+    OptionSpec(
         "device_write_iops",
         &[],
         Each,
         "device-write-iops",
         "Write limits for devices, in operations per second.",
     ),
-    Row("dns", &["dns_servers"], Each, "dns", "DNS servers."),
-    Row("dns_option", &["dns_opts"], Text, "dns-option", "DNS resolver options."),
-    Row("dns_search", &["dns_search_domains"], Each, "dns-search", "DNS search domains."),
-    Row("entrypoint", &[], Text, "entrypoint", "Command that overrides the image's entrypoint."),
-    Row("env_file", &["env_files"], Each, "env-file", "Files to read environment variables from."),
-    Row("env_host", &[], Flag, "env-host", "Pass the environment of `podman` to the container."),
-    Row(
+    OptionSpec("dns", &["dns_servers"], Each, "dns", "DNS servers."),
+    OptionSpec("dns_option", &["dns_opts"], Text, "dns-option", "DNS resolver options."),
+    OptionSpec("dns_search", &["dns_search_domains"], Each, "dns-search", "DNS search domains."),
+    OptionSpec(
+        "entrypoint",
+        &[],
+        Text,
+        "entrypoint",
+        "Command that overrides the image's entrypoint.",
+    ),
+    OptionSpec(
+        "env_file",
+        &["env_files"],
+        Each,
+        "env-file",
+        "Files to read environment variables from.",
+    ),
+    OptionSpec(
+        "env_host",
+        &[],
+        Flag,
+        "env-host",
+        "Pass the environment of `podman` to the container.",
+    ),
+    OptionSpec(
         "env_merge",
         &[],
         Pairs,
         "env-merge",
         "Environment variables derived from the image's variables.",
     ),
-    Row(
+    OptionSpec(
         "etc_hosts",
         &["add_hosts"],
         Colons,
         "add-host",
         "Hostnames and their IP addresses to add to /etc/hosts.",
     ),
-    Row("expose", &["exposed", "exposed_ports"], Each, "expose", "Ports to expose."),
-    Row("gidmap", &[], Each, "gidmap", "GID mappings for the user namespace."),
-    Row("gpus", &[], Text, "gpus", "GPUs to make available."),
-    Row(
+    OptionSpec("expose", &["exposed", "exposed_ports"], Each, "expose", "Ports to expose."),
+    OptionSpec("gidmap", &[], Each, "gidmap", "GID mappings for the user namespace."),
+    OptionSpec("gpus", &[], Text, "gpus", "GPUs to make available."),
+    OptionSpec(
         "group_add",
         &["groups"],
         Each,
         "group-add",
         "Supplementary groups for the container's user.",
     ),
-    Row("group_entry", &[], Text, "group-entry", "Entry to write to the container's /etc/group."),
-    Row("health_startup_cmd", &[], Text, "health-startup-cmd", "Startup health check command."),
-    Row(
+    OptionSpec(
+        "group_entry",
+        &[],
+        Text,
+        "group-entry",
+        "Entry to write to the container's /etc/group.",
+    ),
+    OptionSpec(
+        "health_startup_cmd",
+        &[],
+        Text,
+        "health-startup-cmd",
+        "Startup health check command.",
+    ),
+    OptionSpec(
         "health_startup_interval",
         &[],
         Text,
         "health-startup-interval",
         "Interval between startup health checks.",
     ),
-    Row(
+    OptionSpec(
         "health_startup_retries",
         &[],
         Text,
         "health-startup-retries",
         "Number of times the startup health check may fail.",
     ),
-    Row(
+    OptionSpec(
         "health_startup_success",
         &[],
         Text,
         "health-startup-success",
         "Number of times the startup check must succeed.",
     ),
-    Row(
+    OptionSpec(
         "health_startup_timeout",
         &[],
         Text,
         "health-startup-timeout",
         "Timeout for each startup health check.",
     ),
-    Row("healthcheck", &["health_cmd"], Text, "health-cmd", "Health check command."),
-    Row(
+    OptionSpec("healthcheck", &["health_cmd"], Text, "health-cmd", "Health check command."),
+    OptionSpec(
         "healthcheck_failure_action",
         &["health_on_failure"],
         Text,
         "health-on-failure",
         "Action to take if the container is unhealthy.",
     ),
-    Row(
+    OptionSpec(
         "healthcheck_interval",
         &["health_interval"],
         Text,
         "health-interval",
         "Interval between health checks.",
     ),
-    Row(
+    OptionSpec(
         "healthcheck_retries",
         &["health_retries"],
         Text,
         "health-retries",
         "Number of times the health check may fail.",
     ),
-    Row(
+    OptionSpec(
         "healthcheck_start_period",
         &["health_start_period"],
         Text,
         "health-start-period",
         "Grace period for the container to start.",
     ),
-    Row(
+    OptionSpec(
         "healthcheck_timeout",
         &["health_timeout"],
         Text,
         "health-timeout",
         "Timeout for each health check.",
     ),
-    Row("hooks_dir", &[], Each, "hooks-dir", "Directories that contain OCI hooks."),
-    Row("hostname", &[], Text, "hostname", "Hostname to set."),
-    Row("hostuser", &[], Text, "hostuser", "Host user account to add to the container."),
-    Row(
+    OptionSpec("hooks_dir", &[], Each, "hooks-dir", "Directories that contain OCI hooks."),
+    OptionSpec("hostname", &[], Text, "hostname", "Hostname to set."),
+    OptionSpec("hostuser", &[], Text, "hostuser", "Host user account to add to the container."),
+    OptionSpec(
         "http_proxy",
         &[],
         Flag,
         "http-proxy",
         "Pass proxy environment variables to the container.",
     ),
-    Row(
+    OptionSpec(
         "image_volume",
         &[],
         Text,
         "image-volume",
         "How to handle volumes that the image declares.",
     ),
-    Row("init", &[], Flag, "init", "Run a minimal init process in the container."),
-    Row(
+    OptionSpec("init", &[], Flag, "init", "Run a minimal init process in the container."),
+    OptionSpec(
         "init_ctr",
         &[],
         Text,
         "init-ctr",
         "Init container type. Init containers run before the pod's other containers.",
     ),
-    Row("init_path", &[], Text, "init-path", "Path of the binary to use for `init`."),
-    Row("interactive", &[], Flag, "interactive", "Keep standard input open."),
-    Row("ip", &[], Text, "ip", "Static IPv4 address."),
-    Row("ip6", &[], Text, "ip6", "Static IPv6 address."),
-    Row("ipc", &["ipc_mode"], Text, "ipc", "IPC namespace mode."),
-    Row("kernel_memory", &[], Text, "kernel-memory", "Kernel memory limit."),
-    Row("label", &["labels"], Pairs, "label", "Labels to set."),
-    Row("label_file", &[], Text, "label-file", "File to read labels from."),
-    Row("log_driver", &[], Text, "log-driver", "Logging driver."),
-    Row("log_opt", &["log_options"], Pairs, "log-opt", "Options for the logging driver."),
-    Row("mac_address", &[], Text, "mac-address", "Static MAC address."),
-    Row("memory", &[], Text, "memory", "Memory limit."),
-    Row(
+    OptionSpec("init_path", &[], Text, "init-path", "Path of the binary to use for `init`."),
+    OptionSpec("interactive", &[], Flag, "interactive", "Keep standard input open."),
+    OptionSpec("ip", &[], Text, "ip", "Static IPv4 address."),
+    OptionSpec("ip6", &[], Text, "ip6", "Static IPv6 address."),
+    OptionSpec("ipc", &["ipc_mode"], Text, "ipc", "IPC namespace mode."),
+    OptionSpec("kernel_memory", &[], Text, "kernel-memory", "Kernel memory limit."),
+    OptionSpec("label", &["labels"], Pairs, "label", "Labels to set."),
+    OptionSpec("label_file", &[], Text, "label-file", "File to read labels from."),
+    OptionSpec("log_driver", &[], Text, "log-driver", "Logging driver."),
+    OptionSpec("log_opt", &["log_options"], Pairs, "log-opt", "Options for the logging driver."),
+    OptionSpec("mac_address", &[], Text, "mac-address", "Static MAC address."),
+    OptionSpec("memory", &[], Text, "memory", "Memory limit."),
+    OptionSpec(
         "memory_reservation",
         &[],
         Text,
         "memory-reservation",
         "Soft memory limit, which applies if the host is low on memory.",
     ),
-    Row("memory_swap", &[], Text, "memory-swap", "Combined limit for memory and swap."),
-    Row(
+    OptionSpec("memory_swap", &[], Text, "memory-swap", "Combined limit for memory and swap."),
+    OptionSpec(
         "memory_swappiness",
         &[],
         Text,
         "memory-swappiness",
         "Tendency to swap out memory, from 0 to 100.",
     ),
-    Row(
+    OptionSpec(
         "mount",
         &["mounts"],
         Each,
         "mount",
         "File systems to mount, as `type=bind,source=…,destination=…`.",
     ),
-    Row(
+    OptionSpec(
         "network",
         &["net", "network_mode"],
         Each,
         "network",
         "Networks to join, or a mode such as `host` or `none`.",
     ),
-    Row(
+    OptionSpec(
         "network_aliases",
         &["network_alias"],
         Each,
         "network-alias",
         "Additional DNS names on the container's networks.",
     ),
-    Row("no_healthcheck", &[], Flag, "no-healthcheck", "Disable health checks."),
-    Row("no_hosts", &[], Flag, "no-hosts", "Do not modify the image's /etc/hosts."),
-    Row(
+    OptionSpec("no_healthcheck", &[], Flag, "no-healthcheck", "Disable health checks."),
+    OptionSpec("no_hosts", &[], Flag, "no-hosts", "Do not modify the image's /etc/hosts."),
+    OptionSpec(
         "oom_kill_disable",
         &[],
         Flag,
         "oom-kill-disable",
         "Disable the OOM killer for the container.",
     ),
-    Row(
+    OptionSpec(
         "oom_score_adj",
         &[],
         Text,
         "oom-score-adj",
         "OOM score adjustment. Processes with higher scores are killed first.",
     ),
-    Row("os", &[], Text, "os", "Operating system of the image."),
-    Row("passwd", &[], Flag, "passwd", "Add the container's user to its /etc/passwd."),
-    Row(
+    OptionSpec("os", &[], Text, "os", "Operating system of the image."),
+    OptionSpec("passwd", &[], Flag, "passwd", "Add the container's user to its /etc/passwd."),
+    OptionSpec(
         "passwd_entry",
         &[],
         Text,
         "passwd-entry",
         "Entry to write to the container's /etc/passwd.",
     ),
-    Row("personality", &[], Text, "personality", "Linux execution domain."),
-    Row("pid", &["pid_mode"], Text, "pid", "PID namespace mode."),
-    Row(
+    OptionSpec("personality", &[], Text, "personality", "Linux execution domain."),
+    OptionSpec("pid", &["pid_mode"], Text, "pid", "PID namespace mode."),
+    OptionSpec(
         "pid_file",
         &[],
         Text,
         "pidfile",
         "File to write the PID of the container's main process to.",
     ),
-    Row("pids_limit", &[], Text, "pids-limit", "Maximum number of processes."),
-    Row("platform", &[], Text, "platform", "Platform of the image."),
-    Row("pod", &[], Text, "pod", "Pod to run the container in."),
-    Row("pod_id_file", &[], Text, "pod-id-file", "File that holds the pod ID."),
-    Row("preserve_fd", &[], Each, "preserve-fd", "File descriptors to pass to the container."),
-    Row(
+    OptionSpec("pids_limit", &[], Text, "pids-limit", "Maximum number of processes."),
+    OptionSpec("platform", &[], Text, "platform", "Platform of the image."),
+    OptionSpec("pod", &[], Text, "pod", "Pod to run the container in."),
+    OptionSpec("pod_id_file", &[], Text, "pod-id-file", "File that holds the pod ID."),
+    OptionSpec(
+        "preserve_fd",
+        &[],
+        Each,
+        "preserve-fd",
+        "File descriptors to pass to the container.",
+    ),
+    OptionSpec(
         "preserve_fds",
         &[],
         Text,
         "preserve-fds",
         "Number of additional file descriptors to pass to the container.",
     ),
-    Row(
+    OptionSpec(
         "privileged",
         &[],
         Flag,
         "privileged",
         "Run in privileged mode (dangerous: disables most isolation from the host).",
     ),
-    Row(
+    OptionSpec(
         "publish",
         &["ports", "published", "published_ports"],
         Each,
         "publish",
         "Ports to publish, as `HOST:CONTAINER`.",
     ),
-    Row("publish_all", &[], Flag, "publish-all", "Publish all exposed ports on the host."),
-    Row(
+    OptionSpec("publish_all", &[], Flag, "publish-all", "Publish all exposed ports on the host."),
+    OptionSpec(
         "pull",
         &[],
         Text,
         "pull",
         "When to pull the image: `missing`, `always`, `never` or `newer`.",
     ),
-    Row("rdt_class", &[], Text, "rdt-class", "Intel RDT resource class."),
-    Row("read_only", &[], Flag, "read-only", "Make the root file system read-only."),
-    Row(
+    OptionSpec("rdt_class", &[], Text, "rdt-class", "Intel RDT resource class."),
+    OptionSpec("read_only", &[], Flag, "read-only", "Make the root file system read-only."),
+    OptionSpec(
         "read_only_tmpfs",
         &[],
         Flag,
         "read-only-tmpfs",
         "Keep /run and /tmp writable if `read_only` is set.",
     ),
-    Row("requires", &[], Each, "requires", "Containers that must start before this one."),
-    Row("restart_policy", &[], Text, "restart", "Restart policy to apply when a container exits."),
-    Row("retry", &[], Text, "retry", "Number of times to retry pulling the image."),
-    Row("retry_delay", &[], Text, "retry-delay", "Delay between attempts to pull the image."),
-    Row("rm", &["remove", "auto_remove"], Flag, "rm", "Remove the container when it exits."),
-    Row("rmi", &[], Flag, "rmi", "Also remove the image when the container exits."),
-    Row(
+    OptionSpec("requires", &[], Each, "requires", "Containers that must start before this one."),
+    OptionSpec(
+        "restart_policy",
+        &[],
+        Text,
+        "restart",
+        "Restart policy to apply when a container exits.",
+    ),
+    OptionSpec("retry", &[], Text, "retry", "Number of times to retry pulling the image."),
+    OptionSpec(
+        "retry_delay",
+        &[],
+        Text,
+        "retry-delay",
+        "Delay between attempts to pull the image.",
+    ),
+    OptionSpec("rm", &["remove", "auto_remove"], Flag, "rm", "Remove the container when it exits."),
+    OptionSpec("rmi", &[], Flag, "rmi", "Also remove the image when the container exits."),
+    OptionSpec(
         "rootfs",
         &[],
         Flag,
         "rootfs",
         "Treat `image` as the path of a root file system directory.",
     ),
-    Row("sdnotify", &[], Text, "sdnotify", "How systemd is notified that the container is ready."),
-    Row(
+    OptionSpec(
+        "sdnotify",
+        &[],
+        Text,
+        "sdnotify",
+        "How systemd is notified that the container is ready.",
+    ),
+    OptionSpec(
         "seccomp_policy",
         &[],
         Text,
         "seccomp-policy",
         "Policy for choosing the seccomp profile, which limits system calls.",
     ),
-    Row("secrets", &[], Each, "secret", "Podman secrets to make available to the container."),
-    Row(
+    OptionSpec(
+        "secrets",
+        &[],
+        Each,
+        "secret",
+        "Podman secrets to make available to the container.",
+    ),
+    OptionSpec(
         "security_opt",
         &[],
         Each,
         "security-opt",
         "Security options, such as SELinux and seccomp settings.",
     ),
-    Row("shm_size", &[], Text, "shm-size", "Size of /dev/shm."),
-    Row("shm_size_systemd", &[], Text, "shm-size-systemd", "Size of the tmpfs mounts for systemd."),
-    Row("sig_proxy", &[], Flag, "sig-proxy", "Forward signals to the container."),
-    Row("stop_signal", &[], Text, "stop-signal", "Signal that stops the container."),
-    Row("stop_timeout", &[], Text, "stop-timeout", "Seconds to wait for the container to stop."),
-    Row(
+    OptionSpec("shm_size", &[], Text, "shm-size", "Size of /dev/shm."),
+    OptionSpec(
+        "shm_size_systemd",
+        &[],
+        Text,
+        "shm-size-systemd",
+        "Size of the tmpfs mounts for systemd.",
+    ),
+    OptionSpec("sig_proxy", &[], Flag, "sig-proxy", "Forward signals to the container."),
+    OptionSpec("stop_signal", &[], Text, "stop-signal", "Signal that stops the container."),
+    OptionSpec(
+        "stop_timeout",
+        &[],
+        Text,
+        "stop-timeout",
+        "Seconds to wait for the container to stop.",
+    ),
+    OptionSpec(
         "subgidname",
         &[],
         Text,
         "subgidname",
         "Name of the /etc/subgid entry to use for GID mapping.",
     ),
-    Row(
+    OptionSpec(
         "subuidname",
         &[],
         Text,
         "subuidname",
         "Name of the /etc/subuid entry to use for UID mapping.",
     ),
-    Row("sysctl", &[], Pairs, "sysctl", "Kernel parameters to set."),
-    Row("systemd", &[], Text, "systemd", "Whether to run the container in systemd mode."),
-    Row("timeout", &[], Text, "timeout", "Maximum run time of the container, in seconds."),
-    Row("timezone", &[], Text, "tz", "Time zone of the container."),
-    Row(
+    OptionSpec("sysctl", &[], Pairs, "sysctl", "Kernel parameters to set."),
+    OptionSpec("systemd", &[], Text, "systemd", "Whether to run the container in systemd mode."),
+    OptionSpec("timeout", &[], Text, "timeout", "Maximum run time of the container, in seconds."),
+    OptionSpec("timezone", &[], Text, "tz", "Time zone of the container."),
+    OptionSpec(
         "tls_verify",
         &[],
         Flag,
         "tls-verify",
         "Require HTTPS and verify registry certificates. Disabling this is insecure.",
     ),
-    Row("tmpfs", &[], Colons, "tmpfs", "Directories to mount as tmpfs, with their mount options."),
-    Row("tty", &[], Flag, "tty", "Allocate a pseudo-terminal."),
-    Row("uidmap", &[], Each, "uidmap", "UID mappings for the user namespace."),
-    Row("ulimit", &["ulimits"], Each, "ulimit", "Resource limits for the container's processes."),
-    Row("umask", &[], Text, "umask", "Umask inside the container."),
-    Row("unsetenv", &[], Each, "unsetenv", "Default environment variables to unset."),
-    Row("unsetenv_all", &[], Flag, "unsetenv-all", "Unset all default environment variables."),
-    Row("user", &[], Text, "user", "User to run the container as."),
-    Row("userns", &["userns_mode"], Text, "userns", "User namespace mode."),
-    Row("uts", &[], Text, "uts", "UTS (hostname) namespace mode."),
-    Row("variant", &[], Text, "variant", "Architecture variant of the image."),
-    Row(
+    OptionSpec(
+        "tmpfs",
+        &[],
+        Colons,
+        "tmpfs",
+        "Directories to mount as tmpfs, with their mount options.",
+    ),
+    OptionSpec("tty", &[], Flag, "tty", "Allocate a pseudo-terminal."),
+    OptionSpec("uidmap", &[], Each, "uidmap", "UID mappings for the user namespace."),
+    OptionSpec(
+        "ulimit",
+        &["ulimits"],
+        Each,
+        "ulimit",
+        "Resource limits for the container's processes.",
+    ),
+    OptionSpec("umask", &[], Text, "umask", "Umask inside the container."),
+    OptionSpec("unsetenv", &[], Each, "unsetenv", "Default environment variables to unset."),
+    OptionSpec(
+        "unsetenv_all",
+        &[],
+        Flag,
+        "unsetenv-all",
+        "Unset all default environment variables.",
+    ),
+    OptionSpec("user", &[], Text, "user", "User to run the container as."),
+    OptionSpec("userns", &["userns_mode"], Text, "userns", "User namespace mode."),
+    OptionSpec("uts", &[], Text, "uts", "UTS (hostname) namespace mode."),
+    OptionSpec("variant", &[], Text, "variant", "Architecture variant of the image."),
+    OptionSpec(
         "volume",
         &["volumes"],
         Each,
         "volume",
         "Directories and volumes to mount, as `HOST:CONTAINER:OPTIONS`.",
     ),
-    Row("volumes_from", &[], Each, "volumes-from", "Containers whose volumes are also mounted."),
-    Row("workdir", &["working_dir"], Text, "workdir", "Working directory inside the container."),
+    OptionSpec(
+        "volumes_from",
+        &[],
+        Each,
+        "volumes-from",
+        "Containers whose volumes are also mounted.",
+    ),
+    OptionSpec(
+        "workdir",
+        &["working_dir"],
+        Text,
+        "workdir",
+        "Working directory inside the container.",
+    ),
 ];

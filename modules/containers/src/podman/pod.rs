@@ -1,6 +1,6 @@
 //! The `podman_pod` module: manages Podman pods.
 
-use super::options::{self, OPTIONS, Row, Shape};
+use super::options::{self, OPTIONS, OptionSpec, Shape};
 use super::{spec, unit};
 use crate::arguments;
 use contract::module;
@@ -75,75 +75,81 @@ const SHARED_OPTIONS: &str = "blkio_weight cgroup_parent cpu_shares cpus cpuset_
     dns_search gidmap gpus hostname ip ip6 label label_file mac_address memory memory_swap no_hosts pid pod_id_file restart_policy \
     security_opt shm_size shm_size_systemd subgidname subuidname sysctl uidmap userns uts volume volumes_from";
 
-const POD_OPTIONS: &[Row] = &[
-    Row(
+const POD_OPTIONS: &[OptionSpec] = &[
+    OptionSpec(
         "add_host",
         &[],
         Shape::Each,
         "add-host",
         "Entries to add to /etc/hosts, as `NAME:ADDRESS`.",
     ),
-    Row(
+    OptionSpec(
         "blkio_weight_device",
         &[],
         Shape::Each,
         "blkio-weight-device",
         "Relative block I/O weights, as `DEVICE:WEIGHT`.",
     ),
-    Row("dns_opt", &["dns_option"], Shape::Each, "dns-option", "DNS resolver options."),
-    Row(
+    OptionSpec("dns_opt", &["dns_option"], Shape::Each, "dns-option", "DNS resolver options."),
+    OptionSpec(
         "exit_policy",
         &[],
         Shape::Text,
         "exit-policy",
         "What the pod does when its last container exits: `stop` or `continue`.",
     ),
-    Row(
+    OptionSpec(
         "infra",
         &[],
         Shape::Flag,
         "infra",
         "Create an infra container, which holds the pod's shared namespaces.",
     ),
-    Row(
+    OptionSpec(
         "infra_command",
         &[],
         Shape::Text,
         "infra-command",
         "Command to run in the infra container.",
     ),
-    Row(
+    OptionSpec(
         "infra_conmon_pidfile",
         &[],
         Shape::Text,
         "infra-conmon-pidfile",
         "File for the PID of the infra container's `conmon` monitor.",
     ),
-    Row("infra_image", &[], Shape::Text, "infra-image", "Image of the infra container."),
-    Row("infra_name", &[], Shape::Text, "infra-name", "Name of the infra container."),
-    Row(
+    OptionSpec("infra_image", &[], Shape::Text, "infra-image", "Image of the infra container."),
+    OptionSpec("infra_name", &[], Shape::Text, "infra-name", "Name of the infra container."),
+    OptionSpec(
         "network",
         &[],
         Shape::Each,
         "network",
         "Networks to join, or a mode such as `host` or `none`.",
     ),
-    Row(
+    OptionSpec(
         "network_alias",
         &["network_aliases"],
         Shape::Each,
         "network-alias",
         "Additional DNS names on the pod's networks.",
     ),
-    Row("publish", &["ports"], Shape::Each, "publish", "Ports to publish, as `HOST:CONTAINER`."),
-    Row(
+    OptionSpec(
+        "publish",
+        &["ports"],
+        Shape::Each,
+        "publish",
+        "Ports to publish, as `HOST:CONTAINER`.",
+    ),
+    OptionSpec(
         "share",
         &[],
         Shape::Text,
         "share",
         "Namespaces that the pod's containers share, e.g. `ipc,net,uts`.",
     ),
-    Row(
+    OptionSpec(
         "share_parent",
         &[],
         Shape::Flag,
@@ -153,8 +159,8 @@ const POD_OPTIONS: &[Row] = &[
 ];
 
 /// Returns the table of pod options: their own, and those shared with containers.
-fn rows() -> impl Iterator<Item = &'static Row> {
-    let shared = |row: &&Row| SHARED_OPTIONS.split_whitespace().any(|name| name == row.0);
+fn option_specs() -> impl Iterator<Item = &'static OptionSpec> {
+    let shared = |row: &&OptionSpec| SHARED_OPTIONS.split_whitespace().any(|name| name == row.0);
     POD_OPTIONS.iter().chain(OPTIONS.iter().filter(shared))
 }
 
@@ -170,13 +176,17 @@ impl Arguments for Args {
 
     fn declared() -> &'static [Argument] {
         static ALL: LazyLock<Vec<Argument>> = LazyLock::new(|| {
-            Own::declared().iter().copied().chain(rows().map(Row::argument)).collect()
+            Own::declared()
+                .iter()
+                .copied()
+                .chain(option_specs().map(OptionSpec::argument))
+                .collect()
         });
         &ALL
     }
     fn parse(module: &str, given: &Map) -> Result<Args, ArgumentError> {
         args::refuse_unknown(module, given, Self::declared())?;
-        let (own, options) = options::parsed(module, given, rows())?;
+        let (own, options) = options::parse_arguments(module, given, option_specs())?;
         Ok(Args { own, options })
     }
 }
@@ -232,9 +242,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
         _ => Vec::new(),
     };
-    let make = !exists || own.recreate || !differing.is_empty();
+    let must_create = !exists || own.recreate || !differing.is_empty();
     let mut steps = Vec::new();
-    if make {
+    if must_create {
         steps.extend(exists.then(|| pod(args, ["rm", "--force", name])));
         steps.push(create);
         actions
@@ -243,9 +253,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let state = before
         .get("state")
         .map(ToString::to_string)
-        .filter(|_| !make)
+        .filter(|_| !must_create)
         .unwrap_or_else(|| "Created".into());
-    let step = step(own.state, &state);
+    let step = transition_verb(own.state, &state);
     if let Some((verb, _)) = step {
         steps.push(pod(args, [verb, name]));
         actions.push(Value::from(format!("{} {name}", own.state.word())));
@@ -261,11 +271,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         if was.as_str() != Some(after) {
             change = change.field("state", was, after);
         } else if change.fields.is_empty() {
-            change = change.field("state", was, if make { "recreated" } else { "restarted" });
+            change =
+                change.field("state", was, if must_create { "recreated" } else { "restarted" });
         }
-        let mut becomes = if make { wanted } else { before.as_map().cloned().unwrap_or_default() };
-        becomes.insert(Value::str("state"), Value::str(after));
-        host.make_so(change, becomes.into(), |host| host.carry_out_quietly(&steps))?;
+        let mut planned_state =
+            if must_create { wanted } else { before.as_map().cloned().unwrap_or_default() };
+        planned_state.insert(Value::str("state"), Value::str(after));
+        host.make_so(change, planned_state.into(), |host| host.carry_out_quietly(&steps))?;
     }
     let lines: Vec<String> = steps.iter().map(Command::line).collect();
     let outcome = finish(args, !steps.is_empty(), host)?;
@@ -274,7 +286,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 
 /// Returns the `podman pod` verb that moves a pod from the state `is` to the wanted one, and the
 /// state that Podman then reports; `None` if there is nothing to do.
-fn step(wanted: State, is: &str) -> Option<(&'static str, &'static str)> {
+fn transition_verb(wanted: State, is: &str) -> Option<(&'static str, &'static str)> {
     let runs = matches!(is, "Running" | "Degraded" | "Paused");
     match wanted {
         State::Started => (is != "Running").then_some(("start", "Running")),
@@ -328,9 +340,9 @@ fn observe(args: &Args, host: &mut Host) -> Result<Value, ModuleError> {
     Ok(is.into())
 }
 
-/// Builds the return values, and generates the systemd units if requested. `made` is true if the
+/// Builds the return values, and generates the systemd units if requested. `is_changed` is true if the
 /// task changed the pod.
-fn finish(args: &Args, made: bool, host: &mut Host) -> Result<Outcome, ModuleError> {
+fn finish(args: &Args, is_changed: bool, host: &mut Host) -> Result<Outcome, ModuleError> {
     let own = &args.own;
     let (planned, mut outcome) = (!host.is_settled(KIND, &own.name), Outcome::new());
     if !own.generate_systemd.is_empty() {
@@ -339,7 +351,7 @@ fn finish(args: &Args, made: bool, host: &mut Host) -> Result<Outcome, ModuleErr
             kind: "pod",
             name: &own.name,
             secret: false,
-            made: planned || made,
+            is_changed: planned || is_changed,
         };
         outcome = match source.generate(&own.generate_systemd, planned, host)? {
             Some(units) => outcome.with("podman_systemd", units),

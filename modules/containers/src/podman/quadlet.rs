@@ -76,7 +76,7 @@ const QUADLET_KEYS: [(&str, &str); 65] = [
 ];
 /// The location and permissions of a Quadlet file.
 #[derive(Debug)]
-pub(super) struct Place<'a> {
+pub(super) struct QuadletFile<'a> {
     /// The directory. Defaults to the one that systemd searches.
     pub(super) folder: Option<&'a Path>,
     /// The file name, without its extension.
@@ -87,8 +87,8 @@ pub(super) struct Place<'a> {
 }
 
 /// Renders a quadlet's `[Container]` section from pairs of Podman option and value, followed by the
-/// verbatim lines `more`.
-pub(super) fn text(options: &[(String, String)], more: &[String]) -> String {
+/// verbatim lines `extra_lines`.
+pub(super) fn text(options: &[(String, String)], extra_lines: &[String]) -> String {
     let mut rows: Vec<(usize, String)> = Vec::new();
     let mut add = |name: &str, value: &str| match QUADLET_KEYS
         .iter()
@@ -117,8 +117,10 @@ pub(super) fn text(options: &[(String, String)], more: &[String]) -> String {
         }
     }
     rows.sort_by_key(|(at, _)| *at);
-    let lines =
-        rows.iter().map(|(_, line)| line.as_str()).chain(more.iter().map(|line| line.trim_end()));
+    let lines = rows
+        .iter()
+        .map(|(_, line)| line.as_str())
+        .chain(extra_lines.iter().map(|line| line.trim_end()));
     std::iter::once("[Container]").chain(lines).map(|line| format!("{line}\n")).collect()
 }
 
@@ -148,7 +150,11 @@ fn podman_args_suffix(name: &str, value: &str) -> String {
 }
 
 /// Writes a Quadlet file.
-pub(super) fn write(place: &Place<'_>, text: &str, host: &mut Host) -> Result<(), ModuleError> {
+pub(super) fn write(
+    place: &QuadletFile<'_>,
+    text: &str,
+    host: &mut Host,
+) -> Result<(), ModuleError> {
     let folder = match place.folder {
         Some(folder) => folder.to_path_buf(),
         None if rustix::process::geteuid().is_root() => PathBuf::from("/etc/containers/systemd"),
@@ -156,13 +162,13 @@ pub(super) fn write(place: &Place<'_>, text: &str, host: &mut Host) -> Result<()
     };
     let file = folder.join(format!("{}.container", place.name));
     let exists = host.files().stat(&file)?.is_some();
-    let usual = (!exists).then_some(Mode::Bits(0o640));
+    let default_mode = (!exists).then_some(Mode::Bits(0o640));
     let entry = Some(Entry::File(Content::of(text.as_bytes().to_vec())));
     host.files()
         .converge(&folder, &Desired { entry: Some(Entry::Directory), ..Desired::default() })?;
     let desired = Desired {
         entry,
-        mode: place.mode.cloned().or(usual),
+        mode: place.mode.cloned().or(default_mode),
         secret: place.secret,
         ..Desired::default()
     };

@@ -1,6 +1,6 @@
 //! Replaces a container. The old one is kept under another name until the new one is running.
 
-use super::container::{Args, create, podman, remove_called};
+use super::container::{Args, create, podman, remove_command};
 use host::{Command, Host};
 use protocol::outcome::{Failure, ModuleError};
 use serde_json::Value as Json;
@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 const STARTUP_WATCH_TIME: Duration = Duration::from_secs(2);
 
 /// Returns the temporary name of the old container during a replacement: `NAME.replaced`.
-pub(super) fn name_of_old(name: &str) -> String {
+pub(super) fn old_container_name(name: &str) -> String {
     format!("{name}.replaced")
 }
 
@@ -21,11 +21,11 @@ pub(super) struct Replacement<'a> {
     pub(super) image: &'a str,
     /// The old container's current name. After an interrupted run, it may already be the temporary
     /// name.
-    pub(super) called: &'a str,
+    pub(super) current_name: &'a str,
     /// True if the old container is running.
-    pub(super) ran: bool,
+    pub(super) was_running: bool,
     /// True if the new container should be started.
-    pub(super) goal: bool,
+    pub(super) should_run: bool,
     /// Anonymous volumes to carry over, in `--volume` syntax.
     pub(super) volumes: Vec<String>,
 }
@@ -38,10 +38,11 @@ impl Replacement<'_> {
     /// Returns the Podman commands in three phases: rename the old container aside; create the new
     /// one, stop the old and start the new; remove the old.
     fn phases(&self) -> [Vec<Command>; 3] {
-        let (name, aside) = (self.name(), name_of_old(self.name()));
-        let keep = (self.called != aside).then(|| podman(self.args, ["rename", name, &aside]));
+        let (name, backup_name) = (self.name(), old_container_name(self.name()));
+        let keep = (self.current_name != backup_name)
+            .then(|| podman(self.args, ["rename", name, &backup_name]));
         let mut make = vec![create(self.args, self.image, &self.volumes)];
-        if self.ran {
+        if self.was_running {
             let own = &self.args.own;
             let time = own
                 .delete_time
@@ -50,11 +51,11 @@ impl Replacement<'_> {
                 .map(|time| format!("--time={time}"));
             make.push(podman(
                 self.args,
-                ["stop".to_string()].into_iter().chain(time).chain([aside.clone()]),
+                ["stop".to_string()].into_iter().chain(time).chain([backup_name.clone()]),
             ));
         }
-        make.extend(self.goal.then(|| podman(self.args, ["start", name])));
-        [keep.into_iter().collect(), make, vec![remove_called(self.args, &aside)]]
+        make.extend(self.should_run.then(|| podman(self.args, ["start", name])));
+        [keep.into_iter().collect(), make, vec![remove_command(self.args, &backup_name)]]
     }
 
     /// Returns the command lines of all phases, for `podman_actions`.
@@ -63,13 +64,13 @@ impl Replacement<'_> {
     }
 
     /// Replaces the container, and rolls back to the old one if that fails.
-    pub(super) fn carry_out(&self, host: &mut Host) -> Result<(), ModuleError> {
-        let [keep, make, dismiss] = self.phases();
-        host.carry_out_quietly(&keep)?;
+    pub(super) fn execute(&self, host: &mut Host) -> Result<(), ModuleError> {
+        let [set_aside, create_new, remove_old] = self.phases();
+        host.carry_out_quietly(&set_aside)?;
         let done = host
-            .carry_out_quietly(&make)
+            .carry_out_quietly(&create_new)
             .and_then(|()| self.watch_startup(host))
-            .and_then(|()| host.carry_out_quietly(&dismiss));
+            .and_then(|()| host.carry_out_quietly(&remove_old));
         let Err(ModuleError::Failed(mut failure)) = done else { return done };
         match self.roll_back(host) {
             Ok(()) => {
@@ -77,9 +78,9 @@ impl Replacement<'_> {
                 failure.message += &format!("; the container {} is as it was before", self.name());
             }
             Err(ModuleError::Failed(other)) => {
-                let aside = name_of_old(self.name());
+                let backup_name = old_container_name(self.name());
                 failure.message += &format!(
-                    "; the old container, now called {aside}, could not be restored: {}",
+                    "; the old container, now called {backup_name}, could not be restored: {}",
                     other.message
                 );
             }
@@ -90,30 +91,30 @@ impl Replacement<'_> {
 
     /// Removes the new container, restores the old one's name, and starts it if it was running.
     fn roll_back(&self, host: &mut Host) -> Result<(), ModuleError> {
-        let (name, aside) = (self.name(), name_of_old(self.name()));
+        let (name, backup_name) = (self.name(), old_container_name(self.name()));
         // Ignore failure: the new container may never have been created.
         let _ = host.perform(&podman(self.args, ["rm", "--force", "--volumes", name]))?;
-        let mut steps = vec![podman(self.args, ["rename", &aside, name])];
-        steps.extend(self.ran.then(|| podman(self.args, ["start", name])));
+        let mut steps = vec![podman(self.args, ["rename", &backup_name, name])];
+        steps.extend(self.was_running.then(|| podman(self.args, ["start", name])));
         host.carry_out_quietly(&steps)
     }
 
     /// Fails if the new container exits with an error or restarts right after starting.
     fn watch_startup(&self, host: &mut Host) -> Result<(), ModuleError> {
         let end = Instant::now() + STARTUP_WATCH_TIME;
-        while self.ran && self.goal && Instant::now() < end {
+        while self.was_running && self.should_run && Instant::now() < end {
             let output = host.query(&podman(self.args, ["inspect", self.name()]))?;
             let all: Json = serde_json::from_slice(&output.stdout).unwrap_or_default();
-            let (state, again) =
+            let (state, has_restarted) =
                 (&all[0]["State"], all[0]["RestartCount"].as_i64().unwrap_or(0) > 0);
             let status = state["ExitCode"].as_i64().unwrap_or(0);
-            if again || state["Running"] == false && status != 0 {
-                let said = host.query(&podman(self.args, ["logs", "--tail=10", self.name()]))?;
-                let said = format!("{}{}", said.text(), said.errors());
+            if has_restarted || state["Running"] == false && status != 0 {
+                let logs = host.query(&podman(self.args, ["logs", "--tail=10", self.name()]))?;
+                let logs = format!("{}{}", logs.text(), logs.errors());
                 let message = format!(
                     "the new container {} exited immediately with status {status}: {}",
                     self.name(),
-                    said.trim()
+                    logs.trim()
                 );
                 return Err(Failure::new(message).with("status", status).into());
             }

@@ -1,6 +1,6 @@
 //! Parses the `podman create` or `podman run` command line of a container, whichever tool wrote it.
 
-use super::options::{OPTIONS, Row, Shape};
+use super::options::{OPTIONS, OptionSpec, Shape};
 use protocol::value::{Map, Value};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -43,11 +43,11 @@ fn is_flag(name: &str) -> bool {
     FLAGS.contains(&name)
         || OPTIONS
             .iter()
-            .any(|Row(_, _, shape, option, _)| *option == name && *shape == Shape::Flag)
+            .any(|OptionSpec(_, _, shape, option, _)| *option == name && *shape == Shape::Flag)
 }
 
 /// Returns true if the name is that of an anonymous volume: 64 hex digits.
-pub(super) fn is_unnamed(volume: &str) -> bool {
+pub(super) fn is_anonymous_volume(volume: &str) -> bool {
     volume.len() == 64 && volume.bytes().all(|b| b.is_ascii_hexdigit())
 }
 
@@ -100,13 +100,15 @@ pub(super) fn parse(argv: &[String]) -> Map {
             break;
         }
     }
-    let told = options.into_iter().filter(|(name, _)| !IGNORED_OPTIONS.contains(&name.as_str()));
-    let mut found: Map = told
+    let compared =
+        options.into_iter().filter(|(name, _)| !IGNORED_OPTIONS.contains(&name.as_str()));
+    let mut found: Map = compared
         .filter_map(|(name, mut values)| {
             // Ignore anonymous volumes: they were carried over from a previous container, not set
             // by a task.
             values.retain(|value| {
-                name != "volume" || !is_unnamed(value.split(':').next().unwrap_or_default())
+                name != "volume"
+                    || !is_anonymous_volume(value.split(':').next().unwrap_or_default())
             });
             values.sort();
             (!values.is_empty()).then(|| (Value::from(name), Value::from(values.join(" "))))
@@ -117,18 +119,23 @@ pub(super) fn parse(argv: &[String]) -> Map {
     found
 }
 
-/// Returns the keys whose values differ between two maps, except those in `but`, as tuples of name,
+/// Returns the keys whose values differ between two maps, except those in `ignored_keys`, as tuples of name,
 /// before and after.
-pub(super) fn difference(is: &Map, to_be: &Map, but: &[&str]) -> Vec<(String, Value, Value)> {
-    let names: BTreeSet<String> = is.keys().chain(to_be.keys()).map(ToString::to_string).collect();
+pub(super) fn difference(
+    current: &Map,
+    desired: &Map,
+    ignored_keys: &[&str],
+) -> Vec<(String, Value, Value)> {
+    let names: BTreeSet<String> =
+        current.keys().chain(desired.keys()).map(ToString::to_string).collect();
     let values = |name: String| {
         let [before, after] =
-            [is, to_be].map(|map| map.get(name.as_str()).cloned().unwrap_or_default());
+            [current, desired].map(|map| map.get(name.as_str()).cloned().unwrap_or_default());
         (name, before, after)
     };
     names
         .into_iter()
-        .filter(|name| !but.contains(&name.as_str()))
+        .filter(|name| !ignored_keys.contains(&name.as_str()))
         .map(values)
         .filter(|(_, before, after)| before != after)
         .collect()

@@ -34,7 +34,7 @@ pub(super) struct Source<'a> {
     pub(super) secret: bool,
     /// True if this task creates or changes it, so that the units' content is known only
     /// afterwards.
-    pub(super) made: bool,
+    pub(super) is_changed: bool,
 }
 
 impl Source<'_> {
@@ -58,8 +58,8 @@ impl Source<'_> {
         }
         if planned {
             if let Some(folder) = folder {
-                let word = |name: &str, usual: &str| {
-                    given.get(name).map_or_else(|| usual.to_string(), ToString::to_string)
+                let word = |name: &str, default: &str| {
+                    given.get(name).map_or_else(|| default.to_string(), ToString::to_string)
                 };
                 let (prefix, between) =
                     (word(&format!("{}_prefix", self.kind), self.kind), word("separator", "-"));
@@ -71,7 +71,7 @@ impl Source<'_> {
             }
             return Ok(None);
         }
-        let output = host.query(&command)?.require("Podman cannot write the units")?;
+        let output = host.query(&command)?.require("Podman cannot generate the systemd units")?;
         let json: serde_json::Value = serde_json::from_slice(&output.stdout)
             .map_err(|e| ModuleError::failed(format!("Podman's units: {e}")))?;
         let units = Value::from_json(&json).as_map().cloned().unwrap_or_default();
@@ -81,12 +81,12 @@ impl Source<'_> {
                 .map(|folder| folder.join(format!("{name}.service")))
                 .next()
                 .unwrap_or_default();
-            let there =
+            let existing =
                 host.files().read(&file)?.map(|bytes| String::from_utf8_lossy(&bytes).into_owned());
             // Ignore comments, since the header contains a timestamp.
-            if there
-                .is_none_or(|there| without_comments(&there) != without_comments(&text.to_string()))
-            {
+            if existing.is_none_or(|existing| {
+                without_comments(&existing) != without_comments(&text.to_string())
+            }) {
                 self.write(&file, text.to_string(), host)?;
             }
         }
@@ -129,7 +129,7 @@ impl Source<'_> {
         host: &mut Host,
     ) -> Result<(), ModuleError> {
         let desired = Desired { secret: self.secret, ..Desired::default() };
-        if self.made {
+        if self.is_changed {
             return host
                 .edit_made(file, desired, false, "podman", |_| Ok(text.into_bytes()))
                 .map(drop);

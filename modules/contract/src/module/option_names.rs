@@ -31,12 +31,12 @@ pub(crate) fn refuse_options(
         if !is_path && !names.contains(&argument.name) {
             continue;
         }
-        let Some((called, value)) = find(given, argument) else { continue };
+        let Some((given_name, value)) = find(given, argument) else { continue };
         if let Some(word) = option_in(value, argument.kind == String::KIND.listed()) {
             return Err(ArgumentError {
-                argument: Some(called.to_owned()),
+                argument: Some(given_name.to_owned()),
                 message: format!(
-                    "`{called}` of `{module}` cannot begin with a dash: `{word}` would be an option for programs"
+                    "`{given_name}` of `{module}` cannot begin with a dash: `{word}` would be an option for programs"
                 ),
                 hint: is_path.then(|| format!("write `./{word}`")),
                 familiar: None,

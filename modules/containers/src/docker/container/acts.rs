@@ -1,12 +1,12 @@
 //! The Docker API calls that create, update, start, stop and remove a container.
 
 use super::super::compare::{Shape, Strictness};
-use super::super::{api_minor, at, is_image_id, value};
-use super::kept::Kept;
-use super::networks::Steps;
+use super::super::{api_minor, is_image_id, json_at, value};
+use super::kept::CarriedOver;
+use super::networks::NetworkChanges;
 use super::options::Setting;
-use super::put;
-use super::run::{Job, full_name};
+use super::run::{ContainerTask, full_name};
+use super::set_at_path;
 use super::status::Status;
 use host::Host;
 use host::clients::docker::{Call, escaped, streams};
@@ -23,9 +23,9 @@ const API_MINOR_ENDPOINT_MAC: u32 = 44;
 const API_MINOR_MAC_ON_CONNECT: u32 = 54;
 
 /// The inputs for creating a container.
-pub(super) struct Creation<'a> {
+pub(super) struct CreationInputs<'a> {
     pub(super) desired: &'a [Setting],
-    pub(super) kept: &'a Kept,
+    pub(super) kept: &'a CarriedOver,
     /// `network_mode`, resolved.
     pub(super) mode: Option<&'a str>,
     pub(super) image: Option<&'a Json>,
@@ -33,27 +33,27 @@ pub(super) struct Creation<'a> {
     pub(super) old: &'a Json,
 }
 
-impl Job<'_> {
-    /// Creates a container named `called` and connects its networks, without starting it. Returns
+impl ContainerTask<'_> {
+    /// Creates a container named `container_name` and connects its networks, without starting it. Returns
     /// its ID.
     pub(super) fn create(
         &self,
-        called: &str,
-        creation: &Creation<'_>,
+        container_name: &str,
+        creation: &CreationInputs<'_>,
         host: &mut Host,
     ) -> Result<String, ModuleError> {
         let args = self.args;
         let mut body = json!({"HostConfig": {}});
         for setting in creation.desired {
-            put(&mut body, setting.path, setting.sent.clone());
+            set_at_path(&mut body, setting.path, setting.sent.clone());
         }
-        creation.kept.mount_in(&mut body);
+        creation.kept.add_mounts_to(&mut body);
         let name = match &args.image {
             Some(name) if is_image_id(name) => {
                 creation.image.and_then(|i| i["Id"].as_str()).unwrap_or(name).to_string()
             }
             Some(name) => full_name(name),
-            None => at(creation.old, "Config.Image")
+            None => json_at(creation.old, "Config.Image")
                 .as_str()
                 .or(creation.old["Image"].as_str())
                 .unwrap_or_default()
@@ -104,21 +104,22 @@ impl Job<'_> {
         if !endpoints.is_empty() {
             body["NetworkingConfig"] = json!({"EndpointsConfig": endpoints});
         }
-        let mut path = format!("/containers/create?name={}", escaped(called));
+        let mut path = format!("/containers/create?name={}", escaped(container_name));
         if let Some(platform) = &args.platform {
             path += &format!("&platform={}", escaped(platform));
         }
         let answer = host.tell_engine(&self.engine, &Call::post(path, &body))?.unwrap_or_default();
-        let made = answer.require("Error creating container")?.json();
-        for warning in made["Warnings"].as_array().into_iter().flatten().filter_map(Json::as_str) {
+        let created = answer.require("Error creating container")?.json();
+        for warning in created["Warnings"].as_array().into_iter().flatten().filter_map(Json::as_str)
+        {
             host.warn(format!("Docker warning: {warning}"));
         }
-        let id = made["Id"].as_str().unwrap_or_default().to_string();
+        let id = created["Id"].as_str().unwrap_or_default().to_string();
         let joined =
             host.ask_engine(&self.engine, &format!("/containers/{id}/json"))?.unwrap_or_default();
         let strict = args.networks.is_some()
             && self.comparisons.of("networks", Shape::Set) == Strictness::Strict;
-        let mut steps = Steps::to(networks, &joined, strict);
+        let mut steps = NetworkChanges::to(networks, &joined, strict);
         // Networks connected at creation already have their settings, although Docker reports them
         // only once the container runs.
         steps.leave.retain(|name| !endpoints.contains_key(name));
@@ -138,16 +139,22 @@ impl Job<'_> {
     ) -> Result<(), ModuleError> {
         let mut body = json!({});
         for setting in differing {
-            put(&mut body, setting.path.trim_start_matches("HostConfig."), setting.sent.clone());
+            set_at_path(
+                &mut body,
+                setting.path.trim_start_matches("HostConfig."),
+                setting.sent.clone(),
+            );
         }
         if differing.is_empty() {
             return Ok(());
         }
-        let old = |key: &str| at(container, &format!("HostConfig.{key}")).as_i64().unwrap_or(0);
+        let old =
+            |key: &str| json_at(container, &format!("HostConfig.{key}")).as_i64().unwrap_or(0);
         // If no task set the swap limit, Docker set it to twice the memory limit, and does not
         // adjust it on update.
-        let its_own = self.args.memory_swap.is_none() && old("MemorySwap") == 2 * old("Memory");
-        if let (Some(memory), true) = (body["Memory"].as_i64(), its_own) {
+        let has_default_swap =
+            self.args.memory_swap.is_none() && old("MemorySwap") == 2 * old("Memory");
+        if let (Some(memory), true) = (body["Memory"].as_i64(), has_default_swap) {
             body["MemorySwap"] = json!(2 * memory);
         }
         let call = Call::post(format!("/containers/{id}/update"), &body);
@@ -172,15 +179,18 @@ impl Job<'_> {
         restart: bool,
         host: &mut Host,
     ) -> Result<bool, ModuleError> {
-        let tell = |host: &mut Host, what: &str, doing: &str| {
+        let post_action = |host: &mut Host, what: &str, error_context: &str| {
             let call = Call::new("POST", format!("/containers/{id}/{what}"));
-            host.tell_engine(&self.engine, &call)?.map(|a| a.require(doing)).transpose().map(|_| ())
+            host.tell_engine(&self.engine, &call)?
+                .map(|a| a.require(error_context))
+                .transpose()
+                .map(|_| ())
         };
         if restart {
             let stop =
                 self.args.stop_timeout.map_or(String::new(), |seconds| format!("?t={seconds}"));
             let call = Call {
-                patience: self.patience(),
+                patience: self.stop_request_timeout(),
                 ..Call::new("POST", format!("/containers/{id}/restart{stop}"))
             };
             host.tell_engine(&self.engine, &call)?
@@ -188,16 +198,17 @@ impl Job<'_> {
                 .transpose()?;
             return Ok(false);
         }
-        if after == Status::Stopped && now.runs() {
+        if after == Status::Stopped && now.is_running_or_paused() {
             self.stop(id, now, host)?;
         }
-        let start = matches!(after, Status::Running | Status::Paused) && !now.runs();
+        let start =
+            matches!(after, Status::Running | Status::Paused) && !now.is_running_or_paused();
         if start {
-            tell(host, "start", "Error starting container")?;
+            post_action(host, "start", "Error starting container")?;
         }
         match (now == Status::Paused, after) {
-            (false, Status::Paused) => tell(host, "pause", "Error pausing container")?,
-            (true, Status::Running) => tell(host, "unpause", "Error unpausing container")?,
+            (false, Status::Paused) => post_action(host, "pause", "Error pausing container")?,
+            (true, Status::Running) => post_action(host, "unpause", "Error unpausing container")?,
             _ => {}
         }
         Ok(start)
@@ -225,14 +236,14 @@ impl Job<'_> {
     }
 
     /// Returns a container's logs, stdout before stderr, or a note on why they cannot be read.
-    /// `more` is appended to the query string, e.g. `&tail=10`.
+    /// `extra_query` is appended to the query string, e.g. `&tail=10`.
     pub(super) fn output(
         &self,
         container: &Json,
-        more: &str,
+        extra_query: &str,
         host: &mut Host,
     ) -> Result<String, ModuleError> {
-        let driver = at(container, "HostConfig.LogConfig.Type").as_str().unwrap_or_default();
+        let driver = json_at(container, "HostConfig.LogConfig.Type").as_str().unwrap_or_default();
         if self.args.auto_remove == Some(true) {
             return Ok("Cannot retrieve result as auto_remove is enabled".to_string());
         }
@@ -240,19 +251,20 @@ impl Job<'_> {
             return Ok(format!("Result logged using `{driver}` driver"));
         }
         let id = container["Id"].as_str().unwrap_or_default();
-        let call = Call::new("GET", format!("/containers/{id}/logs?stdout=1&stderr=1{more}"));
+        let call =
+            Call::new("GET", format!("/containers/{id}/logs?stdout=1&stderr=1{extra_query}"));
         let raw = host
             .question_engine(&self.engine, &call)?
             .require("Error reading the container's output")?
             .body;
-        let terminal = at(container, "Config.Tty") == &json!(true);
+        let terminal = json_at(container, "Config.Tty") == &json!(true);
         let (out, err) = if terminal { (raw, Vec::new()) } else { streams(&raw) };
         Ok(String::from_utf8_lossy(&[out, err].concat()).into_owned())
     }
 
     /// Returns the API timeout for stopping or restarting: the normal timeout plus `stop_timeout`
     /// (10 seconds by default).
-    fn patience(&self) -> Option<Duration> {
+    fn stop_request_timeout(&self) -> Option<Duration> {
         // Docker responds only after the container has stopped.
         let stop = u64::try_from(self.args.stop_timeout.unwrap_or(10)).unwrap_or(0);
         Some(self.engine.timeout + Duration::from_secs(stop))
@@ -279,7 +291,7 @@ impl Job<'_> {
                 self.args.stop_timeout.map_or(String::new(), |seconds| format!("?t={seconds}"));
             format!("/containers/{id}/stop{time}")
         };
-        let call = Call { patience: self.patience(), ..Call::new("POST", path) };
+        let call = Call { patience: self.stop_request_timeout(), ..Call::new("POST", path) };
         let answer = host.tell_engine(&self.engine, &call)?.unwrap_or_default();
         // 409 means that the container has already exited.
         if answer.status == 409 {
@@ -315,7 +327,7 @@ impl Job<'_> {
     pub(super) fn remove(&self, container: &Json, host: &mut Host) -> Result<(), ModuleError> {
         let id = container["Id"].as_str().unwrap_or_default();
         let status = Status::of(container);
-        if status.runs() {
+        if status.is_running_or_paused() {
             self.stop(id, status, host)?;
         }
         let force = if self.args.force_kill { "&force=1" } else { "" };
@@ -353,10 +365,10 @@ impl Job<'_> {
         let end = (limit > 0.0).then(|| Instant::now() + Duration::from_secs_f64(limit));
         loop {
             let container = self.inspect(host)?;
-            let health = at(&container, "State.Health");
+            let health = json_at(&container, "State.Health");
             match health["Status"].as_str() {
                 Some("healthy") => return Ok(()),
-                _ if at(&container, "State.Running") != &json!(true) => {
+                _ if json_at(&container, "State.Running") != &json!(true) => {
                     return Err(Failure::new(format!(
                         "Unexpected state: the container {} does not run",
                         self.args.name

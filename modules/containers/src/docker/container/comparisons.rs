@@ -66,8 +66,9 @@ impl Comparisons {
         let own =
             self.each.iter().find(|(name, _)| *name == option).map(|(_, strictness)| *strictness);
         // A different stop timeout alone does not justify recreating the container.
-        let usual = if option == "stop_timeout" { Strictness::Ignore } else { shape.usual() };
-        own.or(self.all).unwrap_or(usual)
+        let default_strictness =
+            if option == "stop_timeout" { Strictness::Ignore } else { shape.usual() };
+        own.or(self.all).unwrap_or(default_strictness)
     }
 }
 

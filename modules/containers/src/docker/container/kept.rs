@@ -2,11 +2,11 @@
 //! them: volumes, networks and addresses.
 
 use super::super::compare::{Shape, Strictness};
-use super::super::{at, part, text};
+use super::super::{json_at, suboption, text};
 use super::Args;
 use super::comparisons::Comparisons;
 use super::networks::Wanted;
-use super::others::{self, Other};
+use super::others::{self, ContainerLookup};
 use host::Host;
 use host::clients::docker::{Engine, escaped};
 use protocol::outcome::ModuleError;
@@ -15,18 +15,18 @@ use serde_json::{Value as Json, json};
 
 /// The settings carried over from the old container.
 #[derive(Debug, Default)]
-pub(super) struct Kept {
+pub(super) struct CarriedOver {
     /// Mounts, in the format of the Docker API.
     pub(super) mounts: Vec<Json>,
     /// Mounts that are not carried over, as `SOURCE:TARGET`. Their data is not deleted.
-    pub(super) left: Vec<String>,
+    pub(super) dropped_mounts: Vec<String>,
     /// All networks of the new container, with the old container's endpoint settings.
     pub(super) networks: Vec<Wanted>,
     /// The network to create the container in, if the task names none.
     pub(super) mode: Option<String>,
 }
 
-impl Kept {
+impl CarriedOver {
     /// Works out which mounts and networks a recreated container takes over from `old`. If `old` is
     /// null, it has only the `wanted` networks.
     pub(super) fn of(
@@ -37,22 +37,26 @@ impl Kept {
         comparisons: &Comparisons,
         engine: &Engine,
         host: &mut Host,
-    ) -> Result<Kept, ModuleError> {
-        let mut kept = Kept { networks: wanted.to_vec(), ..Kept::default() };
+    ) -> Result<CarriedOver, ModuleError> {
+        let mut kept = CarriedOver { networks: wanted.to_vec(), ..CarriedOver::default() };
         if old.is_null() {
             return Ok(kept);
         }
-        let taken = places(args, engine, host)?;
+        let taken = task_mount_targets(args, engine, host)?;
         kept.mount(args, old, &taken, comparisons);
-        kept.join(old, mode, comparisons.of("networks", Shape::Set) == Strictness::Strict);
+        kept.carry_over_networks(
+            old,
+            mode,
+            comparisons.of("networks", Shape::Set) == Strictness::Strict,
+        );
         for network in kept.networks.split_off(wanted.len()) {
             let name = network.name.as_str();
-            let is_there = match host.remembered("network", name) {
+            let exists = match host.remembered("network", name) {
                 Some(known) => !matches!(known, Value::Null),
                 None => host.ask_engine(engine, &format!("/networks/{}", escaped(name)))?.is_some(),
             };
             // Skip networks that no longer exist.
-            if is_there {
+            if exists {
                 kept.networks.push(network);
             } else {
                 kept.mode.take_if(|mode| mode == name);
@@ -70,7 +74,7 @@ impl Kept {
         };
         let exact =
             strict("volumes", args.volumes.is_some()) || strict("mounts", args.mounts.is_some());
-        for mount in at(old, "Mounts").as_array().into_iter().flatten() {
+        for mount in json_at(old, "Mounts").as_array().into_iter().flatten() {
             let is_volume = mount["Type"] == "volume";
             let source =
                 mount[if is_volume { "Name" } else { "Source" }].as_str().unwrap_or_default();
@@ -83,21 +87,22 @@ impl Kept {
             if source.is_empty() || !is_volume && mount["Type"] != "bind" {
                 continue;
             }
-            let unnamed = is_volume && is_unnamed(source);
-            let of_image = at(old, "Config.Volumes").get(place).is_some();
+            let unnamed = is_volume && is_anonymous_volume(source);
+            let of_image = json_at(old, "Config.Volumes").get(place).is_some();
             if if unnamed { args.keep_volumes } else { of_image && !exact } {
                 let read_only = mount["RW"] == false;
                 self.mounts.push(json!({"Type": mount["Type"], "Source": source, "Target": place, "ReadOnly": read_only}));
             } else {
-                self.left.push(format!("{source}:{place}"));
+                self.dropped_mounts.push(format!("{source}:{place}"));
             }
         }
     }
 
     /// Carries over the old container's networks, aliases and static addresses, by which others
     /// find it, unless `strict`. The task's settings win.
-    fn join(&mut self, old: &Json, mode: Option<&str>, strict: bool) {
-        let Some(existing) = at(old, "NetworkSettings.Networks").as_object().filter(|_| !strict)
+    fn carry_over_networks(&mut self, old: &Json, mode: Option<&str>, strict: bool) {
+        let Some(existing) =
+            json_at(old, "NetworkSettings.Networks").as_object().filter(|_| !strict)
         else {
             return;
         };
@@ -105,7 +110,7 @@ impl Kept {
         for network in &mut self.networks {
             if let Some(endpoint) = existing.get(&network.name) {
                 let given = network.endpoint.as_object().cloned().unwrap_or_default();
-                let mut merged = settings(endpoint, id);
+                let mut merged = endpoint_settings(endpoint, id);
                 if let Some(merged) = merged.as_object_mut() {
                     merged.extend(given);
                 }
@@ -116,8 +121,10 @@ impl Kept {
         if mode.is_some_and(|mode| !own(mode)) {
             return;
         }
-        let first =
-            at(old, "HostConfig.NetworkMode").as_str().filter(|mode| own(mode)).unwrap_or_default();
+        let first = json_at(old, "HostConfig.NetworkMode")
+            .as_str()
+            .filter(|mode| own(mode))
+            .unwrap_or_default();
         let is_first = |name: &str| {
             name == first
                 || existing[name]["NetworkID"] == first
@@ -135,12 +142,13 @@ impl Kept {
                 (true, None) => self.mode = Some(name.clone()),
                 (false, _) => {}
             }
-            self.networks.push(Wanted { name: name.clone(), endpoint: settings(endpoint, id) });
+            self.networks
+                .push(Wanted { name: name.clone(), endpoint: endpoint_settings(endpoint, id) });
         }
     }
 
     /// Adds the carried-over mounts to the body of a request to create a container.
-    pub(super) fn mount_in(&self, body: &mut Json) {
+    pub(super) fn add_mounts_to(&self, body: &mut Json) {
         let mounts = &mut body["HostConfig"]["Mounts"];
         let mut all = mounts.as_array().cloned().unwrap_or_default();
         for mount in &self.mounts {
@@ -157,32 +165,36 @@ impl Kept {
 }
 
 /// Returns true if the name is that of an anonymous volume: 64 hex digits.
-pub(super) fn is_unnamed(volume: &str) -> bool {
+pub(super) fn is_anonymous_volume(volume: &str) -> bool {
     volume.len() == 64 && volume.bytes().all(|b| b.is_ascii_hexdigit())
 }
 
 /// Returns the container paths at which the task mounts something through `volumes`, `tmpfs`,
 /// `mounts` or `volumes_from`.
-fn places(args: &Args, engine: &Engine, host: &mut Host) -> Result<Vec<String>, ModuleError> {
+fn task_mount_targets(
+    args: &Args,
+    engine: &Engine,
+    host: &mut Host,
+) -> Result<Vec<String>, ModuleError> {
     let volumes = args.volumes.iter().flatten().filter_map(|volume| volume.split(':').nth(1));
     let tmpfs =
         args.tmpfs.iter().flatten().map(|tmpfs| tmpfs.split(':').next().unwrap_or_default());
     let mut places: Vec<String> =
         volumes.chain(tmpfs).map(|place| without_trailing_slash(place).to_string()).collect();
     for mount in args.mounts.iter().flatten() {
-        let named = part(mount, "source").is_some()
-            || part(mount, "type").is_some_and(|kind| text(kind) != "volume");
+        let named = suboption(mount, "source").is_some()
+            || suboption(mount, "type").is_some_and(|kind| text(kind) != "volume");
         places.extend(
-            part(mount, "target")
+            suboption(mount, "target")
                 .filter(|_| named)
                 .map(|place| without_trailing_slash(&text(place)).to_string()),
         );
     }
     for other in args.volumes_from.iter().flatten() {
-        if let Other::There(other) | Other::ToCome(other) =
+        if let ContainerLookup::Exists(other) | ContainerLookup::Planned(other) =
             others::find(other.split(':').next().unwrap_or_default(), engine, host)?
         {
-            let mounts = at(&other, "Mounts").as_array().cloned().unwrap_or_default();
+            let mounts = json_at(&other, "Mounts").as_array().cloned().unwrap_or_default();
             places.extend(
                 mounts.iter().filter_map(|mount| mount["Destination"].as_str().map(str::to_string)),
             );
@@ -198,7 +210,7 @@ fn without_trailing_slash(place: &str) -> &str {
 
 /// Returns the user-set part of a network endpoint (static addresses, links, driver options,
 /// aliases), without what Docker assigned to the container `id`.
-pub(crate) fn settings(endpoint: &Json, id: &str) -> Json {
+pub(crate) fn endpoint_settings(endpoint: &Json, id: &str) -> Json {
     let mut out = json!({});
     for key in ["IPAMConfig", "Links", "DriverOpts"] {
         if !endpoint[key].is_null() {

@@ -367,7 +367,7 @@ module! {
 use run::converge;
 
 /// Sets the value at a dotted path, creating intermediate objects as needed.
-pub(crate) fn put(json: &mut Json, path: &str, value: Json) {
+pub(crate) fn set_at_path(json: &mut Json, path: &str, value: Json) {
     let mut at = json;
     for name in path.split('.') {
         if !at.is_object() {

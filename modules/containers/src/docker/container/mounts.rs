@@ -1,6 +1,6 @@
 //! The `mounts` option of `docker_container`.
 
-use super::super::{bytes, part, text, texts};
+use super::super::{parse_bytes, suboption, text, to_string_map};
 use protocol::arguments::FromValue;
 use protocol::outcome::{Failure, ModuleError};
 use protocol::value::{Map, Value};
@@ -8,10 +8,10 @@ use serde_json::{Value as Json, json};
 
 /// Converts one entry of `mounts` to a mount of Docker's API.
 pub(super) fn mount(given: &Map) -> Result<Json, ModuleError> {
-    let target = part(given, "target")
+    let target = suboption(given, "target")
         .map(text)
-        .ok_or_else(|| Failure::new("mounts: `target` is needed"))?;
-    let kind = part(given, "type").map_or_else(|| "volume".to_string(), text);
+        .ok_or_else(|| Failure::new("mounts: `target` is required"))?;
+    let kind = suboption(given, "type").map_or_else(|| "volume".to_string(), text);
     if !["bind", "npipe", "tmpfs", "volume", "cluster", "image"].contains(&kind.as_str()) {
         return Err(ModuleError::failed(format!(
             "mounts: value of type must be one of: bind, npipe, tmpfs, volume, cluster, image, got: {kind}"
@@ -30,7 +30,7 @@ pub(super) fn mount(given: &Map) -> Result<Json, ModuleError> {
         ),
     ] {
         if let Some(value) = option_for_type(given, name, needs, &kind)? {
-            super::put(&mut out, path, json!(text(value)));
+            super::set_at_path(&mut out, path, json!(text(value)));
         }
     }
     for (name, path, needs) in [
@@ -42,9 +42,9 @@ pub(super) fn mount(given: &Map) -> Result<Json, ModuleError> {
         ("no_copy", "VolumeOptions.NoCopy", "volume"),
     ] {
         if let Some(value) = option_for_type(given, name, needs, &kind)? {
-            let truth = bool::from_value(value)
+            let enabled = bool::from_value(value)
                 .map_err(|why| ModuleError::failed(format!("mounts: {name} {why}")))?;
-            super::put(&mut out, path, json!(truth));
+            super::set_at_path(&mut out, path, json!(enabled));
         }
     }
     for (name, path) in [
@@ -52,20 +52,20 @@ pub(super) fn mount(given: &Map) -> Result<Json, ModuleError> {
         ("volume_options", "VolumeOptions.DriverConfig.Options"),
     ] {
         if let Some(map) = option_for_type(given, name, "volume", &kind)?.and_then(Value::as_map) {
-            super::put(&mut out, path, texts(map));
+            super::set_at_path(&mut out, path, to_string_map(map));
         }
     }
     if let Some(size) = option_for_type(given, "tmpfs_size", "tmpfs", &kind)? {
-        super::put(
+        super::set_at_path(
             &mut out,
             "TmpfsOptions.SizeBytes",
-            json!(bytes("mounts: tmpfs_size", &text(size))?),
+            json!(parse_bytes("mounts: tmpfs_size", &text(size))?),
         );
     }
     if let Some(mode) = option_for_type(given, "tmpfs_mode", "tmpfs", &kind)? {
         let bits = u32::from_str_radix(&text(mode), 8)
             .map_err(|_| Failure::new("mounts: tmpfs_mode must be an octal number"))?;
-        super::put(&mut out, "TmpfsOptions.Mode", json!(bits));
+        super::set_at_path(&mut out, "TmpfsOptions.Mode", json!(bits));
     }
     if let Some(options) =
         option_for_type(given, "tmpfs_options", "tmpfs", &kind)?.and_then(Value::as_list)
@@ -80,7 +80,7 @@ pub(super) fn mount(given: &Map) -> Result<Json, ModuleError> {
                 }
             })
             .collect();
-        super::put(&mut out, "TmpfsOptions.Options", Json::Array(words));
+        super::set_at_path(&mut out, "TmpfsOptions.Options", Json::Array(words));
     }
     Ok(out)
 }
@@ -93,7 +93,7 @@ fn option_for_type<'a>(
     kinds: &str,
     kind: &str,
 ) -> Result<Option<&'a Value>, ModuleError> {
-    let Some(value) = part(given, name) else { return Ok(None) };
+    let Some(value) = suboption(given, name) else { return Ok(None) };
     if !kinds.is_empty() && !kinds.split(' ').any(|k| k == kind) {
         return Err(ModuleError::failed(format!(
             "{name} cannot be specified for mount of type \"{kind}\" (needs type {kinds:?})"

@@ -1,7 +1,7 @@
 //! Connects a container to the networks that its task requests.
 
 use super::super::compare::{Shape, Strictness};
-use super::super::{at, part, text};
+use super::super::{json_at, suboption, text};
 use super::Args;
 use super::comparisons::Comparisons;
 use host::Host;
@@ -24,18 +24,18 @@ pub(super) struct Wanted {
 pub(super) fn wanted(args: &Args) -> Result<Vec<Wanted>, ModuleError> {
     let mut all = Vec::new();
     for map in args.networks.iter().flatten() {
-        let name = part(map, "name")
+        let name = suboption(map, "name")
             .map(text)
-            .ok_or_else(|| Failure::new("networks: `name` is needed"))?;
-        let list = |key: &str| part(map, key).map(Vec::<String>::from_value).transpose();
+            .ok_or_else(|| Failure::new("networks: `name` is required"))?;
+        let list = |key: &str| suboption(map, key).map(Vec::<String>::from_value).transpose();
         let mut endpoint = json!({});
         for (key, path) in [
             ("ipv4_address", "IPAMConfig.IPv4Address"),
             ("ipv6_address", "IPAMConfig.IPv6Address"),
             ("mac_address", "MacAddress"),
         ] {
-            if let Some(value) = part(map, key) {
-                super::put(&mut endpoint, path, json!(text(value)));
+            if let Some(value) = suboption(map, key) {
+                super::set_at_path(&mut endpoint, path, json!(text(value)));
             }
         }
         for (key, path) in [("aliases", "Aliases"), ("links", "Links")] {
@@ -52,7 +52,7 @@ pub(super) fn wanted(args: &Args) -> Result<Vec<Wanted>, ModuleError> {
 
 /// The changes needed to a container's network connections.
 #[derive(Debug, Default)]
-pub(super) struct Steps {
+pub(super) struct NetworkChanges {
     /// Networks to disconnect from.
     pub(super) leave: Vec<String>,
     /// Networks to connect to.
@@ -61,36 +61,40 @@ pub(super) struct Steps {
     pub(super) shown: (Vec<String>, Vec<String>),
 }
 
-impl Steps {
+impl NetworkChanges {
     pub(super) fn is_empty(&self) -> bool {
         self.leave.is_empty() && self.join.is_empty()
     }
 
     /// Returns the networks to leave and join so that an existing container matches the task,
     /// honouring `comparisons`.
-    pub(super) fn between(
+    pub(super) fn for_existing(
         args: &Args,
         wanted: &[Wanted],
         container: &Json,
         comparisons: &Comparisons,
-    ) -> Steps {
+    ) -> NetworkChanges {
         let strictness = comparisons.of("networks", Shape::Set);
         if args.networks.is_none() && strictness != Strictness::Strict
             || strictness == Strictness::Ignore
         {
-            return Steps::default();
+            return NetworkChanges::default();
         }
-        Steps::to(wanted, container, strictness == Strictness::Strict && args.networks.is_some())
+        NetworkChanges::to(
+            wanted,
+            container,
+            strictness == Strictness::Strict && args.networks.is_some(),
+        )
     }
 
     /// Returns the steps that connect a container to the `wanted` networks, reconnecting where
     /// settings differ; `only` also disconnects it from all others.
-    pub(super) fn to(wanted: &[Wanted], container: &Json, only: bool) -> Steps {
-        let mut steps = Steps::default();
+    pub(super) fn to(wanted: &[Wanted], container: &Json, only: bool) -> NetworkChanges {
+        let mut steps = NetworkChanges::default();
         // A container that shares the network stack of another container or the host has no
         // networks of its own.
         let existing =
-            at(container, "NetworkSettings.Networks").as_object().cloned().unwrap_or_default();
+            json_at(container, "NetworkSettings.Networks").as_object().cloned().unwrap_or_default();
         steps.shown.0 = existing.keys().cloned().collect();
         steps.shown.1 = steps.shown.0.clone();
         for network in wanted {
@@ -135,11 +139,11 @@ impl Steps {
 /// Returns true if the endpoint has the requested settings. Settings that the task omits are
 /// ignored.
 fn endpoint_matches(wanted: &Json, existing: &Json) -> bool {
-    let address = |path: &str, actual: &str| match at(wanted, path).as_str() {
+    let address = |path: &str, actual: &str| match json_at(wanted, path).as_str() {
         None => true,
         Some(text) => {
             let same = |other: &Json| other.as_str().is_some_and(|other| same_address(text, other));
-            same(at(existing, path)) || same(at(existing, actual))
+            same(json_at(existing, path)) || same(json_at(existing, actual))
         }
     };
     let names = |json: &Json| {
@@ -187,8 +191,8 @@ pub(super) fn leave(
 fn join(network: &Wanted, id: &str, engine: &Engine, host: &mut Host) -> Result<(), ModuleError> {
     let body = json!({"Container": id, "EndpointConfig": network.endpoint});
     let call = Call::post(format!("/networks/{}/connect", escaped(&network.name)), &body);
-    let doing = format!("Error connecting container to network {}", network.name);
-    host.tell_engine(engine, &call)?.map(|a| a.require(&doing)).transpose().map(|_| ())
+    let error_context = format!("Error connecting container to network {}", network.name);
+    host.tell_engine(engine, &call)?.map(|a| a.require(&error_context)).transpose().map(|_| ())
 }
 
 /// Returns the host address for published ports that name none: `default_host_ip`, else the first
@@ -228,11 +232,11 @@ pub(super) fn default_ip(
 pub(super) fn mode(args: &Args) -> Option<String> {
     let first =
         args.networks.as_ref().filter(|_| args.networks_cli_compatible).and_then(|n| n.first());
-    args.network_mode.clone().or_else(|| first.and_then(|map| part(map, "name").map(text)))
+    args.network_mode.clone().or_else(|| first.and_then(|map| suboption(map, "name").map(text)))
 }
 
 /// Predicts, for a plan, the container's map from network name to endpoint settings.
-pub(super) fn foreseen(wanted: &[Wanted], mode: Option<&str>) -> Value {
+pub(super) fn predict_endpoints(wanted: &[Wanted], mode: Option<&str>) -> Value {
     let plain = mode
         .filter(|m| !m.starts_with("container:"))
         .map(|m| if m == "default" { "bridge" } else { m });

@@ -1,10 +1,10 @@
 //! Maps each container option to its field in the Docker API, with its requested and actual value.
 
 use super::super::compare::{Shape, satisfies};
-use super::super::{at, bytes, nanoseconds, part, text, texts};
+use super::super::{json_at, parse_bytes, parse_duration_nanos, suboption, text, to_string_map};
 use super::comparisons::Comparisons;
-use super::kept::is_unnamed;
-use super::others::{self, Namespace, Other};
+use super::kept::is_anonymous_volume;
+use super::others::{self, ContainerLookup, Namespace};
 use super::{Args, CommandHandling, ports};
 use host::Host;
 use host::clients::docker::Engine;
@@ -31,11 +31,11 @@ pub(super) struct Setting {
     /// True if Docker can update the option on a running container.
     pub(super) in_place: bool,
     /// The name of a referenced container whose ID is known only after apply.
-    pub(super) to_come: Option<String>,
+    pub(super) pending_container: Option<String>,
 }
 
 impl Setting {
-    pub(super) fn is_met(&self, comparisons: &Comparisons) -> bool {
+    pub(super) fn is_satisfied(&self, comparisons: &Comparisons) -> bool {
         satisfies(self.shape, comparisons.of(self.option, self.shape), &self.wanted, &self.existing)
     }
 }
@@ -71,7 +71,7 @@ impl SettingsBuilder<'_> {
         } else {
             format!("Config.{path}")
         };
-        at(self.container, &path).clone()
+        json_at(self.container, &path).clone()
     }
 
     /// Adds an option to compare, with its wanted value and the container's current one.
@@ -85,7 +85,7 @@ impl SettingsBuilder<'_> {
             existing,
             shape,
             in_place: false,
-            to_come: None,
+            pending_container: None,
         });
     }
 
@@ -122,17 +122,22 @@ impl SettingsBuilder<'_> {
     /// Adds a dictionary option, if the task gives it.
     fn dict(&mut self, option: &'static str, path: &'static str, wanted: Option<&Map>) {
         if let Some(wanted) = wanted {
-            self.add(option, path, Shape::Dict, texts(wanted));
+            self.add(option, path, Shape::Dict, to_string_map(wanted));
         }
     }
 
     /// Adds a namespace option such as `pid_mode`, if given. A shared container matches by name or
     /// ID.
-    fn shared(&mut self, option: &'static str, path: &'static str, namespace: Option<&Namespace>) {
+    fn add_namespace(
+        &mut self,
+        option: &'static str,
+        path: &'static str,
+        namespace: Option<&Namespace>,
+    ) {
         let Some(namespace) = namespace else { return };
         self.add(option, path, Shape::Value, json!(namespace.mode));
-        self.last(|setting| {
-            setting.to_come = namespace.to_come.clone();
+        self.modify_last(|setting| {
+            setting.pending_container = namespace.pending_container.clone();
             if setting.existing.as_str().is_some_and(|shown| namespace.is(shown)) {
                 setting.existing = setting.wanted.clone();
             }
@@ -140,7 +145,7 @@ impl SettingsBuilder<'_> {
     }
 
     /// Applies `change` to the option added last.
-    fn last(&mut self, change: impl FnOnce(&mut Setting)) {
+    fn modify_last(&mut self, change: impl FnOnce(&mut Setting)) {
         self.all.last_mut().map(change);
     }
 }
@@ -209,12 +214,12 @@ fn add_process_options(args: &Args, desired: &mut SettingsBuilder<'_>) -> Result
 /// Converts the option `healthcheck` to the form of Docker's API.
 fn healthcheck(given: &Map) -> Result<Json, ModuleError> {
     let mut out = serde_json::Map::new();
-    let compatible = part(given, "test_cli_compatible")
+    let compatible = suboption(given, "test_cli_compatible")
         .map(bool::from_value)
         .transpose()
         .map_err(ModuleError::failed)?
         .unwrap_or(false);
-    match part(given, "test").map(Value::reveal) {
+    match suboption(given, "test").map(Value::reveal) {
         None if compatible => {}
         None => return Ok(json!({"Test": ["NONE"]})),
         Some(Value::List(words)) => {
@@ -236,11 +241,11 @@ fn healthcheck(given: &Map) -> Result<Json, ModuleError> {
         ("start_period", "StartPeriod"),
         ("start_interval", "StartInterval"),
     ] {
-        if let Some(time) = part(given, name) {
-            out.insert(key.into(), json!(nanoseconds(name, &text(time))?));
+        if let Some(time) = suboption(given, name) {
+            out.insert(key.into(), json!(parse_duration_nanos(name, &text(time))?));
         }
     }
-    if let Some(retries) = part(given, "retries") {
+    if let Some(retries) = suboption(given, "retries") {
         let retries = i64::from_value(retries)
             .map_err(|why| ModuleError::failed(format!("healthcheck.retries {why}")))?;
         out.insert("Retries".into(), json!(retries));
@@ -251,7 +256,7 @@ fn healthcheck(given: &Map) -> Result<Json, ModuleError> {
 /// Adds the resource limits and the restart policy.
 fn limits(args: &Args, desired: &mut SettingsBuilder<'_>) -> Result<(), ModuleError> {
     let size = |option: &'static str, given: &Option<String>| {
-        given.as_deref().map(|text| bytes(option, text)).transpose()
+        given.as_deref().map(|text| parse_bytes(option, text)).transpose()
     };
     desired.limit("blkio_weight", "HostConfig.BlkioWeight", args.blkio_weight);
     desired.limit("cpu_period", "HostConfig.CpuPeriod", args.cpu_period);
@@ -283,7 +288,7 @@ fn limits(args: &Args, desired: &mut SettingsBuilder<'_>) -> Result<(), ModuleEr
             wanted["MaximumRetryCount"] = json!(retries);
         }
         desired.add("restart_policy", "HostConfig.RestartPolicy", Shape::Value, wanted);
-        desired.last(|setting| {
+        desired.modify_last(|setting| {
             setting.in_place = true;
             // Compare only the keys that the task sets.
             let keys = setting.wanted.as_object().cloned().unwrap_or_default();
@@ -327,8 +332,8 @@ fn add_isolation_options(args: &Args, desired: &mut SettingsBuilder<'_>, context
         .iter_mut()
         .filter(|setting| matches!(setting.option, "capabilities" | "cap_drop"))
     {
-        setting.wanted = plain_capabilities(&setting.wanted);
-        setting.existing = plain_capabilities(&setting.existing);
+        setting.wanted = normalize_capabilities(&setting.wanted);
+        setting.existing = normalize_capabilities(&setting.existing);
     }
     desired.value("cgroup_parent", "HostConfig.CgroupParent", args.cgroup_parent.clone());
     desired.value(
@@ -351,31 +356,31 @@ fn add_isolation_options(args: &Args, desired: &mut SettingsBuilder<'_>, context
     desired.list("etc_hosts", "HostConfig.ExtraHosts", Shape::Set, hosts.as_ref());
     desired.list("groups", "HostConfig.GroupAdd", Shape::Set, args.groups.as_ref());
     desired.value("init", "HostConfig.Init", args.init);
-    desired.shared("ipc_mode", "HostConfig.IpcMode", context.ipc_mode.as_ref());
+    desired.add_namespace("ipc_mode", "HostConfig.IpcMode", context.ipc_mode.as_ref());
     let links: Option<Vec<String>> =
         args.links.as_ref().map(|links| links.iter().map(|link| link_with_alias(link)).collect());
     desired.list("links", "HostConfig.Links", Shape::Set, links.as_ref());
     if links.is_some() {
-        desired.last(|setting| {
+        desired.modify_last(|setting| {
             let shown = setting.existing.as_array().cloned().unwrap_or_default();
             setting.existing =
-                shown.iter().filter_map(|link| Some(shown_link(link.as_str()?))).collect();
+                shown.iter().filter_map(|link| Some(link_in_task_form(link.as_str()?))).collect();
         });
     }
     if args.log_driver.is_some() {
         desired.value("log_driver", "HostConfig.LogConfig.Type", args.log_driver.clone());
         desired.dict("log_options", "HostConfig.LogConfig.Config", args.log_options.as_ref());
     }
-    desired.shared("network_mode", "HostConfig.NetworkMode", context.network_mode.as_ref());
+    desired.add_namespace("network_mode", "HostConfig.NetworkMode", context.network_mode.as_ref());
     if context.network_mode.is_some() {
-        desired.last(|setting| {
+        desired.modify_last(|setting| {
             let default =
                 |json: &Json| if json == "default" { json!("bridge") } else { json.clone() };
             (setting.wanted, setting.existing) =
                 (default(&setting.wanted), default(&setting.existing));
         });
     }
-    desired.shared("pid_mode", "HostConfig.PidMode", context.pid_mode.as_ref());
+    desired.add_namespace("pid_mode", "HostConfig.PidMode", context.pid_mode.as_ref());
     desired.value("privileged", "HostConfig.Privileged", args.privileged);
     desired.value("publish_all_ports", "HostConfig.PublishAllPorts", args.publish_all_ports);
     desired.value("read_only", "HostConfig.ReadonlyRootfs", args.read_only);
@@ -393,7 +398,7 @@ fn add_isolation_options(args: &Args, desired: &mut SettingsBuilder<'_>, context
 }
 
 /// Normalises capability names to upper case without `CAP_`.
-fn plain_capabilities(list: &Json) -> Json {
+fn normalize_capabilities(list: &Json) -> Json {
     let names = list.as_array().into_iter().flatten().filter_map(Json::as_str);
     names.map(|name| name.to_uppercase().trim_start_matches("CAP_").to_string()).collect()
 }
@@ -404,7 +409,7 @@ fn link_with_alias(link: &str) -> String {
 }
 
 /// Converts a link as Docker reports it, `/other:/name/alias`, to a task's `other:alias`.
-fn shown_link(link: &str) -> String {
+fn link_in_task_form(link: &str) -> String {
     let (other, alias) = link.split_once(':').unwrap_or((link, link));
     format!("{}:{}", other.trim_start_matches('/'), alias.rsplit('/').next().unwrap_or(alias))
 }
@@ -449,11 +454,11 @@ fn devices(args: &Args, desired: &mut SettingsBuilder<'_>) -> Result<(), ModuleE
 }
 
 fn rate(option: &str, map: &Map, sizes: bool) -> Result<Json, ModuleError> {
-    let (Some(path), Some(rate)) = (part(map, "path"), part(map, "rate")) else {
-        return Err(ModuleError::failed(format!("{option}: `path` and `rate` are needed")));
+    let (Some(path), Some(rate)) = (suboption(map, "path"), suboption(map, "rate")) else {
+        return Err(ModuleError::failed(format!("{option}: `path` and `rate` are required")));
     };
     let rate = if sizes {
-        bytes(option, &text(rate))?
+        parse_bytes(option, &text(rate))?
     } else {
         i64::from_value(rate).map_err(|why| ModuleError::failed(format!("{option}: rate {why}")))?
     };
@@ -468,12 +473,12 @@ fn device_request(map: &Map) -> Result<Json, ModuleError> {
         ("device_ids", "DeviceIDs"),
         ("capabilities", "Capabilities"),
     ] {
-        if let Some(given) = part(map, name) {
+        if let Some(given) = suboption(map, name) {
             out.insert(key.into(), given.to_json());
         }
     }
-    if let Some(options) = part(map, "options").and_then(Value::as_map) {
-        out.insert("Options".into(), texts(options));
+    if let Some(options) = suboption(map, "options").and_then(Value::as_map) {
+        out.insert("Options".into(), to_string_map(options));
     }
     Ok(Json::Object(out))
 }
@@ -485,7 +490,7 @@ fn add_inherited_options(
     context: &Context<'_>,
     host: &mut Host,
 ) -> Result<(), ModuleError> {
-    let config = at(context.image, "Config");
+    let config = json_at(context.image, "Config");
     let mut environment: Vec<(String, String)> = Vec::new();
     if let Some(file) = &args.env_file {
         let content = host.files().read(file)?.ok_or_else(|| {
@@ -511,7 +516,7 @@ fn add_inherited_options(
     if args.env.is_some() || args.env_file.is_some() {
         let sent: Vec<String> =
             environment.iter().map(|(name, value)| format!("{name}={value}")).collect();
-        let own = at(config, "Env").as_array().into_iter().flatten().filter_map(Json::as_str);
+        let own = json_at(config, "Env").as_array().into_iter().flatten().filter_map(Json::as_str);
         let kept = own
             .filter(|line| {
                 !environment.iter().any(|(name, _)| line.split('=').next() == Some(name))
@@ -519,12 +524,12 @@ fn add_inherited_options(
             .map(str::to_string);
         let wanted: Vec<String> = kept.chain(sent.iter().cloned()).collect();
         desired.list("env", "Env", Shape::Set, Some(&wanted));
-        desired.last(|setting| setting.sent = json!(sent));
+        desired.modify_last(|setting| setting.sent = json!(sent));
     }
     if let Some(labels) = &args.labels {
         desired.dict("labels", "Labels", Some(labels));
-        desired.last(|setting| {
-            let mut all = at(config, "Labels").as_object().cloned().unwrap_or_default();
+        desired.modify_last(|setting| {
+            let mut all = json_at(config, "Labels").as_object().cloned().unwrap_or_default();
             all.extend(setting.sent.as_object().cloned().unwrap_or_default());
             setting.wanted = Json::Object(all);
         });
@@ -534,7 +539,7 @@ fn add_inherited_options(
         let wanted = ports::bindings(published, &context.default_ip)?;
         open.extend(wanted.as_object().into_iter().flatten().map(|(port, _)| port.clone()));
         desired.add("published_ports", "HostConfig.PortBindings", Shape::Dict, wanted);
-        desired.last(|setting| setting.existing = ports::ordered(&setting.existing));
+        desired.modify_last(|setting| setting.existing = ports::sort_bindings(&setting.existing));
     }
     if args.exposed_ports.is_some() || args.published_ports.is_some() {
         let names = |json: &Json| {
@@ -545,8 +550,8 @@ fn add_inherited_options(
         let sent: serde_json::Map<String, Json> =
             open.iter().map(|port| (port.clone(), json!({}))).collect();
         desired.add("exposed_ports", "ExposedPorts", Shape::Set, Json::Object(sent));
-        open.extend(names(at(config, "ExposedPorts")));
-        desired.last(|setting| {
+        open.extend(names(json_at(config, "ExposedPorts")));
+        desired.modify_last(|setting| {
             (setting.wanted, setting.existing) = (json!(open), json!(names(&setting.existing)))
         });
     }
@@ -564,32 +569,33 @@ fn add_storage_options(
             volumes.iter().partition(|volume| volume.contains(':'));
         let binds: Vec<String> = binds.into_iter().map(|bind| expand_bind(bind, host)).collect();
         desired.list("volumes", "HostConfig.Binds", Shape::Set, Some(&binds));
-        desired.last(|setting| {
+        desired.modify_last(|setting| {
             let plain = |json: &Json| {
                 json.as_array()
                     .into_iter()
                     .flatten()
                     .filter_map(Json::as_str)
-                    .map(comparable)
+                    .map(normalize_bind)
                     .collect::<Json>()
             };
             (setting.wanted, setting.existing) = (plain(&setting.wanted), plain(&setting.existing));
         });
         let sent: serde_json::Map<String, Json> =
             anonymous.into_iter().map(|path| (path.clone(), json!({}))).collect();
-        let mut all = at(context.image, "Config.Volumes").as_object().cloned().unwrap_or_default();
+        let mut all =
+            json_at(context.image, "Config.Volumes").as_object().cloned().unwrap_or_default();
         all.extend(sent.clone());
         desired.add("volumes", "Volumes", Shape::Dict, Json::Object(sent));
-        desired.last(|setting| setting.wanted = Json::Object(all));
+        desired.modify_last(|setting| setting.wanted = Json::Object(all));
     }
     desired.list("volumes_from", "HostConfig.VolumesFrom", Shape::Set, args.volumes_from.as_ref());
     for name in args.volumes_from.iter().flatten().filter(|_| !context.container.is_null()) {
         // The other container may have been recreated with different volumes.
         let other = others::find(name.split(':').next().unwrap_or_default(), context.engine, host)?;
-        if let Other::There(other) | Other::ToCome(other) = other
-            && !others::shares(context.container, &other)
+        if let ContainerLookup::Exists(other) | ContainerLookup::Planned(other) = other
+            && !others::has_same_volumes(context.container, &other)
         {
-            desired.last(|setting| setting.existing = Json::Null);
+            desired.modify_last(|setting| setting.existing = Json::Null);
         }
     }
     desired.value("volume_driver", "HostConfig.VolumeDriver", args.volume_driver.clone());
@@ -601,10 +607,10 @@ fn add_storage_options(
     if let Some(mounts) = &args.mounts {
         let wanted = mounts.iter().map(super::mounts::mount).collect::<Result<Vec<_>, _>>()?;
         desired.add("mounts", "HostConfig.Mounts", Shape::Set, Json::Array(wanted));
-        desired.last(|setting| {
+        desired.modify_last(|setting| {
             // Ignore anonymous volumes carried over from a previous container, since a task cannot
             // name them.
-            let told = |mount: &Json| {
+            let is_requested = |mount: &Json| {
                 setting
                     .wanted
                     .as_array()
@@ -612,8 +618,9 @@ fn add_storage_options(
                     .flatten()
                     .any(|wanted| wanted["Target"] == mount["Target"])
             };
-            let own =
-                |mount: &&Json| told(mount) || !mount["Source"].as_str().is_some_and(is_unnamed);
+            let own = |mount: &&Json| {
+                is_requested(mount) || !mount["Source"].as_str().is_some_and(is_anonymous_volume)
+            };
             setting.existing =
                 setting.existing.as_array().into_iter().flatten().filter(own).cloned().collect();
         });
@@ -634,7 +641,7 @@ fn expand_bind(bind: &str, host: &Host) -> String {
 }
 
 /// Normalises a bind for comparison: modes sorted, `rw` explicit, no trailing slash on the source.
-fn comparable(bind: &str) -> String {
+fn normalize_bind(bind: &str) -> String {
     let mut parts = bind.splitn(3, ':');
     let (outside, inside) = (parts.next().unwrap_or_default(), parts.next().unwrap_or_default());
     let mut modes: Vec<&str> =

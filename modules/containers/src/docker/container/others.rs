@@ -1,6 +1,6 @@
 //! Resolves other containers that a task refers to by name, since Docker stores their IDs.
 
-use super::super::at;
+use super::super::json_at;
 use host::Host;
 use host::clients::docker::{Engine, escaped};
 use protocol::outcome::ModuleError;
@@ -9,37 +9,41 @@ use serde_json::Value as Json;
 
 /// The result of looking up another container.
 #[derive(Debug, Clone)]
-pub(super) enum Other {
+pub(super) enum ContainerLookup {
     /// The container exists.
-    There(Json),
+    Exists(Json),
     /// The plan creates or recreates the container, so its ID is not known yet.
-    ToCome(Json),
+    Planned(Json),
     /// The container does not exist.
     Missing,
 }
 
 /// Looks up a container by name, ID or ID prefix, taking into account what earlier tasks of a plan
 /// would do to it.
-pub(super) fn find(name: &str, engine: &Engine, host: &mut Host) -> Result<Other, ModuleError> {
-    let foreseen = |host: &mut Host, name: &str| {
+pub(super) fn find(
+    name: &str,
+    engine: &Engine,
+    host: &mut Host,
+) -> Result<ContainerLookup, ModuleError> {
+    let find_planned = |host: &mut Host, name: &str| {
         host.remembered("container", name).map(|known| match known {
-            Value::Null => Other::Missing,
-            known if known.get("Id").is_some() => Other::There(known.to_json()),
-            known => Other::ToCome(known.to_json()),
+            Value::Null => ContainerLookup::Missing,
+            known if known.get("Id").is_some() => ContainerLookup::Exists(known.to_json()),
+            known => ContainerLookup::Planned(known.to_json()),
         })
     };
-    if let Some(other) = foreseen(host, name) {
+    if let Some(other) = find_planned(host, name) {
         return Ok(other);
     }
     let Some(existing) = host.ask_engine(engine, &format!("/containers/{}/json", escaped(name)))?
     else {
-        return Ok(Other::Missing);
+        return Ok(ContainerLookup::Missing);
     };
-    Ok(foreseen(host, own_name(&existing)).unwrap_or(Other::There(existing)))
+    Ok(find_planned(host, container_name(&existing)).unwrap_or(ContainerLookup::Exists(existing)))
 }
 
 /// Returns an inspected container's name without the leading `/`.
-pub(super) fn own_name(container: &Json) -> &str {
+pub(super) fn container_name(container: &Json) -> &str {
     container["Name"].as_str().unwrap_or_default().trim_start_matches('/')
 }
 
@@ -51,7 +55,7 @@ pub(super) struct Namespace {
     /// Other spellings that Docker may report for the same mode.
     same: Vec<String>,
     /// The name of the container that owns the namespace, if its ID is known only after apply.
-    pub(super) to_come: Option<String>,
+    pub(super) pending_container: Option<String>,
 }
 
 impl Namespace {
@@ -65,41 +69,46 @@ impl Namespace {
         let plain = Namespace { mode: mode.to_string(), ..Namespace::default() };
         let Some(name) = mode.strip_prefix("container:") else { return Ok(plain) };
         Ok(match find(name, engine, host)? {
-            Other::There(existing) => {
+            ContainerLookup::Exists(existing) => {
                 let id = existing["Id"].as_str().unwrap_or(name);
                 // If another client created the container, Docker reports the name that the client
                 // used.
-                let same = vec![mode.to_string(), format!("container:{}", own_name(&existing))];
-                Namespace { mode: format!("container:{id}"), same, to_come: None }
+                let same =
+                    vec![mode.to_string(), format!("container:{}", container_name(&existing))];
+                Namespace { mode: format!("container:{id}"), same, pending_container: None }
             }
-            Other::ToCome(_) => Namespace { to_come: Some(name.to_string()), ..plain },
-            Other::Missing => plain,
+            ContainerLookup::Planned(_) => {
+                Namespace { pending_container: Some(name.to_string()), ..plain }
+            }
+            ContainerLookup::Missing => plain,
         })
     }
 
     /// Returns true if `shown`, the mode that Docker reports, means this namespace.
     pub(super) fn is(&self, shown: &str) -> bool {
-        self.mode == shown || self.to_come.is_none() && self.same.iter().any(|same| same == shown)
+        self.mode == shown
+            || self.pending_container.is_none() && self.same.iter().any(|same| same == shown)
     }
 }
 
 /// Returns false if `container` and `other` have different volumes at a path shared through
 /// `volumes_from`, as happens after `other` is recreated.
-pub(super) fn shares(container: &Json, other: &Json) -> bool {
-    let list = |path: &str| at(container, path).as_array().into_iter().flatten();
+pub(super) fn has_same_volumes(container: &Json, other: &Json) -> bool {
+    let list = |path: &str| json_at(container, path).as_array().into_iter().flatten();
     // The container's own mounts override shared ones at the same path.
     let binds = list("HostConfig.Binds").filter_map(|bind| bind.as_str()?.split(':').nth(1));
     let own: Vec<&str> = binds
         .chain(list("HostConfig.Mounts").filter_map(|mount| mount["Target"].as_str()))
         .collect();
-    let mounts = at(other, "Mounts").as_array().into_iter().flatten();
+    let mounts = json_at(other, "Mounts").as_array().into_iter().flatten();
     let volumes = mounts.filter(|mount| {
         mount["Type"] == "volume"
             && !own.contains(&mount["Destination"].as_str().unwrap_or_default())
     });
     volumes.into_iter().all(|mount| {
-        let here = list("Mounts").find(|here| here["Destination"] == mount["Destination"]);
-        here.is_none_or(|here| here["Name"] == mount["Name"])
+        let own_mount =
+            list("Mounts").find(|own_mount| own_mount["Destination"] == mount["Destination"]);
+        own_mount.is_none_or(|own_mount| own_mount["Name"] == mount["Name"])
     })
 }
 
@@ -114,8 +123,8 @@ mod tests {
         let with =
             |mounts: Json, binds: Json| json!({"Mounts": mounts, "HostConfig": {"Binds": binds}});
         let other = with(json!([volume("new")]), json!(null));
-        assert!(shares(&with(json!([volume("new")]), json!(null)), &other));
-        assert!(!shares(&with(json!([volume("old")]), json!(null)), &other));
-        assert!(shares(&with(json!([volume("own")]), json!(["own:/data:rw"])), &other));
+        assert!(has_same_volumes(&with(json!([volume("new")]), json!(null)), &other));
+        assert!(!has_same_volumes(&with(json!([volume("old")]), json!(null)), &other));
+        assert!(has_same_volumes(&with(json!([volume("own")]), json!(["own:/data:rw"])), &other));
     }
 }

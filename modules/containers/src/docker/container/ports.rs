@@ -15,11 +15,11 @@ pub(super) fn bindings(published: &[String], default_ip: &str) -> Result<Json, M
             }
         }
     }
-    Ok(ordered(&Json::Object(all)))
+    Ok(sort_bindings(&Json::Object(all)))
 }
 
 /// Sorts each port's list of bindings, so that their order does not affect comparisons.
-pub(super) fn ordered(bindings: &Json) -> Json {
+pub(super) fn sort_bindings(bindings: &Json) -> Json {
     let Json::Object(map) = bindings else { return json!({}) };
     let sorted = map.iter().map(|(port, list)| {
         let mut list = list.as_array().cloned().unwrap_or_default();
@@ -34,7 +34,7 @@ pub(super) fn exposed(ports: &[String]) -> Result<Vec<String>, ModuleError> {
     let mut all = Vec::new();
     for port in ports {
         let (range, protocol) = split_protocol(port);
-        let (from, to) = range_of(range, port)?;
+        let (from, to) = parse_port_range(range, port)?;
         all.extend((from..=to).map(|p| format!("{p}/{protocol}")));
     }
     Ok(all)
@@ -56,7 +56,7 @@ fn invalid_port_error(text: &str) -> ModuleError {
 
 /// Parses `8000` or `8000-8002` into the first and last port. `whole` is only for the error
 /// message.
-fn range_of(range: &str, whole: &str) -> Result<(u16, u16), ModuleError> {
+fn parse_port_range(range: &str, whole: &str) -> Result<(u16, u16), ModuleError> {
     let (from, to) = range.split_once('-').unwrap_or((range, range));
     match (from.parse::<u16>(), to.parse::<u16>()) {
         (Ok(from), Ok(to)) if from <= to => Ok((from, to)),
@@ -87,14 +87,14 @@ fn expand(text: &str, default_ip: &str) -> Result<Vec<(String, String, String)>,
         );
         return Err(Failure::new(message).into());
     }
-    let (from, to) = range_of(container, text)?;
+    let (from, to) = parse_port_range(container, text)?;
     let inside = from..=to;
     if host.is_empty() {
         return Ok(inside
             .map(|p| (format!("{p}/{protocol}"), ip.to_string(), String::new()))
             .collect());
     }
-    let (first, last) = range_of(host, text)?;
+    let (first, last) = parse_port_range(host, text)?;
     if from == to {
         // For a single container port, Docker picks a free host port from the range.
         return Ok(vec![(format!("{from}/{protocol}"), ip.to_string(), host.to_string())]);

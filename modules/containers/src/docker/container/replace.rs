@@ -1,11 +1,11 @@
 //! Replaces an existing container. The old container is kept under another name until the new one
 //! is running, and is restored if the new one cannot be created or started.
 
-use super::super::at;
-use super::acts::Creation;
-use super::kept::{Kept, is_unnamed, settings};
-use super::others::own_name;
-use super::run::Job;
+use super::super::json_at;
+use super::acts::CreationInputs;
+use super::kept::{CarriedOver, endpoint_settings, is_anonymous_volume};
+use super::others::container_name;
+use super::run::ContainerTask;
 use super::status::Status;
 use super::{State, networks};
 use host::Host;
@@ -19,30 +19,30 @@ use std::time::{Duration, Instant};
 const STARTUP_WATCH_TIME: Duration = Duration::from_secs(2);
 
 /// Returns the temporary name of the old container during a replacement: `NAME.replaced`.
-pub(super) fn name_of_old(name: &str) -> String {
+pub(super) fn old_container_name(name: &str) -> String {
     format!("{name}.replaced")
 }
 
 /// Returns the temporary name of the new container until it takes over: `NAME.successor`.
-fn name_of_new(name: &str) -> String {
+fn new_container_name(name: &str) -> String {
     format!("{name}.successor")
 }
 
-impl Job<'_> {
+impl ContainerTask<'_> {
     /// Replaces the old container with a new one, rolling back on failure. Returns the new ID, and
     /// whether it was started.
     pub(super) fn replace(
         &self,
         old: &Json,
-        creation: &Creation<'_>,
+        creation: &CreationInputs<'_>,
         after: Status,
         host: &mut Host,
     ) -> Result<(String, bool), ModuleError> {
-        let new = name_of_new(&self.args.name);
-        self.clear(&new, host)?;
+        let new = new_container_name(&self.args.name);
+        self.remove_leftover(&new, host)?;
         // Create the new container first, so that the old one keeps running if creation fails.
         let done = self.create(&new, creation, host).and_then(|id| {
-            let started = self.take_over(old, &id, after, host)?;
+            let started = self.switch_to_new(old, &id, after, host)?;
             Ok((id, started))
         });
         match done {
@@ -56,7 +56,7 @@ impl Job<'_> {
 
     /// Stops the old container and renames it aside, gives the new one (`id`) its name, brings that
     /// to the status `after` and checks that it works. Returns true if it was started.
-    fn take_over(
+    fn switch_to_new(
         &self,
         old: &Json,
         id: &str,
@@ -65,18 +65,21 @@ impl Job<'_> {
     ) -> Result<bool, ModuleError> {
         let (name, status, former) =
             (self.args.name.as_str(), Status::of(old), old["Id"].as_str().unwrap_or_default());
-        if status.runs() {
+        if status.is_running_or_paused() {
             self.stop(former, status, host)?;
         }
-        let aside = name_of_old(name);
+        let backup_name = old_container_name(name);
         // An interrupted run may have left a container under either name.
-        self.clear(if own_name(old) == aside { name } else { &aside }, host)?;
-        if own_name(old) != aside {
-            self.rename(former, &aside, host)?;
+        self.remove_leftover(
+            if container_name(old) == backup_name { name } else { &backup_name },
+            host,
+        )?;
+        if container_name(old) != backup_name {
+            self.rename(former, &backup_name, host)?;
         }
         self.rename(id, name, host)?;
         let started = self.run(id, Status::Made, after, false, host)?;
-        if started && status.runs() && self.args.detach != Some(false) {
+        if started && status.is_running_or_paused() && self.args.detach != Some(false) {
             self.watch_startup(id, host)?;
         }
         if self.args.state == State::Healthy {
@@ -89,8 +92,9 @@ impl Job<'_> {
     fn rename(&self, id: &str, name: &str, host: &mut Host) -> Result<(), ModuleError> {
         let call = Call::new("POST", format!("/containers/{id}/rename?name={}", escaped(name)));
         let answer = host.tell_engine(&self.engine, &call)?.unwrap_or_default();
-        let goes = answer.status == 404 || answer.message().contains("marked for removal");
-        if goes {
+        let is_being_removed =
+            answer.status == 404 || answer.message().contains("marked for removal");
+        if is_being_removed {
             Ok(())
         } else {
             answer.require(&format!("Error giving a container the name {name}")).map(|_| ())
@@ -99,7 +103,7 @@ impl Job<'_> {
 
     /// Restores the old container's name after a run was interrupted before the new one started.
     pub(super) fn restore_old_name(&self, id: &str, host: &mut Host) -> Result<(), ModuleError> {
-        self.clear(&self.args.name, host)?;
+        self.remove_leftover(&self.args.name, host)?;
         self.rename(id, &self.args.name, host)
     }
 
@@ -113,15 +117,15 @@ impl Job<'_> {
                 return Ok(());
             };
             let state = &container["State"];
-            let again =
+            let has_restarted =
                 state["Restarting"] == true || container["RestartCount"].as_i64().unwrap_or(0) > 0;
             let status = state["ExitCode"].as_i64().unwrap_or(0);
-            if again || state["Running"] != true && status != 0 {
-                let said = self.output(&container, "&tail=10", host).unwrap_or_default();
+            if has_restarted || state["Running"] != true && status != 0 {
+                let logs = self.output(&container, "&tail=10", host).unwrap_or_default();
                 let message = format!(
                     "the new container {} exited immediately with status {status}: {}",
                     self.args.name,
-                    said.trim()
+                    logs.trim()
                 );
                 return Err(Failure::new(message).with("status", status).into());
             }
@@ -135,34 +139,34 @@ impl Job<'_> {
 
     /// Removes the container with exactly this name, if any, as a leftover of a killed run. Fails
     /// if it is running.
-    pub(super) fn clear(&self, name: &str, host: &mut Host) -> Result<(), ModuleError> {
+    pub(super) fn remove_leftover(&self, name: &str, host: &mut Host) -> Result<(), ModuleError> {
         let Some(existing) =
             host.ask_engine(&self.engine, &format!("/containers/{}/json", escaped(name)))?
         else {
             return Ok(());
         };
-        if own_name(&existing) != name {
+        if container_name(&existing) != name {
             return Ok(());
         }
-        if Status::of(&existing).runs() {
+        if Status::of(&existing).is_running_or_paused() {
             return Err(ModuleError::failed(format!(
                 "a container named {name} is running, but that name is needed to replace {}",
                 self.args.name
             )));
         }
-        self.discard(existing["Id"].as_str().unwrap_or_default(), false, host)
+        self.force_remove(existing["Id"].as_str().unwrap_or_default(), false, host)
     }
 
     /// Removes any containers that an interrupted replacement left behind.
     pub(super) fn remove_leftovers(&self, host: &mut Host) -> Result<(), ModuleError> {
         let name = self.args.name.as_str();
-        [name, &name_of_old(name), &name_of_new(name)]
+        [name, &old_container_name(name), &new_container_name(name)]
             .into_iter()
-            .try_for_each(|name| self.clear(name, host))
+            .try_for_each(|name| self.remove_leftover(name, host))
     }
 
     /// Force-removes a container, if it exists; `volumes` removes its anonymous volumes too.
-    fn discard(&self, id: &str, volumes: bool, host: &mut Host) -> Result<(), ModuleError> {
+    fn force_remove(&self, id: &str, volumes: bool, host: &mut Host) -> Result<(), ModuleError> {
         let call = Call::new(
             "DELETE",
             format!("/containers/{}?force=1&v={}", escaped(id), u8::from(volumes)),
@@ -181,9 +185,9 @@ impl Job<'_> {
         let mut stopped = old.clone();
         stopped["State"] = json!({"Status": "exited"});
         if let Err(ModuleError::Failed(why)) = self.remove(&stopped, host) {
-            let aside = name_of_old(&self.args.name);
+            let backup_name = old_container_name(&self.args.name);
             host.warn(format!(
-                "cannot remove the old container, which remains as {aside}: {}",
+                "cannot remove the old container, which remains as {backup_name}: {}",
                 why.message
             ));
         }
@@ -207,7 +211,7 @@ impl Job<'_> {
                 };
                 failure.message += &format!(
                     "; the old container, now called {}, could not be restored: {other}",
-                    name_of_old(name)
+                    old_container_name(name)
                 );
             }
         }
@@ -218,23 +222,23 @@ impl Job<'_> {
     /// it if it is gone.
     fn roll_back(&self, old: &Json, host: &mut Host) -> Result<(), ModuleError> {
         let (name, status) = (self.args.name.as_str(), Status::of(old));
-        self.discard(&name_of_new(name), true, host)?;
+        self.force_remove(&new_container_name(name), true, host)?;
         let id = old["Id"].as_str().unwrap_or_default();
         let now = host.ask_engine(&self.engine, &format!("/containers/{id}/json"))?;
-        if now.as_ref().is_none_or(|now| own_name(now) != name) {
-            self.discard(name, true, host)?;
+        if now.as_ref().is_none_or(|now| container_name(now) != name) {
+            self.force_remove(name, true, host)?;
         }
         let id = match &now {
             None => self.recreate_old(old, host)?,
             Some(now) => {
-                if own_name(now) != name {
+                if container_name(now) != name {
                     self.rename(id, name, host)?;
                 }
                 id.to_string()
             }
         };
-        let runs = now.is_some_and(|now| Status::of(&now).runs());
-        if status.runs() && !runs {
+        let runs = now.is_some_and(|now| Status::of(&now).is_running_or_paused());
+        if status.is_running_or_paused() && !runs {
             self.run(&id, Status::Stopped, status, false, host)?;
         }
         Ok(())
@@ -248,19 +252,20 @@ impl Job<'_> {
         body["Image"] = old["Image"].clone();
         body["HostConfig"] = old["HostConfig"].clone();
         let unnamed = |mount: &&Json| {
-            mount["Type"] == "volume" && mount["Name"].as_str().is_some_and(is_unnamed)
+            mount["Type"] == "volume" && mount["Name"].as_str().is_some_and(is_anonymous_volume)
         };
-        let mounts = at(old, "Mounts").as_array().into_iter().flatten().filter(unnamed);
+        let mounts = json_at(old, "Mounts").as_array().into_iter().flatten().filter(unnamed);
         let mounts =
             mounts.map(|m| json!({"Type": "volume", "Source": m["Name"], "Target": m["Destination"], "ReadOnly": m["RW"] == false}));
-        Kept { mounts: mounts.collect(), ..Kept::default() }.mount_in(&mut body);
-        let mode = at(old, "HostConfig.NetworkMode").as_str().unwrap_or_default();
-        let existing = at(old, "NetworkSettings.Networks").as_object().cloned().unwrap_or_default();
+        CarriedOver { mounts: mounts.collect(), ..CarriedOver::default() }.add_mounts_to(&mut body);
+        let mode = json_at(old, "HostConfig.NetworkMode").as_str().unwrap_or_default();
+        let existing =
+            json_at(old, "NetworkSettings.Networks").as_object().cloned().unwrap_or_default();
         let mut networks: Vec<networks::Wanted> = existing
             .iter()
             .map(|(name, endpoint)| networks::Wanted {
                 name: name.clone(),
-                endpoint: settings(endpoint, id),
+                endpoint: endpoint_settings(endpoint, id),
             })
             .collect();
         if let Some(first) = networks.iter().position(|network| network.name == mode) {
@@ -270,13 +275,13 @@ impl Job<'_> {
         networks.retain(|network| !(network.name == "bridge" && matches!(mode, "default" | "")));
         let call =
             Call::post(format!("/containers/create?name={}", escaped(&self.args.name)), &body);
-        let made = host
+        let created = host
             .tell_engine(&self.engine, &call)?
             .unwrap_or_default()
             .require("Error creating container")?
             .json();
-        let id = made["Id"].as_str().unwrap_or_default().to_string();
-        networks::Steps { join: networks, ..networks::Steps::default() }.take(
+        let id = created["Id"].as_str().unwrap_or_default().to_string();
+        networks::NetworkChanges { join: networks, ..networks::NetworkChanges::default() }.take(
             &id,
             &self.engine,
             host,

@@ -1,18 +1,18 @@
 //! Converges a container to the state that its task requests.
 
 use super::super::compare::{Shape, Strictness};
-use super::super::{at, image_name, image_parts, is_image_id, short_id, value};
-use super::acts::Creation;
+use super::super::{image_name, is_image_id, json_at, short_id, split_image_name, value};
+use super::acts::CreationInputs;
 use super::comparisons::Comparisons;
-use super::kept::Kept;
-use super::networks::{self, Steps};
+use super::kept::CarriedOver;
+use super::networks::{self, NetworkChanges};
 use super::options::{Context, Setting, desired};
-use super::others::{self, Namespace, Other, own_name};
-use super::replace::name_of_old;
+use super::others::{self, ContainerLookup, Namespace, container_name};
+use super::replace::old_container_name;
 use super::status::Status;
 use super::{
     Args, DefaultBehavior, ImageComparison, LabelMismatch, NameMismatch, Pull, PullForesight,
-    State, put,
+    State, set_at_path,
 };
 use crate::docker::image::pull;
 use crate::docker::image::pull::Policy;
@@ -24,7 +24,7 @@ use protocol::value::Value;
 use serde_json::{Value as Json, json};
 
 /// A `docker_container` task with its Docker connection and comparison modes.
-pub(super) struct Job<'a> {
+pub(super) struct ContainerTask<'a> {
     pub(super) args: &'a Args,
     pub(super) engine: Engine,
     pub(super) comparisons: Comparisons,
@@ -53,12 +53,15 @@ pub(super) fn converge(given: &Args, host: &mut Host) -> Result<Outcome, ModuleE
     if args.restart_retries.is_some() && args.restart_policy.is_none() {
         return Err(ModuleError::failed("Use of restart_retries requires restart_policy"));
     }
-    let mut job =
-        Job { args: &args, engine: args.engine(host)?, comparisons: Comparisons::read(&args)? };
+    let mut job = ContainerTask {
+        args: &args,
+        engine: args.engine(host)?,
+        comparisons: Comparisons::read(&args)?,
+    };
     let container = job.inspect(host)?;
     // The task may identify the container by its ID or an ID prefix.
-    let own =
-        Some(own_name(&container)).filter(|own| !own.is_empty() && *own != name_of_old(&args.name));
+    let own = Some(container_name(&container))
+        .filter(|own| !own.is_empty() && *own != old_container_name(&args.name));
     let named = Args { name: own.unwrap_or(&args.name).to_string(), ..args.clone() };
     job.args = &named;
     host.declare("container", named.name.as_str(), args.state == State::Absent);
@@ -69,24 +72,24 @@ pub(super) fn converge(given: &Args, host: &mut Host) -> Result<Outcome, ModuleE
     job.present(container, host)
 }
 
-impl Job<'_> {
+impl ContainerTask<'_> {
     /// Returns the container's inspection data, as it is or as this plan would have left it; null
     /// if there is none. Also finds one that a killed replacement left renamed.
     pub(super) fn inspect(&self, host: &mut Host) -> Result<Json, ModuleError> {
         let name = &self.args.name;
         let existing = match others::find(name, &self.engine, host)? {
-            Other::There(existing) | Other::ToCome(existing) => existing,
-            Other::Missing => Json::Null,
+            ContainerLookup::Exists(existing) | ContainerLookup::Planned(existing) => existing,
+            ContainerLookup::Missing => Json::Null,
         };
         if host.remembered("container", name).is_none()
             && matches!(Status::of(&existing), Status::Missing | Status::Made)
         {
             // An interrupted replacement leaves the old container under another name.
-            let aside = host.ask_engine(
+            let backup = host.ask_engine(
                 &self.engine,
-                &format!("/containers/{}/json", escaped(&name_of_old(name))),
+                &format!("/containers/{}/json", escaped(&old_container_name(name))),
             )?;
-            return Ok(aside.unwrap_or(existing));
+            return Ok(backup.unwrap_or(existing));
         }
         Ok(existing)
     }
@@ -116,27 +119,28 @@ impl Job<'_> {
             ipc_mode: shared(&args.ipc_mode, host)?,
             pid_mode: shared(&args.pid_mode, host)?,
         };
-        self.refuse_labels(&inherited)?;
+        self.check_image_labels(&inherited)?;
         let desired = desired(args, &context, host)?;
         let differing: Vec<&Setting> =
-            desired.iter().filter(|setting| !setting.is_met(&self.comparisons)).collect();
-        let other_image = self.other_image(&container, image.as_ref(), host)?;
+            desired.iter().filter(|setting| !setting.is_satisfied(&self.comparisons)).collect();
+        let image_change = self.image_change(&container, image.as_ref(), host)?;
         let new = container.is_null();
         let must_recreate = !new
             && (args.recreate
-                || other_image.is_some()
+                || image_change.is_some()
                 || differing.iter().any(|setting| !setting.in_place));
         let basis = if new || must_recreate { Json::Null } else { container.clone() };
         let steps = if basis.is_null() {
-            Steps::default()
+            NetworkChanges::default()
         } else {
-            Steps::between(args, &wanted, &basis, &self.comparisons)
+            NetworkChanges::for_existing(args, &wanted, &basis, &self.comparisons)
         };
         let status = Status::of(&container);
-        let after = self.status_after(&basis, status);
+        let after = self.target_status(&basis, status);
         let mode = context.network_mode.as_ref().map(|mode| mode.mode.as_str());
         let old = if must_recreate { &container } else { &Json::Null };
-        let kept = Kept::of(args, old, &wanted, mode, &self.comparisons, &self.engine, host)?;
+        let kept =
+            CarriedOver::of(args, old, &wanted, mode, &self.comparisons, &self.engine, host)?;
         let mut change = Change::new(
             if new { Action::Create } else { Action::Update },
             "container",
@@ -144,34 +148,34 @@ impl Job<'_> {
         );
         if new {
             change = change.field("image", Value::Null, args.image.clone());
-        } else if let Some((before, after)) = other_image {
+        } else if let Some((before, after)) = image_change {
             change = change.field("image", before, after);
         }
         for setting in &differing {
             // For a new container, omit values inherited from the image from the diff.
-            let told = if new && matches!(setting.option, "env" | "labels") {
+            let new_value = if new && matches!(setting.option, "env" | "labels") {
                 &setting.sent
             } else {
                 &setting.wanted
             };
-            let told = setting.to_come.as_ref().map_or_else(
-                || value(told),
+            let new_value = setting.pending_container.as_ref().map_or_else(
+                || value(new_value),
                 |name| Value::unknown(format!("the container {name}")),
             );
             change = change.field(
                 setting.option,
                 if new { Value::Null } else { value(&setting.existing) },
-                told,
+                new_value,
             );
         }
-        if !kept.left.is_empty() {
+        if !kept.dropped_mounts.is_empty() {
             // The data is not deleted, but the new container cannot access it.
-            change = change.field("mounts left behind", kept.left.clone(), Value::Null);
+            change = change.field("mounts left behind", kept.dropped_mounts.clone(), Value::Null);
         }
-        let aside = name_of_old(&args.name);
-        let misnamed = own_name(&container) == aside;
+        let backup_name = old_container_name(&args.name);
+        let misnamed = container_name(&container) == backup_name;
         if misnamed {
-            change = change.field("name", aside, args.name.as_str());
+            change = change.field("name", backup_name, args.name.as_str());
         }
         if new && !wanted.is_empty() {
             change = change.field(
@@ -193,20 +197,21 @@ impl Job<'_> {
         if must_recreate {
             change = change.field("recreated", false, true);
         }
-        let restart = args.restart && !new && change.fields.is_empty() && status.runs();
+        let restart =
+            args.restart && !new && change.fields.is_empty() && status.is_running_or_paused();
         if restart {
             change = change.field("restarted", false, true);
         }
         let mut ended = None;
         if !change.fields.is_empty() {
-            let creation = Creation {
+            let creation = CreationInputs {
                 desired: &desired,
                 kept: &kept,
                 mode,
                 image: image.as_ref(),
                 old: &container,
             };
-            let planned = foresee(&basis, &creation, &context, self, after);
+            let planned = predict_inspection(&basis, &creation, &context, self, after);
             host.make_so(change, Value::from_json(&planned), |host| {
                 let (id, started) = if new {
                     let id = self.create(&args.name, &creation, host)?;
@@ -292,15 +297,21 @@ impl Job<'_> {
             Pull::Never => Policy::Never,
             Pull::Missing => Policy::Missing,
             Pull::Always => Policy::Always {
-                foresee: self.args.pull_check_mode_behavior == PullForesight::Always,
+                assume_newer: self.args.pull_check_mode_behavior == PullForesight::Always,
             },
         };
-        pull::ensure(&full_name(name), self.args.platform.as_deref(), policy, &self.engine, host)
+        pull::ensure_pulled(
+            &full_name(name),
+            self.args.platform.as_deref(),
+            policy,
+            &self.engine,
+            host,
+        )
     }
 
     /// Returns the old and new image, for the diff, if the container's image has to change;
     /// otherwise `None`.
-    fn other_image(
+    fn image_change(
         &self,
         container: &Json,
         image: Option<&Json>,
@@ -312,18 +323,21 @@ impl Job<'_> {
         if self.comparisons.of("image", Shape::Value) == Strictness::Ignore {
             return Ok(None);
         }
-        let existing = at(container, "Config.Image").as_str().unwrap_or_default();
+        let existing = json_at(container, "Config.Image").as_str().unwrap_or_default();
         let full = full_name(name);
         let same_name = existing == full || full_name(existing) == full;
         let Some(image) = image else {
             // The image would be pulled. Treat it as different, unless this plan already created
             // the container from it.
-            let to_come = if same_name {
+            let planned_image = if same_name {
                 Value::unknown(format!("the image {full}"))
             } else {
                 Value::from(full)
             };
-            return Ok(container.get("Planned").is_none().then(|| (Value::str(existing), to_come)));
+            return Ok(container
+                .get("Planned")
+                .is_none()
+                .then(|| (Value::str(existing), planned_image)));
         };
         let is_same = uses_image(container, image);
         if is_same
@@ -335,8 +349,11 @@ impl Job<'_> {
         }
         // Show images by name, and add their IDs if the names are the same.
         let old_id = container["Image"].as_str().unwrap_or_default();
-        let old =
-            if is_image_id(existing) { self.name_of(old_id, host)? } else { existing.to_string() };
+        let old = if is_image_id(existing) {
+            self.image_display_name(old_id, host)?
+        } else {
+            existing.to_string()
+        };
         let new = if is_image_id(name) { tag_of(image).unwrap_or(name).to_string() } else { full };
         if is_same || full_name(&old) != full_name(&new) {
             return Ok(Some((Value::from(old), Value::from(new))));
@@ -346,14 +363,14 @@ impl Job<'_> {
     }
 
     /// Returns the first tag of the image with this ID, or the ID if it has none.
-    fn name_of(&self, id: &str, host: &mut Host) -> Result<String, ModuleError> {
+    fn image_display_name(&self, id: &str, host: &mut Host) -> Result<String, ModuleError> {
         let image = pull::find(id, &self.engine, host)?.unwrap_or_default();
         Ok(tag_of(&image).unwrap_or(id).to_string())
     }
 
     /// Fails if the image has labels that the task lacks, given `image_label_mismatch: fail` and
     /// strict comparison of labels.
-    fn refuse_labels(&self, image: &Json) -> Result<(), ModuleError> {
+    fn check_image_labels(&self, image: &Json) -> Result<(), ModuleError> {
         let strict = self.comparisons.of("labels", Shape::Dict) == Strictness::Strict;
         let Some(labels) = self
             .args
@@ -363,7 +380,7 @@ impl Job<'_> {
         else {
             return Ok(());
         };
-        let own = at(image, "Config.Labels").as_object().cloned().unwrap_or_default();
+        let own = json_at(image, "Config.Labels").as_object().cloned().unwrap_or_default();
         let extra: Vec<String> =
             own.keys().filter(|key| labels.get(key.as_str()).is_none()).cloned().collect();
         if extra.is_empty() {
@@ -377,7 +394,7 @@ impl Job<'_> {
 
     /// Returns the status that the container should have after the task. `basis` is the container,
     /// or null if it is created or recreated; `status` is its status before the task.
-    fn status_after(&self, basis: &Json, status: Status) -> Status {
+    fn target_status(&self, basis: &Json, status: Status) -> Status {
         let now = Status::of(basis);
         match self.args.state {
             State::Started | State::Healthy if self.args.paused == Some(true) => Status::Paused,
@@ -387,10 +404,12 @@ impl Job<'_> {
                 Status::Paused
             }
             State::Started | State::Healthy => Status::Running,
-            State::Stopped if now.runs() => Status::Stopped,
+            State::Stopped if now.is_running_or_paused() => Status::Stopped,
             // Create without starting. A container that never ran is equivalent to one that has
             // exited.
-            _ if basis.is_null() && !status.runs() && status != Status::Missing => status,
+            _ if basis.is_null() && !status.is_running_or_paused() && status != Status::Missing => {
+                status
+            }
             _ if basis.is_null() => Status::Made,
             _ => now,
         }
@@ -400,7 +419,7 @@ impl Job<'_> {
 /// Returns true if the container was created from the image. With the containerd image store,
 /// Docker may report the platform-specific manifest instead of the multi-platform index.
 fn uses_image(container: &Json, image: &Json) -> bool {
-    let one = at(container, "ImageManifestDescriptor.digest");
+    let one = json_at(container, "ImageManifestDescriptor.digest");
     container["Image"] == image["Id"] || !one.is_null() && *one == image["Id"]
 }
 
@@ -414,7 +433,7 @@ fn tag_of(image: &Json) -> Option<&str> {
 
 /// Adds the tag `latest` to an image name that has none; IDs stay as they are.
 pub(super) fn full_name(name: &str) -> String {
-    let (repository, tag) = image_parts(name);
+    let (repository, tag) = split_image_name(name);
     if is_image_id(name) {
         name.to_string()
     } else {
@@ -424,11 +443,11 @@ pub(super) fn full_name(name: &str) -> String {
 
 /// Predicts the container's inspection data after this task, for later tasks of the plan. A new
 /// container has no ID yet.
-fn foresee(
+fn predict_inspection(
     basis: &Json,
-    creation: &Creation<'_>,
+    creation: &CreationInputs<'_>,
     context: &Context<'_>,
-    job: &Job<'_>,
+    job: &ContainerTask<'_>,
     after: Status,
 ) -> Json {
     let mut container = if basis.is_null() { json!({}) } else { basis.clone() };
@@ -437,7 +456,7 @@ fn foresee(
         if !planned.is_object() {
             planned = json!({});
         }
-        let kept = setting.is_met(&job.comparisons) && !basis.is_null();
+        let kept = setting.is_satisfied(&job.comparisons) && !basis.is_null();
         planned[setting.path] =
             if kept { setting.existing.clone() } else { setting.wanted.clone() };
     }
@@ -446,19 +465,20 @@ fn foresee(
         container["Image"] = image["Id"].clone();
     }
     if let Some(name) = &job.args.image {
-        put(&mut container, "Config.Image", json!(name));
+        set_at_path(&mut container, "Config.Image", json!(name));
     }
     if basis.is_null() {
         container["Mounts"] = predict_mounts(creation, context.image);
-    } else if own_name(basis) != job.args.name {
+    } else if container_name(basis) != job.args.name {
         container["Name"] = json!(format!("/{}", job.args.name));
     }
     let mode = creation.mode.or(creation.kept.mode.as_deref());
     let wanted = &creation.kept.networks;
     let mut networks =
-        networks::foreseen(wanted, mode.filter(|_| !wanted.is_empty() || mode.is_some())).to_json();
+        networks::predict_endpoints(wanted, mode.filter(|_| !wanted.is_empty() || mode.is_some()))
+            .to_json();
     if let (Json::Object(own), Json::Object(all)) =
-        (at(basis, "NetworkSettings.Networks"), &mut networks)
+        (json_at(basis, "NetworkSettings.Networks"), &mut networks)
     {
         all.retain(|name, _| own.contains_key(name) || wanted.iter().any(|w| w.name == *name));
         all.extend(
@@ -467,22 +487,21 @@ fn foresee(
                 .map(|(k, v)| (k.clone(), v.clone())),
         );
     }
-    put(&mut container, "NetworkSettings.Networks", networks);
-    container["State"] =
-        json!({"Status": after.word(), "Running": after.runs(), "Paused": after == Status::Paused});
+    set_at_path(&mut container, "NetworkSettings.Networks", networks);
+    container["State"] = json!({"Status": after.word(), "Running": after.is_running_or_paused(), "Paused": after == Status::Paused});
     container
 }
 
 /// Predicts the `Mounts` of a container yet to be created, for those that share its volumes. New
 /// volumes have no name yet.
-fn predict_mounts(creation: &Creation<'_>, image: &Json) -> Json {
+fn predict_mounts(creation: &CreationInputs<'_>, image: &Json) -> Json {
     let kept = creation
         .kept
         .mounts
         .iter()
         .map(|m| json!({"Type": m["Type"], "Name": m["Source"], "Destination": m["Target"]}));
     let of_image =
-        at(image, "Config.Volumes").as_object().into_iter().flatten().map(|(place, _)| place);
+        json_at(image, "Config.Volumes").as_object().into_iter().flatten().map(|(place, _)| place);
     let fresh =
         of_image.filter(|place| !creation.kept.mounts.iter().any(|m| m["Target"] == **place));
     kept.chain(fresh.map(|place| json!({"Type": "volume", "Name": null, "Destination": place})))

@@ -1,6 +1,6 @@
 //! The lifecycle status of containers.
 
-use super::super::at;
+use super::super::json_at;
 use serde_json::Value as Json;
 
 /// A container's lifecycle status.
@@ -16,7 +16,7 @@ pub(super) enum Status {
 impl Status {
     /// Returns the status in a container's inspection data; `Missing` for null.
     pub(super) fn of(container: &Json) -> Status {
-        let state = at(container, "State");
+        let state = json_at(container, "State");
         match (container.is_null(), state["Status"].as_str().unwrap_or_default()) {
             (true, _) => Status::Missing,
             _ if state["Paused"] == true => Status::Paused,
@@ -26,7 +26,7 @@ impl Status {
         }
     }
     /// Returns true if the container is running or paused.
-    pub(super) fn runs(self) -> bool {
+    pub(super) fn is_running_or_paused(self) -> bool {
         matches!(self, Status::Running | Status::Paused)
     }
     pub(super) fn word(self) -> &'static str {

@@ -1,7 +1,7 @@
 //! The `docker_image_build` module: builds an image from a directory on the host.
 
 use crate::arguments;
-use crate::docker::{image, image_name, image_parts, is_image_id, value};
+use crate::docker::{image, image_name, is_image_id, split_image_name, value};
 use contract::module;
 use host::Host;
 use protocol::choices;
@@ -74,7 +74,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     ];
     if let Some((name, _, hint)) = refused.iter().find(|(_, given, _)| *given) {
         return Err(Failure::new(format!(
-            "`{name}` needs BuildKit's own client, which is not used here"
+            "`{name}` requires the BuildKit client, which this module does not use"
         ))
         .hint(*hint)
         .into());
@@ -91,7 +91,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         )));
     }
     let engine = args.engine(host)?;
-    let (repository, tag) = image_parts(&args.name);
+    let (repository, tag) = split_image_name(&args.name);
     let name = image_name(repository, tag.unwrap_or(&args.tag));
     let (image, output) =
         image::build(&name, &build(args), args.rebuild == Rebuild::Always, &engine, host)?;
@@ -153,7 +153,7 @@ mod tests {
     fn what_only_the_client_can_do_is_refused() {
         let mut bench = Bench::new();
         for (more, message) in [
-            (json!({"secrets": [{"id": "x"}]}), "`secrets` needs BuildKit's own client"),
+            (json!({"secrets": [{"id": "x"}]}), "`secrets` requires the BuildKit client"),
             (json!({"outputs": [{"type": "tar"}]}), "`outputs` needs"),
             (json!({"cli_context": "other"}), "`cli_context` needs"),
             (json!({"platform": "linux/amd64,linux/arm64"}), "one platform at a time"),

@@ -2,7 +2,7 @@
 //! pulls and credentials.
 
 use crate::arguments;
-use crate::docker::{image_name, image_parts, is_image_id, value};
+use crate::docker::{image_name, is_image_id, split_image_name, value};
 use base64::Engine as _;
 use contract::module;
 use host::Host;
@@ -42,11 +42,14 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return Err(ModuleError::failed(format!("Cannot pull an image by ID: \"{}\"", args.name)));
     }
     let engine = args.engine(host)?;
-    let (repository, tag) = image_parts(&args.name);
+    let (repository, tag) = split_image_name(&args.name);
     let name = image_name(repository, tag.unwrap_or(&args.tag));
-    let policy =
-        if args.pull == When::Always { Policy::Always { foresee: false } } else { Policy::Missing };
-    let image = ensure(&name, args.platform.as_deref(), policy, &engine, host)?;
+    let policy = if args.pull == When::Always {
+        Policy::Always { assume_newer: false }
+    } else {
+        Policy::Missing
+    };
+    let image = ensure_pulled(&name, args.platform.as_deref(), policy, &engine, host)?;
     let outcome = Outcome::new();
     Ok(match image {
         Some(image) => outcome.with("image", value(&image)).with("actions", actions(host, &name)),
@@ -67,9 +70,9 @@ pub(crate) enum Policy {
     Never,
     /// Pull if the image is missing.
     Missing,
-    /// Pull if the registry has a different image. With `foresee`, a plan that cannot query the
+    /// Pull if the registry has a different image. With `assume_newer`, a plan that cannot query the
     /// registry predicts a pull.
-    Always { foresee: bool },
+    Always { assume_newer: bool },
 }
 
 /// Inspects an image by name or ID. Returns `None` if it does not exist, and JSON null if this plan
@@ -94,7 +97,7 @@ pub(crate) fn find(
 
 /// Pulls an image according to `policy` and returns its inspection data; `None` in a plan that
 /// would pull it. Fails if the image is missing and may not be pulled.
-pub(crate) fn ensure(
+pub(crate) fn ensure_pulled(
     name: &str,
     platform: Option<&str>,
     policy: Policy,
@@ -125,14 +128,14 @@ pub(crate) fn ensure(
         _ => {}
     }
     let before = existing.as_ref().map(|image| image["Id"].clone()).unwrap_or_default();
-    if let (Some(image), Policy::Always { foresee }) = (&existing, policy) {
+    if let (Some(image), Policy::Always { assume_newer }) = (&existing, policy) {
         match remote_digest(name, engine, host)? {
             // The local image is up to date.
             Some(digest) if has_digest(image, &digest) && matches_platform(image, platform) => {
                 return Ok(existing);
             }
             Some(_) => {}
-            None if !foresee && !host.is_live() => return Ok(existing),
+            None if !assume_newer && !host.is_live() => return Ok(existing),
             None if host.is_live() => {
                 // Without a remote digest, only pulling reveals whether the image changed.
                 let pulled = fetch(name, platform, engine, host)?;
@@ -165,7 +168,7 @@ pub(crate) fn ensure(
 /// Returns true if the image matches the platform. Fields that either side omits are ignored.
 fn matches_platform(image: &Json, platform: Option<&str>) -> bool {
     let Some(platform) = platform else { return true };
-    let usual = |arch: &str| match arch {
+    let normalize_arch = |arch: &str| match arch {
         "x86_64" | "x86-64" => "amd64".to_string(),
         "aarch64" => "arm64".to_string(),
         "armhf" => "arm".to_string(),
@@ -179,11 +182,11 @@ fn matches_platform(image: &Json, platform: Option<&str>) -> bool {
     match second {
         Some(arch) => {
             is("Os", first)
-                && is("Architecture", &usual(arch))
+                && is("Architecture", &normalize_arch(arch))
                 && parts.next().is_none_or(|v| is("Variant", v))
         }
         None if ["linux", "windows"].contains(&first) => is("Os", first),
-        None => is("Architecture", &usual(first)),
+        None => is("Architecture", &normalize_arch(first)),
     }
 }
 
@@ -206,7 +209,7 @@ fn remote_digest(
         "/distribution/{}/json",
         name.split('/').map(escaped).collect::<Vec<_>>().join("/")
     );
-    let headers = credentials(image_parts(name).0, host)?
+    let headers = credentials(split_image_name(name).0, host)?
         .map(|auth| ("X-Registry-Auth", auth))
         .into_iter()
         .collect();
@@ -222,7 +225,7 @@ fn fetch(
     engine: &Engine,
     host: &mut Host,
 ) -> Result<Json, ModuleError> {
-    let (repository, tag) = image_parts(name);
+    let (repository, tag) = split_image_name(name);
     let mut path = format!(
         "/images/create?fromImage={}&tag={}",
         escaped(repository),
@@ -234,20 +237,26 @@ fn fetch(
     let headers =
         credentials(repository, host)?.map(|auth| ("X-Registry-Auth", auth)).into_iter().collect();
     // A registry can take a long time to send the first byte.
-    let patience = Some(engine.timeout.max(Duration::from_secs(600)));
+    let request_timeout = Some(engine.timeout.max(Duration::from_secs(600)));
     let answer = host
-        .tell_engine(engine, &Call { headers, patience, ..Call::new("POST", path) })?
+        .tell_engine(
+            engine,
+            &Call { headers, patience: request_timeout, ..Call::new("POST", path) },
+        )?
         .unwrap_or_default();
-    let doing = format!("Error pulling image {name}");
-    said(&answer.require(&doing)?.body, &doing)?;
+    let error_context = format!("Error pulling image {name}");
+    parse_progress_stream(&answer.require(&error_context)?.body, &error_context)?;
     find(name, engine, host)?.ok_or_else(|| {
-        ModuleError::failed(format!("{doing}: the image is still missing after the pull"))
+        ModuleError::failed(format!("{error_context}: the image is still missing after the pull"))
     })
 }
 
 /// Parses Docker's progress stream of one JSON object per line. Fails, prefixing the message with
-/// `doing`, if a line reports an error.
-pub(crate) fn said(body: &[u8], doing: &str) -> Result<Vec<Json>, ModuleError> {
+/// `error_context`, if a line reports an error.
+pub(crate) fn parse_progress_stream(
+    body: &[u8],
+    error_context: &str,
+) -> Result<Vec<Json>, ModuleError> {
     let text = String::from_utf8_lossy(body);
     let lines: Vec<Json> =
         text.lines().filter_map(|line| serde_json::from_str(line).ok()).collect();
@@ -255,7 +264,7 @@ pub(crate) fn said(body: &[u8], doing: &str) -> Result<Vec<Json>, ModuleError> {
         .iter()
         .find_map(|line| line["error"].as_str().or(line["errorDetail"]["message"].as_str()));
     match error {
-        Some(error) => Err(ModuleError::failed(format!("{doing}: {error}"))),
+        Some(error) => Err(ModuleError::failed(format!("{error_context}: {error}"))),
         None => Ok(lines),
     }
 }
@@ -314,8 +323,8 @@ fn login(
     host: &mut Host,
 ) -> Result<Option<(String, String)>, ModuleError> {
     match config["credHelpers"][registry].as_str().or(config["credsStore"].as_str()) {
-        Some(helper) => crate::docker::login::ask_helper(helper, registry, host),
-        None => Ok(crate::docker::login::stored(config, registry)),
+        Some(helper) => crate::docker::login::query_credential_helper(helper, registry, host),
+        None => Ok(crate::docker::login::stored_login(config, registry)),
     }
 }
 
@@ -369,9 +378,9 @@ mod tests {
     fn errors_while_pulling() {
         let lines = b"{\"status\":\"Pulling\"}\r\n{\"errorDetail\":{\"message\":\"no such\"},\"error\":\"no such\"}\r\n";
         assert!(
-            matches!(said(lines, "pulling"), Err(ModuleError::Failed(failure)) if failure.message == "pulling: no such")
+            matches!(parse_progress_stream(lines, "pulling"), Err(ModuleError::Failed(failure)) if failure.message == "pulling: no such")
         );
-        assert_eq!(said(b"{\"status\":\"ok\"}\n", "pulling").unwrap().len(), 1);
+        assert_eq!(parse_progress_stream(b"{\"status\":\"ok\"}\n", "pulling").unwrap().len(), 1);
     }
 
     #[test]

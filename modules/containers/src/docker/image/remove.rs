@@ -1,7 +1,7 @@
 //! The `docker_image_remove` module: removes Docker images.
 
 use crate::arguments;
-use crate::docker::{image, image_name, image_parts, is_image_id};
+use crate::docker::{image, image_name, is_image_id, split_image_name};
 use contract::module;
 use host::Host;
 use protocol::outcome::{ModuleError, Outcome};
@@ -27,7 +27,7 @@ module! {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let engine = args.engine(host)?;
-    let (repository, tag) = image_parts(&args.name);
+    let (repository, tag) = split_image_name(&args.name);
     let name = if is_image_id(&args.name) {
         args.name.clone()
     } else {

@@ -1,7 +1,7 @@
 //! The `docker_image_tag` module: adds tags to a Docker image.
 
 use crate::arguments;
-use crate::docker::{image, image_name, image_parts, is_image_id, value};
+use crate::docker::{image, image_name, is_image_id, split_image_name, value};
 use contract::module;
 use host::Host;
 use protocol::choices;
@@ -30,14 +30,14 @@ module! {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let engine = args.engine(host)?;
-    let (repository, tag) = image_parts(&args.name);
+    let (repository, tag) = split_image_name(&args.name);
     let name = if is_image_id(&args.name) {
         args.name.clone()
     } else {
         image_name(repository, tag.unwrap_or(&args.tag))
     };
     let full = |other: &String| {
-        let (base, tag) = image_parts(other);
+        let (base, tag) = split_image_name(other);
         image_name(base, tag.unwrap_or(&args.tag))
     };
     let others: Vec<String> = args.repository.iter().map(full).collect();

@@ -21,5 +21,5 @@ module! {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let engine = args.engine(host)?;
-    super::one("container", "containers", &args.name, "/json", &engine, host)
+    super::inspect_object("container", "containers", &args.name, "/json", &engine, host)
 }

@@ -1,7 +1,7 @@
 //! The `docker_host_info` module: returns information about a Docker daemon and its objects.
 
 use crate::arguments;
-use crate::docker::prune::filtered;
+use crate::docker::prune::filters_parameter;
 use crate::docker::value;
 use contract::module;
 pub use host::Host;
@@ -63,7 +63,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         );
     }
     let all = if args.containers_all { "&all=1" } else { "" };
-    for (name, wanted, filters, more, keys) in [
+    for (name, wanted, filters, extra_query, keys) in [
         (
             "containers",
             args.containers,
@@ -95,8 +95,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         } else {
             format!("{name}/json")
         };
-        let path =
-            format!("/{folder}?filters={}{more}", escaped(&filtered(filters.as_ref()).to_string()));
+        let path = format!(
+            "/{folder}?filters={}{extra_query}",
+            escaped(&filters_parameter(filters.as_ref()).to_string())
+        );
         let answer = host.ask_engine(&engine, &path)?.unwrap_or_default();
         let list = if name == "volumes" { &answer["Volumes"] } else { &answer };
         let shown = list

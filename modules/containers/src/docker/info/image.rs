@@ -2,7 +2,7 @@
 
 use crate::arguments;
 use crate::docker::image::pull::find;
-use crate::docker::{image_name, image_parts, is_image_id, value};
+use crate::docker::{image_name, is_image_id, split_image_name, value};
 use contract::module;
 use host::Host;
 use protocol::outcome::{ModuleError, Outcome};
@@ -49,7 +49,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 
 /// Adds the tag `latest` to an image name that has none; IDs stay as they are.
 fn with_default_tag(name: &str) -> String {
-    let (repository, tag) = image_parts(name);
+    let (repository, tag) = split_image_name(name);
     if is_image_id(name) {
         name.to_string()
     } else {

@@ -13,7 +13,7 @@ use protocol::outcome::{ModuleError, Outcome};
 
 /// Inspects `/FOLDER/NAME` plus `tail` and builds an info module's result: `exists`, and the data
 /// under the key `kind`. The data is unknown if this plan creates or changes the object.
-fn one(
+fn inspect_object(
     kind: &str,
     folder: &str,
     name: &str,
@@ -27,6 +27,8 @@ fn one(
         let outcome = Outcome::new().with("exists", exists);
         return Ok(if exists { outcome.with_unknown(kind) } else { outcome.with(kind, known) });
     }
-    let there = host.ask_engine(engine, &format!("/{folder}/{}{tail}", escaped(name)))?;
-    Ok(Outcome::new().with("exists", there.is_some()).with(kind, value(&there.unwrap_or_default())))
+    let inspection = host.ask_engine(engine, &format!("/{folder}/{}{tail}", escaped(name)))?;
+    Ok(Outcome::new()
+        .with("exists", inspection.is_some())
+        .with(kind, value(&inspection.unwrap_or_default())))
 }

@@ -21,5 +21,5 @@ module! {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let engine = args.engine(host)?;
-    super::one("network", "networks", &args.name, "", &engine, host)
+    super::inspect_object("network", "networks", &args.name, "", &engine, host)
 }

@@ -1,8 +1,8 @@
 //! Recreates a network. Names are unique, so the old network must be deleted first. If the new one
 //! cannot be created, the old one is restored with all its containers.
 
-use super::super::container::kept::settings;
-use super::super::{at, texts};
+use super::super::container::kept::endpoint_settings;
+use super::super::{json_at, to_string_map};
 use super::Args;
 use host::Host;
 use host::clients::docker::{Call, Engine, escaped};
@@ -18,13 +18,13 @@ pub(super) struct Member {
     endpoint: Json,
 }
 
-const ADDRESSES: [&str; 2] = ["IPv4Address", "IPv6Address"];
+const ADDRESS_FIELDS: [&str; 2] = ["IPv4Address", "IPv6Address"];
 
 impl Member {
     /// Returns the container's static addresses outside all subnets of the new network `body`, each
     /// as `NAME ADDRESS`.
     pub(super) fn addresses_outside_subnets(&self, body: &Json) -> Vec<String> {
-        let given = ADDRESSES
+        let given = ADDRESS_FIELDS
             .iter()
             .filter_map(|key| self.endpoint["IPAMConfig"][key].as_str())
             .filter(|ip| !ip.is_empty());
@@ -47,7 +47,7 @@ impl Member {
 
 /// Returns true if the address lies in one of the network's configured subnets.
 fn has_subnet_for(body: &Json, address: &str) -> bool {
-    let blocks = at(body, "IPAM.Config").as_array().into_iter().flatten();
+    let blocks = json_at(body, "IPAM.Config").as_array().into_iter().flatten();
     blocks.filter_map(|block| block["Subnet"].as_str()).any(|subnet| is_within(address, subnet))
 }
 
@@ -82,8 +82,10 @@ pub(super) fn members(
         let Some(container) = host.ask_engine(engine, &format!("/containers/{id}/json"))? else {
             continue;
         };
-        let networks =
-            at(&container, "NetworkSettings.Networks").as_object().cloned().unwrap_or_default();
+        let networks = json_at(&container, "NetworkSettings.Networks")
+            .as_object()
+            .cloned()
+            .unwrap_or_default();
         let own = network["Name"].as_str().unwrap_or_default();
         let endpoint = networks
             .iter()
@@ -93,7 +95,7 @@ pub(super) fn members(
         members.push(Member {
             id: id.to_string(),
             name,
-            endpoint: endpoint.map_or_else(|| json!({}), |(_, e)| settings(e, id)),
+            endpoint: endpoint.map_or_else(|| json!({}), |(_, e)| endpoint_settings(e, id)),
         });
     }
     Ok(members)
@@ -101,7 +103,7 @@ pub(super) fn members(
 
 /// Copies the old network's settings that the task omits into `body`, in particular its subnets.
 /// Does nothing if the driver changes, or with `config_from` or `config_only`.
-pub(super) fn keep(args: &Args, body: &mut Json, old: &Json) {
+pub(super) fn copy_omitted_settings(args: &Args, body: &mut Json, old: &Json) {
     if args.config_from.is_some()
         || args.config_only == Some(true)
         || old["Driver"] != body["Driver"]
@@ -115,13 +117,13 @@ pub(super) fn keep(args: &Args, body: &mut Json, old: &Json) {
     }
     if args.ipam_config.is_none()
         && args.ipam_driver.is_none()
-        && at(old, "ConfigFrom.Network").as_str().is_none_or(str::is_empty)
+        && json_at(old, "ConfigFrom.Network").as_str().is_none_or(str::is_empty)
     {
         let is_wanted = |block: &&Json| {
             body["EnableIPv6"] != false
                 || !block["Subnet"].as_str().unwrap_or_default().contains(':')
         };
-        let blocks: Vec<Json> = at(old, "IPAM.Config")
+        let blocks: Vec<Json> = json_at(old, "IPAM.Config")
             .as_array()
             .into_iter()
             .flatten()
@@ -129,23 +131,27 @@ pub(super) fn keep(args: &Args, body: &mut Json, old: &Json) {
             .cloned()
             .collect();
         if !blocks.is_empty() {
-            super::super::container::put(body, "IPAM.Config", json!(blocks));
+            super::super::container::set_at_path(body, "IPAM.Config", json!(blocks));
         }
     }
     for (key, given) in [("Options", &args.driver_options), ("Labels", &args.labels)] {
         let mut all = old[key].as_object().cloned().unwrap_or_default();
-        all.extend(texts(given).as_object().cloned().unwrap_or_default());
+        all.extend(to_string_map(given).as_object().cloned().unwrap_or_default());
         body[key] = Json::Object(all);
     }
 }
 
 /// Creates a network.
-pub(super) fn make(body: &Json, engine: &Engine, host: &mut Host) -> Result<(), ModuleError> {
+pub(super) fn create_network(
+    body: &Json,
+    engine: &Engine,
+    host: &mut Host,
+) -> Result<(), ModuleError> {
     let answer = host.tell_engine(engine, &Call::post("/networks/create", body))?;
     let name = body["Name"].as_str().unwrap_or_default();
-    let made =
+    let created =
         answer.map(|a| a.require(&format!("cannot create the network {name}"))).transpose()?;
-    if let Some(warning) = made
+    if let Some(warning) = created
         .and_then(|a| a.json()["Warning"].as_str().map(str::to_string))
         .filter(|w| !w.is_empty())
     {
@@ -157,17 +163,17 @@ pub(super) fn make(body: &Json, engine: &Engine, host: &mut Host) -> Result<(), 
 /// Connects a container to a network.
 pub(super) fn connect(
     network: &str,
-    who: &str,
+    container_ref: &str,
     endpoint: &Json,
     engine: &Engine,
     host: &mut Host,
 ) -> Result<(), ModuleError> {
     let call = Call::post(
         format!("/networks/{}/connect", escaped(network)),
-        &json!({"Container": who, "EndpointConfig": endpoint}),
+        &json!({"Container": container_ref, "EndpointConfig": endpoint}),
     );
     host.tell_engine(engine, &call)?
-        .map(|a| a.require(&format!("{who} cannot join the network")))
+        .map(|a| a.require(&format!("{container_ref} cannot join the network")))
         .transpose()
         .map(|_| ())
 }
@@ -175,16 +181,16 @@ pub(super) fn connect(
 /// Disconnects a container from a network.
 pub(super) fn disconnect(
     network: &str,
-    who: &str,
+    container_ref: &str,
     engine: &Engine,
     host: &mut Host,
 ) -> Result<(), ModuleError> {
     let call = Call::post(
         format!("/networks/{}/disconnect", escaped(network)),
-        &json!({"Container": who, "Force": true}),
+        &json!({"Container": container_ref, "Force": true}),
     );
     host.tell_engine(engine, &call)?
-        .map(|a| a.require(&format!("{who} cannot leave the network")))
+        .map(|a| a.require(&format!("{container_ref} cannot leave the network")))
         .transpose()
         .map(|_| ())
 }
@@ -217,11 +223,11 @@ pub(super) fn replace(
 ) -> Result<(), ModuleError> {
     let name = body["Name"].as_str().unwrap_or_default();
     let done = remove(name, members, engine, host)
-        .and_then(|()| make(body, engine, host))
+        .and_then(|()| create_network(body, engine, host))
         .and_then(|()| {
-            joining
-                .iter()
-                .try_for_each(|(who, endpoint)| connect(name, who, endpoint, engine, host))
+            joining.iter().try_for_each(|(container_ref, endpoint)| {
+                connect(name, container_ref, endpoint, engine, host)
+            })
         });
     let Err(ModuleError::Failed(mut failure)) = done else { return done };
     match restore(old, members, engine, host) {
@@ -252,7 +258,8 @@ fn restore(
             remove(name, &self::members(&now, engine, host)?, engine, host)?;
         }
         let mut body = json!({"CheckDuplicate": true});
-        let by_other = at(old, "ConfigFrom.Network").as_str().is_some_and(|from| !from.is_empty());
+        let by_other =
+            json_at(old, "ConfigFrom.Network").as_str().is_some_and(|from| !from.is_empty());
         let keys = [
             "Name",
             "Driver",
@@ -265,18 +272,19 @@ fn restore(
             "ConfigOnly",
             "Labels",
         ];
-        let more: &[&str] = if by_other { &["ConfigFrom"] } else { &["IPAM", "Options"] };
-        for key in keys.iter().chain(more).filter(|key| !old[**key].is_null()) {
+        let extra_keys: &[&str] = if by_other { &["ConfigFrom"] } else { &["IPAM", "Options"] };
+        for key in keys.iter().chain(extra_keys).filter(|key| !old[**key].is_null()) {
             body[*key] = old[*key].clone();
         }
-        make(&body, engine, host)?;
+        create_network(&body, engine, host)?;
     }
-    let there = self::members(
+    let current_members = self::members(
         &host.ask_engine(engine, &format!("/networks/{}", escaped(name)))?.unwrap_or_default(),
         engine,
         host,
     )?;
-    let missing = members.iter().filter(|member| !there.iter().any(|other| other.id == member.id));
+    let missing =
+        members.iter().filter(|member| !current_members.iter().any(|other| other.id == member.id));
     missing
         .into_iter()
         .try_for_each(|member| connect(name, &member.id, &member.endpoint, engine, host))

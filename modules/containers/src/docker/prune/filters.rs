@@ -1,6 +1,6 @@
 //! The filters of `docker system prune --filter`: `until`, `label`, `label!`, `dangling` and `all`.
 
-use super::super::nanoseconds;
+use super::super::parse_duration_nanos;
 use host::formats::calendar::days_from_civil;
 use protocol::outcome::{Failure, ModuleError};
 use protocol::value::{Map, Value};
@@ -40,7 +40,7 @@ impl Filters {
                     "{option}: `{text}` is not a valid value for the filter {name}"
                 )))
             };
-            let truth = |text: &str| match text.to_lowercase().as_str() {
+            let parse_bool = |text: &str| match text.to_lowercase().as_str() {
                 "true" | "1" => Ok(true),
                 "false" | "0" => Ok(false),
                 _ => Err(wrong(text)),
@@ -58,8 +58,8 @@ impl Filters {
                     }
                     "label" => filters.labels.push(text.clone()),
                     "label!" => filters.without.push(text.clone()),
-                    "dangling" => filters.dangling = Some(truth(text)?),
-                    _ => filters.all = truth(text)?,
+                    "dangling" => filters.dangling = Some(parse_bool(text)?),
+                    _ => filters.all = parse_bool(text)?,
                 }
             }
         }
@@ -68,7 +68,7 @@ impl Filters {
 
     /// Returns true if an object with this creation time and these labels passes the `until` and
     /// label filters.
-    pub(super) fn admit(&self, created: &Json, labels: &Json) -> bool {
+    pub(super) fn accepts(&self, created: &Json, labels: &Json) -> bool {
         let created =
             created.as_f64().or_else(|| created.as_str().and_then(|text| parse_timestamp(text, 0)));
         let old_enough =
@@ -87,7 +87,7 @@ fn parse_timestamp(text: &str, minutes_east: i64) -> Option<f64> {
     if let Ok(seconds) = text.parse() {
         return Some(seconds);
     }
-    if let Ok(before) = nanoseconds("until", text) {
+    if let Ok(before) = parse_duration_nanos("until", text) {
         let now = SystemTime::now().duration_since(UNIX_EPOCH).ok()?.as_secs_f64();
         return Some(now - before as f64 / 1e9);
     }
@@ -118,7 +118,7 @@ fn parse_timestamp(text: &str, minutes_east: i64) -> Option<f64> {
 
 /// Converts a task's filters to the JSON of Docker's `filters` parameter: a list of strings per
 /// name.
-pub(crate) fn filtered(given: Option<&Map>) -> Json {
+pub(crate) fn filters_parameter(given: Option<&Map>) -> Json {
     let all = given.into_iter().flatten().map(|(name, value): (&Value, &Value)| {
         let texts: Vec<String> = match value.as_list() {
             Some(items) => items.iter().map(super::super::text).collect(),
@@ -159,10 +159,10 @@ mod tests {
         let old = json!(1_600_000_000);
         let filters =
             of(json!({"until": "2023-01-01", "label": ["a", "b=1"], "label!": "keep"})).unwrap();
-        assert!(filters.admit(&old, &json!({"a": "x", "b": "1"})));
-        assert!(!filters.admit(&old, &json!({"a": "x", "b": "2"})));
-        assert!(!filters.admit(&old, &json!({"a": "x", "b": "1", "keep": ""})));
-        assert!(!filters.admit(&json!("2024-01-01T00:00:00.1Z"), &json!({"a": "x", "b": "1"})));
+        assert!(filters.accepts(&old, &json!({"a": "x", "b": "1"})));
+        assert!(!filters.accepts(&old, &json!({"a": "x", "b": "2"})));
+        assert!(!filters.accepts(&old, &json!({"a": "x", "b": "1", "keep": ""})));
+        assert!(!filters.accepts(&json!("2024-01-01T00:00:00.1Z"), &json!({"a": "x", "b": "1"})));
         assert_eq!(of(json!({"dangling": true})), Err(()));
         assert_eq!(of(json!({"until": "soon"})), Err(()));
     }
@@ -170,7 +170,10 @@ mod tests {
     #[test]
     fn filters_for_the_engine() {
         let given = Value::from_json(&json!({"dangling": false, "label": ["a", "b=1"]}));
-        assert_eq!(filtered(given.as_map()), json!({"dangling": ["false"], "label": ["a", "b=1"]}));
-        assert_eq!(filtered(None), json!({}));
+        assert_eq!(
+            filters_parameter(given.as_map()),
+            json!({"dangling": ["false"], "label": ["a", "b=1"]})
+        );
+        assert_eq!(filters_parameter(None), json!({}));
     }
 }

@@ -1,7 +1,7 @@
 //! Finds unused Docker objects and their disk usage.
 
 use super::filters::Filters;
-use crate::docker::{at, short_id};
+use crate::docker::{json_at, short_id};
 use host::Host;
 use host::clients::docker::{Call, Engine};
 use protocol::outcome::ModuleError;
@@ -29,32 +29,32 @@ pub(super) struct Containers(Vec<Json>);
 impl Containers {
     pub(super) fn list(engine: &Engine, host: &mut Host) -> Result<Containers, ModuleError> {
         let listed = host.ask_engine(engine, "/containers/json?all=1")?.unwrap_or_default();
-        let foreseen = host.foreseen("container");
+        let planned_containers = host.foreseen("container");
         let mut all = Vec::new();
         for container in listed.as_array().into_iter().flatten() {
-            match foreseen.iter().find(|(name, _)| *name == name_of(container)) {
+            match planned_containers.iter().find(|(name, _)| *name == name_of(container)) {
                 None => all.push(container.clone()),
                 Some((_, Value::Null)) => {}
-                Some((name, planned)) => all.push(as_listed(name, planned, container)),
+                Some((name, planned)) => all.push(to_list_entry(name, planned, container)),
             }
         }
         for (name, planned) in
-            foreseen.iter().filter(|(_, planned)| !matches!(planned, Value::Null))
+            planned_containers.iter().filter(|(_, planned)| !matches!(planned, Value::Null))
         {
             if !all.iter().any(|known| name_of(known) == name) {
-                all.push(as_listed(name, planned, &json!({})));
+                all.push(to_list_entry(name, planned, &json!({})));
             }
         }
         Ok(Containers(all))
     }
 
     /// Returns the containers to prune: those that are not running and pass the filters.
-    pub(super) fn spare(&self, filters: &Filters, sizes: &Sizes) -> Vec<Unused> {
+    pub(super) fn prunable(&self, filters: &Filters, sizes: &Sizes) -> Vec<Unused> {
         let ended = |c: &&Json| {
             matches!(c["State"].as_str(), Some("created" | "exited" | "dead"))
-                && filters.admit(&c["Created"], &c["Labels"])
+                && filters.accepts(&c["Created"], &c["Labels"])
         };
-        let spare = |c: &Json| {
+        let to_unused = |c: &Json| {
             let id = c["Id"].as_str()?;
             Some(Unused {
                 name: name_of(c).to_string(),
@@ -63,28 +63,28 @@ impl Containers {
                 size: sizes.0.get(id).copied(),
             })
         };
-        self.0.iter().filter(ended).filter_map(spare).collect()
+        self.0.iter().filter(ended).filter_map(to_unused).collect()
     }
 
-    fn have_image(&self, image: &Json) -> bool {
+    fn any_uses_image(&self, image: &Json) -> bool {
         let tags = image["RepoTags"].as_array().cloned().unwrap_or_default();
         self.0.iter().any(|c| c["ImageID"] == image["Id"] || tags.contains(&c["Image"]))
     }
 
-    fn have_volume(&self, name: &str) -> bool {
+    fn any_uses_volume(&self, name: &str) -> bool {
         self.0.iter().any(|c| {
             c["Mounts"].as_array().into_iter().flatten().any(|mount| mount["Name"] == name)
         })
     }
 
     /// Returns true if any container is attached to the network.
-    fn are_in(&self, network: &Json) -> bool {
+    fn any_in_network(&self, network: &Json) -> bool {
         let is = |(name, endpoint): (&String, &Json)| {
             network["Name"] == **name || endpoint["NetworkID"] == network["Id"]
         };
-        self.0
-            .iter()
-            .any(|c| at(c, "NetworkSettings.Networks").as_object().into_iter().flatten().any(is))
+        self.0.iter().any(|c| {
+            json_at(c, "NetworkSettings.Networks").as_object().into_iter().flatten().any(is)
+        })
     }
 }
 
@@ -93,15 +93,16 @@ fn name_of(container: &Json) -> &str {
 }
 
 /// Converts a container that the plan created or changed to the format of Docker's container list.
-fn as_listed(name: &str, planned: &Value, listed: &Json) -> Json {
+fn to_list_entry(name: &str, planned: &Value, listed: &Json) -> Json {
     let planned = planned.to_json();
     let mut out = listed.clone();
     out["Names"] = json!([format!("/{name}")]);
-    out["State"] = json!(if at(&planned, "State.Running") == true { "running" } else { "exited" });
+    out["State"] =
+        json!(if json_at(&planned, "State.Running") == true { "running" } else { "exited" });
     for (key, path) in [("ImageID", "Image"), ("Image", "Config.Image"), ("Mounts", "Mounts")] {
-        out[key] = at(&planned, path).clone();
+        out[key] = json_at(&planned, path).clone();
     }
-    out["NetworkSettings"] = json!({"Networks": at(&planned, "NetworkSettings.Networks")});
+    out["NetworkSettings"] = json!({"Networks": json_at(&planned, "NetworkSettings.Networks")});
     out
 }
 
@@ -111,7 +112,11 @@ pub(super) struct Sizes(HashMap<String, i64>);
 impl Sizes {
     /// Queries Docker's disk usage, for which it scans all files of volumes. An error response
     /// gives no sizes.
-    pub(super) fn ask(minor: u32, engine: &Engine, host: &mut Host) -> Result<Sizes, ModuleError> {
+    pub(super) fn query_disk_usage(
+        minor: u32,
+        engine: &Engine,
+        host: &mut Host,
+    ) -> Result<Sizes, ModuleError> {
         // Before API 1.52, the lists are top-level fields. Later versions return them only with
         // `verbose`.
         let path = if minor >= 52 { "/system/df?verbose=1" } else { "/system/df" };
@@ -127,12 +132,12 @@ impl Sizes {
 
     /// Returns the size in bytes of the unused build cache.
     pub(super) fn cache(&self) -> i64 {
-        self.0.get(CACHE).copied().unwrap_or(0)
+        self.0.get(BUILD_CACHE_KEY).copied().unwrap_or(0)
     }
 }
 
 /// The key under which the sizes of all unused build records are summed up.
-const CACHE: &str = "build cache";
+const BUILD_CACHE_KEY: &str = "build cache";
 
 /// Walks a `/system/df` response and collects the reclaimable bytes of containers, images, volumes
 /// and the build cache into `sizes`.
@@ -143,9 +148,9 @@ fn collect_sizes(json: &Json, sizes: &mut HashMap<String, i64>) {
             let number = |key: &str| json[key].as_i64().filter(|size| *size >= 0);
             let text = |key: &str| json[key].as_str().map(str::to_string);
             let found = if let Some(in_use) = json["InUse"].as_bool() {
-                let spare = !in_use && json["Shared"] != true;
-                *sizes.entry(CACHE.into()).or_default() +=
-                    number("Size").filter(|_| spare).unwrap_or(0);
+                let is_reclaimable = !in_use && json["Shared"] != true;
+                *sizes.entry(BUILD_CACHE_KEY.into()).or_default() +=
+                    number("Size").filter(|_| is_reclaimable).unwrap_or(0);
                 None
             } else if let Some(usage) = json.get("UsageData") {
                 text("Name").zip(usage["Size"].as_i64().filter(|size| *size >= 0))
@@ -173,9 +178,9 @@ pub(super) fn images(
     host: &mut Host,
 ) -> Result<Vec<Unused>, ModuleError> {
     let listed = host.ask_engine(engine, "/images/json")?.unwrap_or_default();
-    let foreseen = host.foreseen("image");
+    let planned_images = host.foreseen("image");
     let gone = |name: &str| {
-        foreseen.iter().any(|(known, state)| known == name && matches!(state, Value::Null))
+        planned_images.iter().any(|(known, state)| known == name && matches!(state, Value::Null))
     };
     let mut out = Vec::new();
     for image in listed.as_array().into_iter().flatten() {
@@ -187,10 +192,10 @@ pub(super) fn images(
             .filter_map(Json::as_str)
             .filter(|t| !t.starts_with("<none>"))
             .collect();
-        let meant = tags.is_empty() || filters.dangling == Some(false);
-        if !meant
-            || containers.have_image(image)
-            || !filters.admit(&image["Created"], &image["Labels"])
+        let is_candidate = tags.is_empty() || filters.dangling == Some(false);
+        if !is_candidate
+            || containers.any_uses_image(image)
+            || !filters.accepts(&image["Created"], &image["Labels"])
             || gone(id)
             || tags.iter().any(|tag| gone(tag))
         {
@@ -202,7 +207,7 @@ pub(super) fn images(
             name: tags.first().map_or_else(|| short_id(id).to_string(), ToString::to_string),
             paths: names
                 .iter()
-                .map(|name| format!("/images/{}", crate::docker::image::path_of(name)))
+                .map(|name| format!("/images/{}", crate::docker::image::escape_image_name(name)))
                 .collect(),
             shown: untagged.chain([json!({"Deleted": id})]).collect(),
             size: sizes.0.get(id).copied(),
@@ -220,7 +225,7 @@ pub(super) fn networks(
     host: &mut Host,
 ) -> Result<Vec<Unused>, ModuleError> {
     let listed = host.ask_engine(engine, "/networks")?.unwrap_or_default();
-    let foreseen = host.foreseen("network");
+    let planned_networks = host.foreseen("network");
     // Only swarm managers can list services.
     let services = host.question_engine(engine, &Call::new("GET", "/services"))?;
     let services = if services.status < 400 { services.json() } else { Json::Null };
@@ -231,15 +236,16 @@ pub(super) fn networks(
             || network["Ingress"] == true
             || network["ConfigOnly"] == true;
         if own
-            || containers.are_in(network)
-            || !filters.admit(&network["Created"], &network["Labels"])
-            || foreseen.iter().any(|(known, _)| known == name)
+            || containers.any_in_network(network)
+            || !filters.accepts(&network["Created"], &network["Labels"])
+            || planned_networks.iter().any(|(known, _)| known == name)
         {
             continue;
         }
         let id = network["Id"].as_str().unwrap_or_default();
         let used = services.as_array().into_iter().flatten().any(|service| {
-            let joined = [at(service, "Spec.TaskTemplate.Networks"), at(service, "Spec.Networks")];
+            let joined =
+                [json_at(service, "Spec.TaskTemplate.Networks"), json_at(service, "Spec.Networks")];
             joined
                 .into_iter()
                 .filter_map(Json::as_array)
@@ -248,9 +254,9 @@ pub(super) fn networks(
         });
         // Some networks contain endpoints of Docker itself, whose keys are not container IDs.
         let details = host.ask_engine(engine, &format!("/networks/{id}"))?.unwrap_or_default();
-        let strangers =
+        let has_other_endpoints =
             details["Containers"].as_object().into_iter().flatten().any(|(id, _)| id.len() != 64);
-        if !used && !strangers {
+        if !used && !has_other_endpoints {
             out.push(Unused {
                 name: name.into(),
                 paths: vec![format!("/networks/{id}")],
@@ -273,16 +279,16 @@ pub(super) fn volumes(
     host: &mut Host,
 ) -> Result<Vec<Unused>, ModuleError> {
     let listed = host.ask_engine(engine, "/volumes")?.unwrap_or_default();
-    let foreseen = host.foreseen("volume");
+    let planned_volumes = host.foreseen("volume");
     let named = |volume: &Json| volume["Labels"].get("com.docker.volume.anonymous").is_none();
     let mut out = Vec::new();
     for volume in listed["Volumes"].as_array().into_iter().flatten() {
         let name = volume["Name"].as_str().unwrap_or_default();
-        let stays = minor >= 42 && !filters.all && named(volume);
-        if stays
-            || containers.have_volume(name)
-            || !filters.admit(&Json::Null, &volume["Labels"])
-            || foreseen.iter().any(|(known, _)| known == name)
+        let is_protected = minor >= 42 && !filters.all && named(volume);
+        if is_protected
+            || containers.any_uses_volume(name)
+            || !filters.accepts(&Json::Null, &volume["Labels"])
+            || planned_volumes.iter().any(|(known, _)| known == name)
         {
             continue;
         }
@@ -314,7 +320,7 @@ mod tests {
         ] {
             let mut sizes = HashMap::new();
             collect_sizes(&answer, &mut sizes);
-            assert_eq!(["c", "i", "v", CACHE].map(|key| sizes[key]), [5, 5, 7, 3]);
+            assert_eq!(["c", "i", "v", BUILD_CACHE_KEY].map(|key| sizes[key]), [5, 5, 7, 3]);
         }
     }
 }

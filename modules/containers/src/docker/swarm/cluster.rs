@@ -1,7 +1,7 @@
 //! The `docker_swarm` module: manages a node's swarm membership and the swarm's settings.
 
 use crate::arguments;
-use crate::docker::{at, texts, with_secret_fields};
+use crate::docker::{json_at, to_string_map, with_secret_fields};
 use contract::module;
 use host::Host;
 use host::clients::docker::{Call, Engine, escaped};
@@ -89,7 +89,7 @@ module! {
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let engine = args.engine(host)?;
     let state = match host.remembered("swarm", "swarm") {
-        Some(known) if known.as_str() == Some(JOINED) => "active".to_string(),
+        Some(known) if known.as_str() == Some(PLANNED_JOIN_STATE) => "active".to_string(),
         Some(known) => known.to_string(),
         None => local_node_state(&engine, host)?,
     };
@@ -102,24 +102,24 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 }
 
 /// The state that a plan records after joining an existing swarm, whose contents are unknown.
-const JOINED: &str = "joined";
+const PLANNED_JOIN_STATE: &str = "joined";
 
 /// Fields that grant access to the swarm and must be redacted.
-pub(super) const SECRETS: [&str; 2] = ["JoinTokens", "UnlockKey"];
+pub(super) const SECRET_FIELDS: [&str; 2] = ["JoinTokens", "UnlockKey"];
 
 /// Returns this node's swarm state: `inactive`, `active`, `pending`, `locked` and so on.
 fn local_node_state(engine: &Engine, host: &mut Host) -> Result<String, ModuleError> {
     let info = host.ask_engine(engine, "/info")?.unwrap_or_default();
-    Ok(at(&info, "Swarm.LocalNodeState").as_str().unwrap_or("inactive").to_string())
+    Ok(json_at(&info, "Swarm.LocalNodeState").as_str().unwrap_or("inactive").to_string())
 }
 
 /// Returns the swarm settings that the task gives, as tuples of option name, path in the spec and
 /// value.
-fn wanted(args: &Args) -> Vec<(&'static str, &'static str, Json)> {
+fn wanted_settings(args: &Args) -> Vec<(&'static str, &'static str, Json)> {
     let number = |given: Option<i64>| given.map(|n| json!(n));
     let all = [
         ("name", "Name", args.name.as_ref().map(|n| json!(n))),
-        ("labels", "Labels", args.labels.as_ref().map(texts)),
+        ("labels", "Labels", args.labels.as_ref().map(to_string_map)),
         (
             "task_history_retention_limit",
             "Orchestration.TaskHistoryRetentionLimit",
@@ -161,27 +161,31 @@ const SIGNING_CA_PATH: &str = "CAConfig.SigningCACert";
 
 /// Returns the swarm's current value for a path of its spec.
 fn current_setting<'a>(swarm: &'a Json, path: &str) -> &'a Json {
-    if path == SIGNING_CA_PATH { at(swarm, "TLSInfo.TrustRoot") } else { at(&swarm["Spec"], path) }
+    if path == SIGNING_CA_PATH {
+        json_at(swarm, "TLSInfo.TrustRoot")
+    } else {
+        json_at(&swarm["Spec"], path)
+    }
 }
 
 /// Sets a value in the swarm's spec. Setting the signing certificate also sets its key.
 fn set(args: &Args, spec: &mut Json, path: &str, value: &Json) {
-    put(spec, path, value.clone());
+    set_at_path(spec, path, value.clone());
     if let Some(key) = args.signing_ca_key.as_ref().filter(|_| path == SIGNING_CA_PATH) {
-        put(spec, "CAConfig.SigningCAKey", json!(key));
+        set_at_path(spec, "CAConfig.SigningCAKey", json!(key));
     }
 }
 
 /// Sets the value at a dotted path, creating objects on the way.
-fn put(json: &mut Json, path: &str, value: Json) {
-    let mut here = json;
+fn set_at_path(json: &mut Json, path: &str, value: Json) {
+    let mut current = json;
     for name in path.split('.') {
-        if !here.is_object() {
-            *here = json!({});
+        if !current.is_object() {
+            *current = json!({});
         }
-        here = &mut here[name];
+        current = &mut current[name];
     }
-    *here = value;
+    *current = value;
 }
 
 /// Handles `state: present`: initialises a swarm if the node is not in one or `force` is set;
@@ -192,7 +196,7 @@ fn present(
     engine: &Engine,
     host: &mut Host,
 ) -> Result<Outcome, ModuleError> {
-    let settings = wanted(args);
+    let settings = wanted_settings(args);
     let ended = |outcome: Outcome, host: &mut Host| facts(outcome, engine, host);
     if state != "active" || args.force {
         let mut spec = json!({});
@@ -200,14 +204,14 @@ fn present(
             set(args, &mut spec, path, value);
         }
         let mut body = json!({"ListenAddr": args.listen_addr, "ForceNewCluster": args.force && state == "active", "Spec": spec});
-        let more = [
+        let optional_fields = [
             ("AdvertiseAddr", args.advertise_addr.as_ref().map(|a| json!(a))),
             ("DataPathAddr", args.data_path_addr.as_ref().map(|a| json!(a))),
             ("DataPathPort", args.data_path_port.map(|p| json!(p))),
             ("DefaultAddrPool", args.default_addr_pool.as_ref().map(|p| json!(p))),
             ("SubnetSize", args.subnet_size.map(|s| json!(s))),
         ];
-        for (key, value) in more {
+        for (key, value) in optional_fields {
             if let Some(value) = value {
                 body[key] = value;
             }
@@ -266,7 +270,7 @@ fn present(
     }
     let path = format!(
         "/swarm/update?version={}&rotateWorkerToken={}&rotateManagerToken={}",
-        at(&existing, "Version.Index"),
+        json_at(&existing, "Version.Index"),
         args.rotate_worker_token,
         args.rotate_manager_token
     );
@@ -307,11 +311,11 @@ fn facts(outcome: Outcome, engine: &Engine, host: &mut Host) -> Result<Outcome, 
     let existing = swarm(engine, host)?.unwrap_or_default();
     let mut facts = existing.clone();
     facts["UnlockKey"] = Json::Null;
-    if at(&existing, "Spec.EncryptionConfig.AutoLockManagers") == &json!(true) {
+    if json_at(&existing, "Spec.EncryptionConfig.AutoLockManagers") == &json!(true) {
         let key = host.question_engine(engine, &Call::new("GET", "/swarm/unlockkey"))?.json();
         facts["UnlockKey"] = key["UnlockKey"].clone();
     }
-    Ok(outcome.with("swarm_facts", with_secret_fields(&facts, &SECRETS)))
+    Ok(outcome.with("swarm_facts", with_secret_fields(&facts, &SECRET_FIELDS)))
 }
 
 fn join(
@@ -341,7 +345,7 @@ fn join(
     let change = Change::new(Action::Update, "swarm", "swarm")
         .field("state", state, "active")
         .field("managers", Value::Null, others.clone());
-    host.make_so(change, Value::str(JOINED), |host| {
+    host.make_so(change, Value::str(PLANNED_JOIN_STATE), |host| {
         let call =
             Call { patience: Some(Duration::from_secs(120)), ..Call::post("/swarm/join", &body) };
         host.tell_engine(engine, &call)?

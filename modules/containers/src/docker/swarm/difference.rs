@@ -1,6 +1,6 @@
 //! Compares the changes that the Docker CLI requests for a stack with the swarm's current state.
 
-use crate::docker::{at, value};
+use crate::docker::{json_at, value};
 use host::clients::docker::rehearsal::Wish;
 use protocol::change::Change;
 use protocol::value::Value;
@@ -42,27 +42,30 @@ impl Stack {
         self.services
             .iter()
             .map(|s| {
-                (at(s, "Spec.Name").as_str().unwrap_or_default().to_string(), s["Spec"].clone())
+                (
+                    json_at(s, "Spec.Name").as_str().unwrap_or_default().to_string(),
+                    s["Spec"].clone(),
+                )
             })
             .collect()
     }
 
     /// Adds to `change` a field for everything that these intercepted API requests of Docker's CLI
     /// would alter.
-    pub(super) fn differences(&self, wishes: &[Wish], change: Change) -> Change {
-        wishes.iter().fold(change, |change, wish| self.difference(wish, change))
+    pub(super) fn differences(&self, requests: &[Wish], change: Change) -> Change {
+        requests.iter().fold(change, |change, request| self.difference(request, change))
     }
 
     /// Adds to `change` what one intercepted API request would create, delete or alter.
-    fn difference(&self, wish: &Wish, change: Change) -> Change {
-        let mut parts = wish.path.trim_start_matches('/').split(['/', '?']);
+    fn difference(&self, request: &Wish, change: Change) -> Change {
+        let mut parts = request.path.trim_start_matches('/').split(['/', '?']);
         let (kind, id) = (parts.next().unwrap_or_default(), parts.next().unwrap_or_default());
         let noun = kind.trim_end_matches('s');
         if id == "create" {
-            let image = at(&wish.body, "TaskTemplate.ContainerSpec.Image");
+            let image = json_at(&request.body, "TaskTemplate.ContainerSpec.Image");
             let what = if image.is_null() { "present".into() } else { value(image) };
             return change.field(
-                &format!("{noun} {}", text(&wish.body["Name"])),
+                &format!("{noun} {}", text(&request.body["Name"])),
                 Value::Null,
                 what,
             );
@@ -73,15 +76,16 @@ impl Stack {
             "secrets" => &self.secrets,
             _ => &self.configs,
         };
-        let there = all
+        let existing = all
             .iter()
             .find(|one| one["ID"] == id || one["Id"] == id)
             .map_or(&Json::Null, |one| &one["Spec"]);
-        let title = format!("{noun} {}", text(&there["Name"]));
-        if wish.method == "DELETE" {
+        let title = format!("{noun} {}", text(&existing["Name"]));
+        if request.method == "DELETE" {
             return change.field(&title, "present", Value::Null);
         }
-        let (mut before, mut after) = (self.normalise("", there), self.normalise("", &wish.body));
+        let (mut before, mut after) =
+            (self.normalise("", existing), self.normalise("", &request.body));
         if kind == "secrets" {
             // A secret's content can be neither read nor changed.
             (before, after) = (before["Labels"].take(), after["Labels"].take());

@@ -2,9 +2,9 @@
 
 /// The `docker_node_info` module: inspects swarm nodes.
 pub mod nodes {
-    use super::super::node::named;
+    use super::super::node::find_nodes;
     use crate::arguments;
-    use crate::docker::{at, value};
+    use crate::docker::{json_at, value};
     use contract::module;
     use host::Host;
     use protocol::outcome::{ModuleError, Outcome};
@@ -33,19 +33,19 @@ pub mod nodes {
         let found = match (&args.name, args.own) {
             (_, true) => {
                 let info = host.ask_engine(&engine, "/info")?.unwrap_or_default();
-                named(at(&info, "Swarm.NodeID").as_str().unwrap_or_default(), &all)
+                find_nodes(json_at(&info, "Swarm.NodeID").as_str().unwrap_or_default(), &all)
             }
-            (Some(names), false) => names.iter().flat_map(|name| named(name, &all)).collect(),
+            (Some(names), false) => names.iter().flat_map(|name| find_nodes(name, &all)).collect(),
             (None, false) => all,
         };
         Ok(Outcome::new().with("nodes", Value::list(found.iter().map(value))))
     }
 }
 
-use super::cluster::SECRETS;
+use super::cluster::SECRET_FIELDS;
 use crate::arguments;
-use crate::docker::prune::filtered;
-use crate::docker::{at, value, with_secret_fields};
+use crate::docker::prune::filters_parameter;
+use crate::docker::{json_at, value, with_secret_fields};
 use contract::module;
 use host::Host;
 use host::clients::docker::{Call, escaped};
@@ -87,9 +87,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let refused =
         |halt: ModuleError| facts.into_iter().fold(halt, |halt, fact| halt.telling(fact, false));
     let info = host.ask_engine(&engine, "/info").map_err(refused)?.unwrap_or_default();
-    let active = at(&info, "Swarm.LocalNodeState") == "active";
-    let manager = active && at(&info, "Swarm.ControlAvailable") == true;
-    let told = [
+    let active = json_at(&info, "Swarm.LocalNodeState") == "active";
+    let manager = active && json_at(&info, "Swarm.ControlAvailable") == true;
+    let status_flags = [
         ("can_talk_to_docker", true),
         ("docker_swarm_active", active),
         ("docker_swarm_manager", manager),
@@ -97,23 +97,26 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if !manager {
         let failure =
             Failure::new("Error running docker swarm module: must run on swarm manager node");
-        let failure =
-            told.iter().fold(failure, |failure, (name, truth)| failure.with(name, *truth));
+        let failure = status_flags
+            .iter()
+            .fold(failure, |failure, (name, is_set)| failure.with(name, *is_set));
         return Err(host.premature(failure));
     }
     let swarm = host.ask_engine(&engine, "/swarm")?.unwrap_or_default();
-    let mut outcome = told
+    let mut outcome = status_flags
         .iter()
-        .fold(Outcome::new(), |outcome, (name, truth)| outcome.with(name, *truth))
-        .with("swarm_facts", with_secret_fields(&swarm, &SECRETS));
+        .fold(Outcome::new(), |outcome, (name, is_set)| outcome.with(name, *is_set))
+        .with("swarm_facts", with_secret_fields(&swarm, &SECRET_FIELDS));
     for (what, wanted, filters) in [
         ("nodes", args.nodes, &args.nodes_filters),
         ("services", args.services, &args.services_filters),
         ("tasks", args.tasks, &args.tasks_filters),
     ] {
         if wanted {
-            let path =
-                format!("/{what}?filters={}", escaped(&filtered(filters.as_ref()).to_string()));
+            let path = format!(
+                "/{what}?filters={}",
+                escaped(&filters_parameter(filters.as_ref()).to_string())
+            );
             let list = host.ask_engine(&engine, &path)?.unwrap_or_default();
             let hosts = if args.verbose_output || what == "nodes" {
                 Json::Null
@@ -145,32 +148,32 @@ fn summarize(what: &str, item: &Json, nodes: &Json) -> Json {
     match what {
         "nodes" => json!({
             "ID": item["ID"],
-            "Hostname": at(item, "Description.Hostname"),
-            "Status": at(item, "Status.State"),
-            "Availability": at(item, "Spec.Availability"),
-            "ManagerStatus": if at(item, "ManagerStatus.Leader") == true { "Leader".into() } else { at(item, "ManagerStatus.Reachability").clone() },
-            "EngineVersion": at(item, "Description.Engine.EngineVersion"),
+            "Hostname": json_at(item, "Description.Hostname"),
+            "Status": json_at(item, "Status.State"),
+            "Availability": json_at(item, "Spec.Availability"),
+            "ManagerStatus": if json_at(item, "ManagerStatus.Leader") == true { "Leader".into() } else { json_at(item, "ManagerStatus.Reachability").clone() },
+            "EngineVersion": json_at(item, "Description.Engine.EngineVersion"),
         }),
         "services" => {
-            let mode = at(item, "Spec.Mode").as_object().and_then(|mode| mode.keys().next());
-            let replicas = at(item, "Spec.Mode.Replicated.Replicas");
+            let mode = json_at(item, "Spec.Mode").as_object().and_then(|mode| mode.keys().next());
+            let replicas = json_at(item, "Spec.Mode.Replicated.Replicas");
             json!({
                 "ID": item["ID"],
-                "Name": at(item, "Spec.Name"),
+                "Name": json_at(item, "Spec.Name"),
                 "Mode": mode,
                 "Replicas": if mode.is_some_and(|mode| mode == "Global") { nodes.len().into() } else { replicas.clone() },
-                "Image": at(item, "Spec.TaskTemplate.ContainerSpec.Image"),
-                "Ports": at(item, "Endpoint.Ports").as_array().map_or(&[][..], Vec::as_slice),
+                "Image": json_at(item, "Spec.TaskTemplate.ContainerSpec.Image"),
+                "Ports": json_at(item, "Endpoint.Ports").as_array().map_or(&[][..], Vec::as_slice),
             })
         }
         _ => json!({
             "ID": item["ID"],
-            "ContainerID": at(item, "Status.ContainerStatus.ContainerID").as_str().unwrap_or_default(),
-            "Image": at(item, "Spec.ContainerSpec.Image"),
-            "Node": nodes.iter().find(|node| node["ID"] == item["NodeID"]).map(|node| at(node, "Description.Hostname")),
+            "ContainerID": json_at(item, "Status.ContainerStatus.ContainerID").as_str().unwrap_or_default(),
+            "Image": json_at(item, "Spec.ContainerSpec.Image"),
+            "Node": nodes.iter().find(|node| node["ID"] == item["NodeID"]).map(|node| json_at(node, "Description.Hostname")),
             "DesiredState": item["DesiredState"],
-            "CurrentState": at(item, "Status.State"),
-            "Error": at(item, "Status.Err"),
+            "CurrentState": json_at(item, "Status.State"),
+            "Error": json_at(item, "Status.Err"),
         }),
     }
 }

@@ -1,7 +1,7 @@
 //! The `docker_node` module: manages swarm nodes.
 
 use crate::arguments;
-use crate::docker::{at, texts, value};
+use crate::docker::{json_at, to_string_map, value};
 use contract::module;
 use host::Host;
 use host::clients::docker::{Call, escaped};
@@ -39,8 +39,9 @@ module! {
 }
 
 /// Returns the nodes with this hostname or ID.
-pub(super) fn named(hostname: &str, nodes: &[Json]) -> Vec<Json> {
-    let is = |node: &&Json| node["ID"] == hostname || at(node, "Description.Hostname") == hostname;
+pub(super) fn find_nodes(hostname: &str, nodes: &[Json]) -> Vec<Json> {
+    let is =
+        |node: &&Json| node["ID"] == hostname || json_at(node, "Description.Hostname") == hostname;
     nodes.iter().filter(is).cloned().collect()
 }
 
@@ -52,12 +53,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return Err(ModuleError::Unknown(format!("the node {key}: the swarm comes first")));
     }
     let nodes = host.ask_engine(&engine, "/nodes")?.unwrap_or_default();
-    let found = named(key, nodes.as_array().map_or(&[], Vec::as_slice));
+    let found = find_nodes(key, nodes.as_array().map_or(&[], Vec::as_slice));
     let [node] = found.as_slice() else {
         let message = if found.is_empty() {
             format!("Node {key} not found")
         } else {
-            format!("several nodes are called {key}: give the ID")
+            format!("several nodes are named {key}: specify the node ID")
         };
         return Err(host.premature(Failure::new(message)));
     };
@@ -78,7 +79,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let old = before["Labels"].as_object().cloned().unwrap_or_default();
     let mut labels = old.clone();
-    let given = args.labels.as_ref().map(texts).and_then(|l| l.as_object().cloned());
+    let given = args.labels.as_ref().map(to_string_map).and_then(|l| l.as_object().cloned());
     if args.labels_state == Labels::Replace {
         labels.clear();
     } else {
@@ -93,7 +94,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let id = node["ID"].as_str().unwrap_or_default();
     if !change.fields.is_empty() {
         let call = Call::post(
-            format!("/nodes/{}/update?version={}", escaped(id), at(node, "Version.Index")),
+            format!("/nodes/{}/update?version={}", escaped(id), json_at(node, "Version.Index")),
             &after,
         );
         host.make_so(change, Value::from_json(&after), |host| {

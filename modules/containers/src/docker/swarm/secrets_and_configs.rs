@@ -1,6 +1,6 @@
 //! Shared implementation for swarm secrets and configs, whose content is immutable.
 
-use crate::docker::{at, texts, value};
+use crate::docker::{json_at, to_string_map, value};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use host::Host;
@@ -97,7 +97,8 @@ pub(super) fn converge(
         ));
     };
     let digest = digest(&content);
-    let given = wanted.labels.map(texts).and_then(|l| l.as_object().cloned()).unwrap_or_default();
+    let given =
+        wanted.labels.map(to_string_map).and_then(|l| l.as_object().cloned()).unwrap_or_default();
     let newest = existing.last();
     let same = newest.is_some_and(|one| {
         let labelled = one.labels.get(DIGEST_LABEL).and_then(Json::as_str);
@@ -149,10 +150,10 @@ pub(super) fn converge(
         id = create(kind, &body, engine, host)
             .map_err(|why| restore_old(why, kind, &old, engine, host))?;
         // Versions that a service still uses cannot be deleted and are kept.
-        let spare =
+        let excess_count =
             existing.len().saturating_sub(usize::try_from(wanted.keep.max(1) - 1).unwrap_or(0));
         if wanted.rolling && wanted.keep >= 0 {
-            for one in existing.iter().take(spare) {
+            for one in existing.iter().take(excess_count) {
                 host.tell_engine(
                     engine,
                     &Call::new("DELETE", format!("/{kind}s/{}", escaped(&one.id))),
@@ -178,10 +179,10 @@ fn create(
     let answer = host
         .tell_engine(engine, &Call::post(format!("/{kind}s/create"), body))?
         .unwrap_or_default();
-    let made = answer
+    let created = answer
         .require(&format!("Error creating {kind} {}", body["Name"].as_str().unwrap_or_default()))?
         .json();
-    Ok(made["ID"].as_str().unwrap_or_default().to_string())
+    Ok(created["ID"].as_str().unwrap_or_default().to_string())
 }
 
 /// Returns a copy of the request body with another `Name`.
@@ -280,13 +281,13 @@ fn list(
         .flatten()
         .map(|one| Existing {
             id: one["ID"].as_str().unwrap_or_default().to_string(),
-            name: at(one, "Spec.Name").as_str().unwrap_or_default().to_string(),
-            version: at(one, "Spec.Labels.ansible_version")
+            name: json_at(one, "Spec.Name").as_str().unwrap_or_default().to_string(),
+            version: json_at(one, "Spec.Labels.ansible_version")
                 .as_str()
                 .and_then(|v| v.parse().ok())
                 .unwrap_or(0),
-            labels: at(one, "Spec.Labels").as_object().cloned().unwrap_or_default(),
-            data: at(one, "Spec.Data").as_str().map(str::to_string),
+            labels: json_at(one, "Spec.Labels").as_object().cloned().unwrap_or_default(),
+            data: json_at(one, "Spec.Data").as_str().map(str::to_string),
         })
         .filter(|one| match wanted.rolling {
             true => one

@@ -1,11 +1,11 @@
 //! The `docker_swarm_service` module: manages swarm services.
 
-use super::spec::{self, Part};
+use super::spec::{self, ServiceOption};
 use crate::arguments;
 use crate::docker::compare::satisfies;
 use crate::docker::image::pull::credentials;
 use crate::docker::swarm::service_info::{describe_service, omitted_options};
-use crate::docker::{at, image_parts, value};
+use crate::docker::{json_at, split_image_name, value};
 use contract::module;
 use host::Host;
 use host::clients::docker::{Call, Engine, escaped};
@@ -300,10 +300,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             "state is present but all of the following are missing: image",
         ));
     }
-    let parts = spec::parts(args, &engine, host)?;
+    let parts = spec::wanted_options(args, &engine, host)?;
     let now = &existing["Spec"];
     let planned = &existing["Planned"];
-    let shown = |part: &Part| planned.get(part.path).cloned().unwrap_or_else(|| part.read(now));
+    let shown =
+        |part: &ServiceOption| planned.get(part.path).cloned().unwrap_or_else(|| part.read(now));
     let differing = parts.iter().filter(|part| {
         existing.is_null() || !satisfies(part.shape, part.strictness(), &part.wanted, &shown(part))
     });
@@ -329,7 +330,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if args.force_update && !existing.is_null() {
         change = change.field("force_update", false, true);
     }
-    let replicas = match at(now, "Mode.Replicated.Replicas") {
+    let replicas = match json_at(now, "Mode.Replicated.Replicas") {
         existing if args.replicas < 0 && !existing.is_null() && !must_recreate => existing.clone(),
         _ if args.mode == Mode::Global => Json::Null,
         _ => json!(if args.replicas < 0 { 1 } else { args.replicas }),
@@ -355,24 +356,28 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
     };
     for part in &parts {
-        spec::put(&mut wanted, part.path, part.wanted.clone());
+        spec::set_at_path(&mut wanted, part.path, part.wanted.clone());
     }
-    let count =
-        at(now, "TaskTemplate.ForceUpdate").as_i64().unwrap_or(0) + i64::from(args.force_update);
-    spec::put(&mut wanted, "TaskTemplate.ForceUpdate", json!(count));
-    let becomes = json!({"ID": "", "Spec": wanted, "Planned": parts.iter().map(|p| (p.path.to_string(), p.wanted.clone())).collect::<serde_json::Map<_, _>>()});
-    host.make_so(change, Value::from_json(&becomes), |host| {
+    let count = json_at(now, "TaskTemplate.ForceUpdate").as_i64().unwrap_or(0)
+        + i64::from(args.force_update);
+    spec::set_at_path(&mut wanted, "TaskTemplate.ForceUpdate", json!(count));
+    let planned_state = json!({"ID": "", "Spec": wanted, "Planned": parts.iter().map(|p| (p.path.to_string(), p.wanted.clone())).collect::<serde_json::Map<_, _>>()});
+    host.make_so(change, Value::from_json(&planned_state), |host| {
         let path = if existing.is_null() || must_recreate {
             if must_recreate {
                 remove(host)?;
             }
             "/services/create".to_string()
         } else {
-            format!("/services/{}/update?version={}", escaped(&id), at(&existing, "Version.Index"))
+            format!(
+                "/services/{}/update?version={}",
+                escaped(&id),
+                json_at(&existing, "Version.Index")
+            )
         };
         // The nodes pull the image with the credentials in this request.
         let repository =
-            args.image.as_deref().map(|image| image_parts(image).0).unwrap_or_default();
+            args.image.as_deref().map(|image| split_image_name(image).0).unwrap_or_default();
         let headers = credentials(repository, host)?
             .map(|auth| ("X-Registry-Auth", auth))
             .into_iter()
@@ -434,7 +439,7 @@ fn find_service(name: &str, engine: &Engine, host: &mut Host) -> Result<Json, Mo
         .as_array()
         .into_iter()
         .flatten()
-        .find(|s| at(s, "Spec.Name") == name)
+        .find(|s| json_at(s, "Spec.Name") == name)
         .cloned()
         .unwrap_or_default())
 }

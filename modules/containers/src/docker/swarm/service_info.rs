@@ -1,14 +1,14 @@
 //! Maps the option names that `docker_swarm_service` returns to their paths in a service's spec.
 
-use super::spec::Part;
-use crate::docker::at;
+use super::spec::ServiceOption;
 use crate::docker::compare::Shape;
 use crate::docker::compare::Shape::{Dict, List, Set, Value};
 use crate::docker::compare::same;
+use crate::docker::json_at;
 use serde_json::{Value as Json, json};
 
 /// Option name, path in the spec, and shape for comparison.
-const PARTS: [(&str, &str, Shape); 50] = [
+const SERVICE_OPTIONS: [(&str, &str, Shape); 50] = [
     ("args", "TaskTemplate.ContainerSpec.Args", List),
     ("cap_add", "TaskTemplate.ContainerSpec.CapabilityAdd", Set),
     ("cap_drop", "TaskTemplate.ContainerSpec.CapabilityDrop", Set),
@@ -72,8 +72,8 @@ pub(super) const ROLLBACK: [(&str, &str); 6] = [
 ];
 
 /// Returns the path of a service option in Docker's spec, and the shape by which it is compared.
-pub(super) fn place(name: &str) -> (&'static str, Shape) {
-    PARTS
+pub(super) fn spec_path_and_shape(name: &str) -> (&'static str, Shape) {
+    SERVICE_OPTIONS
         .iter()
         .find(|(known, ..)| *known == name)
         .map_or(("", Value), |(_, path, shape)| (path, *shape))
@@ -81,11 +81,11 @@ pub(super) fn place(name: &str) -> (&'static str, Shape) {
 
 /// Returns the non-default options that the service has but the task omits, with their values: an
 /// update drops them.
-pub(super) fn omitted_options(given: &[Part], spec: &Json) -> Vec<(&'static str, Json)> {
-    let others = PARTS
+pub(super) fn omitted_options(given: &[ServiceOption], spec: &Json) -> Vec<(&'static str, Json)> {
+    let others = SERVICE_OPTIONS
         .iter()
         .filter(|(name, ..)| *name != "replicas" && given.iter().all(|part| part.name != *name));
-    let set = others.map(|(name, path, _)| (*name, at(spec, path).clone()));
+    let set = others.map(|(name, path, _)| (*name, json_at(spec, path).clone()));
     set.filter(|(name, is)| !same(is, &Json::Null) && *is != default_value(name)).collect()
 }
 
@@ -108,9 +108,9 @@ fn default_value(name: &str) -> Json {
 
 /// Builds the return value `swarm_service`: every option as the task wants it, null where not
 /// given.
-pub(super) fn describe_service(parts: &[Part], mode: &str, replicas: &Json) -> Json {
+pub(super) fn describe_service(parts: &[ServiceOption], mode: &str, replicas: &Json) -> Json {
     let wanted = |name: &str| parts.iter().find(|part| part.name == name).map(|part| &part.wanted);
-    let mut out: serde_json::Map<String, Json> = PARTS
+    let mut out: serde_json::Map<String, Json> = SERVICE_OPTIONS
         .iter()
         .map(|(name, ..)| {
             (name.to_string(), wanted(name).map_or(Json::Null, |wanted| to_task_form(name, wanted)))
@@ -129,7 +129,7 @@ pub(super) fn describe_service(parts: &[Part], mode: &str, replicas: &Json) -> J
 /// Converts an option's value from the form of Docker's spec to that of a task.
 fn to_task_form(name: &str, wanted: &Json) -> Json {
     let one = |from: &Json, names: &[(&str, &str)]| {
-        names.iter().map(|(name, path)| (name.to_string(), at(from, path).clone())).collect()
+        names.iter().map(|(name, path)| (name.to_string(), json_at(from, path).clone())).collect()
     };
     let each = |names: &[(&str, &str)]| {
         wanted.as_array().into_iter().flatten().map(|item| one(item, names)).collect::<Json>()
@@ -222,9 +222,9 @@ fn to_task_form(name: &str, wanted: &Json) -> Json {
 mod tests {
     use super::*;
 
-    fn part(name: &'static str, wanted: Json) -> Part {
-        let (path, shape) = place(name);
-        Part { name, path, wanted, shape }
+    fn part(name: &'static str, wanted: Json) -> ServiceOption {
+        let (path, shape) = spec_path_and_shape(name);
+        ServiceOption { name, path, wanted, shape }
     }
 
     #[test]

@@ -2,8 +2,10 @@
 
 use super::service::{Args, Mode};
 use crate::docker::compare::{Shape, Strictness};
-use crate::docker::swarm::service_info::{ROLLBACK, place};
-use crate::docker::{at, bytes, environment, nanoseconds, part, text, texts};
+use crate::docker::swarm::service_info::{ROLLBACK, spec_path_and_shape};
+use crate::docker::{
+    environment, json_at, parse_bytes, parse_duration_nanos, suboption, text, to_string_map,
+};
 use host::Host;
 use host::clients::docker::{Call, Engine, escaped};
 use protocol::arguments::FromValue;
@@ -12,7 +14,7 @@ use protocol::value::{Map, Value};
 use serde_json::{Value as Json, json};
 
 /// One service option that the task sets.
-pub(super) struct Part {
+pub(super) struct ServiceOption {
     /// The option's name in `service_info::PARTS`.
     pub(super) name: &'static str,
     /// The path in the service's spec.
@@ -23,11 +25,11 @@ pub(super) struct Part {
     pub(super) shape: Shape,
 }
 
-impl Part {
+impl ServiceOption {
     /// Returns this option's current value in a service's spec. The image's digest is dropped
     /// unless the wanted image has one.
     pub(super) fn read(&self, spec: &Json) -> Json {
-        let existing = at(spec, self.path);
+        let existing = json_at(spec, self.path);
         match (self.name, existing.as_str()) {
             // Docker appends the resolved digest to the image name.
             ("image", Some(name)) if !self.wanted.as_str().unwrap_or_default().contains('@') => {
@@ -47,36 +49,36 @@ impl Part {
 }
 
 /// Sets the value at a dotted path, creating intermediate objects as needed.
-pub(super) fn put(json: &mut Json, path: &str, value: Json) {
-    let mut here = json;
+pub(super) fn set_at_path(json: &mut Json, path: &str, value: Json) {
+    let mut current = json;
     for name in path.split('.') {
-        if !here.is_object() {
-            *here = json!({});
+        if !current.is_object() {
+            *current = json!({});
         }
-        here = &mut here[name];
+        current = &mut current[name];
     }
-    *here = value;
+    *current = value;
 }
 
-struct Parts(Vec<Part>);
+struct ServiceOptions(Vec<ServiceOption>);
 
-impl Parts {
+impl ServiceOptions {
     /// Adds the option `name` with its wanted value, if the task gives one.
     fn add(&mut self, name: &'static str, wanted: Option<Json>) {
         if let Some(wanted) = wanted {
-            let (path, shape) = place(name);
-            self.0.push(Part { name, path, wanted, shape });
+            let (path, shape) = spec_path_and_shape(name);
+            self.0.push(ServiceOption { name, path, wanted, shape });
         }
     }
 }
 
 /// Converts every option that the task gives to its wanted value in the service's spec.
-pub(super) fn parts(
+pub(super) fn wanted_options(
     args: &Args,
     engine: &Engine,
     host: &mut Host,
-) -> Result<Vec<Part>, ModuleError> {
-    let mut parts = Parts(Vec::new());
+) -> Result<Vec<ServiceOption>, ModuleError> {
+    let mut parts = ServiceOptions(Vec::new());
     let text_of = |given: &Option<String>| given.as_ref().map(|t| json!(t));
     let list_of = |given: &Option<Vec<String>>| given.as_ref().map(|t| json!(t));
     let image = args
@@ -120,19 +122,22 @@ pub(super) fn parts(
     };
     parts.add("cap_add", capabilities(&args.cap_add));
     parts.add("cap_drop", capabilities(&args.cap_drop));
-    parts.add("sysctls", args.sysctls.as_ref().map(texts));
+    parts.add("sysctls", args.sysctls.as_ref().map(to_string_map));
     parts.add("stop_signal", text_of(&args.stop_signal));
-    let grace =
-        args.stop_grace_period.as_ref().map(|t| nanoseconds("stop_grace_period", t)).transpose()?;
+    let grace = args
+        .stop_grace_period
+        .as_ref()
+        .map(|t| parse_duration_nanos("stop_grace_period", t))
+        .transpose()?;
     parts.add("stop_grace_period", grace.map(|g| json!(g)));
     parts.add("healthcheck", args.healthcheck.as_ref().map(healthcheck).transpose()?);
-    parts.add("labels", args.labels.as_ref().map(texts));
-    parts.add("container_labels", args.container_labels.as_ref().map(texts));
+    parts.add("labels", args.labels.as_ref().map(to_string_map));
+    parts.add("container_labels", args.container_labels.as_ref().map(to_string_map));
     if args.replicas >= 0 && args.mode == Mode::Replicated {
         parts.add("replicas", Some(json!(args.replicas)));
     }
     parts.add("endpoint_mode", args.endpoint_mode.map(|m| json!(m.word())));
-    parts.add("publish", convert_each(&args.publish, published)?);
+    parts.add("publish", convert_each(&args.publish, published_port_spec)?);
     let networks = args
         .networks
         .as_ref()
@@ -158,17 +163,20 @@ pub(super) fn parts(
         ("reservations", "reserve_cpu", "reserve_memory", &args.reservations),
     ] {
         let Some(given) = given else { continue };
-        let share = part(given, "cpus")
+        let share = suboption(given, "cpus")
             .map(f64::from_value)
             .transpose()
             .map_err(|why| ModuleError::failed(format!("{option}.cpus {why}")))?;
         parts.add(cpus, share.map(|s| json!((s * 1e9).round() as i64)));
-        let size = part(given, "memory").map(|m| bytes(memory, &text(m))).transpose()?;
+        let size = suboption(given, "memory").map(|m| parse_bytes(memory, &text(m))).transpose()?;
         parts.add(memory, size.map(|s| json!(s)));
     }
     if let Some(given) = &args.logging {
-        parts.add("log_driver", part(given, "driver").map(|d| json!(text(d))));
-        parts.add("log_driver_options", part(given, "options").and_then(Value::as_map).map(texts));
+        parts.add("log_driver", suboption(given, "driver").map(|d| json!(text(d))));
+        parts.add(
+            "log_driver_options",
+            suboption(given, "options").and_then(Value::as_map).map(to_string_map),
+        );
     }
     if let Some(given) = &args.placement {
         placement(given, &mut parts)?;
@@ -208,7 +216,7 @@ fn image(
     engine: &Engine,
     host: &mut Host,
 ) -> Result<String, ModuleError> {
-    let (repository, tag) = crate::docker::image_parts(name);
+    let (repository, tag) = crate::docker::split_image_name(name);
     let full = crate::docker::image_name(repository, tag.unwrap_or("latest"));
     if !resolve {
         return Ok(if tag.is_some() { full } else { name.to_string() });
@@ -273,7 +281,7 @@ fn merged_env(args: &Args, host: &mut Host) -> Result<Option<Json>, ModuleError>
 /// Converts the option `healthcheck` to the form of Docker's API.
 fn healthcheck(given: &Map) -> Result<Json, ModuleError> {
     let mut out = json!({});
-    match part(given, "test").map(Value::reveal) {
+    match suboption(given, "test").map(Value::reveal) {
         None => return Ok(json!({"Test": ["NONE"]})),
         Some(Value::List(words)) => out["Test"] = json!(words.iter().map(text).collect::<Vec<_>>()),
         Some(line) => out["Test"] = json!(["CMD-SHELL", text(line)]),
@@ -281,11 +289,11 @@ fn healthcheck(given: &Map) -> Result<Json, ModuleError> {
     for (name, key) in
         [("interval", "Interval"), ("timeout", "Timeout"), ("start_period", "StartPeriod")]
     {
-        if let Some(time) = part(given, name) {
-            out[key] = json!(nanoseconds(name, &text(time))?);
+        if let Some(time) = suboption(given, name) {
+            out[key] = json!(parse_duration_nanos(name, &text(time))?);
         }
     }
-    if let Some(retries) = part(given, "retries") {
+    if let Some(retries) = suboption(given, "retries") {
         out["Retries"] = json!(
             i64::from_value(retries)
                 .map_err(|why| ModuleError::failed(format!("healthcheck.retries {why}")))?
@@ -307,21 +315,20 @@ fn convert_each(
 }
 
 /// Converts one entry of `publish` to a port of the service's spec.
-fn published(map: &Map) -> Result<Json, ModuleError> {
+fn published_port_spec(map: &Map) -> Result<Json, ModuleError> {
     let port = |name: &str| {
-        part(map, name)
+        suboption(map, name)
             .map(u16::from_value)
             .transpose()
             .map_err(|why| ModuleError::failed(format!("publish: {name} {why}")))
     };
     let target = port("target_port")?
         .ok_or_else(|| Failure::new("missing required arguments: target_port found in publish"))?;
-    let mut out =
-        json!({"TargetPort": target, "Protocol": part(map, "protocol").map_or("tcp".into(), text)});
+    let mut out = json!({"TargetPort": target, "Protocol": suboption(map, "protocol").map_or("tcp".into(), text)});
     if let Some(port) = port("published_port")? {
         out["PublishedPort"] = json!(port);
     }
-    if let Some(mode) = part(map, "mode") {
+    if let Some(mode) = suboption(map, "mode") {
         out["PublishMode"] = json!(text(mode));
     }
     Ok(out)
@@ -332,7 +339,7 @@ fn published(map: &Map) -> Result<Json, ModuleError> {
 fn network(given: &Value, engine: &Engine, host: &mut Host) -> Result<Json, ModuleError> {
     let (name, map) = match given.as_map() {
         Some(map) => (
-            part(map, "name").map(text).ok_or_else(|| {
+            suboption(map, "name").map(text).ok_or_else(|| {
                 Failure::new("\"name\" is required when networks are passed as dictionaries.")
             })?,
             Some(map),
@@ -350,61 +357,65 @@ fn network(given: &Value, engine: &Engine, host: &mut Host) -> Result<Json, Modu
         }
     };
     let mut out = json!({"Target": id});
-    if let Some(aliases) = map.and_then(|m| part(m, "aliases")) {
+    if let Some(aliases) = map.and_then(|m| suboption(m, "aliases")) {
         out["Aliases"] = json!(
             Vec::<String>::from_value(aliases)
                 .map_err(|why| ModuleError::failed(format!("networks: aliases {why}")))?
         );
     }
-    if let Some(options) = map.and_then(|m| part(m, "options")).and_then(Value::as_map) {
-        out["DriverOpts"] = texts(options);
+    if let Some(options) = map.and_then(|m| suboption(m, "options")).and_then(Value::as_map) {
+        out["DriverOpts"] = to_string_map(options);
     }
     Ok(out)
 }
 
 /// Converts one entry of `mounts` to a mount of the service's spec.
 fn mount(map: &Map) -> Result<Json, ModuleError> {
-    let target = part(map, "target")
+    let target = suboption(map, "target")
         .map(text)
         .ok_or_else(|| Failure::new("missing required arguments: target found in mounts"))?;
-    let kind = part(map, "type").map_or("bind".to_string(), text);
+    let kind = suboption(map, "type").map_or("bind".to_string(), text);
     let mut out = json!({"Type": kind, "Target": target});
-    let truth = |name: &str| {
-        part(map, name)
+    let bool_option = |name: &str| {
+        suboption(map, name)
             .map(bool::from_value)
             .transpose()
             .map_err(|why| ModuleError::failed(format!("mounts: {name} {why}")))
     };
-    if let Some(source) = part(map, "source") {
+    if let Some(source) = suboption(map, "source") {
         out["Source"] = json!(text(source));
     } else if kind != "tmpfs" {
         return Err(Failure::new("mounts: `source` must be given if the type is not tmpfs").into());
     }
-    if let Some(on) = truth("readonly")? {
+    if let Some(on) = bool_option("readonly")? {
         out["ReadOnly"] = json!(on);
     }
-    if let Some(propagation) = part(map, "propagation") {
-        put(&mut out, "BindOptions.Propagation", json!(text(propagation)));
+    if let Some(propagation) = suboption(map, "propagation") {
+        set_at_path(&mut out, "BindOptions.Propagation", json!(text(propagation)));
     }
-    if let Some(on) = truth("no_copy")? {
-        put(&mut out, "VolumeOptions.NoCopy", json!(on));
+    if let Some(on) = bool_option("no_copy")? {
+        set_at_path(&mut out, "VolumeOptions.NoCopy", json!(on));
     }
-    if let Some(labels) = part(map, "labels").and_then(Value::as_map) {
-        put(&mut out, "VolumeOptions.Labels", texts(labels));
+    if let Some(labels) = suboption(map, "labels").and_then(Value::as_map) {
+        set_at_path(&mut out, "VolumeOptions.Labels", to_string_map(labels));
     }
-    if let Some(driver) = part(map, "driver_config").and_then(Value::as_map) {
-        if let Some(name) = part(driver, "name") {
-            put(&mut out, "VolumeOptions.DriverConfig.Name", json!(text(name)));
+    if let Some(driver) = suboption(map, "driver_config").and_then(Value::as_map) {
+        if let Some(name) = suboption(driver, "name") {
+            set_at_path(&mut out, "VolumeOptions.DriverConfig.Name", json!(text(name)));
         }
-        if let Some(options) = part(driver, "options").and_then(Value::as_map) {
-            put(&mut out, "VolumeOptions.DriverConfig.Options", texts(options));
+        if let Some(options) = suboption(driver, "options").and_then(Value::as_map) {
+            set_at_path(&mut out, "VolumeOptions.DriverConfig.Options", to_string_map(options));
         }
     }
-    if let Some(size) = part(map, "tmpfs_size") {
-        put(&mut out, "TmpfsOptions.SizeBytes", json!(bytes("mounts: tmpfs_size", &text(size))?));
+    if let Some(size) = suboption(map, "tmpfs_size") {
+        set_at_path(
+            &mut out,
+            "TmpfsOptions.SizeBytes",
+            json!(parse_bytes("mounts: tmpfs_size", &text(size))?),
+        );
     }
-    if let Some(mode) = part(map, "tmpfs_mode") {
-        put(
+    if let Some(mode) = suboption(map, "tmpfs_mode") {
+        set_at_path(
             &mut out,
             "TmpfsOptions.Mode",
             json!(
@@ -425,10 +436,10 @@ fn secret_or_config_ref(
     host: &mut Host,
 ) -> Result<Json, ModuleError> {
     let (id_key, name_key) = (format!("{kind}_id"), format!("{kind}_name"));
-    let name = part(map, &name_key).map(text).ok_or_else(|| {
+    let name = suboption(map, &name_key).map(text).ok_or_else(|| {
         Failure::new(format!("missing required arguments: {name_key} found in {kind}s"))
     })?;
-    let id = match part(map, &id_key) {
+    let id = match suboption(map, &id_key) {
         Some(id) => text(id),
         None => {
             let filter = json!({"name": [name]}).to_string();
@@ -439,7 +450,7 @@ fn secret_or_config_ref(
                 .as_array()
                 .into_iter()
                 .flatten()
-                .find(|one| at(one, "Spec.Name") == name.as_str());
+                .find(|one| json_at(one, "Spec.Name") == name.as_str());
             match one.and_then(|one| one["ID"].as_str()) {
                 Some(id) => id.to_string(),
                 None if host.remembered(&format!("swarm {kind}"), &name).is_some() => name.clone(),
@@ -451,8 +462,8 @@ fn secret_or_config_ref(
             }
         }
     };
-    let word = |key: &str, default: &str| part(map, key).map_or(default.to_string(), text);
-    let mode = part(map, "mode")
+    let word = |key: &str, default: &str| suboption(map, key).map_or(default.to_string(), text);
+    let mode = suboption(map, "mode")
         .map(i64::from_value)
         .transpose()
         .map_err(|why| ModuleError::failed(format!("{kind}s: mode {why}")))?;
@@ -462,13 +473,13 @@ fn secret_or_config_ref(
 }
 
 /// Adds the suboptions of `placement` to `parts`.
-fn placement(given: &Map, parts: &mut Parts) -> Result<(), ModuleError> {
-    if let Some(list) = part(given, "constraints") {
+fn placement(given: &Map, parts: &mut ServiceOptions) -> Result<(), ModuleError> {
+    if let Some(list) = suboption(given, "constraints") {
         let list = Vec::<String>::from_value(list)
             .map_err(|why| ModuleError::failed(format!("placement.constraints {why}")))?;
         parts.add("constraints", Some(json!(list)));
     }
-    if let Some(list) = part(given, "preferences").and_then(Value::as_list) {
+    if let Some(list) = suboption(given, "preferences").and_then(Value::as_list) {
         let pairs = list.iter().filter_map(Value::as_map).flatten();
         let spread: Vec<Json> = pairs
             .map(
@@ -477,10 +488,10 @@ fn placement(given: &Map, parts: &mut Parts) -> Result<(), ModuleError> {
             .collect();
         parts.add("placement_preferences", Some(Json::Array(spread)));
     }
-    if let Some(most) = part(given, "replicas_max_per_node") {
-        let most = i64::from_value(most)
+    if let Some(max_replicas) = suboption(given, "replicas_max_per_node") {
+        let max_replicas = i64::from_value(max_replicas)
             .map_err(|why| ModuleError::failed(format!("placement.replicas_max_per_node {why}")))?;
-        parts.add("replicas_max_per_node", Some(json!(most)));
+        parts.add("replicas_max_per_node", Some(json!(max_replicas)));
     }
     Ok(())
 }
@@ -504,10 +515,10 @@ fn rollback(given: &Map) -> Result<Json, ModuleError> {
 /// Converts one suboption of `restart_config`, `update_config` or `rollback_config`, if given;
 /// durations become nanoseconds.
 fn setting(option: &str, name: &str, given: &Map) -> Result<Option<Json>, ModuleError> {
-    let Some(given) = part(given, name) else { return Ok(None) };
+    let Some(given) = suboption(given, name) else { return Ok(None) };
     let wrong = |why: String| ModuleError::failed(format!("{option}.{name} {why}"));
     Ok(Some(match name {
-        "delay" | "window" | "monitor" => json!(nanoseconds(name, &text(given))?),
+        "delay" | "window" | "monitor" => json!(parse_duration_nanos(name, &text(given))?),
         "parallelism" | "max_attempts" => json!(i64::from_value(given).map_err(wrong)?),
         "max_failure_ratio" => json!(f64::from_value(given).map_err(wrong)?),
         _ => json!(text(given)),
@@ -525,13 +536,15 @@ mod tests {
     #[test]
     fn parts_of_services() {
         assert_eq!(
-            published(&map(json!({"target_port": "80", "published_port": 8080, "mode": "host"})))
-                .ok(),
+            published_port_spec(&map(
+                json!({"target_port": "80", "published_port": 8080, "mode": "host"})
+            ))
+            .ok(),
             Some(
                 json!({"TargetPort": 80, "Protocol": "tcp", "PublishedPort": 8080, "PublishMode": "host"})
             )
         );
-        assert!(published(&map(json!({"published_port": 8080}))).is_err());
+        assert!(published_port_spec(&map(json!({"published_port": 8080}))).is_err());
         assert_eq!(
             rollback(&map(json!({"order": "start-first", "delay": "5s"}))).ok(),
             Some(json!({"Order": "start-first", "Delay": 5_000_000_000i64}))
@@ -540,7 +553,8 @@ mod tests {
             mount(&map(json!({"source": "/a", "target": "/b", "readonly": "yes"}))).ok(),
             Some(json!({"Type": "bind", "Target": "/b", "Source": "/a", "ReadOnly": true}))
         );
-        let image = Part { name: "image", path: "I", wanted: json!("web:1"), shape: Shape::Value };
+        let image =
+            ServiceOption { name: "image", path: "I", wanted: json!("web:1"), shape: Shape::Value };
         assert_eq!(image.read(&json!({"I": "web:1@sha256:12"})), json!("web:1"));
     }
 }

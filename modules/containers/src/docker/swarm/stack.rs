@@ -2,7 +2,7 @@
 
 use super::difference::Stack;
 use crate::arguments;
-use crate::docker::{at, with_secret_fields};
+use crate::docker::{json_at, with_secret_fields};
 use contract::module;
 use host::clients::docker::rehearsal::Wish;
 use host::clients::docker::{Call, Engine, escaped};
@@ -84,9 +84,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let private = PrivateFolder::new()?;
     let files = files(args, private.path())?;
     let before = inspect_stack(&args.name, &engine, host)?;
-    let wishes = rehearse(args, &program, &files, &engine, host)?;
+    let requests = dry_run_deploy(args, &program, &files, &engine, host)?;
     let action = if before.services.is_empty() { Action::Create } else { Action::Update };
-    let change = before.differences(&wishes, Change::new(action, "stack", args.name.as_str()));
+    let change = before.differences(&requests, Change::new(action, "stack", args.name.as_str()));
     if change.fields.is_empty() {
         return Ok(Outcome::new().with("stack_spec_diff", Value::map::<&str>([])).with("rc", 0));
     }
@@ -95,7 +95,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         let done = host.perform(&deploy_command(
             args,
             &program,
-            &place(args, &engine),
+            &daemon_flags(args, &engine),
             args.detach,
             &files,
         ))?;
@@ -132,11 +132,11 @@ fn files(args: &Args, folder: &Path) -> Result<Vec<PathBuf>, ModuleError> {
     args.compose.iter().enumerate().map(file).collect()
 }
 
-/// Returns `usual` with the daemon address and TLS settings of a Docker CLI context.
+/// Returns `default_engine` with the daemon address and TLS settings of a Docker CLI context.
 fn engine_for_context(
     context: &str,
     program: &str,
-    usual: Engine,
+    default_engine: Engine,
     host: &mut Host,
 ) -> Result<Engine, ModuleError> {
     let output = host.query(&Command::new([program, "context", "inspect", context]))?;
@@ -146,8 +146,8 @@ fn engine_for_context(
     let described: Json = serde_json::from_str(&output.text()).unwrap_or_default();
     let (context, docker) = (&described[0], &described[0]["Endpoints"]["docker"]);
     let folder =
-        at(context, "Storage.TLSPath").as_str().map(|folder| Path::new(folder).join("docker"));
-    let names: Vec<&str> = at(context, "TLSMaterial.docker")
+        json_at(context, "Storage.TLSPath").as_str().map(|folder| Path::new(folder).join("docker"));
+    let names: Vec<&str> = json_at(context, "TLSMaterial.docker")
         .as_array()
         .into_iter()
         .flatten()
@@ -158,18 +158,18 @@ fn engine_for_context(
     };
     let unchecked = docker["SkipTLSVerify"] == true;
     Ok(Engine {
-        address: docker["Host"].as_str().map_or(usual.address, str::to_string),
+        address: docker["Host"].as_str().map_or(default_engine.address, str::to_string),
         tls: unchecked || !names.is_empty(),
         validate_certs: !unchecked && !names.is_empty(),
         ca_path: file("ca.pem"),
         client_certificate: file("cert.pem").map(|certificate| (certificate, file("key.pem"))),
-        ..usual
+        ..default_engine
     })
 }
 
 /// Returns the Docker CLI flags that select the daemon: `--context`, or `--host` with its TLS
 /// flags.
-fn place(args: &Args, engine: &Engine) -> Vec<String> {
+fn daemon_flags(args: &Args, engine: &Engine) -> Vec<String> {
     if let Some(context) = &args.cli_context {
         return vec!["--context".into(), context.clone()];
     }
@@ -217,7 +217,7 @@ fn deploy_command(
 
 /// Dry-runs `docker stack deploy` against a stand-in for the daemon, and returns the API requests
 /// by which it would change things.
-fn rehearse(
+fn dry_run_deploy(
     args: &Args,
     program: &str,
     files: &[PathBuf],
@@ -226,7 +226,7 @@ fn rehearse(
 ) -> Result<Vec<Wish>, ModuleError> {
     let stage = host.files().stage(files)?;
     let places: Vec<PathBuf> = files.iter().map(|file| stage.place(file)).collect();
-    let (output, wishes) = host.rehearse(engine, |address| {
+    let (output, requests) = host.rehearse(engine, |address| {
         deploy_command(args, program, &["--host".into(), address.into()], true, &places)
     })?;
     if !output.success() {
@@ -236,11 +236,12 @@ fn rehearse(
         ));
         return Err(host.premature(failure.with("rc", output.code).with("stderr", output.errors())));
     }
-    let real = |wish: Wish| Wish {
-        body: serde_json::from_str(&stage.unmasked(&wish.body.to_string())).unwrap_or(Json::Null),
-        ..wish
+    let real = |request: Wish| Wish {
+        body: serde_json::from_str(&stage.unmasked(&request.body.to_string()))
+            .unwrap_or(Json::Null),
+        ..request
     };
-    Ok(wishes.into_iter().map(real).collect())
+    Ok(requests.into_iter().map(real).collect())
 }
 
 /// Returns the stack's services, secrets and configs, and all networks; nothing if this plan
@@ -254,7 +255,7 @@ fn inspect_stack(stack: &str, engine: &Engine, host: &mut Host) -> Result<Stack,
     let mut list = |path: String| {
         let answer = host.question_engine(engine, &Call::new("GET", path))?;
         if answer.status == 503 {
-            let hint = "stacks are deployed on a manager of a swarm: see `docker_swarm`";
+            let hint = "stacks can only be deployed on a swarm manager: see `docker_swarm`";
             return Err(host.premature(Failure::new(answer.message()).hint(hint)));
         }
         Ok(answer.require("cannot list the stack")?.json().as_array().cloned().unwrap_or_default())
@@ -285,7 +286,7 @@ fn remove(
         "present",
         Value::Null,
     );
-    let place = place(args, engine);
+    let place = daemon_flags(args, engine);
     let command = Command::new(
         [program]
             .into_iter()
@@ -331,7 +332,7 @@ mod tests {
         let bench = Bench::new();
         let line = |json: Json| {
             let args = args(json);
-            let place = place(&args, &args.engine(&bench.host).unwrap());
+            let place = daemon_flags(&args, &args.engine(&bench.host).unwrap());
             deploy_command(&args, "docker", &place, args.detach, &["/a".into(), "/b".into()])
                 .argv
                 .join(" ")

@@ -7,7 +7,7 @@
 
 mod exec;
 
-use super::{Acting, Cluster, bearer, plain};
+use super::{Cluster, Impersonation, base_request, bearer};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use host::Host;
@@ -134,7 +134,7 @@ impl Kubeconfig {
 
 impl Entry {
     /// Returns the error for a field that is not of the `wanted` form.
-    fn wrong(&self, field: &str, wanted: &str) -> ModuleError {
+    fn invalid_field_error(&self, field: &str, wanted: &str) -> ModuleError {
         ModuleError::failed(format!(
             "the kubeconfig's {}: `{field}` has to be {wanted}",
             self.title
@@ -145,12 +145,12 @@ impl Entry {
         match &self.fields[field] {
             Json::Null => Ok(None),
             Json::String(text) => Ok(Some(text.clone()).filter(|text| !text.is_empty())),
-            _ => Err(self.wrong(field, "a text")),
+            _ => Err(self.invalid_field_error(field, "a text")),
         }
     }
 
     fn texts(&self, field: &str) -> Result<Vec<String>, ModuleError> {
-        let wrong = || self.wrong(field, "a list of texts");
+        let wrong = || self.invalid_field_error(field, "a list of strings");
         match &self.fields[field] {
             Json::Null => Ok(Vec::new()),
             Json::Array(all) => {
@@ -169,7 +169,7 @@ impl Entry {
             Json::String(word) if ["no", "off"].contains(&word.to_lowercase().as_str()) => {
                 Ok(false)
             }
-            _ => Err(self.wrong(field, "true or false")),
+            _ => Err(self.invalid_field_error(field, "true or false")),
         }
     }
 
@@ -182,7 +182,9 @@ impl Entry {
         let decoded = self
             .text(field)?
             .map(|text| STANDARD.decode(text.split_whitespace().collect::<String>()));
-        decoded.transpose().map_err(|_| self.wrong(field, "in Base64: it is not Base64"))
+        decoded
+            .transpose()
+            .map_err(|_| self.invalid_field_error(field, "in Base64: it is not Base64"))
     }
 }
 
@@ -204,12 +206,12 @@ impl Context {
             ca_path: self.cluster.path("certificate-authority")?,
             server_name: self.cluster.text("tls-server-name")?,
             proxy: self.cluster.text("proxy-url")?,
-            ..plain(&server)
+            ..base_request(&server)
         };
         Ok(Cluster {
             base,
             namespace: self.namespace.clone().unwrap_or_else(|| "default".into()),
-            acting: Acting::default(),
+            impersonation: Impersonation::default(),
         })
     }
 
@@ -227,7 +229,7 @@ impl Context {
         if name.is_some() || password.is_some() {
             if token.is_some() {
                 return Err(ModuleError::failed(format!(
-                    "the kubeconfig's {} has both a token and a password: only one counts",
+                    "the kubeconfig's {} has both a token and a password: only one is allowed",
                     user.title
                 )));
             }
@@ -249,8 +251,8 @@ impl Context {
     }
 
     /// Returns the impersonation settings (`as`, `as-groups` …) of the context's user.
-    pub(crate) fn acting(&self) -> Result<Acting, ModuleError> {
-        let Some(user) = &self.user else { return Ok(Acting::default()) };
+    pub(crate) fn impersonation(&self) -> Result<Impersonation, ModuleError> {
+        let Some(user) = &self.user else { return Ok(Impersonation::default()) };
         let mut extra = Vec::new();
         for name in
             user.fields["as-user-extra"].as_object().into_iter().flatten().map(|(name, _)| name)
@@ -263,9 +265,9 @@ impl Context {
             extra.extend(values.texts(name)?.into_iter().map(|value| (name.clone(), value)));
         }
         if !user.fields["as-user-extra"].is_null() && !user.fields["as-user-extra"].is_object() {
-            return Err(user.wrong("as-user-extra", "a dictionary of lists"));
+            return Err(user.invalid_field_error("as-user-extra", "a dictionary of lists"));
         }
-        Ok(Acting {
+        Ok(Impersonation {
             user: user.text("as")?,
             uid: user.text("as-uid")?,
             groups: user.texts("as-groups")?,
@@ -276,14 +278,14 @@ impl Context {
 
 /// Returns the user's token: that in `tokenFile`, else the inline `token`, which may have expired.
 fn token(user: &Entry, host: &mut Host) -> Result<Option<String>, ModuleError> {
-    let beside = user.text("token")?;
-    let Some(path) = user.path("tokenFile")? else { return Ok(beside) };
+    let inline_token = user.text("token")?;
+    let Some(path) = user.path("tokenFile")? else { return Ok(inline_token) };
     let read = host
         .files()
         .read(&path)?
         .map(|bytes| String::from_utf8_lossy(&bytes).trim().to_string())
         .filter(|token| !token.is_empty());
-    match read.or(beside) {
+    match read.or(inline_token) {
         Some(token) => Ok(Some(token)),
         None => Err(host.premature(Failure::new(format!(
             "the kubeconfig's {} has no token: there is none in {}",
@@ -300,7 +302,7 @@ fn certificate(user: &Entry, base: &mut Request, host: &mut Host) -> Result<(), 
     if certificate.is_none() && certificate_path.is_none() {
         let has_key = key.is_some() || key_path.is_some();
         return if has_key {
-            Err(user.wrong("client-key", "accompanied by a `client-certificate`"))
+            Err(user.invalid_field_error("client-key", "accompanied by a `client-certificate`"))
         } else {
             Ok(())
         };
@@ -331,8 +333,8 @@ fn certificate(user: &Entry, base: &mut Request, host: &mut Host) -> Result<(), 
 }
 
 /// Builds a kubeconfig with only this cluster and its credentials, for programs that read one.
-pub(crate) fn alone(cluster: &Cluster) -> Json {
-    let Cluster { base, namespace, acting } = cluster;
+pub(crate) fn standalone_kubeconfig(cluster: &Cluster) -> Json {
+    let Cluster { base, namespace, impersonation } = cluster;
     let path = |path: &PathBuf| {
         std::path::absolute(path).unwrap_or_else(|_| path.clone()).display().to_string()
     };
@@ -378,12 +380,12 @@ pub(crate) fn alone(cluster: &Cluster) -> Json {
         "client-key-data",
         base.pem.client.as_ref().map(|(_, key)| STANDARD.encode(key)),
     );
-    put(&mut user, "as", acting.user.clone());
-    put(&mut user, "as-uid", acting.uid.clone());
-    if !acting.groups.is_empty() {
-        user["as-groups"] = json!(acting.groups);
+    put(&mut user, "as", impersonation.user.clone());
+    put(&mut user, "as-uid", impersonation.uid.clone());
+    if !impersonation.groups.is_empty() {
+        user["as-groups"] = json!(impersonation.groups);
     }
-    for (name, value) in &acting.extra {
+    for (name, value) in &impersonation.extra {
         let mut values = user["as-user-extra"][name].as_array().cloned().unwrap_or_default();
         values.push(value.as_str().into());
         user["as-user-extra"][name] = values.into();

@@ -3,20 +3,20 @@
 use super::*;
 
 /// Returns true if the object is being deleted.
-pub(super) fn is_leaving(object: &Json) -> bool {
+pub(super) fn is_being_deleted(object: &Json) -> bool {
     !object["metadata"]["deletionTimestamp"].is_null()
 }
 
 /// Returns true if the object's namespace is being deleted, or would be by this plan.
-pub(super) fn leaves_with_its_namespace(object: &Object, api: &Api, host: &mut Host) -> bool {
-    if !object.kind.namespaced || space(object, api, host) == Space::Goes {
+pub(super) fn is_deleted_with_namespace(object: &Object, api: &Api, host: &mut Host) -> bool {
+    if !object.kind.namespaced || namespace_change(object, api, host) == NamespaceChange::Deleted {
         return object.kind.namespaced;
     }
     // Ignore errors: permission to delete objects does not imply permission to read namespaces.
     api.object(&Object::namespace(&object.namespace), host)
         .ok()
         .flatten()
-        .is_some_and(|namespace| is_leaving(&namespace))
+        .is_some_and(|namespace| is_being_deleted(&namespace))
 }
 
 /// Handles `delete_all`: deletes all matching objects of a kind.
@@ -25,27 +25,28 @@ pub(super) fn remove_all(args: &Args, host: &mut Host) -> Result<Outcome, Module
     if args.kind.is_none() {
         return Err(ModuleError::failed("k8s: `delete_all` needs `kind`"));
     }
-    let Some((kind, namespace)) = place(args, &Json::Null, &mut api, host)? else {
+    let Some((kind, namespace)) = resolve_kind_and_namespace(args, &Json::Null, &mut api, host)?
+    else {
         return Ok(Outcome::new().with("result", Value::map::<&str>([])));
     };
-    let there = api.objects(&kind, &namespace, &args.label_selectors, &[], host)?;
+    let live_object = api.objects(&kind, &namespace, &args.label_selectors, &[], host)?;
     let named = |object: &Json| Object {
         kind: kind.clone(),
         namespace: text(&object["metadata"]["namespace"]).unwrap_or_else(|| namespace.clone()),
         name: text(&object["metadata"]["name"]).unwrap_or_default(),
     };
-    let all: Vec<(Object, &Json)> = there
+    let all: Vec<(Object, &Json)> = live_object
         .iter()
-        .filter(|object| !is_leaving(object))
-        .map(|there| (named(there), there))
+        .filter(|object| !is_being_deleted(object))
+        .map(|live_object| (named(live_object), live_object))
         .collect();
-    for (object, there) in &all {
-        if planned::recall(object, &api, host).is_none_or(|known| !known.now.is_null()) {
-            remove(args, object, there, &api, host)?;
+    for (object, live_object) in &all {
+        if planned::lookup(object, &api, host).is_none_or(|known| !known.now.is_null()) {
+            remove(args, object, live_object, &api, host)?;
         }
     }
     for (object, _) in &all {
-        wait_gone(args, object, &api, host)?;
+        wait_until_deleted(args, object, &api, host)?;
     }
     Ok(Outcome::new().with("result", Value::map::<&str>([])))
 }
@@ -54,7 +55,7 @@ pub(super) fn remove_all(args: &Args, host: &mut Host) -> Result<Outcome, Module
 pub(super) fn remove(
     args: &Args,
     object: &Object,
-    there: &Json,
+    live_object: &Json,
     api: &Api,
     host: &mut Host,
 ) -> Result<(), ModuleError> {
@@ -72,14 +73,14 @@ pub(super) fn remove(
         Change::new(Action::Delete, kind, object.title()).field("state", "present", Value::Null);
     host.make_so(change, Value::Null, |host| api.remove(object, &options, host))?;
     if object.kind.defines_kinds() {
-        api.give_up(there);
+        api.mark_definition_deleted(live_object);
     }
-    planned::keep(object, api, host, there, &Json::Null);
+    planned::record(object, api, host, live_object, &Json::Null);
     Ok(())
 }
 
 /// Waits until the object is gone, if `wait` is set. Fails on timeout.
-pub(super) fn wait_gone(
+pub(super) fn wait_until_deleted(
     args: &Args,
     object: &Object,
     api: &Api,
@@ -94,11 +95,11 @@ pub(super) fn wait_gone(
     if gone {
         return Ok(());
     }
-    Err(still_there(args, object))
+    Err(deletion_timeout_error(args, object))
 }
 
 /// Returns the error for a deletion that timed out.
-pub(super) fn still_there(args: &Args, object: &Object) -> ModuleError {
+pub(super) fn deletion_timeout_error(args: &Args, object: &Object) -> ModuleError {
     let why = format!(
         "{} {}: Resource deletion timed out after {} seconds",
         object.kind.kind,
@@ -127,8 +128,9 @@ pub(super) fn prune(
         .as_ref()
         .and_then(|given| given.get("field_manager"))
         .map(ToString::to_string);
-    let is_ours =
-        |manager: &str| named.as_ref().map_or_else(|| is_task(manager), |named| named == manager);
+    let is_ours = |manager: &str| {
+        named.as_ref().map_or_else(|| is_task_manager(manager), |named| named == manager)
+    };
     let mut seen = Vec::new();
     for kind in kinds.into_iter().filter(|kind| !kind.is_planned) {
         let spaces = declared
@@ -145,16 +147,17 @@ pub(super) fn prune(
                 continue;
             }
             seen.push((kind.clone(), namespace.clone()));
-            for there in api.objects(&kind, &namespace, &args.label_selectors, &[], host)? {
-                let name = there["metadata"]["name"].as_str().unwrap_or_default().to_string();
+            for live_object in api.objects(&kind, &namespace, &args.label_selectors, &[], host)? {
+                let name = live_object["metadata"]["name"].as_str().unwrap_or_default().to_string();
                 let object = Object { kind: kind.clone(), namespace: namespace.clone(), name };
-                let mut ours = there["metadata"]["managedFields"].as_array().into_iter().flatten();
+                let mut ours =
+                    live_object["metadata"]["managedFields"].as_array().into_iter().flatten();
                 let ours = ours.any(|entry| {
                     entry["manager"].as_str().is_some_and(is_ours) && entry["operation"] == "Apply"
                 });
-                if ours && !is_leaving(&there) && !declared.contains(&object) {
-                    remove(args, &object, &there, api, host)?;
-                    wait_gone(args, &object, api, host)?;
+                if ours && !is_being_deleted(&live_object) && !declared.contains(&object) {
+                    remove(args, &object, &live_object, api, host)?;
+                    wait_until_deleted(args, &object, api, host)?;
                 }
             }
         }

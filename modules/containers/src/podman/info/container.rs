@@ -23,5 +23,5 @@ module! {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    super::inspected(&args.executable, "container", args.name.as_deref(), "containers", host)
+    super::inspect_objects(&args.executable, "container", args.name.as_deref(), "containers", host)
 }

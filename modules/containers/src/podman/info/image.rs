@@ -22,5 +22,5 @@ module! {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    super::inspected(&args.executable, "image", args.name.as_deref(), "images", host)
+    super::inspect_objects(&args.executable, "image", args.name.as_deref(), "images", host)
 }

@@ -10,7 +10,7 @@ use serde_json::Value as Json;
 
 /// Inspects the named containers or images (`kind`), or all of them, and returns them as the return
 /// value `returns`. Missing ones are left out.
-fn inspected(
+fn inspect_objects(
     program: &str,
     kind: &str,
     names: Option<&[String]>,
@@ -35,9 +35,10 @@ fn inspected(
     let mut found = Vec::new();
     for name in all {
         let output = host.query(&Command::new([program, kind, "inspect", &name]))?;
-        let said = output.errors().to_lowercase();
+        let stderr = output.errors().to_lowercase();
         // Skip objects that do not exist or were removed after the listing.
-        if !output.success() && ["no such", "not known"].iter().any(|words| said.contains(words)) {
+        if !output.success() && ["no such", "not known"].iter().any(|words| stderr.contains(words))
+        {
             continue;
         }
         let output = output.require(&format!("Podman cannot inspect the {kind} {name}"))?;

@@ -4,13 +4,13 @@ use super::*;
 
 #[test]
 fn words_of_options() {
-    assert_eq!(shown_link("/db:/web/store"), "db:store");
-    assert_eq!(comparable("/a/:/b"), comparable("/a:/b:rw"));
-    assert_eq!(comparable("/a:/b:z,ro"), comparable("/a:/b:ro,z"));
+    assert_eq!(link_in_task_form("/db:/web/store"), "db:store");
+    assert_eq!(normalize_bind("/a/:/b"), normalize_bind("/a:/b:rw"));
+    assert_eq!(normalize_bind("/a:/b:z,ro"), normalize_bind("/a:/b:ro,z"));
     assert_eq!(ulimit("nofile:1").unwrap(), json!({"Name": "nofile", "Soft": 1, "Hard": 1}));
     assert!(ulimit("nofile").is_err());
     assert_eq!(
-        plain_capabilities(&json!(["CAP_SYS_TIME", "net_admin"])),
+        normalize_capabilities(&json!(["CAP_SYS_TIME", "net_admin"])),
         json!(["SYS_TIME", "NET_ADMIN"])
     );
 }

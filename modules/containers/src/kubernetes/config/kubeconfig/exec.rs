@@ -34,11 +34,15 @@ pub(super) fn log_in(
     };
     let version =
         exec.text("apiVersion")?.filter(|version| API_VERSIONS.contains(&version.as_str()));
-    let version = version.ok_or_else(|| exec.wrong("apiVersion", &API_VERSIONS.join(" or ")))?;
+    let version = version
+        .ok_or_else(|| exec.invalid_field_error("apiVersion", &API_VERSIONS.join(" or ")))?;
     if !matches!(exec.text("interactiveMode")?.as_deref(), None | Some("Never" | "IfAvailable")) {
-        return Err(exec.wrong("interactiveMode", "Never or IfAvailable: a task has no terminal"));
+        return Err(exec.invalid_field_error(
+            "interactiveMode",
+            "Never or IfAvailable: a task has no terminal",
+        ));
     }
-    let name = exec.text("command")?.ok_or_else(|| exec.wrong("command", "set"))?;
+    let name = exec.text("command")?.ok_or_else(|| exec.invalid_field_error("command", "set"))?;
     // A path is relative to the kubeconfig, whereas a bare name is searched for in `PATH`.
     let program = if name.contains('/') {
         exec.folder.join(&name).display().to_string()
@@ -82,7 +86,9 @@ fn environment(exec: &Entry) -> Result<Vec<(String, String)>, ModuleError> {
         Json::Array(items) => items.iter().map(pair).collect(),
         _ => None,
     };
-    pairs.ok_or_else(|| exec.wrong("env", "a list of items with the strings `name` and `value`"))
+    pairs.ok_or_else(|| {
+        exec.invalid_field_error("env", "a list of items with the strings `name` and `value`")
+    })
 }
 
 /// Returns `spec.cluster` for a plugin with `provideClusterInfo`.
@@ -138,7 +144,7 @@ fn add_credentials(stdout: &[u8], version: &str, base: &mut Request) -> Result<(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::kubernetes::config::Given;
+    use crate::kubernetes::config::ConnectionArgs;
     use contract::test_support::Bench;
     use protocol::value::Value;
 
@@ -170,7 +176,9 @@ mod tests {
         let path = Value::str(bench.path("config").display().to_string());
         let environment = bench.environment.clone();
         bench.host.begin(true, environment);
-        match (Given { kubeconfig: Some(&path), ..Given::default() }).cluster(&mut bench.host) {
+        match (ConnectionArgs { kubeconfig: Some(&path), ..ConnectionArgs::default() })
+            .cluster(&mut bench.host)
+        {
             Ok(cluster) => Ok(cluster.base),
             Err(ModuleError::Failed(failure)) => Err(failure.message),
             Err(ModuleError::Unknown(why)) => Err(why),
