@@ -597,7 +597,7 @@ fn add_requirement_context(error: Diagnostic, wanted: &Requirement) -> Box<Diagn
 
 /// Maps `work` over `items` on up to `MAX_CONCURRENT_DOWNLOADS` threads, and returns the results in
 /// the order of the items.
-pub(crate) fn in_parallel<T: Sync, R: Send>(items: &[T], work: impl Fn(&T) -> R + Sync) -> Vec<R> {
+pub(crate) fn parallel_map<T: Sync, R: Send>(items: &[T], work: impl Fn(&T) -> R + Sync) -> Vec<R> {
     let next = AtomicUsize::new(0);
     let results: Vec<Mutex<Option<R>>> = items.iter().map(|_| Mutex::new(None)).collect();
     std::thread::scope(|scope| {

@@ -597,6 +597,6 @@ fn string_list(node: &Node) -> Vec<String> {
 }
 
 /// Returns an input error with the message `what` at the node's position.
-fn refuse<T>(node: &Node, what: impl Into<String>) -> Result<T> {
+fn input_error<T>(node: &Node, what: impl Into<String>) -> Result<T> {
     Err(Box::new(Diagnostic::input(what).at(node.place())))
 }

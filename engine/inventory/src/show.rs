@@ -225,7 +225,7 @@ fn draw_vars(vars: &Value, depth: usize, out: &mut String) {
 }
 
 /// Merges variable layers and sorts the result by name. Later layers take precedence.
-fn merged<'a>(layers: impl IntoIterator<Item = &'a Vars>) -> Value {
+fn merge_layers<'a>(layers: impl IntoIterator<Item = &'a Vars>) -> Value {
     // Convert only the variables that are not overridden.
     let mut names: BTreeMap<&str, &Var> = BTreeMap::new();
     for layer in layers {

@@ -30,7 +30,7 @@ pub(super) struct Show {
     /// Also show context lines in diffs, and packages installed as dependencies
     #[arg(short = 'v', long = "verbose")]
     verbose: bool,
-    #[recorded_command(flatten, next_help_heading = "Output options")]
+    #[command(flatten, next_help_heading = "Output options")]
     show: ShowOptions,
 }
 

@@ -245,7 +245,7 @@ fn private_addresses(
 }
 
 /// Returns the word that follows `word` in a row.
-fn after<'a>(row: &[&'a str], word: &str) -> Option<&'a str> {
+fn word_after<'a>(row: &[&'a str], word: &str) -> Option<&'a str> {
     row.iter().position(|w| *w == word).and_then(|at| row.get(at + 1).copied())
 }
 

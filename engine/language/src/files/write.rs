@@ -70,7 +70,7 @@ mod tests {
         for write in [private, shared] {
             let _ = std::fs::remove_file(at("link"));
             std::os::unix::fs::symlink(at("mine"), at("link")).unwrap();
-            write_atomically(&at("link"), b"report").unwrap();
+            write(&at("link"), b"report").unwrap();
             assert_eq!(
                 (std::fs::read(at("mine")).unwrap(), std::fs::read(at("link")).unwrap()),
                 (b"mine".to_vec(), b"report".to_vec())

@@ -39,7 +39,7 @@ pub enum Vertex {
         hosts: Hosts,
     },
     /// An include or handler flush. More nodes are added here once all these hosts have reached it.
-    PlayExpander {
+    Unfold {
         /// The include or flush.
         step: Arc<Step>,
         /// The hosts that it applies to.
@@ -204,7 +204,7 @@ impl GraphBuilder<'_> {
             StepKind::Task(_) | StepKind::Handler(..) if (self.order.once)(step) => {
                 self.join(Vertex::Once { step: step.clone(), hosts: all() });
                 if step.is_include() {
-                    self.join(Vertex::PlayExpander { step: step.clone(), hosts: all() });
+                    self.join(Vertex::Unfold { step: step.clone(), hosts: all() });
                 }
             }
             _ => {
@@ -261,10 +261,10 @@ impl GraphBuilder<'_> {
     fn add_expansion_node(&mut self, step: &Arc<Step>) {
         if self.order.strategy == Strategy::Linear {
             return self
-                .join(Vertex::PlayExpander { step: step.clone(), hosts: self.hosts.clone() });
+                .join(Vertex::Unfold { step: step.clone(), hosts: self.hosts.clone() });
         }
         for host in self.hosts.iter() {
-            let node = self.dag.add_node(Vertex::PlayExpander {
+            let node = self.dag.add_node(Vertex::Unfold {
                 step: step.clone(),
                 hosts: [host.clone()].into(),
             });

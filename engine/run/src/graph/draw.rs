@@ -108,7 +108,7 @@ fn label(vertex: &Vertex) -> String {
         Vertex::Once { step, hosts } => {
             format!("once for {} hosts: {}", hosts.len(), step_name(&step.kind))
         }
-        Vertex::PlayExpander { step, .. } => match step.kind {
+        Vertex::Unfold { step, .. } => match step.kind {
             StepKind::Flush(_) => "run notified handlers".to_string(),
             _ => format!("unfold: {}", step_name(&step.kind)),
         },

@@ -46,7 +46,7 @@ fn token_request_body(auth: &Json) -> Result<Json> {
         let user_by_id = text(auth, "user_id").map(|id| json!({"id": id}));
         user_by_id
             .or_else(|| keystone_reference(auth, "user", &["user_", ""]))
-            .ok_or_else(|| lacking("a `username`"))
+            .ok_or_else(|| missing_error("a `username`"))
     };
     let (method, proof) = if let Some(secret) = text(auth, "application_credential_secret") {
         let proof = match text(auth, "application_credential_id") {
@@ -60,7 +60,7 @@ fn token_request_body(auth: &Json) -> Result<Json> {
         ("token", json!({"id": token}))
     } else {
         let mut user = user()?;
-        user["password"] = json!(text(auth, "password").ok_or_else(|| lacking("a `password`"))?);
+        user["password"] = json!(text(auth, "password").ok_or_else(|| missing_error("a `password`"))?);
         ("password", json!({"user": user}))
     };
     let mut body = json!({"identity": {"methods": [method]}});

@@ -222,9 +222,9 @@ fn default_v4(text: &str) -> Option<Route> {
     let route = |l: &str| {
         let f: Vec<&str> = l.split_whitespace().collect();
         let number = |i: usize| u32::from_str_radix(f.get(i)?, 16).ok();
-        let up_with_gateway = u32_at(3)? & 3 == 3;
-        (up_with_gateway && u32_at(1)? == 0 && u32_at(7)? == 0).then_some(())?;
-        let gateway = Ipv4Addr::from(u32_at(2)?.swap_bytes());
+        let up_with_gateway = number(3)? & 3 == 3;
+        (up_with_gateway && number(1)? == 0 && number(7)? == 0).then_some(())?;
+        let gateway = Ipv4Addr::from(number(2)?.swap_bytes());
         Some(Route {
             interface: f[0].to_string(),
             gateway: gateway.into(),

@@ -34,7 +34,7 @@ struct LockHolder {
     boot: String,
     /// The time of the run's last heartbeat, in seconds since boot. Older versions send no
     /// heartbeats.
-    #[serde(default = "always")]
+    #[serde(default = "never_expires")]
     heard: u64,
     /// The program that is left to finish although its run is gone, or that outlives its agent if
     /// the agent is killed.
@@ -382,7 +382,7 @@ mod tests {
         let write = |held: &LockHolder| {
             std::fs::write(&file, serde_json::to_string(&[held]).expect("json")).expect("written")
         };
-        let alive = held("other", child.id(), process_start_time(child.id()), &boot_id());
+        let alive = held("other", child.id(), began(child.id()), &boot_id());
         write(&alive);
         assert_eq!(acquire_in(&file, &claim("two")), Ok(Some(claim("other"))));
         for gone in [
@@ -401,7 +401,7 @@ mod tests {
         }
         write(&LockHolder {
             heard: 0,
-            ..held("busy", busy.id(), process_start_time(busy.id()), &boot_id())
+            ..held("busy", busy.id(), began(busy.id()), &boot_id())
         });
         assert_eq!(
             acquire_in(&file, &claim("two")),
@@ -421,7 +421,7 @@ mod tests {
         write(&alive);
         assert_eq!(acquire_in(&file, &claim("two")), Ok(None), "its process was killed");
         let around = ancestors(std::process::id())[0];
-        write(&held("outer", around, process_start_time(around), &boot_id()));
+        write(&held("outer", around, began(around), &boot_id()));
         assert_eq!(acquire_in(&file, &claim("inner")), Ok(None), "a run within the run");
     }
 

@@ -71,7 +71,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 ])]
             };
             let setting = Setting { kind: "SELinux", name: "kernel", field: "mode" };
-            host.converge_setting(setting, &Value::str(args.state.word()), mode, act)?;
+            host.converge_setting(setting, &Value::str(args.state.word()), running_mode, act)?;
             false
         }
     };

@@ -79,11 +79,11 @@ fn long_structures_are_told_as_yaml() {
     for (sign, before, after) in [("+", Value::Null, ports(4)), ("-", ports(4), Value::Null)] {
         let ports: String =
             (1..4).map(|port| format!("{sign}- port: {port}\n{sign}  name: 'a: b'\n")).collect();
-        assert_eq!(describe(before, after), Some(format!("{sign}spec.ports:\n{ports}")));
+        assert_eq!(described(before, after), Some(format!("{sign}spec.ports:\n{ports}")));
     }
     let more = "@@ -5,3 +5,5 @@\n   name: 'a: b'\n - port: 3\n   name: 'a: b'\n+- port: 4\n+  name: 'a: b'\n";
-    assert_eq!(describe(ports(4), ports(5)).as_deref(), Some(more));
-    assert_eq!(describe(ports(2), ports(1)), None, "what is short has no lines of its own");
+    assert_eq!(described(ports(4), ports(5)).as_deref(), Some(more));
+    assert_eq!(described(ports(2), ports(1)), None, "what is short has no lines of its own");
 }
 
 #[test]

@@ -54,7 +54,7 @@ pub(crate) fn with_turns(
     let grow = growth?;
     Some(Box::new(move |dag, at| {
         let first = dag.node_count();
-        insert_steps(dag, at);
+        grow(dag, at);
         add_turns(&run, &batch, dag, first, parent.as_ref());
     }))
 }

@@ -38,7 +38,7 @@ pub(crate) async fn visit(
             Vertex::Run { step, host, .. } => {
                 record_unreached_task(&run, step, std::slice::from_ref(host))
             }
-            Vertex::Once { step, hosts } | Vertex::PlayExpander { step, hosts } => {
+            Vertex::Once { step, hosts } | Vertex::Unfold { step, hosts } => {
                 record_unreached_task(&run, step, hosts)
             }
             Vertex::Gate | Vertex::Barrier { .. } | Vertex::Meet { .. } => {}
@@ -79,7 +79,7 @@ pub(crate) async fn visit(
             }
             None
         }
-        Vertex::PlayExpander { step, hosts } => {
+        Vertex::Unfold { step, hosts } => {
             let growth = if matches!(step.kind, StepKind::Flush(_)) {
                 run.queues.drain(&hosts).await;
                 batch.flush(&run, &step, &hosts).await

@@ -85,7 +85,7 @@ impl Turns {
             let step = match &dag[node] {
                 Vertex::Barrier { .. } | Vertex::Gate => continue,
                 Vertex::Run { step, .. } => Some(step),
-                Vertex::Once { .. } | Vertex::PlayExpander { .. } | Vertex::Meet { .. } => None,
+                Vertex::Once { .. } | Vertex::Unfold { .. } | Vertex::Meet { .. } => None,
             };
             if !step.zip(previous).is_some_and(|(step, previous)| Arc::ptr_eq(step, previous)) {
                 let turn = Turn {

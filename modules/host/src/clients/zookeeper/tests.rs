@@ -17,7 +17,7 @@ impl Write for Forest {
         let mut fields = RecordReader(&request[4..]);
         let (xid, kind) = (fields.int().expect("a number"), fields.int().expect("a kind"));
         let path = fields.buffer().unwrap_or_default();
-        let mut answer = Record::default();
+        let mut answer = RecordWriter::default();
         answer.int(xid).long(0).int(0);
         if kind == 8 {
             let names: &[&str] = if path.len() < 100 { &["a", "b"] } else { &[] };
@@ -35,7 +35,7 @@ impl Write for Forest {
 }
 
 impl Stream for Forest {
-    fn begin(&mut self, _: Duration) {}
+    fn set_deadline(&mut self, _: Duration) {}
 }
 
 #[test]
@@ -63,7 +63,7 @@ fn server() -> u16 {
             }
             let mut bytes = vec![0; u32::from_be_bytes(length) as usize];
             stream.read_exact(&mut bytes).expect("a request");
-            let mut answer = Record::default();
+            let mut answer = RecordWriter::default();
             if std::mem::replace(&mut greeted, true) {
                 let mut fields = RecordReader(&bytes);
                 let (xid, kind) = (fields.int().expect("a number"), fields.int().expect("a kind"));
@@ -144,7 +144,7 @@ fn a_server_that_never_comes_to_the_point_is_left() {
 
 #[test]
 fn records() {
-    let mut record = Record::default();
+    let mut record = RecordWriter::default();
     record.int(1).text("/a").long(-1).byte(0);
     assert_eq!(record.0, *b"\0\0\0\x01\0\0\0\x02/a\xff\xff\xff\xff\xff\xff\xff\xff\0");
     let mut fields = RecordReader(&record.0);

@@ -146,8 +146,8 @@ impl Packages<'_> {
             self.note_served(served);
         }
         let (waiting, guessed) = (self.host.packages_later.clone(), self.guessed_packages());
-        let certain = self.with_later_packages(own, &waiting, words)?;
-        let all = self.with_later_packages(&certain, &guessed, words)?;
+        let certain = self.add_later_packages(own, &waiting, words)?;
+        let all = self.add_later_packages(&certain, &guessed, words)?;
         if all.len() > certain.len() {
             let simulated = self.simulate_all(command, words, &all)?;
             if simulated.joint.len() > 0
@@ -167,7 +167,7 @@ impl Packages<'_> {
 
     /// Returns `names`, followed by up to `MAX_BATCH_PACKAGES` of `later` that are neither installed nor known to
     /// be missing from the lists.
-    fn with_later_packages<'a>(
+    fn add_later_packages<'a>(
         &mut self,
         names: &[&'a str],
         later: &'a [String],

@@ -250,7 +250,7 @@ impl Units<'_> {
 
     fn predict_links(&mut self, name: &str, enabled: bool) {
         let key = self.key(name);
-        self.host.plan_future_unit(ENABLED_BY_PLAN, &key, Value::Bool(enabled));
+        self.host.foresee(ENABLED_BY_PLAN, &key, Value::Bool(enabled));
     }
 
     /// For an indirect unit, returns true if the units in its `Also=` are enabled. If it lists

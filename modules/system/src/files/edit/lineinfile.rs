@@ -338,7 +338,7 @@ fn ensure_line(
     let (position, filled) = find_position(args, &lines, &text)?;
     let at = match position {
         Position::At(at) => {
-            let filled = filled.as_deref().map(resolve_version);
+            let filled = filled.as_deref().map(wanted_lines);
             let wanted = filled.as_ref().unwrap_or(&own);
             let existing = &lines[at][bare(&lines[at]).len()..];
             let new = with_line_endings(wanted, if existing.is_empty() { end } else { existing });
@@ -437,7 +437,7 @@ fn find_position(
 /// removed.
 fn remove_lines(args: &Args, lines: &[String]) -> Result<(Vec<String>, usize), ModuleError> {
     let pattern = args.regexp.as_deref().map(compile_regex).transpose()?;
-    let own = args.line.as_deref().map(resolve_version).unwrap_or_default();
+    let own = args.line.as_deref().map(wanted_lines).unwrap_or_default();
     let (mut kept, mut at) = (Vec::new(), 0);
     while let Some(current) = lines.get(at) {
         let remove_count = match (&pattern, &args.search_string) {

@@ -38,7 +38,7 @@ impl OptionSpec {
     }
 }
 
-use Shape::{Flag, List, Number, Text};
+use ValueFormat::{Flag, List, Number, Text};
 
 pub(super) const OPTIONS: &[OptionSpec] = &[
     OptionSpec(

@@ -145,7 +145,7 @@ impl JsonStyle {
                 let mut pairs: Vec<_> = m.iter().collect();
                 match self.key_order {
                     KeyOrder::Insertion => {}
-                    KeyOrder::AsValues if m.keys().write_entries(|k| k.python_type() != "str") => {
+                    KeyOrder::AsValues if m.keys().all(|k| k.python_type() != "str") => {
                         pairs.sort_by(|a, b| compare_values(a.0, b.0))
                     }
                     KeyOrder::AsValues | KeyOrder::AsStrings => {
